@@ -36,11 +36,15 @@ export function reloadAt(selector) {
   location.reload()
 }
 
+/** Read only at the start, because the page that called `reloadAt` is drawn until the new one arrives. @type {string | undefined} */
+let resumeAt = history.state?.focus
+
 /** After `reloadAt`, as soon as the element is there. */
 export function resumeFocus() {
   /** @type {HTMLElement | null} */
-  const element = history.state?.focus ? document.querySelector(history.state.focus) : null
+  const element = resumeAt ? document.querySelector(resumeAt) : null
   if (!element) return
+  resumeAt = undefined
   history.replaceState(null, '')
   element.focus()
 }
