@@ -3,7 +3,7 @@ import { newestLevel } from '../base/format-level.ts'
 import { invariant } from '../base/invariant.ts'
 import type { AccessReader } from './access.ts'
 import { accessReader } from './access-reader.ts'
-import type { Catalog } from './tables/catalog.ts'
+import type { Catalog } from './catalog/catalog.ts'
 import { Changes, newest, type KeyChange } from './changes.ts'
 import type {
   Command,

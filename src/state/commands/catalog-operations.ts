@@ -1,5 +1,5 @@
 /** Operations of a transaction on nodes, services and checks. The error messages are Consul's. */
-import type { Catalog } from '../tables/catalog.ts'
+import type { Catalog } from '../catalog/catalog.ts'
 import type {
   CheckOperation,
   NodeOperation,

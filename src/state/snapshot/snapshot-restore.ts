@@ -1,6 +1,6 @@
 import type { Coordinate } from '../../base/coordinate.ts'
 import { invariant } from '../../base/invariant.ts'
-import type { Host } from '../tables/host.ts'
+import type { Host } from '../catalog/host.ts'
 import type { PreparedQueryRecord } from '../prepared-query.ts'
 import type {
   AutopilotRecord,

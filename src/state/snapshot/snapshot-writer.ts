@@ -1,5 +1,5 @@
 import { encodeFrames, type Frame } from './frames.ts'
-import type { HostCopy } from '../tables/host.ts'
+import type { HostCopy } from '../catalog/host.ts'
 import type { KvRecord } from '../records.ts'
 import {
   kinds,

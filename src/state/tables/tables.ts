@@ -1,6 +1,6 @@
 import { firstLevel, newestLevel } from '../../base/format-level.ts'
 import { AccessTables } from './access-tables.ts'
-import { Catalog } from './catalog.ts'
+import { Catalog } from '../catalog/catalog.ts'
 import type { Changes } from '../changes.ts'
 import type { SetMetadataCommand } from '../commands/command.ts'
 import { KvTable } from './kv-table.ts'

@@ -7,7 +7,7 @@ import type {
   SetCoordinatesCommand,
 } from '../commands/command.ts'
 import { Host, type Instance, type HostCopy } from './host.ts'
-import { OrderedMap } from './ordered-map.ts'
+import { OrderedMap } from '../tables/ordered-map.ts'
 import { Preparation } from './preparation.ts'
 import type { Answer, NodeWithChecks, NodeWithServices, StateSizes } from '../reader.ts'
 import type {
@@ -23,10 +23,10 @@ import type {
   SessionData,
   Stamped,
 } from '../records.ts'
-import { sameContent } from './same-content.ts'
-import type { Scopes } from './scopes.ts'
+import { sameContent } from '../tables/same-content.ts'
+import type { Scopes } from '../tables/scopes.ts'
 import { ServiceGroup } from './service-group.ts'
-import { checksOf, type SessionTable } from './session-table.ts'
+import { checksOf, type SessionTable } from '../tables/session-table.ts'
 import type { StateHash } from '../state-hash.ts'
 import * as topics from '../topics.ts'
 import { foldCase } from '../topics.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Preparation } from '../../../src/state/tables/preparation.ts'
+import { Preparation } from '../../../src/state/catalog/preparation.ts'
 
 test('all that wait for a long list share the work, and none of them repeats it', () => {
   const items = Array.from({ length: 1_000 }, (_, at) => at)

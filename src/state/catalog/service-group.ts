@@ -1,7 +1,7 @@
 import type { InstanceMark } from '../changes.ts'
 import type { History } from '../history.ts'
 import type { Instance } from './host.ts'
-import { OrderedMap } from './ordered-map.ts'
+import { OrderedMap } from '../tables/ordered-map.ts'
 import { Preparation } from './preparation.ts'
 import type { ServiceInstance, ServiceRecord } from '../records.ts'
 import { TagCounts } from './tag-counts.ts'

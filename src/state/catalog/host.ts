@@ -1,5 +1,5 @@
 import type { Coordinate } from '../../base/coordinate.ts'
-import { OrderedMap } from './ordered-map.ts'
+import { OrderedMap } from '../tables/ordered-map.ts'
 import type { NodeWithChecks, NodeWithServices, Topic } from '../reader.ts'
 import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '../records.ts'
 import { nodeChecksTopic, nodeTopic } from '../topics.ts'
