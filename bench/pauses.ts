@@ -169,12 +169,12 @@ async function change(): Promise<void> {
   changes += 1
   await register(changes % nodes, {
     Service: { Service: 'large', ID: 'large-0', Port: 1_000 + changes, Tags: ['v1'] },
-    Check: { CheckID: 'large-0', Status: changes % 2 ? 'passing' : 'critical', ServiceID: 'large-0' },
+    Check: { CheckID: 'large-0', Status: 'passing', Output: String(changes), ServiceID: 'large-0' },
   })
   await request('PUT', `/v1/kv/folder-0/new-${changes}`)
 }
 
-/** Prints the best turn, in which V8 did not collect garbage, and the median. */
+/** Prints the best turn, in which V8 did not collect garbage, the median and the worst, which is often the first. */
 async function measure(name: string, work: () => Promise<unknown>): Promise<void> {
   if (wanted.length > 0 && !wanted.some((part) => name.includes(part))) return
   const turns: number[] = []
@@ -183,7 +183,7 @@ async function measure(name: string, work: () => Promise<unknown>): Promise<void
     turns.push(await longestTurn(work))
   }
   const sorted = turns.toSorted((a, b) => a - b)
-  const shown = [sorted[0], sorted[rounds >> 1]].map((ms) => `${ms?.toFixed(0)} ms`)
+  const shown = [sorted[0], sorted[rounds >> 1], sorted.at(-1)].map((ms) => `${ms?.toFixed(0)} ms`)
   console.log(`| ${[name, ...shown].join(' | ')} |`)
 }
 
@@ -197,9 +197,9 @@ async function restoreSnapshot(): Promise<void> {
   restoring.finish(++registry.index)
 }
 
-function lookUp(question: Question): void {
-  const reply = dns.responder.answer(encodeQuestion(question), true)
-  if (!(reply instanceof Buffer)) throw new Error(`${question.name} was not answered immediately`)
+async function lookUp(question: Question): Promise<void> {
+  const reply = await dns.responder.answerLater(encodeQuestion(question), true)
+  if (reply.readUInt16BE(6) === 0) throw new Error(`${question.name} has no records`)
 }
 
 /** Returns after the list has changed. */
@@ -211,7 +211,7 @@ async function awaitChange(target: string): Promise<void> {
 }
 
 await fill()
-console.log('| Request | Longest turn, best | Median |\n| --- | --- | --- |')
+console.log('| Request | Longest turn, best | Median | Worst |\n| --- | --- | --- | --- |')
 for (const target of [...lists, ...streams]) {
   await measure(target, () => request('GET', target))
   if (target === '/v1/operator/usage') continue
@@ -230,9 +230,9 @@ for (const target of [
 const tree = (verb: string, key: string): Asked => ({ body: [{ KV: { Verb: verb, Key: key } }] })
 await measure('transaction with get-tree', () => request('PUT', '/v1/txn', tree('get-tree', 'folder-')))
 for (const type of ['A', 'SRV', 'ANY'] as const) {
-  await measure(`DNS, ${type}`, async () => lookUp({ name: 'large.service.consul', type }))
+  await measure(`DNS, ${type}`, () => lookUp({ name: 'large.service.consul', type }))
 }
-await measure('DNS, reverse', async () => lookUp({ name: '1.0.0.10.in-addr.arpa', type: 'PTR' }))
+await measure('DNS, reverse', () => lookUp({ name: '1.0.0.10.in-addr.arpa', type: 'PTR' }))
 await measure('GET /v1/snapshot', () => request('GET', '/v1/snapshot'))
 await measure('GET /v1/snapshot?format=consul', () => request('GET', '/v1/snapshot?format=consul'))
 await measure('restore a snapshot', restoreSnapshot)

@@ -42,7 +42,10 @@ import { fieldsOf, writeValue, type Fields, type Value } from './value.ts'
 /** Slightly more than the usual chunk of our own snapshots. */
 const chunkBytes = 128 * 1024
 
-/** The result can be iterated more than once if `snapshot` can. Throws `snapshot.damaged`. */
+/**
+ * The result can be iterated more than once if `snapshot` can. Chunks are empty where Consul has no such records, so that
+ * each takes little time. Throws `snapshot.damaged`.
+ */
 export function inConsulFormat(snapshot: Iterable<Buffer>, datacenter: string): Iterable<Buffer> {
   return { [Symbol.iterator]: () => convert(snapshot, datacenter) }
 }
@@ -61,8 +64,7 @@ function* convert(snapshot: Iterable<Buffer>, datacenter: string): Generator<Buf
   })
   for (const chunk of snapshot) {
     reader.add(chunk)
-    const converted = writer.finish()
-    if (converted.length > 0) yield converted
+    yield writer.finish()
     writer = new Writer(chunkBytes)
   }
   reader.end()

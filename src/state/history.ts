@@ -11,6 +11,10 @@ export class History<Change extends { readonly index: number }> {
   /** Changes up to this index may be missing. */
   #forgotten = 0
 
+  get forgotten(): number {
+    return this.#forgotten
+  }
+
   /**
    * Adds a change. Call this in the order of indexes. `bytes` is the
    * memory that the history keeps alive for it.

@@ -13,10 +13,10 @@ import type {
   SetAutopilotCommand,
   SetMetadataCommand,
 } from './commands/command.ts'
-import type { KvTable } from './tables/kv-table.ts'
+import { inSteps } from './catalog/preparation.ts'
+import { prefixQuery } from './prefix-query.ts'
 import { withLock, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
 import type {
-  Answer,
   Followed,
   InstanceChange,
   ListQuery,
@@ -252,7 +252,7 @@ export class StateStore implements StateReader {
   }
 
   kvList(prefix: string): ListQuery<KvRecord> {
-    return this.#underPrefix(prefix, {
+    return prefixQuery(() => this.#tables.kv, prefix, {
       key: topics.kvPrefixTopic(prefix),
       run: (kv) => kv.list(prefix),
       pages: (kv) => kv.pages(prefix),
@@ -261,7 +261,7 @@ export class StateStore implements StateReader {
 
   kvKeys(prefix: string, separator: string): ListQuery<string> {
     const cut = { prefix, separator }
-    return this.#underPrefix(prefix, {
+    return prefixQuery(() => this.#tables.kv, prefix, {
       key: `kv-keys:${separator.length}:${separator}${prefix}`,
       run: (kv) => kv.keys(cut),
       pages: (kv) => kv.keyPages(cut),
@@ -278,7 +278,7 @@ export class StateStore implements StateReader {
 
   instances(service: string): Query<readonly ServiceInstance[]> {
     const all = this.#inCatalog(topics.instancesTopic(service), (catalog) => catalog.instances(service))
-    return { ...all, prepare: () => this.#tables.catalog.prepareInstances(service) }
+    return inSteps(all, () => this.#tables.catalog.prepareService(service, 'instances'))
   }
 
   node(name: string): Query<NodeWithServices | undefined> {
@@ -287,7 +287,7 @@ export class StateStore implements StateReader {
 
   nodesWithServices(): Query<readonly NodeWithServices[]> {
     const all = this.#inCatalog(topics.nodesWithServicesTopic, (catalog) => catalog.nodesWithServices())
-    return { ...all, prepare: () => this.#tables.catalog.prepareNodes() }
+    return inSteps(all, () => this.#tables.catalog.prepareNodes())
   }
 
   nodesWithChecks(): Query<readonly NodeWithChecks[]> {
@@ -304,7 +304,8 @@ export class StateStore implements StateReader {
   }
 
   serviceChecks(service: string): Query<readonly CheckRecord[]> {
-    return this.#inCatalog(topics.serviceChecksTopic(service), (catalog) => catalog.serviceChecks(service))
+    const all = this.#inCatalog(topics.serviceChecksTopic(service), (each) => each.serviceChecks(service))
+    return inSteps(all, () => this.#tables.catalog.prepareService(service, 'checks'))
   }
 
   checksInState(status: CheckStatus | 'any'): Query<readonly CheckRecord[]> {
@@ -414,36 +415,6 @@ export class StateStore implements StateReader {
   ): Followed<T> {
     const isQuiet = (index: number): boolean => index >= this.#origin && run().index <= index
     return { topics, after: (index) => after(index) ?? (isQuiet(index) ? [] : undefined) }
-  }
-
-  /** If the prefix has no keys, every change of any key counts. */
-  #underPrefix<T>(
-    prefix: string,
-    {
-      key,
-      run,
-      pages,
-    }: {
-      readonly key: string
-      readonly run: (kv: KvTable) => Answer<readonly T[]>
-      readonly pages: (kv: KvTable) => Iterable<readonly T[]> | undefined
-    },
-  ): ListQuery<T> {
-    const table = (): KvTable => this.#tables.kv
-    return {
-      key,
-      topics: [topics.kvPrefixTopic(prefix)],
-      get busyTopics() {
-        return table().hasAny(prefix) ? undefined : [topics.keysTopic]
-      },
-      run() {
-        const kv = table()
-        const answer = run(kv)
-        return kv.hasAny(prefix) ? answer : { index: Math.max(answer.index, kv.changedAt), value: [] }
-      },
-      prepare: () => table().prepare(prefix),
-      pages: () => pages(table()),
-    }
   }
 
   #setMetadata({ key, value }: SetMetadataCommand): CommandResult {

@@ -11,7 +11,9 @@ function filled(): Registry {
   const registry = new Registry()
   for (let at = 0; at < many; at += 1) {
     const node = aNode({ name: `node-${at >> 1}` })
-    registry.register({ node, service: aService({ id: `web-${at & 1}`, tags: [`v${at % 3}`] }) })
+    const service = aService({ id: `web-${at & 1}`, tags: [`v${at % 3}`] })
+    // Checks are sorted by their own ids, here against the order of their instances.
+    registry.register({ node, service, checks: [aCheck({ id: `check-${~at & 1}`, serviceId: service.id })] })
   }
   return registry
 }
@@ -87,10 +89,76 @@ test('all clients that wait for the list of nodes share it until something chang
 test('long lists are put together in steps, and only once', () => {
   const registry = filled()
   const { store } = registry
-  for (const query of [store.instances('web'), store.nodesWithServices()]) {
+  for (const query of [store.instances('web'), store.serviceChecks('web'), store.nodesWithServices()]) {
     expect([...(query.prepare?.() ?? [])].length, query.key).toBeGreaterThan(1)
     expect(query.prepare?.(), query.key).toBeUndefined()
     registry.deregister('node-0')
     expect(query.prepare?.(), query.key).toBeUndefined()
   }
+})
+
+const serviceLists = ({ store }: Registry) => [store.instances('web'), store.serviceChecks('web')]
+
+/** From the records of each node, without the lists of the service. */
+function expectedLists({ store }: Registry): unknown {
+  const nodes = store.nodesWithChecks().run().value
+  const isWeb = (name: string) => name.toLowerCase() === 'web'
+  const instances = nodes.flatMap(({ node, services, checks }) =>
+    services
+      .filter(({ name }) => isWeb(name))
+      .map((service) => {
+        const of = (id: string) => checks.filter(({ serviceId }) => serviceId === id)
+        return { node, service, checks: [...of(''), ...of(service.id)] }
+      }),
+  )
+  return [instances, nodes.flatMap(({ checks }) => checks.filter(({ serviceName }) => isWeb(serviceName)))]
+}
+
+test('lists contain what changed while they were put together', () => {
+  const { below } = seededRandom(21)
+  for (let round = 0; round < 5; round += 1) {
+    const registry = filled()
+    for (const query of serviceLists(registry)) {
+      for (const _ of query.prepare?.() ?? []) {
+        for (let change = 0; change < 15; change += 1) changeSomething(registry, below)
+      }
+    }
+    expect(serviceLists(registry).map((query) => query.run().value)).toEqual(expectedLists(registry))
+  }
+})
+
+/** More changes than the history keeps. */
+function keepBusy(registry: Registry): void {
+  for (let port = 1; port < 9_000; port += 1) {
+    registry.register({ node: aNode({ name: 'busy' }), service: aService({ id: 'db', name: 'db', port }) })
+  }
+}
+
+test('a list that the latest changes cannot update is put together in steps again', () => {
+  const registry = filled()
+  const lists = serviceLists(registry)
+  for (const query of lists) query.run()
+  keepBusy(registry)
+  expect(lists.map((query) => query.prepare?.())).toEqual([undefined, undefined])
+  registry.deregister('node-0')
+  for (const query of lists) expect([...(query.prepare?.() ?? [])].length, query.key).toBeGreaterThan(1)
+  expect(lists.map((query) => query.run().value)).toEqual(expectedLists(registry))
+})
+
+test('the steps end even if the catalog changes faster than the history can follow', () => {
+  const registry = filled()
+  const query = registry.store.instances('web')
+  let node = 0
+  for (const _ of query.prepare?.() ?? []) {
+    registry.deregister(`node-${node++}`)
+    keepBusy(registry)
+  }
+  expect(query.prepare?.()).toBeUndefined()
+  expect(serviceLists(registry).map((each) => each.run().value)).toEqual(expectedLists(registry))
+})
+
+test('a restored list is put together only once, although the catalog has not changed since', () => {
+  const query = restored(filled().store).instances('web')
+  expect([...(query.prepare?.() ?? [])].length).toBeGreaterThan(1)
+  expect(query.prepare?.()).toBeUndefined()
 })

@@ -33,7 +33,9 @@ async function* tar({ meta, state, nowMs }: ArchiveParts): AsyncGenerator<Buffer
   const hash = createHash('sha256')
   for (const chunk of state) {
     hash.update(chunk)
-    yield chunk
+    // Compression makes the others wait for a turn.
+    if (chunk.length === 0) await nextTurn()
+    else yield chunk
   }
   yield Buffer.alloc(paddingOf(Size))
   const sums = [

@@ -90,7 +90,7 @@ function inOwnTurn<T>(query: Query<T>, state: StateReader): Query<T> {
   const prepare = (): Iterable<unknown> | undefined => {
     const mustWait = isFirst && query.isReady?.() !== true
     isFirst = false
-    return mustWait ? [undefined] : undefined
+    return query.prepare?.() ?? (mustWait ? [undefined] : undefined)
   }
   return { ...query, prepare }
 }

@@ -74,7 +74,7 @@ function putEvent(record: KvRecord, before?: KvRecord): StreamEvent {
   return { name: 'put', data: `${kvText(record).slice(0, -1)},"Previous":${textOf(before)}}` }
 }
 
-export function watchInstances(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function watchInstances(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { state, datacenter } = context.registry
   const service = nameOf(call, 'service name')
   const wanted = healthyInstancesWanted(call.query)
@@ -84,6 +84,7 @@ export function watchInstances(context: RegistryContext, call: Call): Promise<Ap
     const json = wanted.keep(instance) ? instanceJson(instance, datacenter) : undefined
     return json && filter.keep(json) ? { name: 'put', data: JSON.stringify(json) } : undefined
   }
+  await inTurns(state.instances(service).prepare?.() ?? [])
   return follow<InstanceChange>(context, call, {
     changes: state.instanceChanges(service),
     present: (viewer) =>

@@ -1,11 +1,15 @@
 /** The registry of a server, read from its own state. */
 import type { Clock } from '../../base/clock.ts'
+import { Listeners } from '../../base/listeners.ts'
 import type { Query, StateReader, Topic } from '../../state/reader.ts'
-import type { LocalDirectory, AddressOwner } from './directory.ts'
+import { pending, type LocalDirectory, type AddressOwner, type Pending } from './directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
 
 /** While registrations keep changing, building the map of addresses may take this share of the time. */
 const shareMax = 0.05
+
+/** Changes when a long list is ready. */
+const preparedTopic = 'dns-prepared'
 
 export class StateDirectory implements LocalDirectory {
   readonly #state: StateReader
@@ -13,14 +17,17 @@ export class StateDirectory implements LocalDirectory {
   #addressOwners: ReadonlyMap<string, AddressOwner> = new Map()
   #isCurrent = false
   #notBeforeMs = 0
+  /** Keys of the queries whose lists are being put together. */
+  readonly #preparing = new Set<string>()
+  #waiting = new Listeners()
 
   constructor(state: StateReader, clock: Clock) {
     this.#state = state
     this.#clock = clock
   }
 
-  instances(service: string): ReturnType<StateReader['instances']> {
-    return this.#state.instances(service)
+  instances(service: string): ReturnType<LocalDirectory['instances']> {
+    return this.#whenPrepared(this.#state.instances(service))
   }
 
   node(name: string): ReturnType<StateReader['node']> {
@@ -42,7 +49,26 @@ export class StateDirectory implements LocalDirectory {
   }
 
   watch(topics: readonly Topic[], run: () => void): () => void {
-    return this.#state.watch(topics, run)
+    if (!topics.includes(preparedTopic)) return this.#state.watch(topics, run)
+    // Such an answer is not cached, and reads its other topics again anyway.
+    return this.#waiting.add(run)
+  }
+
+  /** A long list is put together in steps, so that other requests need not wait for it. */
+  #whenPrepared<T>(query: Query<T>): Query<T | Pending> {
+    const { key } = query
+    const steps = query.prepare?.()?.[Symbol.iterator]()
+    if (!steps) return query
+    const step = (): void => {
+      if (!steps.next().done) return this.#clock.soon(step)
+      this.#preparing.delete(key)
+      const waiting = this.#waiting
+      this.#waiting = new Listeners()
+      waiting.notify()
+    }
+    if (!this.#preparing.has(key)) this.#clock.soon(step)
+    this.#preparing.add(key)
+    return { key, topics: [preparedTopic], run: () => ({ index: 1, value: pending }) }
   }
 
   #findAddressOwners(): ReadonlyMap<string, AddressOwner> {

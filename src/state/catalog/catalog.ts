@@ -7,6 +7,7 @@ import type {
   SetCoordinatesCommand,
 } from '../commands/command.ts'
 import { Host, type Instance, type HostCopy } from './host.ts'
+import type { Progress } from './kept-list.ts'
 import { OrderedMap } from '../tables/ordered-map.ts'
 import { Preparation } from './preparation.ts'
 import type { Answer, NodeWithChecks, NodeWithServices, StateSizes } from '../reader.ts'
@@ -56,6 +57,7 @@ export class Catalog {
   /** Sessions end with the nodes and checks that they depend on. */
   readonly #sessions: SessionTable
   readonly #changes: Changes
+  readonly #progress: Progress
   readonly #nodesPreparation = new Preparation<Host>(nodesAtOnce, (host) => host.shown)
   /** The latest change of an instance. */
   #lastMark: InstanceMark | undefined
@@ -67,6 +69,9 @@ export class Catalog {
     this.#hash = hash
     this.#sessions = sessions
     this.#changes = changes
+    // A restored catalog has not applied any entry yet, but contains all changes that the history has forgotten.
+    const index = (): number => Math.max(this.#index, changes.instances.forgotten)
+    this.#progress = { index, changes: changes.instances }
   }
 
   sizes(): Omit<StateSizes, 'keys'> {
@@ -200,12 +205,12 @@ export class Catalog {
   }
 
   instances(service: string): readonly ServiceInstance[] {
-    return this.#groups.get(foldCase(service))?.shown(this.#index, this.#changes.instances) ?? []
+    return this.#groups.get(foldCase(service))?.instances() ?? []
   }
 
-  /** Steps after which `instances` is fast. */
-  prepareInstances(service: string): Iterable<unknown> | undefined {
-    return this.#groups.get(foldCase(service))?.prepare()
+  /** Steps after which `instances` or `serviceChecks` is fast. */
+  prepareService(service: string, list: 'instances' | 'checks'): Iterable<unknown> | undefined {
+    return this.#groups.get(foldCase(service))?.long?.[list].prepare()
   }
 
   /** Returns undefined if the service was removed from the node, or has another name now. */
@@ -221,25 +226,7 @@ export class Catalog {
   }
 
   serviceChecks(service: string): readonly CheckRecord[] {
-    const name = foldCase(service)
-    const instances = this.#groups.get(name)?.instances() ?? []
-    const found: CheckRecord[] = []
-    for (let at = 0; at < instances.length;) {
-      // Sorted by node, most of which have a single instance.
-      const { host, service } = instances[at] as Instance
-      const first = at
-      while (instances[at]?.host === host) at++
-      if (at - first === 1) {
-        for (const check of host.checksOf(service.id)) found.push(check)
-        continue
-      }
-      for (const check of host.checks()) {
-        // Nearly all of them have the same spelling.
-        const isWanted = check.serviceName === service.name || foldCase(check.serviceName) === name
-        if (isWanted && check.serviceId !== '') found.push(check)
-      }
-    }
-    return found
+    return this.#groups.get(foldCase(service))?.checks() ?? []
   }
 
   node(name: string): NodeWithServices | undefined {
@@ -366,7 +353,7 @@ export class Catalog {
   /** Also called when its group must know of new tags. */
   #joinGroup(instance: Instance, old?: ServiceRecord): void {
     const name = foldCase(instance.service.name)
-    const group = this.#groups.get(name) ?? new ServiceGroup(name)
+    const group = this.#groups.get(name) ?? new ServiceGroup(name, this.#progress)
     group.set(instance, old && foldCase(old.name) === name ? old : undefined)
     this.#groups.set(name, group)
   }

@@ -1,3 +1,10 @@
+import type { Query } from '../reader.ts'
+
+/** Adds steps to a query. They are not needed while its last answer is still valid. */
+export function inSteps<T>(query: Query<T>, steps: () => Iterable<unknown> | undefined): Query<T> {
+  return { ...query, prepare: () => (query.isReady?.() ? undefined : steps()) }
+}
+
 /** Puts the items of a long list together before it is read. What is created is kept by the items themselves. */
 export class Preparation<Item> {
   readonly #atOnce: number

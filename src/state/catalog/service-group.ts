@@ -1,38 +1,42 @@
 import type { InstanceMark } from '../changes.ts'
-import type { History } from '../history.ts'
 import type { Instance } from './host.ts'
-import { OrderedMap } from '../tables/ordered-map.ts'
-import { Preparation } from './preparation.ts'
-import type { ServiceInstance, ServiceRecord } from '../records.ts'
+import { KeptList, type ListSource, type Progress } from './kept-list.ts'
+import { endOfPrefix, OrderedMap } from '../tables/ordered-map.ts'
+import type { CheckRecord, ServiceInstance, ServiceRecord } from '../records.ts'
 import { TagCounts } from './tag-counts.ts'
 import { foldCase } from '../topics.ts'
 
 /** Shorter lists are built anew after each change, which takes less than a millisecond. */
 const longMin = 1_000
 
-/** A long list as it was after a log entry. */
-interface KeptList {
-  readonly index: number
-  readonly rows: readonly ServiceInstance[]
+interface LongLists {
+  readonly instances: KeptList<ServiceInstance>
+  readonly checks: KeptList<CheckRecord>
 }
 
 /** All instances of a service. Names that differ only in case belong to the same service. */
 export class ServiceGroup {
   /** In lower case. */
   readonly #name: string
+  readonly #progress: Progress
   /** Sorted by node, then by id. */
   readonly #instances = new OrderedMap<Instance>()
   /** Kept up to date for long lists only. */
   #tags: TagCounts | undefined
-  #kept: KeptList | undefined
-  readonly #preparation = new Preparation<Instance>(longMin, (instance) => instance.shown)
+  #long: LongLists | undefined
 
-  constructor(name: string) {
+  constructor(name: string, progress: Progress) {
     this.#name = name
+    this.#progress = progress
   }
 
   get size(): number {
     return this.#instances.size
+  }
+
+  /** Undefined if the service has few instances. */
+  get long(): LongLists | undefined {
+    return this.#long
   }
 
   /** Also called when the name or the tags of an instance changed. `old` is its former record in this group. */
@@ -52,53 +56,54 @@ export class ServiceGroup {
   #settle(): void {
     if (this.size < longMin) {
       this.#tags = undefined
-      this.#kept = undefined
-    } else this.#tags ??= this.#countTags()
-  }
-
-  instances(): Instance[] {
-    return this.#instances.valuesArray()
-  }
-
-  /**
-   * The instances as readers see them after the log entry `index`. For a long list, only what has changed since the last
-   * call is looked at.
-   */
-  shown(index: number, changes: History<InstanceMark>): readonly ServiceInstance[] {
-    if (this.size < longMin) return this.instances().map((instance) => instance.shown)
-    const marks =
-      this.#kept && changes.after(this.#kept.index, ({ service }) => foldCase(service) === this.#name)
-    const rows =
-      this.#kept && marks
-        ? this.#updated(this.#kept.rows, marks)
-        : this.instances().map((instance) => instance.shown)
-    this.#kept = { index, rows }
-    return rows
-  }
-
-  /** Steps after which `shown` is fast, if it is not yet. */
-  prepare(): Iterable<unknown> | undefined {
-    return this.#preparation.steps(this.size, () => this.instances())
-  }
-
-  #updated(rows: readonly ServiceInstance[], marks: readonly InstanceMark[]): readonly ServiceInstance[] {
-    const updated = rows.slice()
-    let length = 0
-    let next = 0
-    const copyTo = (end: number): void => {
-      while (next < end) updated[length++] = rows[next++] as ServiceInstance
+      this.#long = undefined
+      return
     }
-    for (const slot of [...new Set(marks.map(slotOf))].toSorted()) {
-      const at = placeOf(slot, rows)
-      copyTo(at)
-      const old = rows[at]
-      if (old && slotOf(old.service) === slot) next++
-      const instance = this.#instances.get(slot)
-      if (instance) updated[length++] = instance.shown
+    this.#tags ??= this.#countTags()
+    this.#long ??= {
+      instances: new KeptList(this.#instanceSource(), this.#progress),
+      checks: new KeptList(this.#checkSource(), this.#progress),
     }
-    copyTo(rows.length)
-    updated.length = length
-    return updated
+  }
+
+  /** The instances as readers see them. */
+  instances(): readonly ServiceInstance[] {
+    return this.#long?.instances.rows() ?? this.#instances.valuesArray().map((instance) => instance.shown)
+  }
+
+  /** The checks of the instances, without those of their nodes. Sorted by node, then by id. */
+  checks(): readonly CheckRecord[] {
+    return this.#long?.checks.rows() ?? [...checksByNode(this.#instances.valuesArray())].flat()
+  }
+
+  #instanceSource(): ListSource<ServiceInstance> {
+    const instances = this.#instances
+    return {
+      *all() {
+        for (const instance of instances.clone().values()) yield [instance.shown]
+      },
+      rowsIn(slot) {
+        const instance = instances.get(slot)
+        return instance ? [instance.shown] : []
+      },
+      slotOf: ({ service }) => slotOf(service),
+      changedBy: (mark) => (this.#isOwn(mark) ? slotOf(mark) : undefined),
+    }
+  }
+
+  /** All checks on a node share a slot, because they are not in the order of their instances. */
+  #checkSource(): ListSource<CheckRecord> {
+    const instances = this.#instances
+    return {
+      all: () => checksByNode(instances.clone().values()),
+      rowsIn: (slot) => checksOf(instances.getRange(slot, endOfPrefix(slot)).map(([, instance]) => instance)),
+      slotOf: nodeSlotOf,
+      changedBy: (mark) => (this.#isOwn(mark) ? nodeSlotOf(mark) : undefined),
+    }
+  }
+
+  #isOwn({ service }: InstanceMark): boolean {
+    return foldCase(service) === this.#name
   }
 
   /** Usually contains a single name. The tags are sorted. */
@@ -107,21 +112,32 @@ export class ServiceGroup {
   }
 
   #countTags(): TagCounts {
-    return new TagCounts(this.instances().map(({ service }) => service))
+    return new TagCounts(this.#instances.valuesArray().map(({ service }) => service))
   }
 }
 
-function slotOf({ node, id }: Pick<ServiceRecord, 'node' | 'id'>): string {
-  return `${foldCase(node)}\0${id}`
+function nodeSlotOf({ node }: Pick<ServiceRecord, 'node'>): string {
+  return `${foldCase(node)}\0`
 }
 
-/** The first position whose instance does not come before the slot. */
-function placeOf(slot: string, rows: readonly ServiceInstance[]): number {
-  let [from, to] = [0, rows.length]
-  while (from < to) {
-    const middle = (from + to) >> 1
-    if (slotOf((rows[middle] as ServiceInstance).service) < slot) from = middle + 1
-    else to = middle
+function slotOf(instance: Pick<ServiceRecord, 'node' | 'id'>): string {
+  return nodeSlotOf(instance) + instance.id
+}
+
+function* checksByNode(instances: Iterable<Instance>): Generator<readonly CheckRecord[]> {
+  let onNode: Instance[] = []
+  for (const instance of instances) {
+    if (onNode[0] && onNode[0].host !== instance.host) {
+      yield checksOf(onNode)
+      onNode = []
+    }
+    onNode.push(instance)
   }
-  return from
+  yield checksOf(onNode)
+}
+
+/** For instances on the same node. */
+function checksOf(instances: readonly Instance[]): readonly CheckRecord[] {
+  const checks = instances.flatMap(({ host, service }) => host.checksOf(service.id))
+  return instances.length > 1 ? checks.toSorted((a, b) => (a.id < b.id ? -1 : 1)) : checks
 }
