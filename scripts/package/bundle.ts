@@ -10,7 +10,7 @@ import { pageLibraries, readOwnPage } from '../../src/api/http/own-page.ts'
 
 const root = join(import.meta.dirname, '../..')
 
-/** Modules that read files of the project, and their replacements. */
+/** Modules that read files of the project or need others that packages leave out, and their replacements. */
 const replacements: Readonly<Record<string, (code: string) => string>> = {
   'src/agent/version.ts': (code) =>
     code.replace(/readFileSync\(new URL\('(.+)', import\.meta\.url\), 'utf8'\)/, () => {
@@ -27,6 +27,9 @@ const replacements: Readonly<Record<string, (code: string) => string>> = {
   },
   // The file in the package is one level below its root.
   'src/cli/commands/completion.ts': (code) => code.replace('../../../bin', '../bin'),
+  // Without its optional native part, it would drop a byte-order mark at the start of long texts.
+  'node_modules/msgpackr/unpack.js': (code) =>
+    code.replace('new TextDecoder()', "new TextDecoder('utf-8', { ignoreBOM: true })"),
   'node_modules/classic-level/binding.js': () =>
     `module.exports = require(${JSON.stringify(join(import.meta.dirname, 'addon.ts'))}).default`,
 }

@@ -3,8 +3,9 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { bundle } from '../../scripts/package/bundle.ts'
+import { AgentProcess } from '../support/agent-process.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-bundle-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -24,4 +25,16 @@ test('it does not load fetch and WebSocket of Node.js along with node:http', () 
   expect(stderr).toContain('127.0.0.1:1')
   expect(stdout).toMatch(/^NativeModule http$/m)
   expect(stdout).not.toContain('undici')
+})
+
+test('a long text keeps the byte-order mark at its start, as when the sources run', async () => {
+  const agent = new AgentProcess('127.0.231.1', 'bundled', ['-dev'])
+  agent.program = join(folder, 'proconsul')
+  writeFileSync(agent.program, `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"\n`, { mode: 0o755 })
+  onTestFinished(async () => void (await agent.kill()))
+  await agent.start()
+  // As a health endpoint written in .NET may answer.
+  const Output = `\ufeff${'healthy '.repeat(20)}`
+  await agent.put('/v1/catalog/register', { Node: 'db', Address: '10.0.0.1', Check: { Name: 'up', Output } })
+  expect(await agent.get('/v1/health/node/db')).toMatchObject([{ Output }])
 })
