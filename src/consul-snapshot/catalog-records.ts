@@ -49,16 +49,19 @@ export const node = record<Omit<NodeRecord, NotStored>>({
   ...stamps,
 })
 
+/** Consul accepts negative ports, which some frameworks send for none. */
+const port: Codec<number> = { ...number, read: (value) => Math.max(0, number.read(value)) }
+
 export const service = record<Omit<ServiceRecord, NotStored | 'node'>>({
   id: ['ID', text],
   name: ['Service', text],
   kind: ['Kind', text],
   tags: ['Tags', texts],
   address: ['Address', text],
-  port: ['Port', number],
+  port: ['Port', port],
   taggedAddresses: [
     'TaggedAddresses',
-    orNil(dictionary(record<ServiceAddress>({ address: ['Address', text], port: ['Port', number] }))),
+    orNil(dictionary(record<ServiceAddress>({ address: ['Address', text], port: ['Port', port] }))),
   ],
   meta: ['Meta', labels],
   weights: [

@@ -6,6 +6,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { openArchive } from '../../src/api/archive/read-archive.ts'
 import { Writer } from '../../src/base/msgpack/writer.ts'
 import { Conversion, isConsulSnapshot, type Omission } from '../../src/consul-snapshot/index.ts'
+import { writeValue, type Fields } from '../../src/consul-snapshot/value.ts'
 import { StateStore } from '../../src/state/index.ts'
 
 const samples = join(import.meta.dirname, '../releases/consul')
@@ -69,17 +70,13 @@ describe.each(['1.8.7', '1.21.4'])('a snapshot of Consul %s', (release) => {
 })
 
 /** The header, then one record. */
-function stateWith(type: number, fields: Readonly<Record<string, string>>): Buffer {
+function stateWith(type: number, fields: Fields): Buffer {
   const writer = new Writer()
   writer.map(1)
   writer.text('LastIndex')
   writer.unsigned(7)
   writer.byte(type)
-  writer.map(Object.keys(fields).length)
-  for (const [name, value] of Object.entries(fields)) {
-    writer.text(name)
-    writer.text(value)
-  }
+  writeValue(writer, fields)
   return writer.finish()
 }
 
@@ -96,4 +93,17 @@ test('a token with rules of its own gets a policy in which every name is a prefi
   expect(store.access.all('tokens').run().value).toMatchObject([
     { accessorId: 'one', policies: [policy?.id] },
   ])
+})
+
+test('a service with a negative port, which Consul accepts, is restored without a port', () => {
+  const Service = {
+    ID: 'web',
+    Service: 'web',
+    Port: -1,
+    TaggedAddresses: { lan: { Address: 'a', Port: -1 } },
+  }
+  const [instance] = restored(stateWith(0, { Node: 'n1', Address: '10.0.0.1', Service }))
+    .instances('web')
+    .run().value
+  expect(instance?.service).toMatchObject({ port: 0, taggedAddresses: { lan: { address: 'a', port: 0 } } })
 })
