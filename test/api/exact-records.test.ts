@@ -4,6 +4,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { exactHeader } from '../../src/ports/route.ts'
 import { StateStore } from '../../src/state/index.ts'
+import { tokens } from '../support/access-control.ts'
 import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'
 
 type Json = Readonly<Record<string, unknown>>
@@ -126,4 +127,20 @@ test('a restored snapshot has the same records and the same bytes', async () => 
   restoring.finish(world.registry.state.applied)
   expect(Buffer.concat([...copy.snapshot()])).toEqual(Buffer.concat(chunks))
   expect(copy.node('n1').run()).toEqual(world.registry.state.node('n1').run())
+})
+
+test('a token for a service cannot change the locality of its node', async () => {
+  const service = 'service "web" { policy = "write" }'
+  const { access } = tokens({ service, agent: `${service} node "n1" { policy = "write" }` })
+  const { api, registry } = registryWorld({}, access)
+  await registry.write({ type: 'raise-format-level', level: newestLevel })
+  const statusOf = async (token: string, Zone: string): Promise<number> => {
+    const body = { Node: 'n1', Address: '10.0.0.1', Locality: { Zone }, Service: { Service: 'web' } }
+    const asked = { body, headers: { ...headers, 'x-consul-token': token } }
+    return (await ask(api, 'PUT /v1/catalog/register', asked)).status
+  }
+  expect(await statusOf('agent', 'a')).toBe(200)
+  expect(await statusOf('service', 'a')).toBe(200)
+  expect(await statusOf('service', 'b')).toBe(403)
+  expect(await statusOf('agent', 'b')).toBe(200)
 })

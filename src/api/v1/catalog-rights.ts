@@ -24,7 +24,7 @@ export function requireRegistration(rights: Rights, state: StateReader, asked: R
 }
 
 function isUnchanged(
-  { id, name, address, taggedAddresses, meta }: NodeData,
+  { id, name, address, taggedAddresses, meta, asSent }: NodeData,
   { node }: NodeWithServices,
 ): boolean {
   return (
@@ -32,7 +32,9 @@ function isUnchanged(
     name === node.name &&
     address === node.address &&
     sameContent(taggedAddresses ?? {}, node.taggedAddresses ?? {}) &&
-    sameContent(meta ?? {}, node.meta ?? {})
+    sameContent(meta ?? {}, node.meta ?? {}) &&
+    // Only agents of Consul can send it.
+    (asSent === undefined || asSent === node.asSent)
   )
 }
 

@@ -105,8 +105,10 @@ export function register(context: RegistryContext, { request, rights }: Call): P
     service: service && serviceOf(service),
     checks: (single ? [...several, single] : several).map((check) => checkOfNode(check, node.name)),
   }
-  requireRegistration(rights, context.registry.state, registration)
-  return write(context, withAsSent(registration, body, context.registry.state.formatLevel))
+  const { state } = context.registry
+  const command = withAsSent(registration, body, state.formatLevel)
+  requireRegistration(rights, state, command)
+  return write(context, command)
 }
 
 /** Until the cluster has the format level for it, agents of Consul register again what differs. */
