@@ -31,7 +31,9 @@ test('a long text keeps the byte-order mark at its start, as when the sources ru
   const agent = new AgentProcess('127.0.231.1', 'bundled', ['-dev'])
   agent.program = join(folder, 'proconsul')
   writeFileSync(agent.program, `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"\n`, { mode: 0o755 })
-  onTestFinished(async () => void (await agent.kill()))
+  onTestFinished(async () => {
+    await agent.kill()
+  })
   await agent.start()
   // As a health endpoint written in .NET may answer.
   const Output = `\ufeff${'healthy '.repeat(20)}`
