@@ -17,7 +17,7 @@ import { seededRandom } from '../src/base/random.ts'
 import { serviceOf } from '../src/consul-json/service.ts'
 import { replyOf } from '../src/ports/request.ts'
 import { plainText } from '../src/rpc/credentials.ts'
-import { type BenchAgent, BenchCluster } from './clusters.ts'
+import { BenchCluster } from './clusters.ts'
 import { processorTime } from './processor-time.ts'
 import { products } from './products.ts'
 
@@ -61,16 +61,13 @@ async function measure(
 }
 
 async function throughOneAgent(cluster: BenchCluster): Promise<void> {
-  const client = cluster.agents[3] as BenchAgent
+  const client = await cluster.client()
   const register = async (number: number): Promise<void> => {
     const body = JSON.stringify({ ID: `burst-${number}`, Name: 'burst', Port: 1 + number, Tags: ['v1'] })
     const { status } = await client.api.request('PUT', '/v1/agent/service/register', { body })
     if (status !== 200) throw new Error(`a registration got status ${status}`)
   }
   const burst = { service: 'burst', count: services }
-  const isReady = async (): Promise<boolean> =>
-    (await client.api.request('GET', '/v1/catalog/service/consul')).body.includes('consul')
-  while (!(await isReady().catch(() => false))) await sleep(50)
   const all = Array.from({ length: services }, (_, number) => number)
   const run = (): Promise<unknown> => Promise.all(all.map(register))
   await measure(cluster, `${services} services, one client agent`, { ...burst, run })

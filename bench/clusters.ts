@@ -67,6 +67,15 @@ export class BenchCluster {
     return this.servers.find((server) => server !== leader) as BenchAgent
   }
 
+  /** The first client agent, once it reaches the servers. */
+  async client(): Promise<BenchAgent> {
+    const client = this.agents[3] as BenchAgent
+    const isReady = async (): Promise<boolean> =>
+      (await client.api.request('GET', '/v1/catalog/service/consul')).body.includes('"ServiceName"')
+    while (!(await isReady().catch(() => false))) await sleep(50)
+    return client
+  }
+
   kill(agent: BenchAgent): Promise<void> {
     const { process } = agent
     agent.process = undefined

@@ -39,12 +39,12 @@ const median = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN
 
 interface Run extends Load {
-  /** Of all servers, per request. It depends less on what else the machine does than the rate. */
+  /** Of all agents, per request. It depends less on what else the machine does than the rate. */
   readonly processorUs: number
 }
 
-const processorSeconds = ({ servers }: BenchCluster): number =>
-  servers.reduce((sum, { process }) => sum + processorTime(process?.pid ?? 0), 0)
+const processorSeconds = ({ agents }: BenchCluster): number =>
+  agents.reduce((sum, { process }) => sum + processorTime(process?.pid ?? 0), 0)
 
 /** Products take turns, so that changes in the speed of the machine affect them equally. */
 async function measure(scenario: Scenario, clusters: readonly BenchCluster[]): Promise<void> {
@@ -54,8 +54,8 @@ async function measure(scenario: Scenario, clusters: readonly BenchCluster[]): P
       const { script, path = '/' } =
         cluster.product.name === 'etcd' ? { script: scenario.etcdScript } : scenario
       if (script === undefined && path === '/') continue
-      const { url } = await (scenario.at === 'leader' ? cluster.leader() : cluster.follower())
-      const request = { url: url + path, connections: 64, ...(script && { script }) }
+      const { url } = await cluster[scenario.at]()
+      const request = { url: url + path, connections: scenario.connections ?? 64, ...(script && { script }) }
       const before = processorSeconds(cluster)
       const run = await load({ ...request, seconds: round < 0 ? warmUpSeconds : seconds })
       const used = processorSeconds(cluster) - before
@@ -86,12 +86,15 @@ const comparisons: Readonly<Record<string, () => readonly Product[]>> = {
 }
 const comparison = process.argv.find((argument) => argument in comparisons) ?? ''
 const compared = (comparisons[comparison] ?? products)()
-const clusters = compared.map((product, at) => new BenchCluster(product, 41 + at))
+const needsClient = scenarios.some(({ name, at }) => at === 'client' && chosen(name))
+const clusters = compared.map(
+  (product, at) => new BenchCluster(product, 41 + at, needsClient && product.name !== 'etcd' ? 1 : 0),
+)
 try {
   for (const cluster of clusters) await cluster.start()
   for (const cluster of clusters) await prepare(cluster)
   const titles = ['work', ...clusters.map(({ product }) => product.name)]
-  console.log('Requests per second, the slowest 1 %, and the processor time of all servers per request.')
+  console.log('Requests per second, the slowest 1 %, and the processor time of all agents per request.')
   console.log(
     `Bold: how many times as fast we are.\n\n| ${titles.join(' | ')} |\n|${titles.map(() => '---').join('|')}|`,
   )

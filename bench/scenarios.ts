@@ -2,7 +2,9 @@ import type { BenchCluster } from './clusters.ts'
 
 export interface Scenario {
   readonly name: string
-  readonly at: 'leader' | 'follower'
+  readonly at: 'leader' | 'follower' | 'client'
+  /** 64 unless given. */
+  readonly connections?: number
   /** A path of Consul's API, or a wrk script in this folder. */
   readonly path?: string
   readonly script?: string
@@ -13,6 +15,13 @@ export interface Scenario {
 export const scenarios: readonly Scenario[] = [
   { name: 'put, leader', at: 'leader', script: 'put.lua', etcdScript: 'etcd-put.lua' },
   { name: 'put, follower', at: 'follower', script: 'put.lua', etcdScript: 'etcd-put.lua' },
+  {
+    name: 'put, one connection',
+    at: 'leader',
+    connections: 1,
+    script: 'put.lua',
+    etcdScript: 'etcd-put.lua',
+  },
   { name: 'get default, leader', at: 'leader', path: '/v1/kv/read', etcdScript: 'etcd-get.lua' },
   { name: 'get default, follower', at: 'follower', path: '/v1/kv/read', etcdScript: 'etcd-get.lua' },
   { name: 'get stale, follower', at: 'follower', path: '/v1/kv/read?stale' },
@@ -22,6 +31,7 @@ export const scenarios: readonly Scenario[] = [
   { name: 'catalog services, 1000 services', at: 'leader', path: '/v1/catalog/services' },
   { name: 'register', at: 'leader', script: 'register.lua' },
   { name: 'register with a check', at: 'leader', script: 'register-check.lua' },
+  { name: 'register through a client agent', at: 'client', script: 'register.lua' },
 ]
 
 /** One key of 128 bytes. In a catalog also services with 10 and 50 instances, and 1,000 services. */
