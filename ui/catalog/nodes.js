@@ -4,7 +4,7 @@ import { countChecks } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
 import { inWords, mark, reason } from '../parts/health.js'
 import { heading } from '../parts/heading.js'
-import { say, verbatim } from '../parts/language.js'
+import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { newestRelease, releaseOf } from './releases.js'
 import { alive, statusOf, worstChecksFirst } from './causes.js'
@@ -29,7 +29,7 @@ export function nodeList(page, cluster) {
       const all = nodes.value
       const newest = newestRelease(all.map(({ tags }) => tags))
       return [
-        heading([say('nodes'), ' ', h('small', nodes.known && all.length)], listing.field()),
+        heading([say('nodes'), ' ', h('small', nodes.known && written(all.length))], listing.field()),
         nodes.known &&
           listing.rows(all, {
             nameOf: ({ name }) => name,

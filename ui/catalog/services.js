@@ -4,7 +4,7 @@ import { countsOf, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
 import { health, mark } from '../parts/health.js'
 import { heading } from '../parts/heading.js'
-import { say, verbatim } from '../parts/language.js'
+import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { tagList, tagsAtOnce } from './tags.js'
@@ -30,7 +30,7 @@ export function serviceList(page) {
       const all = services.value ?? []
       const found = search.for(listing.words)
       return [
-        heading([say('services'), ' ', h('small', services.known && all.length)], listing.field()),
+        heading([say('services'), ' ', h('small', services.known && written(all.length))], listing.field()),
         services.known &&
           listing.rows(all, {
             nameOf: ({ Name }) => Name,

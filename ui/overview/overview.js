@@ -5,7 +5,7 @@ import { countsOf, tally, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
 import { SteadyRows } from '../parts/focus.js'
 import { bar, inWords, mark } from '../parts/health.js'
-import { list, say, sentence, verbatim } from '../parts/language.js'
+import { list, say, sentence, verbatim, written } from '../parts/language.js'
 import { Live } from '../parts/live.js'
 import { Chronicle } from './chronicle.js'
 import { conditionsOf } from './conditions.js'
@@ -139,5 +139,5 @@ function tiles({ nodes, services, causes }) {
 /** @param {{ name: string, href: string, counts: Counts }} about @param {Child} caption */
 function tile({ name, href, counts }, caption) {
   const total = counts.passing + counts.warning + counts.critical
-  return h('a.tile', { href }, h('span', name), h('strong', total), bar(counts), h('small', caption))
+  return h('a.tile', { href }, h('span', name), h('strong', written(total)), bar(counts), h('small', caption))
 }

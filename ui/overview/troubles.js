@@ -52,7 +52,7 @@ function row(cause, all) {
         { class: status },
         isNode
           ? affected > 0 && say('affectsServices', { count: affected })
-          : say('ofInstances', { count: affected, all }),
+          : say('ofInstances', { affected, count: all }),
       ),
       h('span.why', reasonOf(cause)),
     ),

@@ -72,8 +72,8 @@ function patternOf(id, count) {
   return (plural.select(Number(count)) === 'one' && found.one) || found.other
 }
 
-/** @param {string | number | undefined} value */
-const written = (value) => (typeof value === 'number' ? numbers.format(value) : (value ?? ''))
+/** Numbers get the reader's separators. @param {string | number | undefined} value */
+export const written = (value) => (typeof value === 'number' ? numbers.format(value) : (value ?? ''))
 
 /**
  * A name or text that somebody chose. Browsers do not translate it, and its direction does not affect what is around

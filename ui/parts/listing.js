@@ -3,7 +3,7 @@ import { statuses, tally } from './counts.js'
 import { h } from './dom.js'
 import { SteadyRows, focusIn } from './focus.js'
 import { mark } from './health.js'
-import { say, sentence } from './language.js'
+import { say, sentence, written } from './language.js'
 
 /**
  * @import { Status } from '../answers.d.ts'
@@ -151,7 +151,7 @@ export class Listing {
           mark(status, ''),
           say(status),
           ' ',
-          h('small', counts[status]),
+          h('small', written(counts[status])),
         ),
       ),
       canSort &&

@@ -82,7 +82,7 @@ export const texts = {
 
   onlyByNode: { one: '{count} only because of its node', other: '{count} only because of their nodes' },
   affectsServices: { one: '{count} service', other: '{count} services' },
-  ofInstances: { one: '{count} of {all} instances', other: '{count} of {all} instances' },
+  ofInstances: { one: '{affected} of {count} instance', other: '{affected} of {count} instances' },
   moreNodes: { one: '{count} more node', other: '{count} more nodes' },
   moreServices: { one: '{count} more service', other: '{count} more services' },
   hasJoined: '{name} has joined',
@@ -119,7 +119,7 @@ export const texts = {
   termSince: 'Term {term}: since {from}',
 
   // Services and nodes
-  searchServices: 'Search names and tags',
+  searchServices: 'Search services',
   searchInstances: 'Search instances',
   noServices: 'No services are registered yet. Register a service with the agent on its host:',
   noInstances: 'No instance of {name} is registered. Register one with the agent on its host:',

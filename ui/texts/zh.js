@@ -75,7 +75,7 @@ export const texts = {
 
   onlyByNode: '其中 {count} 个仅由节点故障引起',
   affectsServices: '影响 {count} 个服务',
-  ofInstances: '{all} 个实例中的 {count} 个',
+  ofInstances: '{count} 个实例中的 {affected} 个',
   moreNodes: '还有 {count} 个节点',
   moreServices: '还有 {count} 个服务',
   hasJoined: '{name} 已加入集群',
@@ -106,7 +106,7 @@ export const texts = {
   termSince: '任期 {term}：自 {from} 起',
 
   // Services and nodes
-  searchServices: '搜索名称和标签',
+  searchServices: '搜索服务',
   searchInstances: '搜索实例',
   noServices: '尚未注册任何服务。请通过服务所在主机上的代理注册：',
   noInstances: '{name} 没有已注册的实例。请通过实例所在主机上的代理注册：',
