@@ -112,11 +112,11 @@ export class Administrator {
     attempt()
   }
 
+  /** Attempts may overlap. None removes the new server again, because then the next loss of data would cost the majority. */
   async #exchange(leader: RaftServer, lost: ServerId, id: ServerId): Promise<void> {
-    const others = leader
-      .status()
-      .configuration.servers.filter((server) => server.id !== lost && server.id !== id)
-    await leader.changeConfiguration({ servers: others })
+    const { servers } = leader.status().configuration
+    const others = servers.filter((server) => server.id !== lost && server.id !== id)
+    if (servers.some((server) => server.id === lost)) await leader.changeConfiguration({ servers: others })
     await leader.changeConfiguration({ servers: [...others, { id, address: `${id}:8300`, voter: true }] })
   }
 }
