@@ -18,7 +18,6 @@ import { serviceOf } from '../src/consul-json/service.ts'
 import { replyOf } from '../src/ports/request.ts'
 import { plainText } from '../src/rpc/credentials.ts'
 import { BenchCluster } from './clusters.ts'
-import { processorTime } from './processor-time.ts'
 import { products } from './products.ts'
 
 const option = (name: string, usual: number): number => {
@@ -50,14 +49,12 @@ async function measure(
   what: string,
   { service, count, run }: { readonly service: string; readonly count: number; readonly run: () => unknown },
 ): Promise<void> {
-  const cpu = (): number =>
-    cluster.agents.reduce((sum, { process }) => sum + (process?.pid ? processorTime(process.pid) : 0), 0)
   await cluster.leader()
-  const cpuBefore = cpu()
+  const cpuBefore = cluster.processorSeconds()
   const there = untilThere(cluster, service, count)
   await Promise.all([there, run()])
   const cells = [cluster.product.name, what, `${((await there) / 1_000).toFixed(2)} s`]
-  console.log(`| ${[...cells, `${(cpu() - cpuBefore).toFixed(1)} s`].join(' | ')} |`)
+  console.log(`| ${[...cells, `${(cluster.processorSeconds() - cpuBefore).toFixed(1)} s`].join(' | ')} |`)
 }
 
 async function throughOneAgent(cluster: BenchCluster): Promise<void> {

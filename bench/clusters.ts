@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiClient } from '../src/api/client/client.ts'
+import { processorTime } from './processor-time.ts'
 import type { Product } from './products.ts'
 
 /** The machine may be busy. */
@@ -74,6 +75,11 @@ export class BenchCluster {
       (await client.api.request('GET', '/v1/catalog/service/consul')).body.includes('"ServiceName"')
     while (!(await isReady().catch(() => false))) await sleep(50)
     return client
+  }
+
+  /** Of all agents that run. */
+  processorSeconds(): number {
+    return this.agents.reduce((sum, { process }) => sum + (process?.pid ? processorTime(process.pid) : 0), 0)
   }
 
   kill(agent: BenchAgent): Promise<void> {

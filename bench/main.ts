@@ -6,21 +6,13 @@
  *     npm run bench -- put get            scenarios whose names contain one of the words; also dns, failover
  *     npm run bench -- --encryption       ours with a gossip key beside ours without
  *     npm run bench -- --access-control   ours with access control beside ours without
- *     npm run bench -- --key-versions     ours beside ours without earlier versions of keys
  *     npm run bench -- --seconds=10 --rounds=3 --warm-up=10 --kills=20
  */
 import { BenchCluster } from './clusters.ts'
 import { measureDns } from './dns.ts'
 import { failover } from './failover.ts'
 import { load, type Load } from './load.ts'
-import { processorTime } from './processor-time.ts'
-import {
-  products,
-  withAndWithoutAccessControl,
-  withAndWithoutKey,
-  withAndWithoutKeyVersions,
-  type Product,
-} from './products.ts'
+import { products, withAndWithoutAccessControl, withAndWithoutKey, type Product } from './products.ts'
 import { prepare, scenarios, type Scenario } from './scenarios.ts'
 
 const option = (name: string, usual: number): number => {
@@ -43,9 +35,6 @@ interface Run extends Load {
   readonly processorUs: number
 }
 
-const processorSeconds = ({ agents }: BenchCluster): number =>
-  agents.reduce((sum, { process }) => sum + processorTime(process?.pid ?? 0), 0)
-
 /** Products take turns, so that changes in the speed of the machine affect them equally. */
 async function measure(scenario: Scenario, clusters: readonly BenchCluster[]): Promise<void> {
   const runs = clusters.map((): Run[] => [])
@@ -56,9 +45,9 @@ async function measure(scenario: Scenario, clusters: readonly BenchCluster[]): P
       if (script === undefined && path === '/') continue
       const { url } = await cluster[scenario.at]()
       const request = { url: url + path, connections: scenario.connections ?? 64, ...(script && { script }) }
-      const before = processorSeconds(cluster)
+      const before = cluster.processorSeconds()
       const run = await load({ ...request, seconds: round < 0 ? warmUpSeconds : seconds })
-      const used = processorSeconds(cluster) - before
+      const used = cluster.processorSeconds() - before
       if (round < 0) continue
       runs[which]?.push({ ...run, processorUs: (1e6 * used) / (run.perSecond * seconds) })
     }
@@ -82,7 +71,6 @@ async function measure(scenario: Scenario, clusters: readonly BenchCluster[]): P
 const comparisons: Readonly<Record<string, () => readonly Product[]>> = {
   '--encryption': withAndWithoutKey,
   '--access-control': withAndWithoutAccessControl,
-  '--key-versions': withAndWithoutKeyVersions,
 }
 const comparison = process.argv.find((argument) => argument in comparisons) ?? ''
 const compared = (comparisons[comparison] ?? products)()

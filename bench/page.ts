@@ -1,6 +1,6 @@
 /**
  * Measures how soon the web UI shows a change of a registry with 1,500 services and 6,000 instances, and how long the
- * page and the server work for it. Needs Chromium on PATH.
+ * page and the server work for it; also how soon the first services appear, and how long typing takes. Needs Chromium on PATH.
  *
  *     node scripts/run.mjs bench/page.ts [--changes=10]
  */
@@ -103,13 +103,38 @@ async function delay(page: Page, view: string, round: number): Promise<number> {
 const inWords = (delays: readonly number[]): string =>
   `${median(delays)} ms, at most ${Math.max(...delays).toFixed(0)} ms`
 
-async function measure(page: Page, view: string, pid: number): Promise<void> {
+/** The result tells for how many milliseconds the page has used the processor. */
+async function workOf(page: Page): Promise<() => Promise<number>> {
   const devtools = await page.context().newCDPSession(page)
   await devtools.send('Performance.enable', { timeDomain: 'threadTicks' })
-  const worked = async (): Promise<number> => {
+  return async () => {
     const { metrics } = await devtools.send('Performance.getMetrics')
     return 1_000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? NaN)
   }
+}
+
+/** Records the time from each key until the frame after the one that shows its result. */
+const timeKeys = `window.lags = []
+addEventListener('keydown', ({ timeStamp }) =>
+  requestAnimationFrame(() => requestAnimationFrame(() => lags.push(performance.now() - timeStamp))))`
+
+/** Opens the list of services with an empty cache, and searches it. */
+async function measureArrival(page: Page): Promise<void> {
+  const worked = await workOf(page)
+  const beganMs = performance.now()
+  await page.goto(`http://${host}:8500/ui/services`)
+  await page.locator('.rows li').first().waitFor()
+  const [tookMs, workMs] = [performance.now() - beganMs, await worked()]
+  console.log(
+    `First services after ${tookMs.toFixed(0)} ms, with ${workMs.toFixed(0)} ms of work in the page`,
+  )
+  await page.evaluate(timeKeys)
+  await page.locator('.search').pressSequentially('production service-1234', { delay: 120 })
+  console.log(`From a typed letter to its result: ${inWords(await page.evaluate<number[]>('lags'))}\n`)
+}
+
+async function measure(page: Page, view: string, pid: number): Promise<void> {
+  const worked = await workOf(page)
   await page.goto(`http://${host}:8500/ui/${view}`)
   await page.getByRole('heading', { level: 1 }).waitFor()
   const [delays, ofPage, ofServer, busy]: [number[], number[], number[], number[]] = [[], [], [], []]
@@ -138,6 +163,9 @@ const browser = await startBrowser()
 try {
   await eventually('the agent leads', () => put('/v1/kv/ready', '').then(() => true))
   await fill()
+  const first = await openPage(browser, [])
+  await measureArrival(first)
+  await first.close()
   for (const view of Object.keys(views)) {
     const page = await openPage(browser, [])
     await measure(page, view, agent.pid ?? 0)
