@@ -53,8 +53,8 @@ interface ChangeLog {
   readonly sizes: number[]
 }
 
-/** About what a change takes besides the values. */
-const overhead = 300
+/** What a change takes besides key and value: 410 bytes of objects, and what the system needs for a buffer of its own. */
+const overhead = 620
 const roomMin = 1_048_576
 
 /**
