@@ -7,7 +7,7 @@
 import { BenchCluster } from './clusters.ts'
 import { load } from './load.ts'
 import { option } from './option.ts'
-import { withAndWithoutKeyVersions } from './products.ts'
+import { withAndWithoutKeyVersions, type Product } from './products.ts'
 
 const pairs = option('pairs', 10)
 /** Long enough for several snapshots. */
@@ -29,11 +29,10 @@ async function put(cluster: BenchCluster, duration: number): Promise<Result> {
   return { perSecond, processorUs: (1e6 * (cluster.processorSeconds() - before)) / (perSecond * duration) }
 }
 
-/** With versions, then without. */
-async function measurePair(isReversed: boolean): Promise<readonly Result[]> {
-  const clusters = withAndWithoutKeyVersions().map((product, at) => new BenchCluster(product, 41 + at))
+async function measurePair(products: readonly Product[]): Promise<readonly Result[]> {
+  const clusters = products.map((product, at) => new BenchCluster(product, 41 + at))
   try {
-    for (const cluster of isReversed ? clusters.toReversed() : clusters) await cluster.start()
+    for (const cluster of clusters) await cluster.start()
     await Promise.all(clusters.map((cluster) => put(cluster, warmUpSeconds)))
     return await Promise.all(clusters.map((cluster) => put(cluster, seconds)))
   } finally {
@@ -53,7 +52,9 @@ const rates: number[] = []
 const times: number[] = []
 console.log('| Pair | With versions | Without |\n| --- | --- | --- |')
 for (let pair = 1; pair <= pairs; pair++) {
-  const [kept, none] = (await measurePair(pair % 2 === 0)) as [Result, Result]
+  // Each is the first in half of the pairs.
+  const inTurn = <T>(both: readonly T[]): readonly T[] => (pair % 2 === 0 ? both.toReversed() : both)
+  const [kept, none] = inTurn(await measurePair(inTurn(withAndWithoutKeyVersions()))) as [Result, Result]
   const cells = [kept, none].map(
     (each) => `${each.perSecond.toFixed(0)}/s, ${each.processorUs.toFixed(1)} µs`,
   )

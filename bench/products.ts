@@ -117,8 +117,8 @@ export function withAndWithoutAccessControl(): readonly Product[] {
 
 /** Measures the cost of keeping earlier versions of keys. */
 export function withAndWithoutKeyVersions(): readonly Product[] {
-  const none = '-hcl=limits { kv_versions = 0 }'
-  return [consulLike('versions', ours), consulLike('without', ours, [none])]
+  const keeping = (count: number): readonly string[] => [`-hcl=limits { kv_versions = ${count} }`]
+  return [consulLike('versions', ours, keeping(20)), consulLike('without', ours, keeping(0))]
 }
 
 /** Servers that client agents of Consul can use. */
