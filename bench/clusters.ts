@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiClient } from '../src/api/client/client.ts'
+import { eventually } from '../test/support/eventually.ts'
 import { processorTime } from './processor-time.ts'
 import type { Product } from './products.ts'
 
@@ -73,7 +74,7 @@ export class BenchCluster {
     const client = this.agents[3] as BenchAgent
     const isReady = async (): Promise<boolean> =>
       (await client.api.request('GET', '/v1/catalog/service/consul')).body.includes('"ServiceName"')
-    while (!(await isReady().catch(() => false))) await sleep(50)
+    await eventually(`the client agent of ${this.product.name} reaches the servers`, isReady, startWithinMs)
     return client
   }
 
