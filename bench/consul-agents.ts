@@ -11,7 +11,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BenchCluster } from './clusters.ts'
 import { ConsulAgent } from './consul-agent.ts'
-import { processorTime } from './processor-time.ts'
 import { serversForConsulAgents, type Product } from './products.ts'
 
 const option = (name: string, usual: number): number => {
@@ -34,9 +33,6 @@ async function lastEntry(cluster: BenchCluster): Promise<number> {
   const { body } = await (await cluster.leader()).api.request('GET', '/v1/agent/self')
   return Number((JSON.parse(body.toString()) as Stats).Stats.raft.applied_index)
 }
-
-const timeOf = (cluster: BenchCluster): number =>
-  cluster.servers.reduce((sum, { process }) => sum + processorTime(process?.pid ?? 0), 0)
 
 /** Resolves when every agent knows that the catalog has all of its records. */
 async function synchronizeAll(agents: readonly ConsulAgent[]): Promise<void> {
@@ -76,22 +72,22 @@ class Trial {
   }
 
   async register(): Promise<void> {
-    const [began, beganMs] = [timeOf(this.cluster), performance.now()]
+    const [began, beganMs] = [this.cluster.processorSeconds(), performance.now()]
     await synchronizeAll(this.agents)
-    const time = `${(timeOf(this.cluster) - began).toFixed(1)} s of CPU`
+    const time = `${(this.cluster.processorSeconds() - began).toFixed(1)} s of CPU`
     this.report(`first registration, ${sum(this.agents, 'writes')} writes`, time, tookSince(beganMs))
   }
 
   /** Returns what reports the time since this call. */
   async rest(what: string): Promise<() => Promise<void>> {
     const { cluster, agents } = this
-    const [time, beganMs, entry] = [timeOf(cluster), performance.now(), await lastEntry(cluster)]
+    const [time, beganMs, entry] = [cluster.processorSeconds(), performance.now(), await lastEntry(cluster)]
     const [calls, writes] = [sum(agents, 'calls'), sum(agents, 'writes')]
     return async () => {
       const seconds = (performance.now() - beganMs) / 1_000
       this.report(
         what,
-        `${((100 * (timeOf(cluster) - time)) / seconds).toFixed(1)} % of a core`,
+        `${((100 * (cluster.processorSeconds() - time)) / seconds).toFixed(1)} % of a core`,
         `${((sum(agents, 'calls') - calls) / seconds).toFixed(1)} calls/s, ` +
           `${(await lastEntry(cluster)) - entry} log entries, ${sum(agents, 'writes') - writes} registrations`,
       )
@@ -109,7 +105,7 @@ class Trial {
     await synchronizeAll(agents)
     this.report(
       'restart of all servers',
-      `${timeOf(cluster).toFixed(1)} s of CPU`,
+      `${cluster.processorSeconds().toFixed(1)} s of CPU`,
       `leader after ${leads}, all agents in sync after ${tookSince(beganMs)}, ` +
         `${sum(agents, 'writes') - writes} registrations`,
     )
