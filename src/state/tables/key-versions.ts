@@ -126,7 +126,9 @@ export class KeyVersions {
     const log = this.#log
     const { length } = log.changes
     const { perKey } = this.#limits
-    return { [Symbol.iterator]: () => rowsOf(log, needed(log, length, { perKey, bytes: Infinity })) }
+    return {
+      [Symbol.iterator]: () => rowsOf(log, needed(log, length, { perKey, bytes: Infinity }).positions),
+    }
   }
 
   /** For an empty table. */
@@ -148,14 +150,12 @@ export class KeyVersions {
   #remove(perKey: number): void {
     const log = this.#log
     const { bytes } = this.#limits
-    const kept = needed(log, log.changes.length, { perKey, bytes: bytes * 0.75 })
+    const { positions: kept, bytes: used } = needed(log, log.changes.length, { perKey, bytes: bytes * 0.75 })
     const [first = log.changes.length] = kept
     const isTail = kept.length === log.changes.length - first
-    const keep = <T>(list: readonly T[]): T[] =>
-      isTail ? list.slice(first) : kept.map((at) => list[at] as T)
+    const keep = <T>(list: readonly T[]): T[] => (isTail ? list.slice(first) : picked(list, kept))
     const [times, hashes, sizes] = [keep(log.times), keep(log.hashes), keep(log.sizes)]
     this.#log = { changes: keep(log.changes), times, hashes, sizes }
-    const used = sizes.reduce((sum, size) => sum + size, 0)
     this.#room = Math.min(bytes - used, Math.max(used, roomMin))
   }
 }
@@ -184,7 +184,7 @@ function emptyLog(): ChangeLog {
 }
 
 /** Rows point back at the previous change of their key if that wrote what they replace. */
-function* rowsOf({ changes, times }: ChangeLog, positions: readonly number[]): Generator<ChangeRow> {
+function* rowsOf({ changes, times }: ChangeLog, positions: Uint32Array): Generator<ChangeRow> {
   const latest = new Map<string, { readonly row: number; readonly index: number }>()
   for (const [row, at] of positions.entries()) {
     const { key, index, before, after } = changes[at] as ContentChange
@@ -213,12 +213,18 @@ function append(log: ChangeLog, change: ContentChange, writtenAt: number): numbe
   return size
 }
 
-/** Which of the first `length` changes to keep within these limits, oldest first. */
+function picked<T>(list: readonly T[], positions: Uint32Array): T[] {
+  const found: T[] = []
+  for (const at of positions) found.push(list[at] as T)
+  return found
+}
+
+/** Which of the first `length` changes to keep within these limits, oldest first, and their size. */
 function needed(
   { changes, hashes, sizes }: ChangeLog,
   length: number,
   { perKey, bytes }: VersionLimits,
-): number[] {
+): { readonly positions: Uint32Array; readonly bytes: number } {
   // Most keys change rarely, which a count for each hash shows without looking at them.
   const slots = new Uint32Array(2 ** Math.ceil(Math.log2(length + 1)))
   const slotOf = (at: number): number => (hashes[at] as number) & (slots.length - 1)
@@ -231,15 +237,17 @@ function needed(
     later.set(key, count + 1)
     return count >= perKey
   }
-  const found: number[] = []
+  const positions = new Uint32Array(length)
+  let first = length
   let sum = 0
   for (let at = length - 1; at >= 0; at--) {
     if (isReplaced(at)) continue
-    sum += sizes[at] as number
-    if (sum > bytes) break
-    found.push(at)
+    const size = sizes[at] as number
+    if (sum + size > bytes) break
+    sum += size
+    positions[--first] = at
   }
-  return found.reverse()
+  return { positions: positions.subarray(first), bytes: sum }
 }
 
 /** 30 bits, which V8 stores without an object. */
