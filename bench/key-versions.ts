@@ -2,7 +2,7 @@
  * Measures what earlier versions of keys cost under a full load of puts. The difference is smaller than that between two runs,
  * so a cluster with versions and one without take load at the same time, and this is repeated with new clusters.
  *
- *     node scripts/run.mjs bench/key-versions.ts [--pairs=10] [--seconds=40]
+ *     node scripts/run.mjs bench/key-versions.ts [--pairs=10] [--seconds=120]
  */
 import { BenchCluster } from './clusters.ts'
 import { load } from './load.ts'
@@ -10,8 +10,8 @@ import { option } from './option.ts'
 import { withAndWithoutKeyVersions, type Product } from './products.ts'
 
 const pairs = option('pairs', 10)
-/** Long enough for several snapshots. */
-const seconds = option('seconds', 40)
+/** Long enough to include a snapshot, even if it is postponed. */
+const seconds = option('seconds', 120)
 /** Until V8 has compiled what is used often, and the versions have reached their limit. */
 const warmUpSeconds = 20
 

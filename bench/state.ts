@@ -35,8 +35,8 @@ interface Result {
 
 const puts = option('puts', 200_000)
 const rounds = option('rounds', 5)
-/** See `SnapshotSettings`. */
-const snapshotEveryBytesMin = 16 * 1_048_576
+/** Under heavy load; see `src/raft/driver/DESIGN.md`. */
+const snapshotEveryBytesMin = 64 * 1_048_576
 /** Of an entry in the log, besides key and value. */
 const entryOverheadBytes = 80
 /** Entries that arrive in one block of memory, as from the leader. */

@@ -81,6 +81,8 @@ export interface SnapshotStore {
   write(meta: SnapshotMeta, content: Chunks): Promise<StoredSnapshot>
   /** Fails during reading if a checksum is wrong. A snapshot is not removed while it is being read. */
   read(snapshot: SnapshotMeta): Chunks
+  /** Whether the last `write` left so much space that a longer log does no harm. */
+  hasSpareSpace(): boolean
 }
 
 /** Reliable and in order while a stream lives. Messages in flight are lost when it breaks. Never blocks. */

@@ -1,4 +1,4 @@
-/** A server that was away for longer than the others remember, while 50 MB were written. */
+/** A server that was away for longer than the others remember, while 100 MB were written. */
 import { afterAll, beforeAll, onTestFailed, test } from 'vitest'
 import { TestCluster, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
@@ -24,9 +24,9 @@ test('a server that is too far behind for the log receives a snapshot, and later
   const leader = await cluster.leader()
   const away = cluster.servers.find((server) => server !== leader) as AgentProcess
   await away.kill()
-  for (let number = 1; number <= 100; number++) await write(leader, number)
+  for (let number = 1; number <= 200; number++) await write(leader, number)
   await away.start()
-  let last = 100
+  let last = 200
   await eventually('it has the newest value', async () => {
     await write(leader, ++last)
     return (await newestAt(away, last)) === last

@@ -25,6 +25,10 @@ export class SnapshotDisk implements SnapshotStore {
     this.isFull = before.isFull
   }
 
+  hasSpareSpace(): boolean {
+    return false
+  }
+
   async newest(): Promise<StoredSnapshot | undefined> {
     return this.#kept[0]?.stored
   }

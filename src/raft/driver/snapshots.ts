@@ -16,6 +16,9 @@ import { chunksInSlices } from './time-slices.ts'
 import type { SnapshotSettings } from './types.ts'
 
 const repeatLogMs = 600_000
+/** For this long after a snapshot, the next one waits for so many times `everyBytesMin`, if the disk has the space. */
+const postponedMs = 120_000
+const postponedFactor = 4
 /** How long reading a received snapshot may block the event loop, and how much is read between two looks at the clock. */
 const sliceMs = 5
 const sliceBytes = 16_384
@@ -42,6 +45,7 @@ export class Snapshots {
   #newest: StoredSnapshot | undefined
   /** `Applier.bytes` when the newest snapshot was taken. */
   #takenAtBytes = 0
+  #postponedUntilMs = 0
   #taking: Promise<void> | undefined
   #retryAtMs = 0
   /** The last logged failure, and until when it is not logged again. */
@@ -64,13 +68,19 @@ export class Snapshots {
    * The promise rejects if the log cannot be compacted.
    */
   takeIfDue(): Promise<void> | undefined {
-    const { applier, clock, settings } = this.#parts
-    const grownBytes = applier.bytes - this.#takenAtBytes
-    if (grownBytes < Math.max(settings.everyBytesMin, this.#newest?.size ?? 0)) return undefined
+    const { applier, clock } = this.#parts
+    if (!this.#isDue()) return undefined
     const { meta } = applier
     if (this.#taking || !meta || clock.nowMs() < this.#retryAtMs) return undefined
     this.#taking = this.#take(meta).finally(() => (this.#taking = undefined))
     return this.#taking
+  }
+
+  #isDue(): boolean {
+    const { applier, clock, settings } = this.#parts
+    const grownBytes = applier.bytes - this.#takenAtBytes
+    if (grownBytes < Math.max(settings.everyBytesMin, this.#newest?.size ?? 0)) return false
+    return grownBytes >= postponedFactor * settings.everyBytesMin || clock.nowMs() >= this.#postponedUntilMs
   }
 
   async #take(meta: SnapshotMeta): Promise<void> {
@@ -86,6 +96,7 @@ export class Snapshots {
       return
     }
     this.#loggedFailure.reason = ''
+    this.#postponedUntilMs = snapshots.hasSpareSpace() ? clock.nowMs() + postponedMs : 0
     const before = this.#newest
     if (!this.#adopt(taken, bytes) || !before) return
     await this.#compactLog(before)

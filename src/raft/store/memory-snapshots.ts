@@ -31,6 +31,10 @@ export class MemorySnapshotStore implements SnapshotStore {
     invariant(kept?.stored.index === index, 'only the newest snapshot can be read', { index })
     return eachOf(kept.content)
   }
+
+  hasSpareSpace(): boolean {
+    return false
+  }
 }
 
 async function* eachOf(content: readonly Buffer[]): Chunks {

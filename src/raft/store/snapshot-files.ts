@@ -12,12 +12,18 @@ const partialEnding = '.partial'
 /** Name of the damaged snapshot that was moved aside last. Only one is kept. */
 const damagedName = 'damaged'
 const keptMax = 2
+/** Far more than postponed snapshots add to the log, and than the space at which a server begins to warn. */
+const spareBytes = 1_073_741_824
 
 /** Returns how much space is reserved for the log if a snapshot must not grow any more, else undefined. */
 export function reservedForLog(stats: DiskStats): number | undefined {
   const { freeBytes, totalBytes } = spaceOf(stats)
   const reserved = reservedBytes(totalBytes)
   return freeBytes < reserved ? reserved : undefined
+}
+
+export function hasSpareSpace(stats: DiskStats): boolean {
+  return spaceOf(stats).freeBytes >= spareBytes
 }
 
 /**
@@ -31,6 +37,7 @@ export class FileSnapshotStore implements SnapshotStore {
   /** The newest snapshot that was checked and is intact. */
   #newest: StoredSnapshot | undefined
   #writes = 0
+  #hasSpareSpace = false
 
   constructor(folder: string, log: Logger) {
     this.#folder = folder
@@ -81,6 +88,10 @@ export class FileSnapshotStore implements SnapshotStore {
     }
   }
 
+  hasSpareSpace(): boolean {
+    return this.#hasSpareSpace
+  }
+
   #prepare(): Promise<void> {
     return (this.#prepared ??= this.#begin())
   }
@@ -120,7 +131,9 @@ export class FileSnapshotStore implements SnapshotStore {
 
   async *#whileThereIsSpace(blocks: Chunks): Chunks {
     for await (const block of blocks) {
-      const reservedBytes = reservedForLog(await statfs(this.#folder))
+      const stats = await statfs(this.#folder)
+      this.#hasSpareSpace = hasSpareSpace(stats)
+      const reservedBytes = reservedForLog(stats)
       if (reservedBytes !== undefined) {
         throw this.#notWritten(
           `the last ${Math.ceil(reservedBytes / 1_048_576)} MiB of disk space are reserved for the Raft log`,

@@ -37,6 +37,12 @@ class DamagedDisk extends MemorySnapshotStore {
   }
 }
 
+class LargeDisk extends MemorySnapshotStore {
+  override hasSpareSpace(): boolean {
+    return true
+  }
+}
+
 class HungDisk extends MemoryLogStore {
   hangs = false
 
@@ -56,6 +62,44 @@ const twenty = Array.from({ length: 20 }, (_, at) => `command ${at}`)
 function metaOf(index: number, term: number): SnapshotMeta {
   return { index, term, configuration: servers('a', 'b', 'c'), configurationIndex: 1 }
 }
+
+describe('under heavy load', () => {
+  /** More than `everyBytesMin`, and less than a third of four times that. */
+  const long = 'x'.repeat(250)
+  const newestIndex = async (server: AServer): Promise<number> =>
+    (await server.snapshots.newest())?.index ?? 0
+
+  /** For each command, whether a snapshot followed it. */
+  async function takenAfter(server: AServer, commands: number): Promise<boolean[]> {
+    const taken: boolean[] = []
+    while (taken.length < commands) {
+      const before = await newestIndex(server)
+      await write(server, long)
+      taken.push((await newestIndex(server)) > before)
+    }
+    return taken
+  }
+
+  test('snapshots wait until the log has grown four times as much', async () => {
+    const server = await AServer.alone({ snapshots: new LargeDisk() }, often)
+    expect(await takenAfter(server, 5)).toEqual([true, false, false, false, true])
+  })
+
+  test('a postponed snapshot is taken after two minutes, without a further command', async () => {
+    const server = await AServer.alone({ snapshots: new LargeDisk() }, often)
+    await takenAfter(server, 3)
+    const first = await newestIndex(server)
+    await server.pass(119_000)
+    expect(await newestIndex(server)).toBe(first)
+    await server.pass(2_000)
+    expect(await newestIndex(server)).toBe(first + 2)
+  })
+
+  test('no snapshot is postponed on a disk with little space', async () => {
+    const server = await AServer.alone({}, often)
+    expect(await takenAfter(server, 2)).toEqual([true, true])
+  })
+})
 
 describe('a growing log', () => {
   test('is compacted up to the second newest snapshot', async () => {

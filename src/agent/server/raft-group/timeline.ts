@@ -72,6 +72,7 @@ export function watchedSnapshots(snapshots: SnapshotStore, timeline: Timeline): 
   return {
     newest: () => snapshots.newest(),
     read: (snapshot) => snapshots.read(snapshot),
+    hasSpareSpace: () => snapshots.hasSpareSpace(),
     async write(meta, content) {
       const stored = await snapshots.write(meta, content)
       timeline.add({ kind: 'snapshot', index: stored.index, bytes: stored.size })
