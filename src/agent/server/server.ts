@@ -1,20 +1,11 @@
 /** The server part of an agent: its Raft node and the registry that it serves. */
 import { X509Certificate } from 'node:crypto'
-import { join } from 'node:path'
 import { Server as GrpcServer } from '@grpc/grpc-js'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Random } from '../../base/random.ts'
-import {
-  FileSnapshotStore,
-  GrpcPeerTransport,
-  DiskLog,
-  MemoryLogStore,
-  MemorySnapshotStore,
-  startRaft,
-  type RaftServer,
-} from '../../raft/index.ts'
+import type { RaftServer } from '../../raft/index.ts'
 import { streamOptions } from '../../rpc/outgoing-stream.ts'
 import { metadataTopic, StateStore } from '../../state/index.ts'
 import type { AgentConfig } from '../config/config.ts'
@@ -35,28 +26,23 @@ import { ConsulAgents } from './consul-agents.ts'
 import { exactly, serveSubscriptions } from './consul-requests.ts'
 import { Autopilot } from './raft-group/autopilot.ts'
 import { bootstrapWhenComplete } from './raft-group/bootstrap.ts'
-import { refuseConsulData } from './raft-group/consul-data.ts'
 import { DatacenterRouter } from './datacenter-router.ts'
 import { refuseLoss, refuseWeakening, removedFrom, resign, warnOfRemoval } from './raft-group/departure.ts'
-import { keepRecording } from './raft-group/evidence.ts'
 import { warnOfForeign } from './raft-group/foreign-servers.ts'
 import { FormatLevels } from './raft-group/format-levels.ts'
-import { convertWhenPossible, newLogFormat } from './raft-group/log-format.ts'
+import { joinRaft } from './raft-group/join-raft.ts'
 import { serverHandler } from './handler.ts'
 import { keepAccess } from './leader/access-keeper.ts'
 import { warnOfIgnoredTokens } from './leader/ignored-tokens.ts'
 import { LeaderDuties, type LeaderParts } from './leader/leader.ts'
-import { stateMachine } from './machine.ts'
-import { measuredMachine, measuredSnapshots, measuredTransport } from './raft-group/measured-parts.ts'
 import { gatherNeighbours } from './neighbours.ts'
-import { MeasuredStore, measureGroup, measureRaft } from './raft-group/raft-metrics.ts'
+import { measureGroup, measureRaft } from './raft-group/raft-metrics.ts'
 import { Reachability } from './reachability.ts'
 import { warnOfLeaderLoss } from './raft-group/leader-loss.ts'
-import { finishRecovery, readPeersFile } from './raft-group/recovery.ts'
 import { ServerRegistry } from './registry.ts'
 import { withinRates } from './request-rates.ts'
 import { SessionKeeper } from './leader/session-keeper.ts'
-import { Timeline, watchedSnapshots } from './raft-group/timeline.ts'
+import { Timeline } from './raft-group/timeline.ts'
 import { countedRequests, measureState } from '../telemetry/registry.ts'
 
 /** How long a stopping server may take to answer pending writes of other agents. */
@@ -269,53 +255,4 @@ function publishCluster(state: StateStore, { lan, wan }: Pools): () => void {
   }
   tell()
   return () => forget()
-}
-
-interface JoiningParts {
-  readonly grpc: GrpcServer
-  readonly state: StateStore
-  readonly timeline: Timeline
-}
-
-async function joinRaft(
-  { clock, random, servers, credentials, onFatal, log, metrics }: ServerParts,
-  { config, nodeId }: ServerSettings,
-  { grpc, state, timeline }: JoiningParts,
-): Promise<RaftServer> {
-  const raftLog = log.child({ area: 'raft' })
-  const identity = { node: nodeId, cluster: config.datacenter }
-  const addressOf = (id: string, configured: string): string => servers.addressOf(id, configured)
-  const clusterId = (): string | undefined => state.metadata('cluster-id')
-  const transport = new GrpcPeerTransport({ log: raftLog, addressOf, clusterId, credentials }, identity)
-  transport.addTo(grpc)
-  const { dataDir } = config
-  if (dataDir !== undefined) refuseConsulData(dataDir, log)
-  const folder = dataDir === undefined ? undefined : join(dataDir, 'raft')
-  const format = newLogFormat(config.formatLevel)
-  const disk = folder === undefined ? undefined : new DiskLog(folder, identity, { format })
-  const snapshots =
-    folder === undefined
-      ? new MemorySnapshotStore()
-      : new FileSnapshotStore(join(folder, 'snapshots'), raftLog)
-  const tools = { metrics, clock }
-  const recovered = dataDir === undefined ? undefined : readPeersFile(dataDir, nodeId)
-  const raft = await startRaft(
-    {
-      store: new MeasuredStore(disk ?? new MemoryLogStore(), { ...tools, timeline }),
-      snapshots: measuredSnapshots(watchedSnapshots(snapshots, timeline), tools),
-      transport: measuredTransport(transport, tools),
-      machine: measuredMachine(stateMachine(state), tools),
-      clock,
-      random,
-      log: raftLog,
-      onFatal(error, recording) {
-        if (recording && dataDir !== undefined) keepRecording(recording, dataDir, log)
-        onFatal(error)
-      },
-    },
-    { id: nodeId, multiplier: config.raftMultiplier, ...(recovered && { configuration: recovered }) },
-  )
-  if (dataDir !== undefined && recovered) finishRecovery(raft, recovered, { dataDir, log })
-  if (disk) convertWhenPossible(disk, state, raftLog)
-  return raft
 }
