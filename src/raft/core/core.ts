@@ -42,6 +42,7 @@ class Core implements RaftCore {
   #knownLeader: ServerId | undefined
   /** The newest index that a leader has confirmed as committed, and its term. */
   #confirmed = { index: 0, term: 0 }
+  #leaderCommit: LogIndex = 0
   /** When the current disk write began, in awake time. */
   #writeBeganMs = 0
 
@@ -196,6 +197,7 @@ class Core implements RaftCore {
       term,
       leader,
       commit: log.commit,
+      leaderCommit: this.#leaderCommit,
       lastIndex: log.lastIndex,
       lastTerm: log.lastTerm,
       beforeIndex: log.beforeIndex,
@@ -218,6 +220,7 @@ class Core implements RaftCore {
     switch (message.kind) {
       case 'append':
         this.#follow(from)
+        this.#leaderCommit = Math.max(this.#leaderCommit, message.commit)
         this.#acknowledge(from, acceptAppend(this.#parts, message))
         this.#commitConfirmed()
         break

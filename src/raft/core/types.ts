@@ -183,6 +183,8 @@ export interface CoreStatus {
   readonly term: Term
   readonly leader: ServerId | undefined
   readonly commit: LogIndex
+  /** The highest commit index in an append of a leader. It exceeds `commit` while this server lacks entries. */
+  readonly leaderCommit: LogIndex
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
   /**

@@ -19,6 +19,7 @@ import {
 import type { Chunks, IncomingSnapshot, StoredSnapshot } from '../ports.ts'
 import { Applier } from './applier.ts'
 import { Barriers } from './barriers.ts'
+import { CatchUp, StateAge } from './catch-up.ts'
 import { coreStart, openStores, restoreState, snapshotSettings } from './core-start.ts'
 import { readOld } from './old-entries.ts'
 import { Proposals, refusal, type Applied } from './proposals.ts'
@@ -26,7 +27,7 @@ import { Snapshots, type Received } from './snapshots.ts'
 import { Transfers } from './waiting-transfers.ts'
 import { UserRestore } from './user-restore.ts'
 import { recordedCore } from './recorder.ts'
-import type { RaftParts, RaftServer, RaftSettings, RaftStatus } from './types.ts'
+import type { Condition, RaftParts, RaftServer, RaftSettings, RaftStatus } from './types.ts'
 
 const writeMsMax = 10_000
 /** How long the commit index waits for an append that announces it, before it is sent alone. */
@@ -66,6 +67,8 @@ class Driver implements RaftServer {
   readonly #applier: Applier
   readonly #snapshots: Snapshots
   readonly #restore: UserRestore
+  readonly #catchUp: CatchUp
+  readonly #age = new StateAge()
   readonly #listeners = new Set<(status: RaftStatus) => void>()
   #status: CoreStatus
   #addresses: ReadonlyMap<ServerId, string>
@@ -94,6 +97,11 @@ class Driver implements RaftServer {
       isLeading: () => core.status().role === 'leader' && !this.#stopped,
       pause: () => new Promise((resolve) => void parts.clock.after(this.#tickMs, resolve)),
     })
+    // A server joins with an entry that follows everything committed before. Its log is incomplete without that entry.
+    const hasJoined = start.commit > 0 && start.configuration.servers.some(({ id }) => id === start.id)
+    this.#catchUp = new CatchUp(hasJoined ? start.commit : undefined)
+    // Heartbeats carry the commit index only as far as this server has entries, and a new leader may not know it yet.
+    if (this.#catchUp.needsLeader) this.#barriers.read(0, Number.POSITIVE_INFINITY).catch(() => {})
     this.#status = core.status()
     this.#addresses = addressesOf(this.#status.configuration)
     this.#cancelTimer = parts.clock.after(this.#tickMs, this.#onTimer)
@@ -159,7 +167,16 @@ class Driver implements RaftServer {
   status(): RaftStatus {
     const status = this.#core.status()
     const leader = status.configuration.servers.find(({ id }) => id === status.leader)
-    return { ...status, applied: this.#applier.applied, leaderAddress: leader?.address }
+    const sinceLeaderMs = this.#age.ageMs(status, this.#parts.clock.nowMs())
+    return { ...status, sinceLeaderMs, applied: this.#applier.applied, leaderAddress: leader?.address }
+  }
+
+  isCaughtUp(): boolean {
+    return this.#catchUp.isDone
+  }
+
+  conditions(): readonly Condition[] {
+    return []
   }
 
   replicas(): ReadonlyMap<ServerId, Replica> {
@@ -291,10 +308,15 @@ class Driver implements RaftServer {
     this.#send(send)
     this.#followCommit(isUnannounced)
     if (persist) this.#persist(persist)
-    for (const answer of reads) this.#barriers.answered(answer)
+    for (const answer of reads) {
+      this.#barriers.answered(answer)
+      if (answer.index !== undefined) this.#catchUp.confirmed(answer.index)
+    }
     const hasMore = this.#applier.advance(commit)
     const isStarved = !hasMore && this.#applier.applied < commit
     if (isStarved && !this.#applier.isReading) void this.#runAsync(this.#applier.read())
+    this.#age.update(this.#status, this.#applier.applied, this.#parts.clock.nowMs())
+    if (this.#catchUp.update(this.#applier.applied)) this.#notify()
     this.#barriers.reached(this.#applier.applied)
     if (hasMore || this.#barriers.due) this.#schedule()
     for (const each of fetch) void this.#runAsync(this.#fetch(each))
@@ -340,6 +362,10 @@ class Driver implements RaftServer {
     if (leader !== before.leader) {
       this.#parts.log.info(leader === undefined ? 'leader lost' : 'leader found', { leader, term })
     }
+    this.#notify()
+  }
+
+  #notify(): void {
     for (const listener of this.#listeners) listener(this.status())
   }
 

@@ -53,8 +53,20 @@ export interface RaftSettings {
 
 export interface RaftStatus extends CoreStatus {
   readonly applied: LogIndex
+  /**
+   * The age of the state: milliseconds since it last contained all that a leader had committed. It also grows on a server
+   * that hears the leader but cannot keep up. 0 on the leader, undefined if that was never so since the start.
+   */
+  readonly sinceLeaderMs: number | undefined
   /** `host:port` of the leader, if there is one. */
   readonly leaderAddress: string | undefined
+}
+
+/** Something that is wrong with this server now. */
+export interface Condition {
+  readonly code: 'disk-slow' | 'disk-stalled' | 'disk-full' | 'out-of-files' | 'repairing'
+  /** Names the thing, the value and the remedy. */
+  readonly message: string
 }
 
 /** A running member of a Raft group. */
@@ -77,6 +89,13 @@ export interface RaftServer {
    */
   waitApplied(index: LogIndex, timeoutMs: number, term?: Term): Promise<void>
   status(): RaftStatus
+  /**
+   * False while this server has no state yet, or less than it once knew to be committed. Its state must then answer no
+   * stale read. Once true, it stays true. Cheap enough for every request.
+   */
+  isCaughtUp(): boolean
+  /** Empty on a healthy server. Cheap enough for every request. */
+  conditions(): readonly Condition[]
   /** Leader only: the other servers. Empty on other servers. */
   replicas(): ReadonlyMap<ServerId, Replica>
   /** True if the log is not empty or this server has ever voted. `bootstrap` then does nothing. */
@@ -104,7 +123,7 @@ export interface RaftServer {
   restoreSnapshot(content: Chunks): Promise<LogIndex>
   /**
    * Calls the listener on every change of role, term, leader or
-   * configuration, and when a leader becomes `ready`.
+   * configuration, when a leader becomes `ready`, when the server has caught up, and when a condition begins or ends.
    */
   onStatus(listener: (status: RaftStatus) => void): () => void
   stop(): Promise<void>

@@ -51,6 +51,18 @@ function questions({ sent }: AServer): readonly number[] {
   return sent.flatMap(({ message }) => (message.kind === 'read-index' ? [message.id] : []))
 }
 
+/** A new server that follows b, which has answered its first question for the commit index. */
+async function follower(): Promise<AServer> {
+  const server = await AServer.start()
+  await server.raft.bootstrap(servers('a', 'b', 'c'))
+  server.receive('b', heartbeat)
+  await server.pass(1)
+  server.receive('b', { kind: 'read-index-reply', term: 1, id: questions(server)[0] as number, index: 0 })
+  await server.pass(1)
+  server.sent.length = 0
+  return server
+}
+
 /** Makes a the leader of a, b and c. b grants every request for a vote. */
 async function elect(server: AServer): Promise<void> {
   await server.raft.bootstrap(servers('a', 'b', 'c'))
@@ -196,9 +208,7 @@ describe('a read barrier', () => {
   })
 
   test('is shared: readers that arrive during a round wait for the next one', async () => {
-    const server = await AServer.start()
-    await server.raft.bootstrap(servers('a', 'b', 'c'))
-    server.receive('b', heartbeat)
+    const server = await follower()
     const first = [1, 2, 3].map(() => watch(server.raft.readBarrier(1_000)))
     await server.pass(1)
     const second = [1, 2, 3].map(() => watch(server.raft.readBarrier(1_000)))
@@ -212,9 +222,7 @@ describe('a read barrier', () => {
   })
 
   test('waits until the index it learned is applied here', async () => {
-    const server = await AServer.start()
-    await server.raft.bootstrap(servers('a', 'b', 'c'))
-    server.receive('b', heartbeat)
+    const server = await follower()
     const read = watch(server.raft.readBarrier(1_000))
     await server.pass(1)
     server.receive('b', { kind: 'read-index-reply', term: 1, id: questions(server)[0] as number, index: 2 })

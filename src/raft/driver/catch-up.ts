@@ -1,0 +1,56 @@
+import type { CoreStatus, LogIndex } from '../core/types.ts'
+
+/** Decides whether the state is complete enough for stale reads: "not found" must not mean "not received yet". */
+export class CatchUp {
+  /** The commit index that this server must apply first. Undefined until a leader has confirmed one. */
+  #target: LogIndex | undefined
+  #isDone = false
+
+  /** `stored`: the commit index in the log, if the log is intact and has caught up before. */
+  constructor(stored: LogIndex | undefined) {
+    this.#target = stored
+  }
+
+  get isDone(): boolean {
+    return this.#isDone
+  }
+
+  /** True while only a leader can tell how far this server has to get. */
+  get needsLeader(): boolean {
+    return this.#target === undefined
+  }
+
+  /** A leader confirmed this commit index. */
+  confirmed(index: LogIndex): void {
+    this.#target ??= index
+  }
+
+  /** Returns true at the moment when the server has caught up. */
+  update(applied: LogIndex): boolean {
+    if (this.#isDone || this.#target === undefined || applied < this.#target) return false
+    return (this.#isDone = true)
+  }
+}
+
+/** When the state last contained everything that a leader had committed. Hearing a leader does not prove that. */
+export class StateAge {
+  #currentAtMs: number | undefined
+  /** The state is as new as `atMs` once it has applied `index`. Undefined while it lacks nothing. */
+  #pending: { readonly index: LogIndex; readonly atMs: number } | undefined
+
+  update({ commit, leaderCommit, sinceLeaderMs }: CoreStatus, applied: LogIndex, nowMs: number): void {
+    if (sinceLeaderMs === undefined) return
+    const index = Math.max(commit, leaderCommit)
+    const atMs = nowMs - sinceLeaderMs
+    if (this.#pending && applied < this.#pending.index) return
+    if (this.#pending) this.#currentAtMs = this.#pending.atMs
+    else if (applied >= index) this.#currentAtMs = atMs
+    this.#pending = applied < index ? { index, atMs } : undefined
+  }
+
+  /** Undefined if the state has not been current since this process started. */
+  ageMs({ role }: CoreStatus, nowMs: number): number | undefined {
+    if (role === 'leader') return 0
+    return this.#currentAtMs === undefined ? undefined : nowMs - this.#currentAtMs
+  }
+}
