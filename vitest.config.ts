@@ -1,6 +1,8 @@
+import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
+import { groups } from './test/suites.ts'
 
-const oneFileAtATime = { fileParallelism: false }
+const processors = availableParallelism()
 
 export default defineConfig({
   test: {
@@ -16,27 +18,33 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'unit',
-          include: ['test/**/*.test.ts'],
-          exclude: ['sim', 'e2e', 'interop', 'compat', 'browser', 'containers', 'chaos', 'install'].map(
-            (name) => `test/${name}/**`,
-          ),
+          include: groups.unit,
+          // Loading the sources for each file would take as long as the tests.
+          isolate: false,
+          maxWorkers: processors + 1,
+          sequence: { groupOrder: 1 },
         },
       },
-      { extends: true, test: { name: 'sim', include: ['test/sim/**/*.test.ts'] } },
-      { extends: true, test: { name: 'e2e', include: ['test/e2e/**/*.test.ts'], ...oneFileAtATime } },
-      { extends: true, test: { name: 'interop', include: ['test/interop/**/*.test.ts'], ...oneFileAtATime } },
-      { extends: true, test: { name: 'compat', include: ['test/compat/**/*.test.ts'], ...oneFileAtATime } },
-      { extends: true, test: { name: 'browser', include: ['test/browser/**/*.test.ts'], ...oneFileAtATime } },
       {
         extends: true,
         test: {
-          name: 'containers',
-          include: ['test/containers/**/*.test.ts'],
-          ...oneFileAtATime,
+          name: 'shared',
+          include: groups.shared,
+          globalSetup: 'test/support/build-bundle.ts',
+          maxWorkers: Math.min(2 * processors, 8),
+          sequence: { groupOrder: 2 },
         },
       },
-      { extends: true, test: { name: 'install', include: ['test/install/**/*.test.ts'], ...oneFileAtATime } },
-      { extends: true, test: { name: 'chaos', include: ['test/chaos/**/*.test.ts'], ...oneFileAtATime } },
+      {
+        extends: true,
+        test: {
+          name: 'alone',
+          include: groups.alone,
+          globalSetup: 'test/support/build-bundle.ts',
+          maxWorkers: 1,
+          sequence: { groupOrder: 3 },
+        },
+      },
     ],
   },
 })

@@ -1,6 +1,6 @@
 /**
  * `npm run build`: creates `dist/`, which packages contain instead of the sources. `bin/proconsul` starts it if there
- * are no sources.
+ * are no sources. Tests name another folder as the argument.
  */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,7 +9,7 @@ import { bundle } from './package/bundle.ts'
 import { notices } from './package/notices.ts'
 
 const root = join(import.meta.dirname, '..')
-const built = join(root, 'dist')
+const built = process.argv[2] ?? join(root, 'dist')
 const storage = join(root, 'node_modules/classic-level')
 
 /** The file that `scripts/package/addon.ts` loads, and its name in `classic-level`. */

@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # Unpacks an older release from the history of this repository into .peers/, with its packages, to run it beside this one.
 #
-#     scripts/get-release.sh 0.2.0     prints its folder
+#     scripts/get-release.sh 0.3.0     prints its folder
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 case ${1-} in
   0.1.0) commit=029e4762da8401a33fd57dd6b427b04045a2bb9d ;;
   0.2.0) commit=1fcc44a53480bc96cde7dcca602743372c9bdac8 ;;
-  *) echo "get-release: unknown release '${1-}'; known are 0.1.0 and 0.2.0" >&2; exit 2 ;;
+  0.3.0) commit=45c6f9f4e3619f6acc32304c77f567132b1ee777 ;;
+  *) echo "get-release: unknown release '${1-}'; known are 0.1.0, 0.2.0 and 0.3.0" >&2; exit 2 ;;
 esac
 folder=$PWD/.peers/proconsul-$1
 if [ -d "$folder" ]; then

@@ -1,128 +1,115 @@
 /**
- * Runs the test suites one after the other, and ends with a line `N passed, N failed`.
+ * Runs checks and test suites, and ends with a line `N passed, N failed`. `test/suites.ts` lists the suites.
  *
- *     npm test                      types, lint, unit, sim and e2e
+ *     npm test                      types, lint, unit, sim and smoke
+ *     npm test -- rest              all other suites; .ci/run installs what they need
  *     npm test -- unit              one suite, or several
- *     npm test -- unit -t "kv"      everything after the suites goes to vitest
- *     npm test -- browser           the web page; needs Chromium or Chrome on PATH
- *     npm test -- compat            every endpoint beside Consul
- *     npm test -- interop           beside Consul and programs of Debian; see .ci/run for what they need
- *     npm test -- install           every way to install it, on a clean root file system; needs root
+ *     npm test -- unit test/state   only files whose path contains this
+ *     npm test -- unit -t "kv"      options go to vitest
  */
-import { spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, relative } from 'node:path'
-import { stripVTControlCharacters } from 'node:util'
+import { join } from 'node:path'
+import { quickSuites, suites } from '../test/suites.ts'
+import { failuresIn, type Report } from './test-report.ts'
 
-interface Count {
-  passed: number
-  failed: number
-}
-
-/** The fields of vitest's JSON report that we use. */
-interface Report {
-  numPassedTests: number
-  numFailedTests: number
-  testResults: { name: string; status: string; message?: string; assertionResults: Result[] }[]
-}
-
-interface Result {
-  status: string
-  fullName: string
-  failureMessages?: string[]
+interface Outcome {
+  readonly passed: number
+  /** A text for each failure. They are repeated at the end, where they are visible. */
+  readonly failures: readonly string[]
 }
 
 const bin = join(import.meta.dirname, '../node_modules/.bin')
 const environment = { ...process.env, PATH: `${bin}:${process.env['PATH']}` }
 
-const code = ['src', 'sdk', 'ui', 'test', 'scripts', 'bench']
-const suites: Record<string, (args: readonly string[]) => Count> = {
-  types: () => both(command('tsc', ['-p', '.']), command('tsc', ['-p', 'ui'])),
-  lint: () =>
-    both(command('oxlint', ['--type-aware', '--quiet', ...code]), command('oxfmt', ['--check', ...code])),
-  unit: (args) => vitest('unit', args),
-  sim: (args) => vitest('sim', args),
-  e2e: (args) => vitest('e2e', args),
-  interop: (args) => vitest('interop', args),
-  compat: (args) => vitest('compat', args),
-  browser: (args) => vitest('browser', args),
-  containers: (args) => vitest('containers', args),
-  install: (args) => vitest('install', args),
-  chaos: (args) => vitest('chaos', args),
-}
-const usual = ['types', 'lint', 'unit', 'sim', 'e2e']
+const code = 'src sdk ui test scripts bench'
+const checks = new Map([
+  ['types', ['tsc -p .', 'tsc -p ui']],
+  ['lint', [`oxlint --type-aware --quiet ${code}`, `oxfmt --check ${code}`]],
+])
+const quickFiles = quickSuites.flatMap((name) => suites[name] ?? [])
+const filesOf = new Map(Object.entries(suites)).set(
+  'rest',
+  Object.values(suites)
+    .flat()
+    .filter((file) => !quickFiles.includes(file)),
+)
 
-function both(one: Count, other: Count): Count {
-  return { passed: one.passed + other.passed, failed: one.failed + other.failed }
-}
-
-function command(name: string, args: readonly string[]): Count {
-  const { status, error } = spawnSync(name, args, { stdio: 'inherit', env: environment })
-  if (error) console.error(`${name} cannot be started: ${error.message}`)
-  return status === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }
+function succeeds([name = '', ...args]: readonly string[]): Promise<boolean> {
+  return new Promise((resolve) => {
+    spawn(name, args, { stdio: 'inherit', env: environment })
+      .on('error', (error) => console.error(`${name} cannot be started: ${error.message}`))
+      .on('close', (status) => resolve(status === 0))
+  })
 }
 
-function vitest(project: string, args: readonly string[]): Count {
+async function check(commands: readonly string[]): Promise<Outcome> {
+  const failures: string[] = []
+  for (const command of commands) if (!(await succeeds(command.split(' ')))) failures.push(command)
+  return { passed: commands.length - failures.length, failures }
+}
+
+async function vitest(files: readonly string[], options: readonly string[]): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-test-'))
-  const report = join(folder, 'report.json')
+  const file = join(folder, 'report.json')
+  const reporters = ['default', 'json', './scripts/slowest-files.ts'].map((name) => `--reporter=${name}`)
   try {
-    const options = [
+    const isFine = await succeeds([
+      'vitest',
       'run',
-      `--project=${project}`,
-      '--reporter=default',
-      '--reporter=json',
-      `--outputFile=${report}`,
-    ]
-    const { status } = spawnSync('vitest', [...options, ...args], { stdio: 'inherit', env: environment })
-    const results = JSON.parse(readFileSync(report, 'utf8')) as Report
-    const { numPassedTests: passed, numFailedTests } = results
-    failures.push(...failuresIn(results))
-    // A file that cannot be loaded, an unhandled rejection and an empty run are failures without a failed test.
-    const brokenElsewhere = numFailedTests === 0 && (status !== 0 || passed === 0)
-    return { passed, failed: numFailedTests + (brokenElsewhere ? 1 : 0) }
+      ...files,
+      ...reporters,
+      `--outputFile=${file}`,
+      ...options,
+    ])
+    const report = JSON.parse(readFileSync(file, 'utf8')) as Report
+    const failures = failuresIn(report)
+    // An unhandled rejection and an empty run are failures without a failed test.
+    if (failures.length === 0 && (!isFine || report.numPassedTests === 0))
+      failures.push('vitest: no test ran, or an error outside of tests; see above')
+    return { passed: report.numPassedTests, failures }
   } catch (error) {
-    console.error(`The ${project} tests gave no report: ${String(error)}`)
-    return { passed: 0, failed: 1 }
+    return { passed: 0, failures: [`vitest gave no report: ${String(error)}`] }
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
 }
 
-function failuresIn({ testResults }: Report): string[] {
-  return testResults.flatMap(({ name, status, message = '', assertionResults }) => {
-    const failed = assertionResults.filter((test) => test.status === 'failed')
-    const file = relative(process.cwd(), name)
-    if (failed.length === 0) return status === 'failed' ? [withReasons(file, [message])] : []
-    return failed.map((test) => withReasons(`${file}: ${test.fullName}`, test.failureMessages))
-  })
-}
-
-/** The beginning of each error, because the end of a long log is often all that is kept. */
-function withReasons(name: string, messages: readonly string[] = []): string {
-  const lines = messages.flatMap((message) => {
-    const all = stripVTControlCharacters(message).split('\n')
-    return all.filter((line) => !line.includes('/node_modules/')).slice(0, 12)
-  })
-  return [name, ...lines.map((line) => `  | ${line.slice(0, 300)}`)].join('\n')
-}
-
-/** Repeated at the end, where they are visible. */
-const failures: string[] = []
-const args = process.argv.slice(2)
-const firstOption = args.findIndex((arg) => suites[arg] === undefined)
-const chosen = firstOption === -1 ? args : args.slice(0, firstOption)
-const rest = firstOption === -1 ? [] : args.slice(firstOption)
-
-const total: Count = { passed: 0, failed: 0 }
-for (const name of chosen.length > 0 ? chosen : usual) {
+async function timed(name: string, run: () => Promise<Outcome>): Promise<Outcome> {
   const startedAtMs = performance.now()
-  const { passed, failed } = (suites[name] as (args: readonly string[]) => Count)(rest)
+  const outcome = await run()
   const seconds = ((performance.now() - startedAtMs) / 1_000).toFixed(1)
-  console.log(`== ${name}: ${failed === 0 ? 'ok' : `${failed} FAILED`} (${passed} passed in ${seconds} s)\n`)
-  total.passed += passed
-  total.failed += failed
+  const verdict = outcome.failures.length === 0 ? 'ok' : `${outcome.failures.length} FAILED`
+  console.log(`== ${name}: ${verdict} (${outcome.passed} passed in ${seconds} s)\n`)
+  return outcome
 }
+
+const args = process.argv.slice(2)
+const firstOption = args.findIndex((arg) => arg.startsWith('-'))
+const words = firstOption === -1 ? args : args.slice(0, firstOption)
+const options = args.slice(words.length)
+const named = words.filter((word) => checks.has(word) || filesOf.has(word))
+const paths = words.filter((word) => !named.includes(word))
+const usual = paths.length > 0 ? Object.keys(suites) : [...checks.keys(), ...quickSuites]
+const chosen = named.length > 0 ? named : usual
+
+const outcomes = await Promise.all(
+  [...checks]
+    .filter(([name]) => chosen.includes(name))
+    .map(([name, commands]) => timed(name, () => check(commands))),
+)
+if (chosen.some((name) => filesOf.has(name))) {
+  const files = [...new Set(chosen.flatMap((name) => filesOf.get(name) ?? []))].filter(
+    (file) => paths.length === 0 || paths.some((path) => file.includes(path)),
+  )
+  const none = `no test file matches ${paths.join(' or ')}; the suites are ${[...filesOf.keys()].join(', ')}`
+  outcomes.push(
+    files.length > 0 ? await timed('tests', () => vitest(files, options)) : { passed: 0, failures: [none] },
+  )
+}
+
+const failures = outcomes.flatMap((outcome) => outcome.failures)
 for (const failure of failures) console.log(`FAILED ${failure}`)
-console.log(`${total.passed} passed, ${total.failed} failed`)
-process.exitCode = total.failed === 0 ? 0 : 1
+console.log(`${outcomes.reduce((sum, { passed }) => sum + passed, 0)} passed, ${failures.length} failed`)
+process.exitCode = failures.length === 0 ? 0 : 1

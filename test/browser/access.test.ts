@@ -4,14 +4,18 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed, test 
 import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { openPage, startBrowser } from './browser-page.ts'
+
+const net = await claimNet()
+
 const management = '11111111-2222-3333-4444-555555555555'
 const settings = `acl {
   enabled = true
   default_policy = "deny"
   tokens { initial_management = "${management}", agent = "${management}" }
 }`
-const agent = new AgentProcess('127.0.33.1', 'guarded', ['-dev', `-hcl=${settings}`])
+const agent = new AgentProcess(`${net}.1`, 'guarded', ['-dev', `-hcl=${settings}`])
 /** The leader creates the first token a moment after the agent answers. */
 async function start(guarded: AgentProcess): Promise<void> {
   await guarded.start()
@@ -114,7 +118,7 @@ test('a deleted token disappears from the list', async () => {
 })
 
 test('trial mode shows requests that would have been denied', async () => {
-  const trial = new AgentProcess('127.0.33.2', 'trial', [
+  const trial = new AgentProcess(`${net}.2`, 'trial', [
     '-dev',
     `-hcl=${settings.replace('enabled = true', 'enabled = true, trial = true')}`,
   ])

@@ -7,9 +7,11 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { patienceMs } from '../support/eventually.ts'
 import { OpensslAuthority } from '../support/openssl.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { startBrowser } from './browser-page.ts'
 
-const host = '127.0.97.2'
+const net = await claimNet()
+const host = `${net}.2`
 const origin = `https://${host}:8501`
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-page-'))
 const authority = new OpensslAuthority(join(folder, 'ca'))

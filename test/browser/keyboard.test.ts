@@ -3,11 +3,13 @@ import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually, patienceMs } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { pageForEachTest } from './browser-page.ts'
 
+const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 const settings = `acl { enabled = true, default_policy = "allow", tokens { initial_management = "${management}" } }`
-const agent = new AgentProcess('127.0.37.1', 'solo', ['-dev', `-hcl=${settings}`])
+const agent = new AgentProcess(`${net}.1`, 'solo', ['-dev', `-hcl=${settings}`])
 let page: Page
 
 async function startWithServices(): Promise<void> {

@@ -5,11 +5,13 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { openPage, startBrowser } from './browser-page.ts'
 
+const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 const settings = `acl { enabled = true, default_policy = "allow", tokens { initial_management = "${management}" } }`
-const agent = new AgentProcess('127.0.34.1', 'solo', ['-dev', `-hcl=${settings}`])
+const agent = new AgentProcess(`${net}.1`, 'solo', ['-dev', `-hcl=${settings}`])
 const name = 'خدمة-الدفع'
 const faults: string[] = []
 let browser: Browser

@@ -3,9 +3,11 @@ import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { pageForEachTest } from './browser-page.ts'
 
-const agent = new AgentProcess('127.0.35.1', 'solo', ['-dev'])
+const net = await claimNet()
+const agent = new AgentProcess(`${net}.1`, 'solo', ['-dev'])
 let page: Page
 
 async function startWithServices(): Promise<void> {

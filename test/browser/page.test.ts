@@ -1,12 +1,16 @@
 /** The web page in a real browser, with a real cluster behind it. */
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { AgentProcess, TestCluster } from '../support/agent-process.ts'
+import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 import { pageForEachTest } from './browser-page.ts'
 
+const net = await claimNet()
+
 // Elections are only held where a test wants one: any other may cut off a write, which nobody here sends again.
-const cluster = new TestCluster(31, ['-raft-multiplier=10'])
+const cluster = new TestCluster(net, ['-raft-multiplier=10'])
 const [first, second] = cluster.servers as [AgentProcess, AgentProcess, AgentProcess]
 let page: Page
 

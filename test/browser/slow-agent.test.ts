@@ -4,11 +4,13 @@ import { expect, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { pageForEachTest, served } from './browser-page.ts'
 
+const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 const settings = `acl { enabled = true, default_policy = "allow", tokens { initial_management = "${management}" } }`
-const agent = new AgentProcess('127.0.38.1', 'solo', ['-dev', `-hcl=${settings}`])
+const agent = new AgentProcess(`${net}.1`, 'solo', ['-dev', `-hcl=${settings}`])
 let page: Page
 
 pageForEachTest(served(agent), (opened) => {

@@ -3,9 +3,11 @@ import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { pageForEachTest, served } from './browser-page.ts'
 
-const agent = new AgentProcess('127.0.32.1', 'solo', ['-dev'])
+const net = await claimNet()
+const agent = new AgentProcess(`${net}.1`, 'solo', ['-dev'])
 let page: Page
 
 pageForEachTest(served(agent), (opened) => {
@@ -43,7 +45,7 @@ test('the page works below another path, and reports requests that the agent rej
     '-ui-content-path=/tools/consul/',
     '-hcl=http_config{block_endpoints=["/v1/catalog/nodes"]}',
   ]
-  const other = new AgentProcess('127.0.32.2', 'elsewhere', ['-dev', ...settings])
+  const other = new AgentProcess(`${net}.2`, 'elsewhere', ['-dev', ...settings])
   try {
     await other.start()
     await page.goto(`http://${other.host}:8500/`)
@@ -222,7 +224,7 @@ test('a service whose name has unprintable characters cannot be opened, and the 
 })
 
 test('every view opens again after a reload, whatever the name in its URL', async () => {
-  const other = new AgentProcess('127.0.32.3', 'any-name', [
+  const other = new AgentProcess(`${net}.3`, 'any-name', [
     '-dev',
     '-hcl=disable_http_unprintable_char_filter = true',
   ])

@@ -3,10 +3,10 @@ import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { appendFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ApiClient } from '../../src/api/client/client.ts'
+import { proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { command, type Host } from './host.ts'
 
-const proconsul = join(import.meta.dirname, '../../bin/proconsul')
 const diskMegabytes = 256
 /** Limit for everything that must happen eventually. Much longer than it ever takes. */
 export const recoveryMsMax = 240_000

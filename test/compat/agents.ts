@@ -1,13 +1,14 @@
 /** Real Consul and ours, side by side: one server each, in memory, with the same name. */
 import { ApiClient, type ApiResponse } from '../../src/api/client/client.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Program } from '../interop/program.ts'
 import type { Case } from './case.ts'
 import { pictureOf, type Picture } from './picture.ts'
 
 export type Product = 'consul' | 'proconsul'
 
-export const hosts = { consul: '127.0.74.1', proconsul: '127.0.75.1' } as const
+export const hosts = { consul: `${await claimNet()}.1`, proconsul: `${await claimNet()}.1` } as const
 
 interface Self {
   readonly Config: { readonly Version: string }

@@ -4,21 +4,23 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
-import { run, TestCluster, type AgentProcess } from '../support/agent-process.ts'
+import { run, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-access-'))
 const settings = join(folder, 'acl.hcl')
 const configure = (text: string): void => writeFileSync(settings, text)
 configure('')
 const flags = [`-config-file=${settings}`]
-const cluster = new TestCluster(88, flags)
+const cluster = new TestCluster(net, flags)
 const client = cluster.client(4, 'web-1', flags)
 const agents = [...cluster.servers, client]
 
 beforeAll(async () => {
-  await cluster.start()
-  await client.start()
+  await cluster.start(client)
 })
 afterAll(async () => {
   await cluster.stop()

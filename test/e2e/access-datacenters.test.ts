@@ -3,22 +3,24 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 
 function server(name: string, host: string, acl: string): AgentProcess {
   const tokens = `initial_management = "${management}" replication = "${management}" default = "${management}"`
   return new AgentProcess(host, name, [
     '-dev',
-    '-retry-join-wan=127.0.84.1',
+    `-retry-join-wan=${net}.1`,
     `-datacenter=${name}`,
     '-hcl=primary_datacenter = "west"',
     `-hcl=acl { enabled = true default_policy = "deny" ${acl} tokens { ${tokens} } }`,
   ])
 }
-const west = server('west', '127.0.84.1', '')
-const copying = server('east', '127.0.84.2', 'enable_token_replication = true')
-const asking = server('north', '127.0.84.3', '')
+const west = server('west', `${net}.1`, '')
+const copying = server('east', `${net}.2`, 'enable_token_replication = true')
+const asking = server('north', `${net}.3`, '')
 const all = [west, copying, asking]
 
 beforeAll(async () => {

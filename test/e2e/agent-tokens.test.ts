@@ -7,11 +7,13 @@ import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-agent-tokens-'))
 const seen = join(folder, 'seen')
-const agent = new AgentProcess('127.0.86.1', 'one', [
+const agent = new AgentProcess(`${net}.1`, 'one', [
   '-dev',
   '-hcl=disable_remote_exec = false',
   `-hcl=acl { enabled = true default_policy = "deny" tokens { initial_management = "${management}" } }`,

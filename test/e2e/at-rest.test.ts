@@ -1,17 +1,19 @@
 import { expect, onTestFailed, onTestFinished, test } from 'vitest'
-import { TestCluster } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+const net = await claimNet()
 
 /** Every agent reports its network coordinate within this time. */
 const reportedMs = 30_000
 
 test('a cluster at rest writes nothing', async () => {
-  const cluster = new TestCluster(171)
+  const cluster = new TestCluster(net)
   onTestFinished(() => cluster.stop())
   onTestFailed(() => console.log(cluster.output()))
-  await cluster.start()
   const clients = [4, 5, 6].map((number) => cluster.client(number, `client-${number}`))
-  await Promise.all(clients.map((client) => client.start()))
+  await cluster.start(...clients)
   const [client] = clients as [(typeof clients)[0]]
   await client.put('/v1/agent/service/register', { Name: 'web', Port: 80, Check: { TTL: '1h' } })
   await eventually('the coordinates of all agents are known', async () => {

@@ -6,10 +6,12 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, proconsul, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-backups-'))
-const server = new AgentProcess('127.0.101.1', 'server-1', ['-dev'])
-const client = new AgentProcess('127.0.101.2', 'app-1', [
+const server = new AgentProcess(`${net}.1`, 'server-1', ['-dev'])
+const client = new AgentProcess(`${net}.2`, 'app-1', [
   `-data-dir=${join(folder, 'app-1')}`,
   `-join=${server.host}`,
 ])

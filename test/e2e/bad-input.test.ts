@@ -5,10 +5,13 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.ts'
-import { AgentProcess, run, TestCluster } from '../support/agent-process.ts'
+import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
-const cluster = new TestCluster(25)
+const net = await claimNet()
+const cluster = new TestCluster(net)
 const [server] = cluster.servers as [AgentProcess]
 
 beforeAll(() => cluster.start())
@@ -32,19 +35,19 @@ describe('an agent that cannot start prints the reason and the remedy', () => {
   test('a port that is taken', async () => {
     const { code, stderr } = await start('-dev', `-bind=${server.host}`, `-client=${server.host}`)
     expect(code).toBe(1)
-    expect(stderr).toMatch(/127\.0\.25\.1:\d+.*in use/)
+    expect(stderr).toMatch(new RegExp(`${net}.1:\\d+.*in use`))
   })
 
   test('a data directory that is a file', async () => {
     const file = join(cluster.dataDir(1), 'a-file')
     writeFileSync(file, '')
-    const { code, stderr } = await start('-bind=127.0.25.8', '-client=127.0.25.8', `-data-dir=${file}`)
+    const { code, stderr } = await start(`-bind=${net}.8`, `-client=${net}.8`, `-data-dir=${file}`)
     expect(code).toBe(1)
     expect(stderr).toMatch(/a-file.*not a directory/)
   })
 
   test('a data directory that another agent is using', async () => {
-    const args = ['-server', '-bootstrap', '-bind=127.0.25.8', '-client=127.0.25.8']
+    const args = ['-server', '-bootstrap', `-bind=${net}.8`, `-client=${net}.8`]
     const { code, stderr } = await start(...args, `-data-dir=${cluster.dataDir(1)}`)
     expect(code).toBe(1)
     expect(stderr).toContain(cluster.dataDir(1))
@@ -54,7 +57,7 @@ describe('an agent that cannot start prints the reason and the remedy', () => {
 test('a server with the data of another cluster is kept out, and both clusters keep their data', async () => {
   onTestFailed(() => console.log(cluster.output(), stranger.output))
   const args = ['-server', '-bootstrap', `-data-dir=${cluster.dataDir(7)}`]
-  const stranger = new AgentProcess('127.0.25.7', 'stranger', args)
+  const stranger = new AgentProcess(`${net}.7`, 'stranger', args)
   onTestFinished(async () => {
     await stranger.kill()
   })
@@ -110,7 +113,7 @@ test('garbage on the gossip and server ports changes nothing', async () => {
   const random = seededRandom(25)
   const garbage = (size: number): Buffer => Buffer.from(Array.from({ length: size }, () => random.below(256)))
   const udp = createSocket('udp4')
-  await new Promise<void>((resolve) => udp.bind(0, '127.0.25.99', resolve))
+  await new Promise<void>((resolve) => udp.bind(0, `${net}.99`, resolve))
   for (let packet = 0; packet < 500; packet++) {
     await new Promise((resolve) => udp.send(garbage(1 + random.below(1_400)), 8301, server.host, resolve))
   }
@@ -121,7 +124,7 @@ test('garbage on the gossip and server ports changes nothing', async () => {
       Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n'),
       Buffer.alloc(100, 0xff),
     ]) {
-      const socket = connect({ host: server.host, port, localAddress: '127.0.25.99' })
+      const socket = connect({ host: server.host, port, localAddress: `${net}.99` })
       // The server may well cut the connection while we talk. `once` would fail then.
       socket.on('error', () => {})
       const closed = new Promise((resolve) => void socket.on('close', resolve))

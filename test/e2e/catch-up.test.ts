@@ -1,9 +1,12 @@
 /** A server that was away for longer than the others remember, while 100 MB were written. */
 import { afterAll, beforeAll, onTestFailed, test } from 'vitest'
-import { TestCluster, type AgentProcess } from '../support/agent-process.ts'
+import type { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
-const cluster = new TestCluster(33)
+const net = await claimNet()
+const cluster = new TestCluster(net)
 /** The largest value that a key may have by default: more than one entry of the log. */
 const valueBytes = 524_288
 

@@ -9,12 +9,15 @@ import { plainText, type OutgoingCredentials } from '../../src/rpc/credentials.t
 import { raftService } from '../../src/raft/transport/service.ts'
 import { OutgoingStream } from '../../src/rpc/outgoing-stream.ts'
 import { credentialsOf, TestCertificates } from '../rpc/secured.ts'
-import { run, TestCluster, type AgentProcess } from '../support/agent-process.ts'
+import { run, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { OpensslAuthority, type Pair } from '../support/openssl.ts'
 import { hasSecret, readSecret } from '../support/server-port.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 import { SteadyWriters } from './steady-writers.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-certificates-'))
 const [own, other] = ['own', 'other'].map((name) => new OpensslAuthority(join(folder, name), name)) as [
   OpensslAuthority,
@@ -36,13 +39,12 @@ writeFileSync(trusted, own.pem)
 const ofServers = own.issue('server', serverNames)
 const ofClients = own.issue('client', clientNames)
 
-const cluster = new TestCluster(70, [settingsOf(ofServers, { auto_encrypt: { allow_tls: true } })])
+const cluster = new TestCluster(net, [settingsOf(ofServers, { auto_encrypt: { allow_tls: true } })])
 const client = cluster.client(9, 'client-1', [settingsOf(ofClients)])
 const [server] = cluster.servers as [AgentProcess]
 
 beforeAll(async () => {
-  await cluster.start()
-  await client.start()
+  await cluster.start(client)
   await client.put('/v1/kv/secret', 'gold')
 })
 afterAll(async () => {

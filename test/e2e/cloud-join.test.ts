@@ -6,15 +6,18 @@ import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest'
 import { MockCloud } from '../agent/discovery/mock-cloud.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+
+const net = await claimNet()
 
 // Everything that could ask the host for credentials is given, so no request can leave the test.
 vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true')
 
 test('an agent joins instances with a tag, whatever else is in the list', async () => {
-  const server = new AgentProcess('127.0.104.11', 'server-1', ['-dev'])
+  const server = new AgentProcess(`${net}.11`, 'server-1', ['-dev'])
   const found = `<item><instancesSet><item><privateIpAddress>${server.host}</privateIpAddress></item></instancesSet></item>`
   let isThrottled = true
-  const cloud = await MockCloud.start('127.0.104.10', () => {
+  const cloud = await MockCloud.start(`${net}.10`, () => {
     if (!isThrottled) {
       return `<DescribeInstancesResponse><reservationSet>${found}</reservationSet></DescribeInstancesResponse>`
     }
@@ -26,7 +29,7 @@ test('an agent joins instances with a tag, whatever else is in the list', async 
   })
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-cloud-'))
   const options = `region=r access_key_id=a secret_access_key=hush endpoint=${cloud.origin}`
-  const client = new AgentProcess('127.0.104.12', 'client-1', [
+  const client = new AgentProcess(`${net}.12`, 'client-1', [
     `-data-dir=${folder}`,
     '-retry-join=provider=awz tag_key=a',
     `-retry-join=provider=aws tag_key=role tag_value=consul ${options}`,

@@ -5,11 +5,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-configuration-'))
 const conf = join(folder, 'conf.d')
 const socket = join(folder, 'agent.sock')
-const agent = new AgentProcess('127.0.67.1', 'files', [`-config-dir=${conf}`])
+const agent = new AgentProcess(`${net}.1`, 'files', [`-config-dir=${conf}`])
 const reload = () => run(['reload', `-http-addr=${agent.host}:8500`])
 
 const write = (name: string, text: string): void => writeFileSync(join(conf, name), text)

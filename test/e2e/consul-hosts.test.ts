@@ -13,6 +13,9 @@ import { dirname, join } from 'node:path'
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+
+const net = await claimNet()
 
 // One of the checks asks Docker.
 vi.stubEnv('DOCKER_HOST', 'unix:///nonexistent/docker.sock')
@@ -42,16 +45,16 @@ test.each(['1.8.7', '1.21.4'])(
   async (release) => {
     const folder = mkdtempSync(join(tmpdir(), 'proconsul-host-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
-    const host = '127.0.105.2'
+    const host = `${net}.2`
     const files = copyTo(folder, join(samples, `${release}-client`), host)
     const config = JSON.parse(files.get('config.json') as string) as { readonly encrypt: string }
     writeFileSync(
       join(folder, 'config.json'),
-      JSON.stringify({ ...config, data_dir: join(folder, 'data'), retry_join: ['127.0.105.1'] }),
+      JSON.stringify({ ...config, data_dir: join(folder, 'data'), retry_join: [`${net}.1`] }),
     )
     // Whoever has no token may do nothing.
     const acl = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${management}" } }`
-    const server = new AgentProcess('127.0.105.1', 'server-1', [
+    const server = new AgentProcess(`${net}.1`, 'server-1', [
       '-server',
       '-bootstrap-expect=1',
       `-data-dir=${join(folder, 'server')}`,

@@ -6,6 +6,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { common } from '../support/like-consul.ts'
+import { claimNet } from '../support/loopback-net.ts'
+
+const net = await claimNet()
 
 vi.stubEnv('PROCONSUL_UNFINISHED_ACL', '1')
 const samples = join(import.meta.dirname, '../releases/consul')
@@ -27,7 +30,7 @@ test.each(['1.8.7', '1.21.4'])(
     const folder = mkdtempSync(join(tmpdir(), 'proconsul-consul-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
     const settings = `acl { enabled = true, tokens { initial_management = "${management}" } }`
-    const agent = new AgentProcess('127.0.66.1', 'new-1', [
+    const agent = new AgentProcess(`${net}.1`, 'new-1', [
       '-server',
       '-bootstrap-expect=1',
       `-data-dir=${folder}`,

@@ -3,15 +3,19 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { AgentProcess, run, TestCluster, type Outcome } from '../support/agent-process.ts'
+import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
+const westNet = await claimNet()
+const eastNet = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-datacenters-'))
-const west = new TestCluster(58, [], 'west')
+const west = new TestCluster(westNet, [], 'west')
 const [west1] = west.servers as [AgentProcess]
-const east1 = new AgentProcess('127.0.57.1', 'east-1', ['-dev', '-datacenter=east'])
-const eastClient = new AgentProcess('127.0.57.9', 'east-web', [
+const east1 = new AgentProcess(`${eastNet}.1`, 'east-1', ['-dev', '-datacenter=east'])
+const eastClient = new AgentProcess(`${eastNet}.9`, 'east-web', [
   `-data-dir=${join(folder, 'client')}`,
   '-datacenter=east',
   `-join=${east1.host}`,

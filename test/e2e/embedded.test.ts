@@ -9,6 +9,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
 import { startAgent, type AgentSettings } from '../../src/index.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+
+const net = await claimNet()
 
 async function start(settings?: AgentSettings) {
   const lines: string[] = []
@@ -48,7 +51,7 @@ test('the agent finds other ports if another program takes one of them just befo
 test('with a data directory, an agent continues where it stopped', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-embedded-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  const host = '127.0.74.1'
+  const host = `${net}.1`
   const settings = { data_dir: folder, server: true, bootstrap_expect: 1, bind_addr: host, client_addr: host }
   const first = await start(settings)
   expect(first.agent.address).toBe(`http://${host}:8500`)

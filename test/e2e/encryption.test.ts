@@ -5,12 +5,14 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-encryption-'))
 const oldKey = Buffer.alloc(32, 1).toString('base64')
 
 const agent = (number: number, name: string, ...args: string[]): AgentProcess =>
-  new AgentProcess(`127.0.53.${number}`, name, [
+  new AgentProcess(`${net}.${number}`, name, [
     `-data-dir=${join(folder, name)}`,
     `-encrypt=${oldKey}`,
     ...args,
@@ -75,7 +77,7 @@ test('from any agent, for all agents of all datacenters, without losing one', as
 test('a key that was wrong at the first start is corrected in the configuration', async () => {
   const server = agent(104, 'north-1', '-server', '-bootstrap-expect=1', '-datacenter=north')
   const late = (key: string): AgentProcess =>
-    new AgentProcess('127.0.53.105', 'late', [
+    new AgentProcess(`${net}.105`, 'late', [
       `-data-dir=${join(folder, 'late')}`,
       '-datacenter=north',
       `-join=${server.host}`,

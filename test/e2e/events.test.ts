@@ -5,6 +5,9 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+
+const net = await claimNet()
 
 interface Event {
   readonly Name: string
@@ -12,10 +15,10 @@ interface Event {
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-events-'))
-const server = new AgentProcess('127.0.56.1', 'far', ['-dev'])
-const client = new AgentProcess('127.0.56.2', 'near', [
+const server = new AgentProcess(`${net}.1`, 'far', ['-dev'])
+const client = new AgentProcess(`${net}.2`, 'near', [
   `-data-dir=${folder}`,
-  '-retry-join=127.0.56.1',
+  `-retry-join=${net}.1`,
   // The test says where it is.
   '-hcl=disable_coordinates = true',
 ])

@@ -5,10 +5,12 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { join } from 'node:path'
 import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-exec-test-'))
-const willing = new AgentProcess('127.0.94.1', 'willing', ['-dev', '-hcl=disable_remote_exec = false'])
-const usual = new AgentProcess('127.0.94.2', 'usual', [`-data-dir=${folder}`, '-retry-join=127.0.94.1'])
+const willing = new AgentProcess(`${net}.1`, 'willing', ['-dev', '-hcl=disable_remote_exec = false'])
+const usual = new AgentProcess(`${net}.2`, 'usual', [`-data-dir=${folder}`, `-retry-join=${net}.1`])
 
 beforeAll(async () => {
   await willing.start()

@@ -10,15 +10,17 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { openLine } from '../support/slow-line.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-far-'))
 const servers = [1, 2, 3].map((number) => farServer(number))
 const lines: (() => void)[] = []
 
 /** Others reach its port 8300 by a line; gossip is at the address that they see, and is not delayed. */
 function farServer(number: number): AgentProcess {
-  const seen = `127.0.65.${10 + number}`
-  return new AgentProcess(`127.0.65.${number}`, `far-${number}`, [
+  const seen = `${net}.${10 + number}`
+  return new AgentProcess(`${net}.${number}`, `far-${number}`, [
     '-server',
     '-bootstrap-expect=3',
     `-data-dir=${join(folder, String(number))}`,
@@ -26,7 +28,7 @@ function farServer(number: number): AgentProcess {
     `-serf-lan-bind=${seen}`,
     `-serf-wan-bind=${seen}`,
     '-hcl=performance { raft_multiplier = 5 }',
-    '-retry-join=127.0.65.11',
+    `-retry-join=${net}.11`,
   ])
 }
 

@@ -6,13 +6,15 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const MiB = 1_048_576
 const filler = 'x'.repeat(400_000)
 const disk = mkdtempSync(join(tmpdir(), 'proconsul-disk-'))
 const isMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=256m', 'tmpfs', disk]).status === 0
 const ballast = join(disk, 'ballast')
-const server = new AgentProcess('127.0.28.1', 'full', [
+const server = new AgentProcess(`${net}.1`, 'full', [
   '-server',
   '-bootstrap-expect=1',
   `-data-dir=${join(disk, 'data')}`,

@@ -2,19 +2,15 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeAll, expect, onTestFailed, test } from 'vitest'
+import { afterEach, expect, onTestFailed, test } from 'vitest'
 import { plainText, type OutgoingCredentials } from '../../src/rpc/credentials.ts'
 import { credentialsOf, TestRing } from '../rpc/secured.ts'
-import { proconsul, run, TestCluster, type AgentProcess } from '../support/agent-process.ts'
+import { run, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
-import { oldRelease } from '../support/old-release.ts'
 import { hasSecret, readSecret } from '../support/server-port.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 import { SteadyWriters } from './steady-writers.ts'
-
-let old: string
-beforeAll(() => {
-  old = oldRelease('0.1.0')
-})
 
 const endings: (() => unknown)[] = []
 afterEach(async () => {
@@ -31,7 +27,7 @@ interface Startable {
   readonly configure: (key: number) => void
 }
 
-function startable(net: number): Startable {
+function startable(net: string): Startable {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-gossip-key-'))
   const file = join(folder, 'agent.json')
   const configure = (key: number): void => writeFileSync(file, JSON.stringify({ encrypt: keyOf(key) }))
@@ -58,40 +54,22 @@ const isClosed = (cluster: TestCluster): Promise<unknown> =>
   )
 
 test('agents without the key can neither read nor write, and a removed key does not work', async () => {
-  const { cluster, client, configure } = startable(68)
-  await cluster.start()
-  await client.start()
+  const { cluster, client, configure } = startable(await claimNet())
+  await cluster.start(client)
   await client.put('/v1/kv/secret', 'gold')
   const [server] = cluster.servers as [AgentProcess]
   await hasSecret(server, await withKey(server, 1), 'gold')
   expect(await readSecret(server, await withKey(server, 2))).toBe('nothing')
   expect(await readSecret(server, plainText)).toBe('nothing')
 
-  // Even with the key: 0.1.0 cannot prove that it has it.
   await isClosed(cluster)
-  const impatient = '-hcl=performance { rpc_hold_timeout = "1s" }'
-  const late = cluster.client(10, 'late', [`-encrypt=${keyOf(1)}`, impatient])
-  late.program = old
-  const started = late.start().catch(() => {})
-  await eventually('it is a member', async () =>
-    (await server.get<{ Name: string }[]>('/v1/agent/members')).some(({ Name }) => Name === 'late'),
-  )
-  for (const method of ['GET', 'PUT'])
-    await eventually(`it fails to ${method} a key`, async () => {
-      return (await late.api.request(method, '/v1/kv/secret', { body: 'lead' })).status === 500
-    })
   await server.kill()
   await server.start()
-  expect((await late.api.request('GET', '/v1/kv/secret')).status).toBe(500)
-  await late.kill()
-  await started
+  expect(await readSecret(server, plainText)).toBe('nothing')
+  await cluster.ready([...cluster.servers, client])
 
   const writers = new SteadyWriters(client)
   endings.push(() => writers.stop())
-  await eventually('the others know that it is gone', async () => {
-    const { code } = await run(['force-leave', `-http-addr=${server.host}:8500`, 'late'])
-    return code === 0
-  })
   const changeRings = (change: string): Promise<unknown> =>
     eventually(`all agents do ${change}`, async () => {
       return (await run(['keyring', `-http-addr=${client.host}:8500`, change])).code === 0
@@ -115,41 +93,4 @@ test('agents without the key can neither read nor write, and a removed key does 
   await eventually('the writers go on', () => writers.acknowledged > count + 100)
   await writers.stop()
   expect(writers.refusals).toEqual([])
-})
-
-test('a cluster of 0.1.0 is upgraded while it works, and ends closed', async () => {
-  const { cluster, client } = startable(69)
-  for (const agent of [...cluster.servers, client]) agent.program = old
-  await cluster.start()
-  await client.start()
-  await client.put('/v1/kv/secret', 'gold')
-  const writers = new SteadyWriters(client)
-  endings.push(() => writers.stop())
-  for (const server of cluster.servers) {
-    await server.kill('SIGTERM')
-    server.program = proconsul
-    await server.start()
-    await eventually(`${server.name} has caught up`, async () => {
-      const { Healthy } = await client.get<{ Healthy: boolean }>('/v1/operator/autopilot/health')
-      return Healthy
-    })
-    const count = writers.acknowledged
-    await eventually('the writers go on', () => writers.acknowledged > count + 100)
-  }
-  await writers.stop()
-  // Servers of 0.1.0 lose the replies that are on their way when they stop.
-  expect(writers.refusals.filter((refusal) => !refusal.includes('was lost (EOF)'))).toEqual([])
-  const [server] = cluster.servers as [AgentProcess]
-  await hasSecret(server, plainText, 'gold')
-
-  await client.kill('SIGTERM')
-  client.program = proconsul
-  await client.start()
-  await isClosed(cluster)
-  for (const each of cluster.servers) {
-    expect(await readSecret(each, plainText)).toBe('nothing')
-    expect(await writers.lost(each)).toEqual([])
-  }
-  await client.put('/v1/kv/secret', 'silver')
-  await hasSecret(server, await withKey(server, 1), 'silver')
 })

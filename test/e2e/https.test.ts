@@ -9,8 +9,10 @@ import { ApiClient, type ClientTls } from '../../src/api/client/client.ts'
 import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { OpensslAuthority, type Pair } from '../support/openssl.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
-const host = '127.0.97.1'
+const net = await claimNet()
+const host = `${net}.1`
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-https-'))
 const authority = new OpensslAuthority(join(folder, 'ours'))
 const stranger = new OpensslAuthority(join(folder, 'theirs'), 'Other CA')

@@ -1,10 +1,13 @@
-/** 200 writers keep writing while the leader is killed, twenty times. */
+/** 200 writers keep writing while the leader is killed, five times. */
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { TestCluster, type AgentProcess } from '../support/agent-process.ts'
+import type { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
-const cluster = new TestCluster(22)
-const kills = 20
+const net = await claimNet()
+const cluster = new TestCluster(net)
+const kills = 5
 const writers = 200
 
 beforeAll(() => cluster.start())

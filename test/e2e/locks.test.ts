@@ -4,11 +4,13 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { TestCluster } from '../support/agent-process.ts'
+import { proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
-const proconsul = join(import.meta.dirname, '../../bin/proconsul')
-const cluster = new TestCluster(63, ['-hcl=session_ttl_min = "1s"'])
+const net = await claimNet()
+const cluster = new TestCluster(net, ['-hcl=session_ttl_min = "1s"'])
 const agent = cluster.client(5, 'app-1')
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-locks-'))
 const journal = join(folder, 'journal')
@@ -17,8 +19,7 @@ let isOver = false
 
 beforeAll(async () => {
   writeFileSync(journal, '')
-  await cluster.start()
-  await agent.start()
+  await cluster.start(agent)
 })
 afterAll(async () => {
   isOver = true

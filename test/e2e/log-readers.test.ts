@@ -1,13 +1,14 @@
 /** An agent whose log nobody can take any more. */
 import { spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
+import { proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
-const proconsul = join(import.meta.dirname, '../../bin/proconsul')
-const host = '127.0.99.1'
+const net = await claimNet()
+const host = `${net}.1`
 const api = new ApiClient({ address: `${host}:8500` })
 
 /** Starts one that writes to `stdout`; `gone` has its end. */

@@ -6,14 +6,16 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { Issuer } from '../api/acl/issuers.ts'
 import { AgentProcess, proconsul, run, type Outcome } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const page = readFileSync(join(import.meta.dirname, '../../docs/access-control.md'), 'utf8')
 const [, section = ''] = page.split('## Log in with a JWT')
 const [setUp = '', inTheJob = ''] = Array.from(section.matchAll(/^```\n([^]*?)^```$/gm), ([, text]) => text)
 
 const management = '11111111-2222-3333-4444-555555555555'
 const acl = `enabled = true default_policy = "deny" tokens { initial_management = "${management}" }`
-const agent = new AgentProcess('127.0.85.1', 's1', ['-dev', `-hcl=acl { ${acl} }`])
+const agent = new AgentProcess(`${net}.1`, 's1', ['-dev', `-hcl=acl { ${acl} }`])
 const issuer = new Issuer()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-login-'))
 

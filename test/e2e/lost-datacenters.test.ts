@@ -6,8 +6,10 @@ import { afterEach, beforeEach, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
-const host = (number: number): string => `127.0.59.${number}`
+const net = await claimNet()
+const host = (number: number): string => `${net}.${number}`
 let folder: string
 let agents: AgentProcess[]
 let east: AgentProcess

@@ -1,15 +1,17 @@
 /** What a cluster says and keeps when most or all of its servers die. */
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { TestCluster } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+const net = await claimNet()
 
 /** As usual: the last test waits until servers say that there is no leader. */
-const cluster = new TestCluster(23, ['-hcl=performance { rpc_hold_timeout = "7s" }'])
+const cluster = new TestCluster(net, ['-hcl=performance { rpc_hold_timeout = "7s" }'])
 const client = cluster.client(9, 'client-1')
 
 beforeAll(async () => {
-  await cluster.start()
-  await client.start()
+  await cluster.start(client)
 })
 afterAll(() => cluster.stop())
 

@@ -8,9 +8,10 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { proconsul, run } from '../support/agent-process.ts'
+import { fromSources, run } from '../support/agent-process.ts'
 import { eventually, patienceMs } from '../support/eventually.ts'
 import { findProgram } from '../support/find-program.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { programs, shellExamples, type Example } from '../support/shell-examples.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -44,16 +45,16 @@ const canRun = ({ command }: Example): boolean =>
 /** Agents and web servers keep their terminal, or end with `&`. */
 const staysOn = ({ command }: Example): boolean => /^proconsul agent|&$/.test(command)
 
-const environment = { ...process.env, PATH: `${dirname(proconsul)}:${process.env['PATH']}` }
+const environment = { ...process.env, PATH: `${dirname(fromSources)}:${process.env['PATH']}` }
 
-function start({ command }: Example, net: number): void {
+function start({ command }: Example, net: string): void {
   const text = moved(command, net).replace(/ &$/, '')
   const child = spawn('bash', ['-c', `exec ${text}`], { cwd: folder, env: environment })
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)))
   started.push({ child, ended: new Promise((resolve) => child.on('close', resolve)) })
 }
 
-const moved = (text: string, net: number): string => text.replaceAll('127.0.0.', `127.0.${net}.`)
+const moved = (text: string, net: string): string => text.replaceAll('127.0.0.', `${net}.`)
 
 /** Stands for the reader, who looks twice before giving up: what was just registered is in DNS a moment later. */
 const reader = `
@@ -71,7 +72,7 @@ dig() {
 `
 
 /** Types commands in one shell, one after the other. */
-async function type(examples: readonly Example[], net: number, agent: string): Promise<void> {
+async function type(examples: readonly Example[], net: string, agent: string): Promise<void> {
   const typed = examples.map(({ place, command, fails }) => {
     const text = moved(command.replaceAll('localhost', '127.0.0.1'), net)
     return `place=${place}\n${fails ? `if ${text}; then false; fi` : text}`
@@ -85,8 +86,8 @@ async function type(examples: readonly Example[], net: number, agent: string): P
   expect(code, `${stdout}\n${stderr}`).toBe(0)
 }
 
-const [tour, datacenters] = [142, 143]
-const web = `127.0.${tour}.5`
+const [tour, datacenters] = [await claimNet(), await claimNet()]
+const web = `${tour}.5`
 
 beforeAll(async () => {
   if (!isReady) return
@@ -145,7 +146,7 @@ test.skipIf(!isReady)('docs/datacenters.md', async () => {
   onTestFailed(() => console.log(output))
   const examples = examplesOf('docs/datacenters.md').filter(canRun)
   for (const example of examples.filter(staysOn)) start(example, datacenters)
-  const agent = `127.0.${datacenters}.2`
+  const agent = `${datacenters}.2`
   await eventually(
     'each datacenter knows the other',
     async () => {

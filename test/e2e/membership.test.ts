@@ -1,8 +1,12 @@
 /** Servers come, go, die, lose their data and move; the cluster goes on and keeps everything. */
 import { rmSync } from 'node:fs'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { run, TestCluster, type AgentProcess } from '../support/agent-process.ts'
+import { run, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+const net = await claimNet()
 
 interface Health {
   Healthy: boolean
@@ -10,7 +14,7 @@ interface Health {
   Servers: { ID: string; Name: string; Address: string; Voter: boolean; Leader: boolean }[]
 }
 
-const cluster = new TestCluster(27)
+const cluster = new TestCluster(net)
 /** The servers that should be there, in no order. */
 let present: readonly AgentProcess[] = cluster.servers
 

@@ -7,11 +7,13 @@ import { backupMetrics } from '../../src/cli/backup/metrics.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { OpensslAuthority } from '../support/openssl.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-metrics-'))
 const file = join(folder, 'telemetry.json')
-const agent = new AgentProcess('127.0.26.1', 'measured', ['-dev', `-config-file=${file}`])
-const client = new AgentProcess('127.0.26.2', 'client', [`-data-dir=${folder}/client`, '-join=127.0.26.1'])
+const agent = new AgentProcess(`${net}.1`, 'measured', ['-dev', `-config-file=${file}`])
+const client = new AgentProcess(`${net}.2`, 'client', [`-data-dir=${folder}/client`, `-join=${net}.1`])
 
 beforeAll(async () => {
   const telemetry = { prometheus_retention_time: '60s', disable_hostname: true }

@@ -2,16 +2,17 @@
 import Consul from 'consul'
 import type { CheckOptions } from 'consul/lib/agent/check.js'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { TestCluster } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
-const cluster = new TestCluster(24)
+const net = await claimNet()
+const cluster = new TestCluster(net)
 const agent = cluster.client(5, 'app-1')
 const consul = new Consul({ host: agent.host })
 
 beforeAll(async () => {
-  await cluster.start()
-  await agent.start()
+  await cluster.start(agent)
 })
 afterAll(() => cluster.stop())
 

@@ -8,8 +8,10 @@ import { Client, type ClientSettings } from '../../sdk/src/index.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { OpensslAuthority } from '../support/openssl.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
-const host = '127.0.75.1'
+const net = await claimNet()
+const host = `${net}.1`
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-sdk-access-'))
 const authority = new OpensslAuthority(join(folder, 'authority'))
 const server = authority.issue('server', { names: `DNS:server.dc1.consul,IP:${host}` })

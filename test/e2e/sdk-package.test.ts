@@ -7,11 +7,13 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const project = join(import.meta.dirname, '../..')
 const libraries = join(project, 'node_modules')
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-sdk-'))
-const agent = new AgentProcess('127.0.73.1', 'package', ['-dev'])
+const agent = new AgentProcess(`${net}.1`, 'package', ['-dev'])
 
 /** Without the project's own programs, which would come first. */
 const paths = (process.env['PATH'] ?? '').split(delimiter).filter((path) => !path.includes('node_modules'))
@@ -47,8 +49,8 @@ import { Server } from '@grpc/grpc-js'
 async function main(): Promise<void> {
   const client = new Client()
   const name = process.argv[2] ?? ''
-  const web = await startAndRegister((_, response) => void response.end('hello'), { name, host: '127.0.73.1', drainMs: 0 })
-  const rpc = await grpc.startAndRegister(new Server(), { name: \`\${name}-rpc\`, host: '127.0.73.1', drainMs: 0 })
+  const web = await startAndRegister((_, response) => void response.end('hello'), { name, host: '${net}.1', drainMs: 0 })
+  const rpc = await grpc.startAndRegister(new Server(), { name: \`\${name}-rpc\`, host: '${net}.1', drainMs: 0 })
   const found: readonly Instance[] = await client.findService(rpc.name)
   const answer = await (await serviceFetch()(\`http://\${name}.service.consul/\`)).text()
   const missing = await client.agent.service('x').catch((error: unknown) => error instanceof ApiError && error.status)

@@ -12,8 +12,10 @@ import { Client } from '../../sdk/src/index.ts'
 import { shop, type ShopClient } from '../sdk/shop.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
-const agent = new AgentProcess('127.0.72.1', 'traffic', ['-dev'])
+const net = await claimNet()
+const agent = new AgentProcess(`${net}.1`, 'traffic', ['-dev'])
 const client = new Client({ address: `${agent.host}:8500`, zone: 'a', onProblem: () => {} })
 
 beforeAll(async () => {

@@ -2,9 +2,11 @@
 import { expect, test } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
 import { AgentProcess } from '../support/agent-process.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { testTasks } from '../sdk/tasks.ts'
 
-const agent = new AgentProcess('127.0.71.1', 'sdk', ['-dev'])
+const net = await claimNet()
+const agent = new AgentProcess(`${net}.1`, 'sdk', ['-dev'])
 testTasks(agent)
 
 test('earlier values of a key can be read', async () => {

@@ -6,10 +6,12 @@ import { join } from 'node:path'
 import { afterAll, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-shared-'))
 const agent = (number: number, name: string, ...flags: string[]): AgentProcess =>
-  new AgentProcess(`127.0.35.${number}`, name, [
+  new AgentProcess(`${net}.${number}`, name, [
     `-data-dir=${join(folder, name)}`,
     '-retry-interval=1s',
     ...flags,
@@ -19,7 +21,7 @@ const doors: Server[] = []
 const server = (number: number, ...behind: readonly number[]): AgentProcess => {
   let calls = 0
   const door = createServer((socket) => {
-    const host = `127.0.35.${behind[Math.min(calls++, behind.length - 1)]}`
+    const host = `${net}.${behind[Math.min(calls++, behind.length - 1)]}`
     const onward = connect(8301, host)
     socket.pipe(onward).pipe(socket)
     for (const end of [socket, onward])
@@ -28,9 +30,9 @@ const server = (number: number, ...behind: readonly number[]): AgentProcess => {
         onward.destroy()
       })
   })
-  door.listen(8301, `127.0.35.${100 + number}`)
+  door.listen(8301, `${net}.${100 + number}`)
   doors.push(door)
-  return agent(number, `s${number}`, '-server', '-bootstrap-expect=3', `-retry-join=127.0.35.${100 + number}`)
+  return agent(number, `s${number}`, '-server', '-bootstrap-expect=3', `-retry-join=${net}.${100 + number}`)
 }
 const client = agent(9, 'web')
 const servers = [server(1, 9, 9, 2), server(2, 3), server(3, 2)]

@@ -1,8 +1,11 @@
 /** A cluster of three whose servers leave on SIGTERM is shut down and started again, in whatever order. */
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { TestCluster, type AgentProcess } from '../support/agent-process.ts'
+import type { AgentProcess } from '../support/agent-process.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
-const cluster = new TestCluster(34, ['-hcl=leave_on_terminate = true'])
+const net = await claimNet()
+const cluster = new TestCluster(net, ['-hcl=leave_on_terminate = true'])
 const [first, second, third] = cluster.servers as [AgentProcess, AgentProcess, AgentProcess]
 
 beforeAll(async () => {

@@ -5,18 +5,20 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { run, TestCluster, type AgentProcess, type Outcome } from '../support/agent-process.ts'
+import { run, type AgentProcess, type Outcome } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
-const cluster = new TestCluster(26)
+const net = await claimNet()
+const cluster = new TestCluster(net)
 const client = cluster.client(9, 'client-1')
 const everyone = [...cluster.servers, client]
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-backup-'))
 const backup = join(folder, 'backup.snap')
 
 beforeAll(async () => {
-  await cluster.start()
-  await client.start()
+  await cluster.start(client)
 })
 afterAll(async () => {
   await cluster.stop()

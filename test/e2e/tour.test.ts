@@ -1,8 +1,12 @@
 /** The first tour of the README, with real processes: three servers, a client, a service, a dead leader. */
 import { createServer, type Server } from 'node:http'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { run, TestCluster } from '../support/agent-process.ts'
+import { fromSources, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+const net = await claimNet()
 
 interface Instance {
   Node: { Node: string }
@@ -10,17 +14,18 @@ interface Instance {
   Checks: { CheckID: string; Status: string }[]
 }
 
-const cluster = new TestCluster(21)
+const cluster = new TestCluster(net)
 const web = cluster.client(5, 'web-1')
 const everyone = [...cluster.servers, web]
+// All other tests start the bundle.
+for (const agent of everyone) agent.program = fromSources
 let application: Server
 let applicationStatus = 200
 
 beforeAll(async () => {
   application = createServer((_, response) => response.writeHead(applicationStatus).end('hello'))
   await new Promise<void>((resolve) => application.listen(8080, web.host, resolve))
-  await cluster.start()
-  await web.start()
+  await cluster.start(web)
 })
 
 afterAll(async () => {
@@ -29,7 +34,7 @@ afterAll(async () => {
   await new Promise((resolve) => application.close(resolve))
 })
 
-const command = (...args: string[]) => run([...args, `-http-addr=${web.host}:8500`])
+const command = (...args: string[]) => run([...args, `-http-addr=${web.host}:8500`], {}, fromSources)
 const passing = (agent = web) => agent.get<Instance[]>('/v1/health/service/shop?passing')
 
 test('members, list-peers and kv answer on a client as on a server', async () => {
@@ -39,7 +44,7 @@ test('members, list-peers and kv answer on a client as on a server', async () =>
     return stdout.match(/ alive /g)?.length === 4 && stdout
   })
   expect(members.split('\n')[0]).toMatch(/^Node +Address +Status +Type +Build +Protocol +DC/)
-  expect(members).toMatch(/^web-1 +127\.0\.21\.5:8301 +alive +client/m)
+  expect(members).toMatch(new RegExp(`^web-1 +${web.host}:8301 +alive +client`, 'm'))
 
   await eventually('a leader and two followers', async () => {
     const { stdout } = await command('operator', 'raft', 'list-peers')

@@ -4,12 +4,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
-import { AgentProcess, TestCluster } from '../support/agent-process.ts'
+import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
+const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 const trial = 'acl { enabled = true default_policy = "deny" trial = true }'
-const cluster = new TestCluster(83, [
+const cluster = new TestCluster(net, [
   `-hcl=${trial}`,
   `-hcl=acl { tokens { initial_management = "${management}" } }`,
 ])
@@ -20,8 +23,7 @@ const client = new AgentProcess(cluster.host(9), 'web-1', [
   `-join=${cluster.host(1)}`,
 ])
 beforeAll(async () => {
-  await cluster.start()
-  await client.start()
+  await cluster.start(client)
 })
 afterAll(async () => {
   await client.kill()

@@ -1,18 +1,23 @@
-/** Release 0.2.0 is replaced by this one, and the other way round, while programs write all the time. */
+/** Release 0.3.0 is replaced by this one, and the other way round, while programs write all the time. */
 import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
 import { openArchive } from '../../src/api/archive/read-archive.ts'
-import { proconsul, run, TestCluster, type AgentProcess } from '../support/agent-process.ts'
+import { newestLevel } from '../../src/base/format-level.ts'
+import { proconsul, run, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { oldRelease } from '../support/old-release.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 import { SteadyWriters } from './steady-writers.ts'
+
+const net = await claimNet()
 
 let old: string
 beforeAll(() => {
-  old = oldRelease('0.2.0')
+  old = oldRelease('0.3.0')
 })
 
 let folder: string
@@ -25,15 +30,14 @@ const endings: (() => unknown)[] = []
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'proconsul-upgrade-'))
   configure({})
-  cluster = new TestCluster(42, [`-config-file=${join(folder, 'agent.json')}`])
+  cluster = new TestCluster(net, [`-config-file=${join(folder, 'agent.json')}`])
   endings.push(
     () => rmSync(folder, { recursive: true }),
     () => cluster.stop(),
   )
   client = cluster.client(9, 'client-1')
   for (const agent of [...cluster.servers, client]) agent.program = old
-  await cluster.start()
-  await client.start()
+  await cluster.start(client)
   writers = new SteadyWriters(client)
   endings.push(() => writers.stop())
 })
@@ -121,7 +125,7 @@ test('servers are upgraded one by one, the leader first, without failed requests
 
   for (const server of cluster.servers) if (server !== leader) await replace(server, proconsul)
   await eventually('the format level has risen', async () => {
-    return (await Promise.all(cluster.servers.map(levelOf))).every((level) => level === '3')
+    return (await Promise.all(cluster.servers.map(levelOf))).every((level) => level === String(newestLevel))
   })
   await expectNothingLost()
   await client.kill()
@@ -132,9 +136,9 @@ test('servers are upgraded one by one, the leader first, without failed requests
 
 test('with the format level held down, all servers can go back to the older release', async () => {
   onTestFailed(() => console.log(cluster.output()))
-  configure({ format_level: 2 })
+  configure({ format_level: 3 })
   for (const server of cluster.servers) await replace(server, proconsul)
-  expect(await Promise.all(cluster.servers.map(levelOf))).toEqual(['2', '2', '2'])
+  expect(await Promise.all(cluster.servers.map(levelOf))).toEqual(['3', '3', '3'])
   configure({})
   for (const server of cluster.servers) await replace(server, old)
   await expectNothingLost()

@@ -9,17 +9,19 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { readEvents } from '../support/event-reader.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-watches-'))
 const configuration = join(folder, 'watches.json')
-const server = new AgentProcess('127.0.93.1', 's1', [
+const server = new AgentProcess(`${net}.1`, 's1', [
   '-server',
   '-bootstrap-expect=1',
   `-data-dir=${join(folder, 's1')}`,
 ])
-const client = new AgentProcess('127.0.93.2', 'c1', [
+const client = new AgentProcess(`${net}.2`, 'c1', [
   `-data-dir=${join(folder, 'c1')}`,
-  '-retry-join=127.0.93.1',
+  `-retry-join=${net}.1`,
   `-config-file=${configuration}`,
 ])
 
@@ -36,8 +38,8 @@ const receiver = createServer((request, response) => {
 })
 
 beforeAll(async () => {
-  await new Promise<void>((resolve) => receiver.listen(0, '127.0.93.9', resolve))
-  const path = `http://127.0.93.9:${(receiver.address() as AddressInfo).port}/hook`
+  await new Promise<void>((resolve) => receiver.listen(0, `${net}.9`, resolve))
+  const path = `http://${net}.9:${(receiver.address() as AddressInfo).port}/hook`
   const handler = {
     handler_type: 'http',
     http_handler_config: { path, method: 'PUT', header: { 'X-Own': ['1'] } },

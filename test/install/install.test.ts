@@ -4,8 +4,10 @@ import { cpSync, globSync, mkdirSync, realpathSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { TestCluster, run } from '../support/agent-process.ts'
+import { run } from '../support/agent-process.ts'
 import { findProgram } from '../support/find-program.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 import { CleanRoot } from './clean-root.ts'
 
 const project = join(import.meta.dirname, '../..')
@@ -54,8 +56,8 @@ function addNode(root: CleanRoot): void {
 }
 
 /** Three servers elect a leader; it is killed, another one follows, and nothing is lost. */
-async function survivesItsLeader(root: CleanRoot, command: string, net: number): Promise<void> {
-  const cluster = new TestCluster(net)
+async function survivesItsLeader(root: CleanRoot, command: string): Promise<void> {
+  const cluster = new TestCluster(await claimNet())
   onTestFailed(() => console.log(cluster.output()))
   const program = root.program(command)
   try {
@@ -81,7 +83,7 @@ test('the archive holds one executable that runs where it is put', async () => {
   execFileSync('unzip', ['-q', join(project, released('*_linux_*.zip')), '-d', join(root.folder, 'root')])
   root.run('cp /root/proconsul /usr/local/bin/; ln -s proconsul /usr/local/bin/consul')
   expect(root.run('consul version')).toMatch(/^Consul v/)
-  await survivesItsLeader(root, '/usr/local/bin/proconsul', 181)
+  await survivesItsLeader(root, '/usr/local/bin/proconsul')
 })
 
 test('the Debian package brings a user, settings and a service, and only purging it removes the data', async () => {
@@ -89,7 +91,7 @@ test('the Debian package brings a user, settings and a service, and only purging
   root.run('dpkg -i /root/*.deb')
   expect(root.run('stat -c %U:%a /etc/proconsul.d /var/lib/proconsul')).toBe('root:750\nproconsul:750\n')
   expect(root.run('proconsul validate /etc/proconsul.d')).toContain('Configuration is valid')
-  await survivesItsLeader(root, '/usr/bin/proconsul', 182)
+  await survivesItsLeader(root, '/usr/bin/proconsul')
   root.run('touch /var/lib/proconsul/node-id; dpkg --remove proconsul; test -e /var/lib/proconsul/node-id')
   root.run('dpkg --purge proconsul; ! test -e /var/lib/proconsul')
 })
@@ -98,7 +100,7 @@ test('npm installs the packed project, with Node.js 20', async () => {
   const root = cleanRoot([], [released('proconsul-[0-9]*.tgz')])
   addNode(root)
   root.run('npm install --global /root/*.tgz')
-  await survivesItsLeader(root, '/usr/local/bin/proconsul', 183)
+  await survivesItsLeader(root, '/usr/local/bin/proconsul')
 })
 
 test('programs import the packed project, and run an agent themselves', () => {
@@ -127,5 +129,5 @@ test('npm installs the project from git, and npx runs it', async () => {
     'mkdir /root/app; cd /root/app; npm init -y; npm install git+file:///root/source; rm -r /root/source',
   )
   expect(root.run('cd /root/app; npx proconsul version')).toMatch(/^Proconsul v/)
-  await survivesItsLeader(root, '/root/app/node_modules/.bin/proconsul', 184)
+  await survivesItsLeader(root, '/root/app/node_modules/.bin/proconsul')
 })

@@ -8,14 +8,16 @@ import { seededRandom } from '../../src/base/random.ts'
 import type { Access, Resource } from '../../src/ports/access.ts'
 import { StateStore, type Grants, type TokenData } from '../../src/state/index.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 
+const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 const defaults = ['allow', 'deny'] as const
 const servers = defaults.map((policy, at) => {
   const tokens = `tokens { master = "${management}" default = "${management}" }`
   const acl = `acl { enabled = true default_policy = "${policy}" ${tokens} }`
-  return new ConsulProcess(`127.0.82.${at + 1}`, `with-${policy}`, [
+  return new ConsulProcess(`${net}.${at + 1}`, `with-${policy}`, [
     '-dev',
     '-hcl=disable_update_check = true',
     `-hcl=${acl}`,

@@ -2,11 +2,13 @@
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { need } from './program.ts'
 
+const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 const acl = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${management}" default = "${management}" } }`
-const agent = new AgentProcess('127.0.93.1', 'n1', ['-dev', `-hcl=${acl}`])
+const agent = new AgentProcess(`${net}.1`, 'n1', ['-dev', `-hcl=${acl}`])
 
 beforeAll(async () => {
   await agent.start()

@@ -7,13 +7,15 @@ import { connect } from 'node:tls'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { endOf } from './program.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-auto-encrypt-'))
 const file = (name: string): string => join(folder, name)
 const verify = 'verify_outgoing = true verify_server_hostname = true'
-const server = new AgentProcess('127.0.94.1', 'server-1', [
+const server = new AgentProcess(`${net}.1`, 'server-1', [
   '-dev',
   '-accept-consul-agents',
   `-hcl=ca_file = "${file('ca.pem')}" cert_file = "${file('dc1-server-consul-0.pem')}"`,
@@ -28,7 +30,7 @@ const lateMs = 0.9 * 73 * 3_600_000 - 3_600_000 - 10_000
 const lateClock = `data:text/javascript,const{now}=Date;Date.now=()=>now()-${lateMs}`
 server.program = file('late-proconsul')
 
-const client = new ConsulProcess('127.0.94.2', 'web-1', [
+const client = new ConsulProcess(`${net}.2`, 'web-1', [
   `-data-dir=${file('data')}`,
   `-retry-join=${server.host}`,
   '-retry-interval=1s',
@@ -40,7 +42,7 @@ beforeAll(async () => {
   const made = await endOf('/bin/sh', [
     '-c',
     `cd ${folder} && "$0" tls ca create && "$0" tls cert create -server && mv consul-agent-ca.pem ca.pem`,
-    join(import.meta.dirname, '../../bin/proconsul'),
+    proconsul,
   ])
   expect(made).toMatchObject({ code: 0 })
   const script = `#!/bin/sh\nNODE_OPTIONS='--import=${lateClock}' exec ${proconsul} "$@"\n`

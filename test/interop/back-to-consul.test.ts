@@ -4,9 +4,11 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { endOf, Folder } from './program.ts'
 
+const net = await claimNet()
 const samples = join(import.meta.dirname, '../releases/consul')
 const { tokens, answers } = JSON.parse(readFileSync(join(samples, '1.8.7.json'), 'utf8')) as {
   readonly tokens: Readonly<Record<string, string>>
@@ -15,12 +17,12 @@ const { tokens, answers } = JSON.parse(readFileSync(join(samples, '1.8.7.json'),
 const first = '11111111-2222-3333-4444-555555555555'
 const folder = new Folder()
 const serverFlags = ['-server', '-bootstrap-expect=1']
-const ours = new AgentProcess('127.0.103.1', 'new-1', [
+const ours = new AgentProcess(`${net}.1`, 'new-1', [
   ...serverFlags,
   `-data-dir=${join(folder.path, 'ours')}`,
   `-hcl=acl { enabled = true, tokens { initial_management = "${first}" } }`,
 ])
-const theirs = new ConsulProcess('127.0.103.2', 'old-1', [
+const theirs = new ConsulProcess(`${net}.2`, 'old-1', [
   ...serverFlags,
   `-data-dir=${join(folder.path, 'theirs')}`,
   `-hcl=acl { enabled = true tokens { master = "${first}" } } disable_update_check = true`,

@@ -4,11 +4,13 @@ import { join } from 'node:path'
 import { S3Client } from '@bradenmacdonald/s3-lite-client'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, need, Program } from './program.ts'
 
+const net = await claimNet()
 const folder = new Folder()
-const server = new AgentProcess('127.0.102.1', 'server-1', ['-dev'])
-const endpoint = 'http://127.0.102.2:9000'
+const server = new AgentProcess(`${net}.1`, 'server-1', ['-dev'])
+const endpoint = `http://${net}.2:9000`
 const environment = {
   AWS_ACCESS_KEY_ID: 'backup-user',
   AWS_SECRET_ACCESS_KEY: 'backup-secret',
@@ -107,7 +109,7 @@ test.each([
   },
   {
     what: 'a closed port',
-    flags: ['-aws-s3-endpoint=http://127.0.102.3:9000'],
+    flags: [`-aws-s3-endpoint=http://${net}.3:9000`],
     secret: undefined,
     says: 'ECONNREFUSED',
   },

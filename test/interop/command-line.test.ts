@@ -5,8 +5,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { need } from './program.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-command-line-'))
 const write = (name: string, text: string): string => {
   const file = join(folder, name)
@@ -17,7 +19,7 @@ const allowing = write('agent.hcl', 'disable_remote_exec = false')
 const service = write('web.json', '{"service": {"name": "web", "id": "web-1", "port": 80, "tags": ["a"]}}')
 const entries =
   '[{"key":"in/x","flags":18446744073709551615,"value":"aGk="},{"key":"in/y","flags":0,"value":""}]'
-const agent = new AgentProcess('127.0.92.1', 'n1', ['-dev', `-config-file=${allowing}`])
+const agent = new AgentProcess(`${net}.1`, 'n1', ['-dev', `-config-file=${allowing}`])
 
 beforeAll(async () => {
   await agent.start()
@@ -91,7 +93,7 @@ const lines: readonly (readonly string[])[] = [
   ['members', '-wan', '-status=x'],
   ['reload'],
   ['event'],
-  ['join', '127.0.92.1'],
+  ['join', `${net}.1`],
   ['force-leave', 'nobody'],
   ['services', 'deregister', '-id=none'],
 ]

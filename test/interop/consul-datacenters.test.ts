@@ -6,16 +6,18 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vit
 import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-consul-datacenters-'))
-const east = new AgentProcess('127.0.106.1', 'east-1', ['-dev', '-datacenter=east', '-accept-consul-agents'])
-const west = new AgentProcess('127.0.106.2', 'west-1', [
+const east = new AgentProcess(`${net}.1`, 'east-1', ['-dev', '-datacenter=east', '-accept-consul-agents'])
+const west = new AgentProcess(`${net}.2`, 'west-1', [
   '-dev',
   '-datacenter=west',
   `-retry-join-wan=${east.host}`,
 ])
-const client = new ConsulProcess('127.0.106.3', 'web-1', [
+const client = new ConsulProcess(`${net}.3`, 'web-1', [
   '-datacenter=east',
   `-data-dir=${join(folder, 'data')}`,
   `-retry-join=${east.host}`,

@@ -5,17 +5,19 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-mixed-'))
 const args = (name: string, expected: number): string[] => [
   '-server',
   `-bootstrap-expect=${expected}`,
   `-data-dir=${join(folder, name)}`,
 ]
-const consul = new ConsulProcess('127.0.82.1', 'consul-1', args('consul-1', 1))
-const leading = new AgentProcess('127.0.82.2', 'ours-1', args('ours-1', 1))
-const waiting = new AgentProcess('127.0.82.3', 'ours-2', [...args('ours-2', 2), `-retry-join=${consul.host}`])
+const consul = new ConsulProcess(`${net}.1`, 'consul-1', args('consul-1', 1))
+const leading = new AgentProcess(`${net}.2`, 'ours-1', args('ours-1', 1))
+const waiting = new AgentProcess(`${net}.3`, 'ours-2', [...args('ours-2', 2), `-retry-join=${consul.host}`])
 const agents = [consul, leading, waiting]
 const sentence =
   'consul-1 is a server of Consul and cannot be in one cluster with servers of Proconsul; stop it'
@@ -50,8 +52,8 @@ test('a Proconsul cluster does not add it to its Raft group', async () => {
 
 test('a Proconsul server does not touch the data of Consul, and explains how to migrate it', async () => {
   const data = args('left-behind', 1)
-  const theirs = new ConsulProcess('127.0.82.4', 'left-behind', data)
-  const ours = new AgentProcess('127.0.82.4', 'left-behind', data)
+  const theirs = new ConsulProcess(`${net}.4`, 'left-behind', data)
+  const ours = new AgentProcess(`${net}.4`, 'left-behind', data)
   agents.push(theirs, ours)
   onTestFailed(() => console.log(theirs.output, ours.output))
   await theirs.start()

@@ -5,9 +5,11 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, onTestFailed, test } from 'vitest'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { outputOf } from './program.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-consul-'))
 const [oldKey, newKey] = [1, 2].map((fill) => Buffer.alloc(32, fill).toString('base64')) as [string, string]
 const args = (name: string, datacenter: string): string[] => [
@@ -15,18 +17,18 @@ const args = (name: string, datacenter: string): string[] => [
   `-datacenter=${datacenter}`,
   `-encrypt=${oldKey}`,
 ]
-const west = new AgentProcess('127.0.81.1', 'west-1', [
+const west = new AgentProcess(`${net}.1`, 'west-1', [
   '-server',
   '-bootstrap-expect=1',
   ...args('west-1', 'west'),
 ])
-const westWeb = new ConsulProcess('127.0.81.2', 'west-web', args('west-web', 'west'))
-const east = new ConsulProcess('127.0.81.3', 'east-1', [
+const westWeb = new ConsulProcess(`${net}.2`, 'west-web', args('west-web', 'west'))
+const east = new ConsulProcess(`${net}.3`, 'east-1', [
   '-server',
   '-bootstrap-expect=1',
   ...args('east-1', 'east'),
 ])
-const eastWeb = new AgentProcess('127.0.81.4', 'east-web', args('east-web', 'east'))
+const eastWeb = new AgentProcess(`${net}.4`, 'east-web', args('east-web', 'east'))
 const agents = [west, westWeb, east, eastWeb]
 
 beforeAll(() => Promise.all(agents.map((agent) => agent.start())))
@@ -60,16 +62,28 @@ async function health(server: AgentProcess, node: string): Promise<string | unde
 test("a client of Consul joins our server, and each lists the other's kind, version and datacenter", async () => {
   showOutput()
   await westWeb.put(`/v1/agent/join/${west.host}`)
-  await lists(west, /^west-web +127\.0\.81\.2:8301 +alive +client +1\.8\.7\S* +2 +west /m)
-  await lists(westWeb, /^west-1 +127\.0\.81\.1:8301 +alive +server +1\.22\.\d+ +2 +west /m)
+  await lists(
+    west,
+    new RegExp(String.raw`^west-web +${net}\.2:8301 +alive +client +1\.8\.7\S* +2 +west `, 'm'),
+  )
+  await lists(
+    westWeb,
+    new RegExp(String.raw`^west-1 +${net}\.1:8301 +alive +server +1\.22\.\d+ +2 +west `, 'm'),
+  )
   await eventually('our catalog has it', async () => (await health(west, 'west-web')) === 'passing')
 })
 
 test('our client joins a server of Consul, which has it in its catalog', async () => {
   showOutput()
   await eastWeb.put(`/v1/agent/join/${east.host}`)
-  await lists(east, /^east-web +127\.0\.81\.4:8301 +alive +client +1\.22\.\d+ +2 +east /m)
-  await lists(eastWeb, /^east-1 +127\.0\.81\.3:8301 +alive +server +1\.8\.7\S* +2 +east /m)
+  await lists(
+    east,
+    new RegExp(String.raw`^east-web +${net}\.4:8301 +alive +client +1\.22\.\d+ +2 +east `, 'm'),
+  )
+  await lists(
+    eastWeb,
+    new RegExp(String.raw`^east-1 +${net}\.3:8301 +alive +server +1\.8\.7\S* +2 +east `, 'm'),
+  )
   await eventually('its catalog has us', async () => (await health(east, 'east-web')) === 'passing')
 })
 
@@ -105,8 +119,16 @@ test('either can change the key of gossip', async () => {
 test('servers of both are one pool across datacenters', async () => {
   showOutput()
   await say(east, 'join', '-wan', west.host)
-  await lists(east, /^west-1\.west +127\.0\.81\.1:8302 +alive +server +1\.22\.\d+ +2 +west /m, '-wan')
-  await lists(west, /^east-1\.east +127\.0\.81\.3:8302 +alive +server +1\.8\.7\S* +2 +east /m, '-wan')
+  await lists(
+    east,
+    new RegExp(String.raw`^west-1\.west +${net}\.1:8302 +alive +server +1\.22\.\d+ +2 +west `, 'm'),
+    '-wan',
+  )
+  await lists(
+    west,
+    new RegExp(String.raw`^east-1\.east +${net}\.3:8302 +alive +server +1\.8\.7\S* +2 +east `, 'm'),
+    '-wan',
+  )
   for (const server of [west, east]) {
     await eventually(`${server.name} knows both datacenters`, async () => {
       return (await server.get<string[]>('/v1/catalog/datacenters')).toSorted().join() === 'east,west'

@@ -3,15 +3,18 @@ import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DnsClient, type Question } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { differences, type Zone } from './differences.ts'
 import { pictureOf, titleOf, type Picture } from './picture.ts'
 import { Folder, Program, startRegistry } from './program.ts'
 import { questionsFor } from './questions.ts'
 import { recordedAnswers } from './recorded.ts'
 
+const net = await claimNet()
+
 interface World {
   readonly title: string
-  readonly net: number
+  readonly number: number
   /** Both domains have the same length: as many records fit. */
   readonly config: { readonly domain: string; readonly alt_domain: string; readonly dns_config?: object }
   readonly zone: Zone
@@ -20,7 +23,7 @@ interface World {
 const worlds: readonly World[] = [
   {
     title: 'default settings',
-    net: 1,
+    number: 1,
     config: { domain: 'consul', alt_domain: 'second' },
     zone: {
       soa: 'DOMAIN. 0 SOA ns.DOMAIN. hostmaster.DOMAIN. NOW 3600 600 86400 0',
@@ -30,7 +33,7 @@ const worlds: readonly World[] = [
   },
   {
     title: 'every setting changed',
-    net: 2,
+    number: 2,
     config: {
       domain: 'one.test',
       alt_domain: 'two.test',
@@ -64,9 +67,9 @@ function bytesAllowed({ tcp, ednsBytes = 0 }: Question): number {
   return tcp ? 65_535 : Math.max(ednsBytes, 512)
 }
 
-describe.each(worlds)('with $title', ({ title, net, config, zone }) => {
+describe.each(worlds)('with $title', ({ title, number, config, zone }) => {
   const folder = new Folder()
-  const server = `127.0.62.${net}`
+  const server = `${net}.${number}`
   const ours = new DnsClient(server)
   const { domain, alt_domain: alternative } = config
   const running: Program[] = []
@@ -109,7 +112,7 @@ describe.each(worlds)('with $title', ({ title, net, config, zone }) => {
   })
 
   test('an agent in client mode answers like its server', async () => {
-    const host = `127.0.62.1${net}`
+    const host = `${net}.1${number}`
     const file = folder.write('client.json', JSON.stringify(config))
     const args = ['agent', `-bind=${host}`, `-client=${host}`, '-node=client-1', `-retry-join=${server}`]
     const agent = new Program('proconsul', [

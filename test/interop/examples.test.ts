@@ -4,9 +4,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { languages } from '../../scripts/example-languages.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 
+const net = await claimNet()
 const root = join(import.meta.dirname, '../..')
-const agent = new AgentProcess('127.0.128.1', 'examples', ['-dev'])
+const agent = new AgentProcess(`${net}.1`, 'examples', ['-dev'])
 
 beforeAll(async () => {
   await agent.start()

@@ -8,8 +8,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-in-sync-'))
 /** Consul chooses the time of the first run by chance, within the interval: not during this test. */
 const later = { interval: '10000h', status: 'passing' }
@@ -36,9 +38,9 @@ const services = [
     tags: [],
     port: 85,
     checks: [
-      { name: 'http', http: 'http://127.0.93.2:8500/', header: { A: ['b'] }, ...later },
-      { name: 'tcp', tcp: '127.0.93.2:8500', timeout: '1s', notes: 'of a port', ...later },
-      { name: 'grpc', grpc: '127.0.93.2:1', ...later },
+      { name: 'http', http: `http://${net}.2:8500/`, header: { A: ['b'] }, ...later },
+      { name: 'tcp', tcp: `${net}.2:8500`, timeout: '1s', notes: 'of a port', ...later },
+      { name: 'grpc', grpc: `${net}.2:1`, ...later },
       { name: 'script', args: ['true'], ...later },
     ],
   },
@@ -47,8 +49,8 @@ const checks = [{ id: 'host', name: 'host', ttl: '24h' }]
 const settings = { services, checks, enable_script_checks: true, node_meta: { empty: '', rack: '1' } }
 const file = join(folder, 'web-1.json')
 
-const server = new AgentProcess('127.0.93.1', 'server-1', ['-dev', '-accept-consul-agents'])
-const client = new ConsulProcess('127.0.93.2', 'web-1', [
+const server = new AgentProcess(`${net}.1`, 'server-1', ['-dev', '-accept-consul-agents'])
+const client = new ConsulProcess(`${net}.2`, 'web-1', [
   `-data-dir=${join(folder, 'data')}`,
   `-config-file=${file}`,
   `-retry-join=${server.host}`,

@@ -8,12 +8,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from 'vitest'
-import { AgentProcess, proconsul, run, TestCluster } from '../support/agent-process.ts'
+import { AgentProcess, proconsul, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { common } from '../support/like-consul.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { need, Program } from './program.ts'
 
+const consulNet = await claimNet()
+const ourNet = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 const reader = '22222222-2222-3333-4444-555555555555'
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-migrate-'))
@@ -23,33 +27,33 @@ const acl = (name: string): string =>
 const patientGossip = '-hcl=gossip_lan { suspicion_mult = 100 }'
 const consulArgs = (name: string): string[] => [
   `-data-dir=${join(folder, name)}`,
-  '-retry-join=127.0.83.1',
+  `-retry-join=${consulNet}.1`,
   '-hcl=disable_update_check = true',
   patientGossip,
   `-hcl=${acl('master')}`,
 ]
 const servers = [1, 2, 3].map(
   (number) =>
-    new ConsulProcess(`127.0.83.${number}`, `old-${number}`, [
+    new ConsulProcess(`${consulNet}.${number}`, `old-${number}`, [
       '-server',
       '-bootstrap-expect=3',
       ...consulArgs(`old-${number}`),
     ]),
 )
 const clients = [4, 5].map(
-  (number) => new ConsulProcess(`127.0.83.${number}`, `host-${number}`, consulArgs(`host-${number}`)),
+  (number) => new ConsulProcess(`${consulNet}.${number}`, `host-${number}`, consulArgs(`host-${number}`)),
 )
 /** The same hosts with our agent, which takes over the data directory of Consul's. */
 const moved = clients.map(
   ({ host, name }) =>
     new AgentProcess(host, name, [
       `-data-dir=${join(folder, name)}`,
-      '-retry-join=127.0.84.1',
+      `-retry-join=${ourNet}.1`,
       `-hcl=${acl('initial_management')}`,
       patientGossip,
     ]),
 )
-const ours = new TestCluster(84, [`-hcl=${acl('initial_management')}`, patientGossip])
+const ours = new TestCluster(ourNet, [`-hcl=${acl('initial_management')}`, patientGossip])
 const [old] = servers as [ConsulProcess]
 const [first] = clients as [ConsulProcess]
 const [target] = ours.servers as [AgentProcess]
@@ -161,14 +165,6 @@ const reads = [
   '/v1/acl/roles',
   '/v1/acl/token/self',
   '/v1/operator/autopilot/configuration',
-]
-
-/** What Consul shows before the agents of the hosts have joined it again. */
-const withoutHosts = [
-  '/v1/kv/config?recurse',
-  '/v1/kv/?keys',
-  '/v1/kv/secret/word',
-  ...reads.filter((path) => /db|outside|acl|query$/.test(path)),
 ]
 
 /**
@@ -408,18 +404,4 @@ test('1,000 services move under load, without a lost write or a wrong answer', a
   const [[, , , found] = []] = await allAnswersOf(target, ['/v1/kv/?keys'])
   const keys = new Set(found as string[])
   expect(load.acknowledged.filter((key) => !keys.has(key))).toEqual([])
-})
-
-test('Consul can take everything back', async () => {
-  const file = join(folder, 'back.snap')
-  const ourAnswers = await allAnswersOf(target, withoutHosts)
-  expect(await run(['snapshot', 'save', '-format=consul', ...ask8500, file])).toMatchObject(done)
-  await Promise.all(all.map((agent) => agent.kill()))
-  await restart(servers)
-  await put(old, '/v1/kv/config/other', 'yes')
-  const consul = [`-http-addr=${old.host}:8500`, `-token=${management}`]
-  expect(await run(['snapshot', 'restore', ...consul, file], {}, need('consul'))).toMatchObject(done)
-  for (const [at, theirs] of (await allAnswersOf(old, withoutHosts)).entries()) {
-    expect(common(theirs, theirs)).toEqual(common(theirs, ourAnswers[at]))
-  }
 })

@@ -3,10 +3,12 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, Program } from './program.ts'
 
-const agent = new AgentProcess('127.0.123.1', 's1', ['-dev'])
-const address = 'http://127.0.123.1:4646'
+const net = await claimNet()
+const agent = new AgentProcess(`${net}.1`, 's1', ['-dev'])
+const address = `http://${net}.1:4646`
 const folder = new Folder()
 let nomad: Program | undefined
 
@@ -52,10 +54,10 @@ beforeAll(async () => {
   await agent.start()
   await agent.put('/v1/kv/shop/colour', 'green')
   const config = `
-    bind_addr = "127.0.123.1"
+    bind_addr = "${net}.1"
     data_dir  = "${join(folder.path, 'data')}"
     disable_update_check = true
-    advertise { http = "127.0.123.1" rpc = "127.0.123.1" serf = "127.0.123.1" }
+    advertise { http = "${net}.1" rpc = "${net}.1" serf = "${net}.1" }
     consul { address = "${agent.host}:8500" }
     plugin "raw_exec" { config { enabled = true } }
     client {

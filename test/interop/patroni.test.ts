@@ -5,10 +5,12 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, outputOf, Program } from './program.ts'
 
-const agent = new AgentProcess('127.0.125.1', 's1', ['-dev'])
-const hosts = ['127.0.125.11', '127.0.125.12']
+const net = await claimNet()
+const agent = new AgentProcess(`${net}.1`, 's1', ['-dev'])
+const hosts = [`${net}.11`, `${net}.12`]
 const folder = new Folder()
 const running: Program[] = []
 

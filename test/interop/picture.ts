@@ -13,7 +13,7 @@ const alike: readonly (readonly [RegExp, string])[] = [
   [/\b10\.1\.(10|50)\.1\d\d\b/g, '10.1.$1.1##'],
   [/\b(web|fat)-\d\d\b/g, '$1-##'],
   [/ 80\d\d /g, ' 80## '],
-  [/\b127\.0\.6[12]\.\d\b/g, 'ITSELF'],
+  [/\b127\.\d\.\d\d\.\d\b/g, 'ITSELF'],
   [/( SOA \S+ \S+) \d+/g, '$1 NOW'],
 ]
 

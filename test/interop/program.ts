@@ -4,11 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 import { ApiClient } from '../../src/api/client/client.ts'
+import { proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { findProgram } from '../support/find-program.ts'
 import { preparedQueries, registrations } from './catalog.ts'
-
-const proconsul = join(import.meta.dirname, '../../bin/proconsul')
 
 /** Where it is; a test that needs it fails without it. */
 export function need(name: string): string {

@@ -4,9 +4,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { DnsClient, type Question } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, outputOf, Program, startRegistry } from './program.ts'
 
-const host = '127.0.62.3'
+const net = await claimNet()
+const host = `${net}.3`
 const folder = new Folder()
 const running: Program[] = []
 const pages: Server[] = []
@@ -64,7 +66,7 @@ test("glibc's resolver finds services and nodes by name and by address", async (
 })
 
 test('dnsmasq forwards the domain, by UDP and TCP, and addresses back to names', async () => {
-  const address = '127.0.62.4'
+  const address = `${net}.4`
   const args = [
     '--keep-in-foreground',
     '--log-facility=-',
@@ -84,7 +86,7 @@ test('dnsmasq forwards the domain, by UDP and TCP, and addresses back to names',
 })
 
 test('unbound takes the answers of the domain, with letters of random case in its questions', async () => {
-  const address = '127.0.62.5'
+  const address = `${net}.5`
   const file = folder.write(
     'unbound.conf',
     `server:
@@ -130,8 +132,8 @@ test('HAProxy fills a server template from SRV records and follows changes', asy
     await new Promise<void>((resolve) => server.listen(8080, Address, resolve))
     await change('register', { Node, Address, Service: { Service: 'pages', Port: 8080 } })
   }
-  await addPage('page-1', '127.0.62.11')
-  await addPage('page-2', '127.0.62.12')
+  await addPage('page-1', `${net}.11`)
+  await addPage('page-2', `${net}.12`)
   const file = folder.write(
     'haproxy.cfg',
     `resolvers registry
@@ -162,6 +164,6 @@ backend pages
   }
   await haproxy.ready(async () => (await served()) === 'page-1 page-2')
   await change('deregister', { Node: 'page-1' })
-  await addPage('page-3', '127.0.62.13')
+  await addPage('page-3', `${net}.13`)
   await eventually('page-3 instead of page-1', async () => (await served()) === 'page-2 page-3')
 })

@@ -3,17 +3,19 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, Program } from './program.ts'
 
+const net = await claimNet()
 const folder = new Folder()
 const telemetry = 'telemetry { prometheus_retention_time = "1h" }'
-const server = new AgentProcess('127.0.96.1', 'server-1', ['-dev', `-hcl=${telemetry}`])
-const client = new AgentProcess('127.0.96.2', 'app-1', [
+const server = new AgentProcess(`${net}.1`, 'server-1', ['-dev', `-hcl=${telemetry}`])
+const client = new AgentProcess(`${net}.2`, 'app-1', [
   `-data-dir=${join(folder.path, 'app-1')}`,
   `-join=${server.host}`,
   '-hcl=node_meta { rack = "r1" }',
 ])
-const address = '127.0.96.3:9090'
+const address = `${net}.3:9090`
 const config = `
 scrape_configs:
   - job_name: registry

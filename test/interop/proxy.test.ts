@@ -7,9 +7,11 @@ import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { readEvents } from '../support/event-reader.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, Program } from './program.ts'
 
-const host = '127.0.92.2'
+const net = await claimNet()
+const host = `${net}.2`
 const folder = new Folder()
 const agent = new AgentProcess(host, 'n1', ['-dev'])
 const manual = readFileSync(join(import.meta.dirname, '../../docs/dns.md'), 'utf8')

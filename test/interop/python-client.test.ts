@@ -3,10 +3,12 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { endOf } from './program.ts'
 
+const net = await claimNet()
 const key = Buffer.alloc(32, 1).toString('base64')
-const agent = new AgentProcess('127.0.95.1', 'python', ['-dev', `-encrypt=${key}`])
+const agent = new AgentProcess(`${net}.1`, 'python', ['-dev', `-encrypt=${key}`])
 
 beforeAll(async () => {
   await agent.start()

@@ -5,8 +5,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, Program } from './program.ts'
 
+const net = await claimNet()
 const page = readFileSync(join(import.meta.dirname, '../../docs/access-control.md'), 'utf8')
 const policies = new Map(
   Array.from(
@@ -16,7 +18,7 @@ const policies = new Map(
 )
 const management = '11111111-2222-3333-4444-555555555555'
 const acl = `enabled = true trial = true default_policy = "deny" tokens { initial_management = "${management}" }`
-const agent = new AgentProcess('127.0.98.1', 's1', ['-dev', `-hcl=acl { ${acl} }`])
+const agent = new AgentProcess(`${net}.1`, 's1', ['-dev', `-hcl=acl { ${acl} }`])
 const folder = new Folder()
 const running: Program[] = []
 const headers = { 'x-consul-token': management }
@@ -84,13 +86,13 @@ afterAll(async () => {
 test('the policy for Vault', async () => {
   const token = await tokenWith('vault')
   const registry = `address = "${agent.host}:8500" token = "${token.SecretID}"`
-  const vault = 'http://127.0.98.2:8200'
+  const vault = `http://${net}.2:8200`
   const config = `
     storage "consul" { ${registry} }
     service_registration "consul" { ${registry} }
-    listener "tcp" { address = "127.0.98.2:8200" cluster_address = "127.0.98.2:8201" tls_disable = true }
+    listener "tcp" { address = "${net}.2:8200" cluster_address = "${net}.2:8201" tls_disable = true }
     api_addr = "${vault}"
-    cluster_addr = "https://127.0.98.2:8201"
+    cluster_addr = "https://${net}.2:8201"
     disable_mlock = true`
   const program = start('vault', ['server', `-config=${folder.write('vault.hcl', config)}`])
   onTestFailed(() => console.log(program.output, agent.output))
@@ -114,10 +116,10 @@ test('the policy for Vault', async () => {
 test('the policy for Nomad', async () => {
   const token = await tokenWith('nomad')
   const config = `
-    bind_addr = "127.0.98.3"
+    bind_addr = "${net}.3"
     data_dir  = "${join(folder.path, 'nomad')}"
     disable_update_check = true
-    advertise { http = "127.0.98.3" rpc = "127.0.98.3" serf = "127.0.98.3" }
+    advertise { http = "${net}.3" rpc = "${net}.3" serf = "${net}.3" }
     consul { address = "${agent.host}:8500" token = "${token.SecretID}" }
     client {
       network_interface = "lo"
@@ -127,7 +129,7 @@ test('the policy for Nomad', async () => {
   const program = start('nomad', ['agent', '-dev', `-config=${folder.write('nomad.hcl', config)}`])
   onTestFailed(() => console.log(program.output, agent.output))
   await program.ready(async () => {
-    const nodes = await ask<{ Status: string }[]>('http://127.0.98.3:4646/v1/nodes')
+    const nodes = await ask<{ Status: string }[]>(`http://${net}.3:4646/v1/nodes`)
     return nodes.some(({ Status }) => Status === 'ready')
   })
   await eventually('servers and clients are registered', async () => {
@@ -140,17 +142,17 @@ test('the policy for Nomad', async () => {
 
 test('the policies for Prometheus and Traefik', async () => {
   const web = createServer((_, response) => response.end('hello'))
-  await new Promise<void>((resolve) => web.listen(80, '127.0.98.4', resolve))
+  await new Promise<void>((resolve) => web.listen(80, `${net}.4`, resolve))
   await agent.put('/v1/agent/service/register', {
     Name: 'shop',
-    Address: '127.0.98.4',
+    Address: `${net}.4`,
     Port: 80,
     Tags: ['traefik.enable=true', 'traefik.http.routers.shop.rule=Path(`/`)'],
     Check: { TTL: '1h', Status: 'passing' },
   })
   await agent.put('/v1/kv/traefik/http/routers/key/rule', 'Path(`/key`)')
   await agent.put('/v1/kv/traefik/http/routers/key/service', 'key')
-  await agent.put('/v1/kv/traefik/http/services/key/loadBalancer/servers/0/url', 'http://127.0.98.4')
+  await agent.put('/v1/kv/traefik/http/services/key/loadBalancer/servers/0/url', `http://${net}.4`)
 
   const prometheusToken = await tokenWith('prometheus')
   const scraping = `
@@ -166,13 +168,13 @@ scrape_configs:
 `
   const prometheus = start('prometheus', [
     `--config.file=${folder.write('prometheus.yml', scraping)}`,
-    '--web.listen-address=127.0.98.5:9090',
+    `--web.listen-address=${net}.5:9090`,
     `--storage.tsdb.path=${join(folder.path, 'prometheus')}`,
   ])
   const traefikToken = await tokenWith('traefik')
   const endpoint = `address: "${agent.host}:8500", token: "${traefikToken.SecretID}"`
   const routing = `
-entryPoints: { web: { address: "127.0.98.6:8080" } }
+entryPoints: { web: { address: "${net}.6:8080" } }
 global: { checkNewVersion: false, sendAnonymousUsage: false }
 providers:
   consulCatalog: { exposedByDefault: false, endpoint: { ${endpoint} } }
@@ -182,12 +184,12 @@ providers:
   onTestFailed(() => console.log(prometheus.output, traefik.output, agent.output))
   await prometheus.ready(async () => {
     const { data } = await ask<{ data: { activeTargets: { labels: object }[] } }>(
-      'http://127.0.98.5:9090/api/v1/targets?state=active',
+      `http://${net}.5:9090/api/v1/targets?state=active`,
     )
     return data.activeTargets.length > 2
   })
   for (const path of ['', 'key'])
-    await traefik.ready(async () => (await ask(`http://127.0.98.6:8080/${path}`)) === 'hello')
+    await traefik.ready(async () => (await ask(`http://${net}.6:8080/${path}`)) === 'hello')
   web.close()
   expect(await uses(prometheusToken)).toContain('shop')
   expect(await uses(traefikToken)).toContain('shop')

@@ -10,13 +10,15 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { SteadyProgram } from './steady-program.ts'
 
+const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-replace-'))
-const hosts = ['127.0.64.1', '127.0.64.2', '127.0.64.3']
-const clientHosts = ['127.0.64.4', '127.0.64.5']
+const hosts = [`${net}.1`, `${net}.2`, `${net}.3`]
+const clientHosts = [`${net}.4`, `${net}.5`]
 /** Servers that join the clients are found at once. Otherwise, clients look for lost members every 30 seconds. */
 const joins = [...hosts, ...clientHosts].map((host) => `-retry-join=${host}`)
 const acl = (tokens: string): string =>
@@ -55,7 +57,7 @@ const clients = clientHosts.map(
 )
 const everyone = [...before, ...ours, ...after, ...clients]
 const programs: SteadyProgram[] = []
-const checked = createServer((_, response) => response.end('fine')).listen(8080, '127.0.64.9')
+const checked = createServer((_, response) => response.end('fine')).listen(8080, `${net}.9`)
 
 afterAll(async () => {
   await Promise.all(programs.map((program) => program.stop()))
@@ -170,7 +172,7 @@ test('programs use the agents of Consul with services, checks, locks and tokens'
   const { SecretID: token } = JSON.parse(created) as { SecretID: string }
   const services = clients.map(({ name }) => `shop-${name}`)
   for (const [at, client] of clients.entries()) {
-    const check = { HTTP: 'http://127.0.64.9:8080/', Interval: '1s' }
+    const check = { HTTP: `http://${net}.9:8080/`, Interval: '1s' }
     const definition = { Name: services[at], Port: 80, Tags: [], Check: check }
     await eventually('the service is registered', async () => {
       const options = { body: JSON.stringify(definition) }

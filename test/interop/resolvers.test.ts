@@ -1,9 +1,11 @@
 /** BIND and unbound in front of an agent, told of the whole domain or of its services only. Port 53 needs root. */
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest'
 import { DnsClient, type TypeName } from '../support/dns-client.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, Program, startRegistry } from './program.ts'
 
-const host = '127.0.62.41'
+const net = await claimNet()
+const host = `${net}.41`
 /** BIND listens on addresses that an interface has, and on others not, even if they work. */
 const resolver = { address: '127.0.0.1', port: 8642 }
 const folder = new Folder()

@@ -7,10 +7,12 @@ import { Secret } from '../../src/base/secret.ts'
 import { startPool, type GossipPool } from '../../src/gossip/index.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { held } from './observer.ts'
 import { Folder } from './program.ts'
 import { SerfAgent } from './serf-agent.ts'
 
+const net = await claimNet()
 const keys = [1, 2, 3].map((fill) => Buffer.alloc(32, fill).toString('base64')) as [string, string, string]
 const statuses = ['none', 'alive', 'leaving', 'left', 'failed']
 
@@ -59,14 +61,14 @@ describe.each([
   { how: 'in the clear', key: undefined, flags: ['-disable-compression'] },
   { how: 'compressed and encrypted', key: keys[0], flags: [`-encrypt=${keys[0]}`] },
 ])('with serf, $how,', ({ key, flags }) => {
-  const ours = new AgentProcess('127.0.80.1', 'ours', ['-dev', ...(key ? [`-encrypt=${key}`] : [])])
+  const ours = new AgentProcess(`${net}.1`, 'ours', ['-dev', ...(key ? [`-encrypt=${key}`] : [])])
   const handlers = ['-event-handler=user=cat', '-event-handler=query:load=echo it is 0.5']
-  const serf = new SerfAgent('127.0.80.2', 'serf', [...flags, ...handlers])
+  const serf = new SerfAgent(`${net}.2`, 'serf', [...flags, ...handlers])
   let inside: GossipPool
 
   beforeAll(async () => {
     await Promise.all([ours.start(), serf.start()])
-    inside = await join('127.0.80.3', key)
+    inside = await join(`${net}.3`, key)
   })
   afterAll(async () => {
     await Promise.all([ours.kill(), serf.stop(), inside.stop()])
@@ -77,7 +79,7 @@ describe.each([
     showOutput()
     await ours.put(`/v1/agent/join/${serf.host}`)
     expect((await sees(ours, 'serf', 'alive')).Tags).toEqual({ role: 'node', dc: 'dc1' })
-    expect(await serf.say('join', '127.0.80.3')).toContain('Successfully joined cluster')
+    expect(await serf.say('join', `${net}.3`)).toContain('Successfully joined cluster')
     expect((await serf.sees('ours', 'alive')).tags).toMatchObject({ role: 'consul', dc: 'dc1', port: '8300' })
     expect((await serf.sees('inside', 'alive')).tags).toEqual({ role: 'node', dc: 'dc1', id: 'inside' })
     await sees(ours, 'inside', 'alive')
@@ -173,8 +175,8 @@ test('serf and Proconsul suspect a suspended member, and it refutes that when it
   const folder = new Folder()
   // Both wait long enough before they judge, however busy this machine is.
   const patient = folder.write('patient.json', JSON.stringify({ gossip_lan: { suspicion_mult: 100 } }))
-  const ours = new AgentProcess('127.0.80.11', 'ours', ['-dev', `-config-file=${patient}`])
-  const serf = new SerfAgent('127.0.80.12', 'serf', ['-profile=wan'])
+  const ours = new AgentProcess(`${net}.11`, 'ours', ['-dev', `-config-file=${patient}`])
+  const serf = new SerfAgent(`${net}.12`, 'serf', ['-profile=wan'])
   onTestFailed(() => console.log(ours.output, serf.output))
   try {
     await ours.start()

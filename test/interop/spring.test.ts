@@ -3,10 +3,12 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { endOf, Program } from './program.ts'
 
-const agent = new AgentProcess('127.0.124.1', 's1', ['-dev'])
-const host = '127.0.124.11'
+const net = await claimNet()
+const agent = new AgentProcess(`${net}.1`, 's1', ['-dev'])
+const host = `${net}.11`
 const project = join(import.meta.dirname, 'spring')
 let application: Program | undefined
 

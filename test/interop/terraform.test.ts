@@ -3,9 +3,11 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, need } from './program.ts'
 
-const agent = new AgentProcess('127.0.122.1', 's1', ['-dev'])
+const net = await claimNet()
+const agent = new AgentProcess(`${net}.1`, 's1', ['-dev'])
 const folder = new Folder()
 const configuration = `
 terraform {

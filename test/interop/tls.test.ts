@@ -6,9 +6,11 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess, proconsul, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { need } from './program.ts'
 
+const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-tls-'))
 for (const line of ['ca create', 'cert create -server', 'cert create -client', 'cert create -cli'])
   execFileSync(proconsul, ['tls', ...line.split(' ')], { cwd: folder, stdio: 'ignore' })
@@ -33,13 +35,13 @@ const args = (name: string, role: string): string[] => [
   `-hcl=${settingsFor(role)}`,
 ]
 
-const server = new ConsulProcess('127.0.82.21', 'consul-1', [
+const server = new ConsulProcess(`${net}.21`, 'consul-1', [
   '-server',
   '-bootstrap',
   ...args('consul-1', 'server'),
 ])
-const client = new ConsulProcess('127.0.82.22', 'web-1', [`-join=${server.host}`, ...args('web-1', 'client')])
-const ours = new AgentProcess('127.0.82.23', 'ours-1', ['-server', '-bootstrap', ...args('ours-1', 'server')])
+const client = new ConsulProcess(`${net}.22`, 'web-1', [`-join=${server.host}`, ...args('web-1', 'client')])
+const ours = new AgentProcess(`${net}.23`, 'ours-1', ['-server', '-bootstrap', ...args('ours-1', 'server')])
 const agents = [server, client, ours]
 
 beforeAll(async () => {

@@ -3,14 +3,16 @@ import { createServer, request as ask } from 'node:http'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
 import { Folder, Program } from './program.ts'
 
-const agent = new AgentProcess('127.0.121.1', 's1', ['-dev'])
-const entry = { host: '127.0.121.2', port: 8080 }
+const net = await claimNet()
+const agent = new AgentProcess(`${net}.1`, 's1', ['-dev'])
+const entry = { host: `${net}.2`, port: 8080 }
 const folder = new Folder()
 const pages = ['one', 'two'].map((name, at) => ({
   name,
-  address: `127.0.121.${11 + at}`,
+  address: `${net}.${11 + at}`,
   server: createServer((_, response) => response.end(name)),
 }))
 let traefik: Program | undefined

@@ -1,15 +1,16 @@
 /** Vault keeps its secrets, its lock and its registration in the registry, behind a client agent. */
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { TestCluster } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 import { Folder, Program } from './program.ts'
 
-const net = 120
+const net = await claimNet()
 const cluster = new TestCluster(net)
 const client = cluster.client(4, 'vault-host')
 const folder = new Folder()
-const nodes = ['127.0.120.11', '127.0.120.12']
+const nodes = [`${net}.11`, `${net}.12`]
 const running: Program[] = []
 let token = ''
 
@@ -42,8 +43,7 @@ const registered = async (tag: string): Promise<string[]> => {
 }
 
 beforeAll(async () => {
-  await cluster.start()
-  await client.start()
+  await cluster.start(client)
   const agent = `address = "${client.host}:8500"`
   for (const node of nodes) {
     const config = `

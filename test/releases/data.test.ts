@@ -16,6 +16,9 @@ import { kinds, levelOfKind } from '../../src/state/snapshot/snapshot-format.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { memoryFolder } from '../support/memory-folder.ts'
+import { claimNet } from '../support/loopback-net.ts'
+
+const net = await claimNet()
 
 let folder: string
 beforeEach(() => {
@@ -90,7 +93,7 @@ describe.each(servers)('the data of a server of $release that was $name', ({ rel
 
   test('is taken over by a server of this release, and its level rises', async () => {
     const dataDir = unpack(release, name)
-    const server = new AgentProcess('127.0.45.1', name, [
+    const server = new AgentProcess(`${net}.1`, name, [
       '-server',
       '-bootstrap-expect=1',
       `-data-dir=${dataDir}`,
@@ -99,7 +102,7 @@ describe.each(servers)('the data of a server of $release that was $name', ({ rel
     try {
       await eventually('the level rises', async () => {
         const { Stats } = await server.get<{ Stats: { raft: Record<string, string> } }>('/v1/agent/self')
-        return Stats.raft['format_level'] === '3'
+        return Stats.raft['format_level'] === String(newestLevel)
       })
       const read = async (key: string): Promise<string> =>
         (await server.api.request('GET', `/v1/kv/${key}`, { query: 'raw' })).body.toString()
@@ -176,7 +179,7 @@ test.each(['0.1.0', '0.2.0'])(
       services: object
       checks: Record<string, Check>
     }
-    const client = new AgentProcess('127.0.45.2', 'client', [
+    const client = new AgentProcess(`${net}.2`, 'client', [
       `-data-dir=${unpack(release, 'client')}`,
       '-enable-script-checks',
     ])

@@ -1,0 +1,46 @@
+/** Which test files there are, and how they share the machine. `scripts/test.ts` and `vitest.config.ts` read this. */
+import { globSync } from 'node:fs'
+import { join } from 'node:path'
+
+const root = join(import.meta.dirname, '..')
+const filesOf = (pattern: string): string[] => globSync(`test/${pattern}.test.ts`, { cwd: root }).toSorted()
+const without = (all: readonly string[], some: readonly string[]): string[] =>
+  all.filter((file) => !some.includes(file))
+
+/** Suites that start agents or other programs. */
+const processSuites = {
+  e2e: filesOf('e2e/**/*'),
+  releases: filesOf('releases/**/*'),
+  compat: filesOf('compat/**/*'),
+  interop: filesOf('interop/**/*'),
+  browser: filesOf('browser/**/*'),
+  containers: filesOf('containers/**/*'),
+  install: filesOf('install/**/*'),
+  chaos: filesOf('chaos/**/*'),
+}
+const processFiles = Object.values(processSuites).flat()
+const inProcessFiles = without(filesOf('**/*'), processFiles)
+
+const sim = without(filesOf('sim/**/*'), filesOf('sim/deep'))
+const deep = [...filesOf('sim/deep'), ...filesOf('raft/crash/**/*'), ...filesOf('mutations/**/*')]
+
+export const suites: Readonly<Record<string, readonly string[]>> = {
+  unit: without(inProcessFiles, [...sim, ...deep]),
+  sim,
+  smoke: filesOf('e2e/{tour,majority,snapshot,access-control,configuration,bad-input}'),
+  deep,
+  ...processSuites,
+}
+
+/** What `npm test` runs. `.ci/run` adds the rest. */
+export const quickSuites: readonly string[] = ['unit', 'sim', 'smoke']
+
+/** These keep the processors busy, which would cause elections and failed hosts in the tests beside them. */
+const heavy = [...filesOf('e2e/{leader-loss,sdk-traffic,far-apart,catch-up}'), ...filesOf('interop/migrate')]
+
+/** The groups run one after another. Most process tests mainly wait, so more of them run than there are processors. */
+export const groups = {
+  unit: inProcessFiles,
+  shared: without(processFiles, heavy),
+  alone: heavy,
+}
