@@ -10,7 +10,7 @@ import { silentLogger } from '../../src/base/logger.ts'
 import { EntryType, type Entry } from '../../src/raft/core/types.ts'
 import { Interpreter } from '../../src/raft/driver/interpreter.ts'
 import { FileSnapshotStore, DiskLog } from '../../src/raft/index.ts'
-import { StateStore } from '../../src/state/index.ts'
+import { StateStore, timeOf } from '../../src/state/index.ts'
 import { FrameReader } from '../../src/state/snapshot/frames.ts'
 import { kinds, levelOfKind } from '../../src/state/snapshot/snapshot-format.ts'
 import { AgentProcess } from '../support/agent-process.ts'
@@ -74,7 +74,8 @@ async function replay(dataDir: string, seen: (entry: Entry, state: StateStore) =
 
 const bytesOf = (state: StateStore): Buffer => Buffer.concat([...state.snapshot()])
 
-const servers = ['0.1.0', '0.2.0'].flatMap((release) => [
+const releases = ['0.1.0', '0.2.0', '0.3.0']
+const servers = releases.flatMap((release) => [
   { release, name: 'killed' },
   { release, name: 'stopped' },
 ])
@@ -131,6 +132,13 @@ const written = [
     codes: [1, 2, 3, 4, 6, 7, 8, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61],
     missing: [kinds.indexOffset] as number[],
   },
+  {
+    release: '0.3.0',
+    level: 3,
+    // Registrations are rows (12) instead of 2.
+    codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61],
+    missing: [kinds.indexOffset] as number[],
+  },
 ]
 
 test.each(written)('every kind of entry, command and record of $release is there', async (expected) => {
@@ -140,7 +148,11 @@ test.each(written)('every kind of entry, command and record of $release is there
   let before: number | undefined
   await replay(unpack(release, 'killed'), ({ type, data }) => {
     // The end of a large command begins with anything.
-    if (type === EntryType.command && before !== EntryType.part) commands.add(data.readUInt8())
+    if (type === EntryType.command && before !== EntryType.part) {
+      commands.add(data.readUInt8())
+      // The command follows the time.
+      if (timeOf(data) !== undefined) commands.add(data.readUInt8(5))
+    }
     entries.add(type)
     before = type
   })
@@ -153,7 +165,7 @@ test.each(written)('every kind of entry, command and record of $release is there
   )
 })
 
-test.each(['0.1.0', '0.2.0'])('a backup of %s can be restored', async (release) => {
+test.each(releases)('a backup of %s can be restored', async (release) => {
   const { state: backup, index } = await saved(release, 'killed')
   const state = new StateStore()
   state.apply(1, { type: 'raise-format-level', level: newestLevel })
@@ -172,27 +184,24 @@ interface Check {
   readonly Output?: string
 }
 
-test.each(['0.1.0', '0.2.0'])(
-  'a client of %s keeps its services and checks, with their results',
-  async (release) => {
-    const expected = JSON.parse(readFileSync(join(import.meta.dirname, release, 'client.json'), 'utf8')) as {
-      services: object
-      checks: Record<string, Check>
-    }
-    const client = new AgentProcess(`${net}.2`, 'client', [
-      `-data-dir=${unpack(release, 'client')}`,
-      '-enable-script-checks',
-    ])
-    await client.start()
-    try {
-      expect(await client.get('/v1/agent/services')).toEqual(expected.services)
-      const checks = await client.get<Record<string, Check>>('/v1/agent/checks')
-      // The others are run at the start, and say something new.
-      const lasting = ([id, { Status, Output, ...check }]: [string, Check]): unknown =>
-        check.Type === 'ttl' || check.Type === 'maintenance' ? [id, check, Status, Output] : [id, check]
-      expect(Object.entries(checks).map(lasting)).toEqual(Object.entries(expected.checks).map(lasting))
-    } finally {
-      await client.kill()
-    }
-  },
-)
+test.each(releases)('a client of %s keeps its services and checks, with their results', async (release) => {
+  const expected = JSON.parse(readFileSync(join(import.meta.dirname, release, 'client.json'), 'utf8')) as {
+    services: object
+    checks: Record<string, Check>
+  }
+  const client = new AgentProcess(`${net}.2`, 'client', [
+    `-data-dir=${unpack(release, 'client')}`,
+    '-enable-script-checks',
+  ])
+  await client.start()
+  try {
+    expect(await client.get('/v1/agent/services')).toEqual(expected.services)
+    const checks = await client.get<Record<string, Check>>('/v1/agent/checks')
+    // The others are run at the start, and say something new.
+    const lasting = ([id, { Status, Output, ...check }]: [string, Check]): unknown =>
+      check.Type === 'ttl' || check.Type === 'maintenance' ? [id, check, Status, Output] : [id, check]
+    expect(Object.entries(checks).map(lasting)).toEqual(Object.entries(expected.checks).map(lasting))
+  } finally {
+    await client.kill()
+  }
+})

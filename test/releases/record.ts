@@ -2,30 +2,36 @@
  * Writes the data directories that later releases must open: runs an older release, has it write every kind of command
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.2.0
+ *     node scripts/run.mjs test/releases/record.ts 0.3.0
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { need } from '../interop/program.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
-import { oldRelease } from '../support/old-release.ts'
+import { oldRelease, type Release } from '../support/old-release.ts'
 
-const release = process.argv[2] === '0.1.0' ? '0.1.0' : '0.2.0'
+const release = process.argv[2] as Release
+const program = oldRelease(release)
 const target = join(import.meta.dirname, release)
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-record-'))
-const program = oldRelease(release)
 
 // Requests without a token get this one.
 const management = '11111111-2222-3333-4444-555555555555'
 const access = `acl { enabled = true tokens { initial_management = "${management}" default = "${management}" } }`
 const accessFlags = release === '0.1.0' ? [] : [`-hcl=${access}`]
 
+const isBefore030 = release === '0.1.0' || release === '0.2.0'
+const consulFlags = isBefore030 ? [] : ['-accept-consul-agents']
+const agents: AgentProcess[] = []
+
 function agent(host: string, name: string, flags: readonly string[]): AgentProcess {
   const process = new AgentProcess(host, name, [`-data-dir=${join(folder, name)}`, ...flags])
   process.program = program
+  agents.push(process)
   return process
 }
 
@@ -101,6 +107,7 @@ async function writeCatalog(server: AgentProcess): Promise<void> {
     Node: 'outside',
     Coord: { Vec: [0.01, 0, 0, 0, 0, 0, 0, 0], Error: 1.5, Adjustment: 0, Height: 0.00001 },
   })
+  await eventually('the coordinate is stored', () => server.get('/v1/coordinate/node/outside'))
   const settings = await server.get<object>('/v1/operator/autopilot/configuration')
   await server.put('/v1/operator/autopilot/configuration', { ...settings, MinQuorum: 3 })
   await server.put('/v1/catalog/register', {
@@ -177,6 +184,29 @@ async function writeAccess(server: AgentProcess): Promise<void> {
   await server.api.request('DELETE', `/v1/acl/policy/${ID}`)
 }
 
+/** Since 0.3.0. */
+async function writeVersions(server: AgentProcess): Promise<void> {
+  await eventually('keys have versions', async () => {
+    await server.put('/v1/kv/versioned', 'old')
+    await server.put('/v1/kv/versioned', 'new')
+    return (await server.get<unknown[]>('/v1/kv/versioned?history')).length > 1
+  })
+}
+
+/** Since 0.3.0, records keep what an agent of Consul sent, such as an empty list of tags. */
+async function writeAsConsul(server: AgentProcess): Promise<void> {
+  const consul = agent('127.0.44.4', `consul-of-${server.name}`, [`-retry-join=${server.host}`])
+  consul.program = need('consul')
+  await consul.start()
+  await eventually('it takes a service', async () => {
+    return (await consul.put('/v1/agent/service/register', { Name: 'of-consul', Tags: [] })) === ''
+  })
+  await eventually('its service is in the catalog', async () => {
+    return (await server.get<unknown[]>('/v1/catalog/service/of-consul')).length > 0
+  })
+  await consul.kill()
+}
+
 /** Every kind of entry of the log, also a restore that worked and one that was given up. */
 async function fill(server: AgentProcess): Promise<void> {
   await server.put('/v1/kv/restored', 'yes')
@@ -188,10 +218,13 @@ async function fill(server: AgentProcess): Promise<void> {
   await writeKeys(server)
   await writeLocks(server)
   if (release !== '0.1.0') await writeAccess(server)
+  if (isBefore030) return
+  await writeVersions(server)
+  await writeAsConsul(server)
 }
 
 async function startServer(host: string, name: string): Promise<AgentProcess> {
-  const server = agent(host, name, ['-server', '-bootstrap-expect=1', ...accessFlags])
+  const server = agent(host, name, ['-server', '-bootstrap-expect=1', ...accessFlags, ...consulFlags])
   await server.start()
   await eventually('it leads', async () => (await server.put('/v1/kv/first', '1')) === 'true')
   if (release !== '0.1.0') {
@@ -275,5 +308,6 @@ try {
   await recordServers()
   await recordClient()
 } finally {
+  await Promise.all(agents.map((each) => each.kill()))
   rmSync(folder, { recursive: true, force: true })
 }
