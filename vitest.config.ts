@@ -3,6 +3,23 @@ import { defineConfig } from 'vitest/config'
 import { groups } from './test/suites.ts'
 
 const processors = availableParallelism()
+const inProcess = { maxWorkers: processors + 1, sequence: { groupOrder: 1 } }
+const globalSetup = 'test/support/build-bundle.ts'
+
+const projects = [
+  // Loading the sources again for each file would take as long as the tests.
+  { name: 'unit', include: groups.unit, ...inProcess, isolate: false },
+  { name: 'isolated', include: groups.isolated, ...inProcess },
+  // These mainly wait, so more of them run than there are processors.
+  {
+    name: 'shared',
+    include: groups.shared,
+    globalSetup,
+    maxWorkers: Math.min(2 * processors, 8),
+    sequence: { groupOrder: 2 },
+  },
+  { name: 'alone', include: groups.alone, globalSetup, maxWorkers: 1, sequence: { groupOrder: 3 } },
+]
 
 export default defineConfig({
   test: {
@@ -13,38 +30,6 @@ export default defineConfig({
     hookTimeout: 600_000,
     // CommonJS packages look here as they look to Node.
     deps: { interopDefault: false },
-    projects: [
-      {
-        extends: true,
-        test: {
-          name: 'unit',
-          include: groups.unit,
-          // Loading the sources for each file would take as long as the tests.
-          isolate: false,
-          maxWorkers: processors + 1,
-          sequence: { groupOrder: 1 },
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'shared',
-          include: groups.shared,
-          globalSetup: 'test/support/build-bundle.ts',
-          maxWorkers: Math.min(2 * processors, 8),
-          sequence: { groupOrder: 2 },
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'alone',
-          include: groups.alone,
-          globalSetup: 'test/support/build-bundle.ts',
-          maxWorkers: 1,
-          sequence: { groupOrder: 3 },
-        },
-      },
-    ],
+    projects: projects.map((test) => ({ extends: true, test })),
   },
 })

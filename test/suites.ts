@@ -1,5 +1,5 @@
 /** Which test files there are, and how they share the machine. `scripts/test.ts` and `vitest.config.ts` read this. */
-import { globSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const root = join(import.meta.dirname, '..')
@@ -38,9 +38,14 @@ export const quickSuites: readonly string[] = ['unit', 'sim', 'smoke']
 /** These keep the processors busy, which would cause elections and failed hosts in the tests beside them. */
 const heavy = [...filesOf('e2e/{leader-loss,sdk-traffic,far-apart,catch-up}'), ...filesOf('interop/migrate')]
 
-/** The groups run one after another. Most process tests mainly wait, so more of them run than there are processors. */
+/** Mocks, timers and the environment belong to the process, and the hooks of `loading.ts` to its first importer. */
+const changesProcess = /\bvi\.|\bprocess\.(?:chdir|env)\b|\/loading\.ts'/
+const isolated = inProcessFiles.filter((file) => changesProcess.test(readFileSync(join(root, file), 'utf8')))
+
+/** The projects of vitest. */
 export const groups = {
-  unit: inProcessFiles,
+  unit: without(inProcessFiles, isolated),
+  isolated,
   shared: without(processFiles, heavy),
   alone: heavy,
 }

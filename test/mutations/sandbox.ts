@@ -36,7 +36,6 @@ export class Sandbox {
       [
         'node_modules/vitest/vitest.mjs',
         'run',
-        '--project=unit',
         '--bail=1',
         '--testTimeout=60000',
         ...files,
