@@ -44,6 +44,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/access/',
     'src/consul-json/',
     'src/ports/',
+    'src/rpc/handshake-queue.ts',
     'src/rpc/refusals.ts',
     'src/rpc/tls-options.ts',
     'src/state/',
