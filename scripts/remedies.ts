@@ -7,13 +7,17 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'raft.not-leader': 'Nothing was changed, except perhaps by a restore, which may be repeated; retry.',
   'raft.outcome-unknown': 'Read the data before you retry. Writes with `?cas` can simply be repeated.',
   'raft.overloaded': 'Write more slowly, or find the slow disk.',
+  'raft.cannot-write': 'Nothing was changed. Check the disks of the servers; writes resume by themselves.',
   'raft.change-refused': 'No action needed; the leader retries.',
   'raft.transfer-failed': 'Check with `operator raft list-peers` which servers are voters, then retry.',
   'raft.restore-refused': 'Use another snapshot. Nothing was changed.',
   'raft.restore-interrupted': 'Restore the snapshot again. `proconsul snapshot restore` does so by itself.',
   'raft.log-unusable':
     'Follow the message. [Replace the server](operating.md#replacing-a-server) if its disk is damaged.',
-  'raft.snapshot-missing': 'The disk has lost data; [replace the server](operating.md#replacing-a-server).',
+  'raft.identity-lost':
+    'The agent takes a new ID by itself. If `node_id` is set, change it or remove the setting, then start again.',
+  'raft.snapshot-missing':
+    'The only server has lost data; restore its data directory or a snapshot from a backup.',
   'raft.snapshot-not-written':
     'Free some space on the disk of the data directory. The next snapshot follows automatically.',
   'raft.snapshot-not-sent':

@@ -18,6 +18,10 @@ export const failures = {
     status: 429,
     say: (d: { waiting: number }) => `too many writes are pending (${d.waiting}); try again later`,
   },
+  'raft.cannot-write': {
+    status: 500,
+    say: (d: { reason: string }) => `the write was not applied: ${d.reason}`,
+  },
   'raft.change-refused': {
     status: 500,
     say: (d: { reason: string }) => `could not change the Raft servers: ${d.reason}`,
@@ -41,10 +45,16 @@ export const failures = {
     say: (d: { folder: string; reason: string; remedy: string }) =>
       `the Raft log in ${d.folder} cannot be used: ${d.reason}; ${d.remedy}`,
   },
+  'raft.identity-lost': {
+    status: 500,
+    say: (d: { folder: string; reason: string }) =>
+      `the Raft log in ${d.folder} is damaged (${d.reason}), and this server no longer knows how it voted; ` +
+      'it can only rejoin with a new node ID',
+  },
   'raft.snapshot-missing': {
     status: 500,
     say: (d: { firstIndex: number }) =>
-      `the Raft log starts at entry ${d.firstIndex}, and no intact snapshot covers the entries before it; replace this server`,
+      `the Raft log starts at entry ${d.firstIndex}, and no intact snapshot covers the entries before it`,
   },
   'raft.snapshot-not-written': {
     status: 500,
