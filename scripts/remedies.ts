@@ -51,6 +51,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'limits.rpc-rate': 'Send fewer requests, or increase the setting and run `reload`.',
   'limits.server-rate': 'Retry later, or use another server. Nothing was changed.',
   'limits.leader-rate': 'Nothing was changed. Retry later, or increase the setting and run `reload`.',
+  'limits.state-quota':
+    'Nothing was changed. Delete keys or services, give the named server more memory or disk space, or set `limits.state_max_size` and run `reload`.',
   'access.denied': 'Add a rule for it to a policy of the token, or send another token.',
   'access.refused':
     'The message says why. If no token may change tokens any more, see [Lost tokens](access-control.md#lost-tokens).',
