@@ -256,3 +256,15 @@ test('a streamed body reaches an instance that takes it, and does not stay in me
   finish.resolve()
   expect(await (await answer).text()).toBe('done')
 })
+
+test('a watch does not take the 404 of a proxy for deleted keys', async () => {
+  let requests = 0
+  const client = await clientOf((_, response) => {
+    if (++requests === 2) return void response.writeHead(404).end('no backend')
+    const body = `[{"Key":"a","Value":null,"ModifyIndex":${requests}}]`
+    response.writeHead(200, { 'X-Consul-Index': String(requests) }).end(body)
+  })
+  const counts: number[] = []
+  for await (const keys of client.kv.list('')) if (counts.push(keys.length) === 2) break
+  expect(counts).toEqual([1, 1])
+})

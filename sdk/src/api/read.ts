@@ -72,9 +72,13 @@ export class Read<T> implements Promise<T>, AsyncIterable<T> {
     const { signal, unref } = this.#request.options ?? {}
     let index: number | undefined
     let known: Buffer | undefined
+    let hasIndex = false
     for (let failures = 0; ;) {
       try {
-        const { reply, body } = await this.#send({ index, waitMs: waitMsMax }, 0)
+        const { reply, status, body } = await this.#send({ index, waitMs: waitMsMax }, 0)
+        // Agents send an index with their 404. A proxy in front of them does not know whether the data exists.
+        if (status === 404 && reply.index === undefined && hasIndex) throw proxyError(this.#http)
+        hasIndex ||= reply.index !== undefined
         failures = 0
         const isNews = known === undefined || !known.equals(body)
         known = body
@@ -101,7 +105,7 @@ export class Read<T> implements Promise<T>, AsyncIterable<T> {
   async #send(
     more: ReadOptions = {},
     retryMs?: number,
-  ): Promise<{ readonly reply: Reply<T>; readonly body: Buffer }> {
+  ): Promise<{ readonly reply: Reply<T>; readonly status: number; readonly body: Buffer }> {
     const { path, options = {}, decode = parseJson<T>, accept = [], absent } = this.#request
     const all = { ...options, ...(more.index !== undefined && more) }
     const request: HttpRequest = {
@@ -126,8 +130,15 @@ export class Read<T> implements Promise<T>, AsyncIterable<T> {
       lastContactMs: numberIn('x-consul-lastcontact'),
       hasLeader: headers['x-consul-knownleader'] !== 'false',
     }
-    return { reply, body }
+    return { reply, status, body }
   }
+}
+
+function proxyError({ target }: Http): ConnectionError {
+  return new ConnectionError(
+    target.address,
+    new Error('status 404 without X-Consul-Index, probably from a proxy'),
+  )
 }
 
 /** It may succeed later without a change of the request. */
