@@ -21,6 +21,7 @@ import { needsLeader, type ClassifiedHandler, type ClassifiedRequest } from '../
 import type { ServerDirectory } from '../membership/server-directory.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import { TokenBucket, type Rate } from '../token-bucket.ts'
+import { findLeader } from './find-leader.ts'
 import { withTimeout } from './with-timeout.ts'
 
 interface ForwarderParts {
@@ -99,9 +100,17 @@ export class Forwarder {
       const server = this.#leaderFor(request, search.lost) ?? this.#choose(search.lost)
       const reply = server ? await this.#ask(server, request, search) : await this.#pause(search)
       if (reply && !this.#canTryAnotherServer(request, reply)) return reply
-      if (clock.nowMs() >= search.untilMs || request.cancellation.cancelled)
-        return reply ?? replyOf(failure('agent.no-servers'))
+      if (clock.nowMs() < search.untilMs && !request.cancellation.cancelled) continue
+      if (!reply) return replyOf(failure('agent.no-servers'))
+      return (holdMs > 0 && (await this.#askLeader(request, search))) || reply
     }
+  }
+
+  /** The last attempt. A server that is cut off uses up the whole time, while the others may have a new leader. */
+  async #askLeader(request: ClassifiedRequest, search: Search): Promise<ApiReply | undefined> {
+    if (request.cancellation.cancelled) return undefined
+    const leader = await findLeader(this.#parts.servers.alive(), this.#parts)
+    return leader && this.#ask(leader, request, search)
   }
 
   /** All known servers were tried. Waits a moment, then starts again with the servers that gossip knows. */

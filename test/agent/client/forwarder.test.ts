@@ -298,3 +298,21 @@ describe('writes', () => {
     expect(new Set(asked).size).toBe(1)
   })
 })
+
+test('after waiting in vain at a server that is cut off, a request goes to the new leader', async () => {
+  let cutOff: string | undefined
+  const ask = async (address: string, { path }: ApiRequest): Promise<ApiReply> => {
+    cutOff ??= address
+    const leader = cutOff === 's1:8300' ? 's2:8300' : 's1:8300'
+    if (path === '/v1/status/leader')
+      return { ...done, body: Buffer.from(address === cutOff ? '""' : `"${leader}"`) }
+    if (address !== cutOff) return done
+    await new Promise<void>((resolve) => clock.after(7_000, resolve))
+    return replyOf(failure('raft.no-leader'))
+  }
+  const { handle, clock } = clientAgent({ servers: ['s1', 's2', 's3'], ask })
+  let status: number | undefined
+  void handle({ ...request, method: 'PUT' }).then((reply) => (status = reply.status))
+  await clock.advanceUntil(() => status !== undefined)
+  expect(status).toBe(200)
+})

@@ -1,0 +1,29 @@
+import type { Clock } from '../../base/clock.ts'
+import { type ApiReply, apiRequest } from '../../ports/request.ts'
+import type { AgentLink } from '../link/index.ts'
+import type { ServerMember } from '../membership/tags.ts'
+
+/** Servers answer this from memory, and the caller has waited long already. */
+const answerMsMax = 1_000
+
+/** Resolves with the first of these servers that says it is the leader; undefined if none does in time. */
+export function findLeader(
+  servers: readonly ServerMember[],
+  { link, clock }: { readonly link: Pick<AgentLink, 'request'>; readonly clock: Clock },
+): Promise<ServerMember | undefined> {
+  const request = apiRequest('GET', '/v1/status/leader')
+  const late = Promise.withResolvers<undefined>()
+  const cancelTimer = clock.after(answerMsMax, () => late.resolve(undefined))
+  const answers = servers.map(async (server) => {
+    if (namesItself(server, await link.request(server.address, request))) return server
+    throw new Error(`${server.node} does not lead`)
+  })
+  return Promise.race([Promise.any(answers).catch(() => undefined), late.promise]).finally(() => {
+    cancelTimer()
+    request.cancellation.cancel()
+  })
+}
+
+function namesItself({ address }: ServerMember, { status, body }: ApiReply): boolean {
+  return status === 200 && JSON.parse(body.toString()) === address
+}
