@@ -54,6 +54,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'limits.state-quota':
     'Nothing was changed. Delete keys or services, give the named server more memory or disk space, or set `limits.state_max_size` and run `reload`.',
   'access.denied': 'Add a rule for it to a policy of the token, or send another token.',
+  'access.unresolved': 'Retry when a server can be reached. `acl.tokens.agent_recovery` works without one.',
   'access.refused':
     'The message says why. If no token may change tokens any more, see [Lost tokens](access-control.md#lost-tokens).',
   'access.not-bootstrapped':

@@ -51,7 +51,7 @@ export class Usage implements UsageRecord {
   observed(caller: Caller): Caller {
     const known = this.#callers.get(caller)
     if (known) return known
-    const observed = { ...caller, authorizer: new ObservedAuthorizer(caller, this) }
+    const observed = { accessorId: caller.accessorId, authorizer: new ObservedAuthorizer(caller, this) }
     this.#callers.set(caller, observed)
     return observed
   }

@@ -1,7 +1,7 @@
 /** The permissions of the caller of a request. */
 import type { Access, Authorizer, Caller, Callers, Permission, Resource } from '../ports/access.ts'
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
-import type { ClassifiedRequest, RoutePermission } from '../ports/route.ts'
+import { omissionsHeader, type ClassifiedRequest, type RoutePermission } from '../ports/route.ts'
 import { anonymousAccessorId, failure } from '../base/failure.ts'
 import { nameInPath } from './name-in-path.ts'
 
@@ -64,7 +64,8 @@ export class Rights {
 
   /** For responses that omit records. Callers without a token must not know about the omission. */
   get omissionHeader(): Readonly<Record<string, string>> {
-    return this.#request && tokenOf(this.#request) !== '' ? omission : {}
+    const request = this.#request
+    return request && (tokenOf(request) !== '' || request.headers[omissionsHeader]) ? omission : {}
   }
 
   get isListingRestricted(): boolean {
@@ -141,6 +142,7 @@ export class Rights {
     if (!this.#control || !this.#request) return
     const { route } = this.#request
     const permission: RoutePermission = route.permission ?? { resource: 'acl', access: 'write' }
+    if (permission === 'by-record' && this.#caller?.isUnresolved) throw failure('access.unresolved')
     if (typeof permission === 'string') return
     const { resource, access, on } = permission
     const name = on === 'name-in-path' ? nameInPath(this.#request) : on ? this.#control.nodeName : ''

@@ -47,7 +47,7 @@ const leaderUnlessStale = ({ query }: ApiRequest): AnsweredBy =>
   /(^|&)stale\b/.test(query) ? 'any-server' : 'leader'
 
 /** Keys and events are not in the log: any server can pass them on, also while none leads. */
-const withoutLeader = { answeredBy: 'any-server' } as const
+const withoutLeader = { answeredBy: 'any-server', needsNoState: true } as const
 
 /** Callers need these, whatever the request is about. */
 const agentRead: NeededPermission = { resource: 'agent', access: 'read', on: 'this-node' }
@@ -107,6 +107,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     put('/v1/catalog/register', registration.register, { hasDatacenterInBody: true }),
     put('/v1/catalog/deregister', registration.deregister, { hasDatacenterInBody: true }),
     get('/v1/catalog/datacenters', catalog.listDatacenters, {
+      needsNoState: true,
       coversAllDatacenters: true,
       scope: 'cluster',
       permission: 'none',
@@ -122,6 +123,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
 
   ...sharing({ scope: 'partition' }, [
     get('/v1/coordinate/datacenters', coordinates.ifKept(coordinates.listDatacenters), {
+      needsNoState: true,
       coversAllDatacenters: true,
       permission: 'none',
     }),
@@ -138,11 +140,12 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
 
   ...sharing({ scope: 'cluster', isRateExempt: true }, [
-    get('/v1/status/leader', cluster.readLeader, { failsFast: true, permission: 'none' }),
-    get('/v1/status/peers', cluster.readPeers, { permission: 'none' }),
+    get('/v1/status/leader', cluster.readLeader, { needsNoState: true, failsFast: true, permission: 'none' }),
+    get('/v1/status/peers', cluster.readPeers, { needsNoState: true, permission: 'none' }),
     ...sharing({ permission: operatorRead }, [
       get('/v1/operator/raft/configuration', cluster.readRaftConfiguration, {
         answeredBy: leaderUnlessStale,
+        needsNoState: true,
       }),
       get('/v1/operator/autopilot/configuration', operator.readAutopilot),
       get('/v1/operator/autopilot/health', operator.readServerHealth, { answeredBy: 'leader' }),
@@ -155,7 +158,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
       put('/v1/operator/autopilot/configuration', operator.writeAutopilot),
     ]),
     ...sharing({ coversAllDatacenters: true, permission: keyringWrite }, [
-      get('/v1/operator/keyring', keyring('list'), { permission: keyringRead }),
+      get('/v1/operator/keyring', keyring('list'), { needsNoState: true, permission: keyringRead }),
       post('/v1/operator/keyring', keyring('install'), withoutLeader),
       put('/v1/operator/keyring', keyring('use'), withoutLeader),
       del('/v1/operator/keyring', keyring('remove'), withoutLeader),
@@ -199,7 +202,11 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/internal/ui/nodes', internalUi.listNodes),
     get('/v1/internal/ui/node/', internalUi.readNode),
   ]),
-  get('/v1/internal/raft/timeline', cluster.readTimeline, { scope: 'cluster', permission: operatorRead }),
+  get('/v1/internal/raft/timeline', cluster.readTimeline, {
+    needsNoState: true,
+    scope: 'cluster',
+    permission: operatorRead,
+  }),
   get('/v1/internal/dns/resident/', readResident, { permission: 'by-record' }),
   get('/v1/internal/acl/rights', readTokenRights, { permission: 'by-record', failsFast: true }),
   ...aclRoutes,

@@ -194,6 +194,11 @@ export const failures = {
     say: () =>
       'ACL system must be bootstrapped before making any requests that require authorization: ACL not found',
   },
+  'access.unresolved': {
+    status: 503,
+    say: () =>
+      'the permissions of the token are unknown, because no server that has it can be reached (acl.down_policy)',
+  },
   'access.refused': { status: 403, say: (d: { reason: string }) => `Permission denied: ${d.reason}` },
   'api.busy': { status: 429, say: (d: { reason: string }) => `${d.reason}; try again later` },
   'link.timeout': {

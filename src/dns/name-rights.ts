@@ -7,6 +7,8 @@ interface RightsParts {
   readonly callers: Callers
   /** The secret of the token, which may change. */
   readonly secret: () => string
+  /** False on a server whose state cannot tell the rights yet. */
+  readonly canResolve?: (() => boolean) | undefined
   readonly clock: Clock
   readonly log: Logger
 }
@@ -21,7 +23,7 @@ export class NameRights {
   #authorizer = nothing
   #nextCheckAtMs = Number.NEGATIVE_INFINITY
   #isRefused = false
-  readonly #first = Promise.withResolvers<void>()
+  #known = Promise.withResolvers<void>()
   #isKnown = false
   #secret = ''
 
@@ -33,6 +35,7 @@ export class NameRights {
   refresh(nowMs = this.#parts.clock.nowMs()): void {
     const secret = this.#parts.secret()
     if (nowMs < this.#nextCheckAtMs && secret === this.#secret) return
+    if (!this.#canResolve()) return
     this.#nextCheckAtMs = nowMs + recheckMs
     this.#secret = secret
     try {
@@ -44,9 +47,13 @@ export class NameRights {
     }
   }
 
-  /** Resolves when the rights are known for the first time; undefined from then on. */
+  get isKnown(): boolean {
+    return this.#isKnown
+  }
+
+  /** Resolves when the rights are known. Undefined if they are, or if another server applies them meanwhile. */
   get pending(): Promise<void> | undefined {
-    return this.#isKnown ? undefined : this.#first.promise
+    return this.#isKnown || !this.#canResolve() ? undefined : this.#known.promise
   }
 
   get authorizer(): Authorizer {
@@ -57,10 +64,15 @@ export class NameRights {
     this.#listeners.push(run)
   }
 
-  readonly #take = ({ authorizer }: Pick<Caller, 'authorizer'>): void => {
+  #canResolve(): boolean {
+    return this.#parts.canResolve?.() ?? true
+  }
+
+  readonly #take = ({ authorizer, isUnresolved = false }: Omit<Caller, 'accessorId'>): void => {
     this.#isRefused = false
-    this.#isKnown = true
-    this.#first.resolve()
+    if (!isUnresolved) this.#known.resolve()
+    else if (this.#isKnown) this.#known = Promise.withResolvers()
+    this.#isKnown = !isUnresolved
     if (authorizer.id === this.#authorizer.id) return
     this.#authorizer = authorizer
     for (const run of this.#listeners) run()

@@ -48,7 +48,8 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
   const log = parts.log.child({ area: 'dns' })
   const far = new RemoteDirectory(parts, config)
   endings.push(() => far.stop())
-  const rights = parts.access && new NameRights({ ...parts, ...parts.access, log })
+  const canResolve = (): boolean => parts.registry?.isCaughtUp() ?? true
+  const rights = parts.access && new NameRights({ ...parts, ...parts.access, canResolve, log })
   const responder = new Responder(
     { ...parts, ...source(parts, far, rights), log, wallNowMs: Date.now, rights },
     config,
@@ -85,8 +86,9 @@ function source(
   if (!registry) return { directory: far, freshnessOf: () => alwaysFresh }
   const all = new StateDirectory(registry.state, clock)
   const near = rights ? new GuardedDirectory(all, () => rights.authorizer) : all
+  const isComplete = (): boolean => registry.isCaughtUp() && (rights?.isKnown ?? true)
   return {
-    directory: new CombinedDirectory(near, far),
+    directory: new CombinedDirectory(near, far, isComplete),
     freshnessOf: (settings) => freshnessOf(registry, clock, settings),
   }
 }

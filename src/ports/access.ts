@@ -66,6 +66,8 @@ export interface Caller {
   /** Identifies the token in logs and error messages, where its secret must never appear. */
   readonly accessorId: string
   readonly authorizer: Authorizer
+  /** Everything is denied because no server could tell the rights. An answer filtered by them would be wrong. */
+  readonly isUnresolved?: boolean
 }
 
 /** Resolves the tokens of requests. */

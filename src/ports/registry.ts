@@ -34,6 +34,8 @@ export interface Registry {
   /** Leader only. Coordinates are written in batches, after a short time. */
   updateCoordinate(update: NodeCoordinate): void
   readonly state: StateReader
+  /** False while `state` lacks what this server should know. What is missing then is unknown, not absent. */
+  isCaughtUp(): boolean
   /**
    * Resolves when `state` is current enough for this mode, or returns undefined if it
    * already is. Rejects with `raft.no-leader`.

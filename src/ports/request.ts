@@ -77,6 +77,14 @@ export function hadNoEffect(reply: ApiReply): boolean {
   return code === 'raft.no-leader' || code === 'raft.not-leader'
 }
 
+/**
+ * Whether a server without a leader answered with older data than `index`. With a leader, a lower index may also
+ * mean that the cluster was rebuilt.
+ */
+export function isBehind({ headers }: ApiReply, index: number): boolean {
+  return headers['X-Consul-Knownleader'] === 'false' && Number(headers['X-Consul-Index']) < index
+}
+
 /** Whether a server that was the leader, or seemed to be, had the request. Others reply that there is none. */
 export function wasWithLeader(reply: ApiReply): boolean {
   return codeOf(reply) === 'raft.not-leader'

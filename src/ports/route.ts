@@ -36,6 +36,8 @@ export interface RouteFacts {
   readonly isFile?: boolean
   /** Fails immediately if there is no server or no leader, instead of waiting for one. */
   readonly failsFast?: boolean
+  /** The answer does not come from the replicated state, so a server gives it before it has caught up. */
+  readonly needsNoState?: boolean
   /** Exempt from the rate limits of servers, because it shows or repairs the state of the cluster itself. */
   readonly isRateExempt?: boolean
   /** The answer includes all datacenters, so `?dc=` does not send the request to another one. */
@@ -74,6 +76,12 @@ export type ClassifiedHandler = (request: ClassifiedRequest) => Promise<ApiReply
 export function isWriteMethod(method: string): boolean {
   return method !== 'GET' && method !== 'HEAD' && method !== 'OPTIONS'
 }
+
+/** Set on a request that one server has forwarded to another. It is never forwarded a second time. */
+export const forwardedHeader = 'x-proconsul-forwarded'
+
+/** Set on requests that must learn of omitted records, also without a token. External clients cannot set it. */
+export const omissionsHeader = 'x-proconsul-omissions'
 
 /** Set on requests from another datacenter. External clients cannot set it. */
 export const routedHeader = 'x-proconsul-routed'

@@ -33,7 +33,7 @@ beforeEach(async () => {
     () => rights.authorizer,
   )
   const far = new RemoteDirectory({ handler: registry.api, clock, metrics: silentMetrics }, usualConfig)
-  world = dnsWorld({}, { world: registry, directory: new CombinedDirectory(near, far), rights })
+  world = dnsWorld({}, { world: registry, directory: new CombinedDirectory(near, far, () => true), rights })
   rights.onChange(() => world.responder.forget())
   for (const [Node, Service, Address] of [
     ['n1', 'web', '10.0.0.1'],
@@ -91,11 +91,51 @@ test('the first query waits until the rights of the token are known', async () =
     { handler: world.api, clock: world.clock, metrics: silentMetrics },
     usualConfig,
   )
-  const { responder } = dnsWorld({}, { world, directory: new CombinedDirectory(directory, far), rights })
+  const { responder } = dnsWorld(
+    {},
+    { world, directory: new CombinedDirectory(directory, far, () => true), rights },
+  )
   rights.onChange(() => responder.forget())
   const packet = encodeQuestion({ name: 'web.service.consul', type: 'A' })
   expect(responder.answer(packet, false)).toBe('later')
   const reply = responder.answerLater(packet, false)
   found.resolve()
   expect(addressesIn(decodeReply(await reply))).toEqual(['10.0.0.1'])
+})
+
+test('while no server can tell the rights of the token, queries fail instead of finding nothing', async () => {
+  const { callers } = control.access
+  let isResolved = true
+  const rights = new NameRights({
+    callers: {
+      of: (name) => (isResolved ? callers.of(name) : ({ ...callers.of(''), isUnresolved: true } as never)),
+    },
+    secret: () => secret,
+    clock: world.clock,
+    log: silentLogger,
+  })
+  const near = new GuardedDirectory(
+    new StateDirectory(world.registry.state, world.clock),
+    () => rights.authorizer,
+  )
+  const far = new RemoteDirectory(
+    { handler: world.api, clock: world.clock, metrics: silentMetrics },
+    usualConfig,
+  )
+  const { responder } = dnsWorld(
+    {},
+    { world, directory: new CombinedDirectory(near, far, () => true), rights },
+  )
+  rights.onChange(() => responder.forget())
+  const packet = encodeQuestion({ name: 'web.service.consul', type: 'A' })
+  const addressesNow = (): string[] => addressesIn(decodeReply(responder.answer(packet, false) as Buffer))
+  expect(addressesNow()).toEqual(['10.0.0.1'])
+  isResolved = false
+  world.clock.advance(100)
+  expect(responder.answer(packet, false)).toBe('later')
+  const reply = responder.answerLater(packet, false)
+  world.clock.advance(5_000)
+  expect(decodeReply(await reply).code).toBe(2)
+  isResolved = true
+  expect(addressesNow()).toEqual(['10.0.0.1'])
 })

@@ -40,7 +40,7 @@ function start(translateWanAddrs: boolean): void {
     { ...usualConfig, translateWanAddrs },
   )
   const near = new StateDirectory(world.registry.state, world.clock)
-  here = dnsWorld({}, { world, directory: new CombinedDirectory(near, far) })
+  here = dnsWorld({}, { world, directory: new CombinedDirectory(near, far, () => true) })
 }
 
 async function ask(name: string, type: Question['type'] = 'A'): Promise<Reply> {

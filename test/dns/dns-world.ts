@@ -61,7 +61,7 @@ export function dnsWorld(config: Partial<DnsConfig> = {}, sources: Sources = {})
     settings,
   )
   const near = new StateDirectory(world.registry.state, world.clock)
-  const { directory = new CombinedDirectory(near, far) } = sources
+  const { directory = new CombinedDirectory(near, far, () => true) } = sources
   const responder = new Responder(
     { ...parts, directory, freshnessOf: () => freshness, metrics, log: silentLogger, rights },
     settings,

@@ -78,6 +78,12 @@ export class LocalRegistry implements Registry {
     return this.pools
   }
 
+  hasCaughtUp = true
+
+  isCaughtUp(): boolean {
+    return this.hasCaughtUp
+  }
+
   readBarrier(mode: Consistency): Promise<void> | undefined {
     this.barriers.push(mode)
     return mode === 'stale' ? undefined : this.barrier

@@ -56,7 +56,7 @@ export class RemoteCallers implements Callers {
     this.#compiler = new PolicyCompiler(defaultPolicy, parts.log)
     const isAllowed = downPolicy === 'allow' || (downPolicy !== 'deny' && defaultPolicy === 'allow')
     const authorizer = isAllowed ? new PolicyCompiler('allow', parts.log).compile([]) : denied
-    this.#unresolved = { accessorId: 'unresolved', authorizer }
+    this.#unresolved = { accessorId: 'unresolved', authorizer, isUnresolved: !isAllowed }
   }
 
   of(secret: string): Caller | Promise<Caller> {

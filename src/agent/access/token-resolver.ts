@@ -8,7 +8,7 @@ import type { AclConfig } from '../config/acl.ts'
 import { hashOf, PolicyCompiler } from './policy-compiler.ts'
 
 interface CallersParts {
-  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'readBarrier'>
+  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'readBarrier' | 'isCaughtUp'>
   readonly log: Logger
   readonly wallNowMs: () => number
 }
@@ -68,6 +68,7 @@ export class StateCallers implements Callers {
     if (!this.#refused.has(key)) await this.#parts.registry.readBarrier('default')?.catch(() => {})
     const caller = this.find(secret)
     if (caller) return caller
+    if (!this.#parts.registry.isCaughtUp()) throw failure('raft.no-leader')
     if (this.#refused.size >= refusedMax) this.#refused.clear()
     this.#refused.add(key)
     throw failure(this.#hasTokens() ? 'access.unknown-token' : 'access.not-bootstrapped')

@@ -7,12 +7,14 @@ import { failure } from '../../base/failure.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import { LinkLost, type AgentLink } from '../link/index.ts'
 import { type ApiReply, canTryAnotherServer, replyOf, wasWithLeader } from '../../ports/request.ts'
-import { type ClassifiedHandler, type ClassifiedRequest, needsLeader } from '../../ports/route.ts'
+import {
+  type ClassifiedHandler,
+  type ClassifiedRequest,
+  forwardedHeader,
+  needsLeader,
+} from '../../ports/route.ts'
 import type { ServerDirectory } from '../membership/server-directory.ts'
 import { statusChange } from './raft-group/status-change.ts'
-
-/** Marks a write that a server has forwarded to the leader. It is never forwarded a second time. */
-const forwardedHeader = 'x-proconsul-forwarded'
 
 /** How long to wait before a retry if no change of leadership is reported. */
 const retryMs = 100

@@ -39,6 +39,12 @@ import { unchangedAt } from './unchanged.ts'
 /** How long a restore waits for the one before. The HTTP API closes connections that stall for a minute. */
 const restoreMsMax = 30_000
 
+/**
+ * The age of a state that no leader has confirmed since the server started. A year exceeds every `max_stale` that is
+ * meant as a limit, but not the default of DNS, which must keep answering.
+ */
+const unknownAgeMs = 365 * 86_400_000
+
 interface RegistryParts {
   readonly raft: RaftServer
   readonly state: StateStore
@@ -152,6 +158,10 @@ export class ServerRegistry implements Registry {
     }))
   }
 
+  isCaughtUp(): boolean {
+    return this.#parts.raft.isCaughtUp()
+  }
+
   /**
    * Both linearizable modes work the same way: each server gets the read index and answers from its own state.
    * `stale` answers from the local state, however old.
@@ -166,7 +176,7 @@ export class ServerRegistry implements Registry {
 
   contact(): { readonly knownLeader: boolean; readonly lastContactMs: number } {
     const { leader, sinceLeaderMs } = this.#parts.raft.status()
-    return { knownLeader: leader !== undefined, lastContactMs: Math.round(sinceLeaderMs ?? 0) }
+    return { knownLeader: leader !== undefined, lastContactMs: Math.round(sinceLeaderMs ?? unknownAgeMs) }
   }
 
   async write(command: Command): Promise<{ readonly index: number; readonly result: CommandResult }> {

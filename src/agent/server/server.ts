@@ -41,6 +41,7 @@ import { Reachability } from './reachability.ts'
 import { warnOfLeaderLoss } from './raft-group/leader-loss.ts'
 import { ServerRegistry } from './registry.ts'
 import { withinRates } from './request-rates.ts'
+import { untilCaughtUp } from './until-caught-up.ts'
 import { SessionKeeper } from './leader/session-keeper.ts'
 import { Timeline } from './raft-group/timeline.ts'
 import { countedRequests, measureState } from '../telemetry/registry.ts'
@@ -231,7 +232,7 @@ function limitedHandler(
   holdMs: number,
 ): ClassifiedHandler {
   const { raft, limits } = parts
-  return withinRates(serverHandler(parts, { holdMs }), {
+  return withinRates(untilCaughtUp(serverHandler(parts, { holdMs }), parts, holdMs), {
     ...parts,
     requests: () => limits().requests,
     leads: () => raft.status().role === 'leader',

@@ -37,7 +37,7 @@ export const aclRoutes: readonly Route<RegistryContext>[] = sharing({ needsAcces
   get('/v1/internal/acl/records/', readAclRecords, { permission: 'by-record' }),
 
   ...sharing({ permission: aclRead }, [
-    get('/v1/internal/acl/usage/', readOwnUsage, { failsFast: true }),
+    get('/v1/internal/acl/usage/', readOwnUsage, { needsNoState: true, failsFast: true }),
     get('/v1/internal/acl/suggest/', suggestRules),
     get('/v1/internal/acl/denials', listDenials),
     get('/v1/acl/tokens', tokens.listTokens),

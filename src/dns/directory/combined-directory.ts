@@ -6,22 +6,29 @@ import { isRemote } from './remote-directory.ts'
 export class CombinedDirectory implements Directory {
   readonly #local: LocalDirectory
   readonly #remote: Directory
+  readonly #isLocalComplete: () => boolean
 
-  constructor(local: LocalDirectory, remote: Directory) {
+  /** Until `isLocalComplete`, other servers also answer for this datacenter. */
+  constructor(local: LocalDirectory, remote: Directory, isLocalComplete: () => boolean) {
     this.#local = local
     this.#remote = remote
+    this.#isLocalComplete = isLocalComplete
   }
 
   instances(service: string, datacenter?: string): ReturnType<Directory['instances']> {
-    return (datacenter === undefined ? this.#local : this.#remote).instances(service, datacenter)
+    return this.#directoryOf(datacenter).instances(service, datacenter)
   }
 
   node(name: string, datacenter?: string): ReturnType<Directory['node']> {
-    return (datacenter === undefined ? this.#local : this.#remote).node(name, datacenter)
+    return this.#directoryOf(datacenter).node(name, datacenter)
   }
 
   addressOwner(address: string): ReturnType<Directory['addressOwner']> {
-    return this.#local.addressOwner(address)
+    return this.#directoryOf(undefined).addressOwner(address)
+  }
+
+  #directoryOf(datacenter: string | undefined): LocalDirectory {
+    return datacenter === undefined && this.#isLocalComplete() ? this.#local : this.#remote
   }
 
   datacenters(): ReturnType<Directory['datacenters']> {

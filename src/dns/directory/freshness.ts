@@ -18,6 +18,8 @@ export function freshnessOf(registry: Registry, clock: Clock, settings: DnsConfi
   let freshUntilMs = Number.NEGATIVE_INFINITY
   return {
     isFresh() {
+      // Other servers answer until then.
+      if (!registry.isCaughtUp()) return true
       const nowMs = clock.nowMs()
       if (!allowStale) return false
       if (nowMs >= freshUntilMs) freshUntilMs = nowMs + maxStaleMs - registry.contact().lastContactMs

@@ -2,7 +2,7 @@
  * The registry of a client agent, and of other datacenters. Results are kept up to date
  * with blocking queries as long as they are used.
  */
-import type { ApiHandler, ApiReply } from '../../ports/request.ts'
+import { isBehind, type ApiHandler, type ApiReply } from '../../ports/request.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { codeOf } from '../../base/error-code.ts'
 import { failure } from '../../base/failure.ts'
@@ -36,6 +36,8 @@ const waitS = 300
 const idleMsMax = 2 * waitS * 1_000
 /** Time between attempts after an error. */
 const pauseMs = 1_000
+/** A server that has just started knows no other datacenter until it has joined them again. */
+const rejoinMs = 60_000
 /** Endpoints without blocking queries are polled at this interval, and for this long after their last use. */
 const pollMs = 10_000
 const pollIdleMsMax = 20_000
@@ -46,12 +48,16 @@ interface Followed {
   readonly read: (json: unknown) => unknown
   readonly ended: Cancellation
   value: unknown
+  /** Of the value; 0 if it has none. */
+  index: number
   /** When a server last confirmed the value. */
   confirmedMs: number
   /** Whether the last request failed. */
   isLost: boolean
   /** Whether the datacenter is unreachable, so that waiting would not help. */
   isUnreachable: boolean
+  /** Since when servers say that they do not know its datacenter. */
+  unknownSinceMs?: number | undefined
   askedMs: number
 }
 
@@ -155,6 +161,7 @@ export class RemoteDirectory implements Directory {
       read,
       ended,
       value: pending,
+      index: 0,
       confirmedMs: nowMs,
       ...lost,
       askedMs: nowMs,
@@ -178,7 +185,7 @@ export class RemoteDirectory implements Directory {
       const reply = await this.#ask(followed, index)
       if (ended.cancelled) return
       const json = reply.status === 200 ? parseJson(reply.body) : undefined
-      followed.isLost = json === undefined && !isNowhere(reply)
+      followed.isLost = (json === undefined && !isNowhere(reply)) || this.#isDoubtful(followed, reply)
       followed.isUnreachable = followed.isLost && codeOf(reply) === 'dc.unreachable'
       if (followed.isLost) {
         this.#forgetIfTooOld(followed)
@@ -194,6 +201,8 @@ export class RemoteDirectory implements Directory {
       followed.value = read(json)
       followed.confirmedMs = this.#parts.clock.nowMs()
       index = reply.headers['X-Consul-Index'] ?? '0'
+      followed.index = Number(index)
+      followed.unknownSinceMs = undefined
       const idleMs = followed.confirmedMs - followed.askedMs
       // Reverse lookups concern addresses anywhere, most of them only once.
       if (idleMs > (index === '0' ? pollIdleMsMax : idleMsMax)) return this.#giveUp(followed)
@@ -201,6 +210,14 @@ export class RemoteDirectory implements Directory {
       this.#wake(followed.topic)
       if (index === '0') await this.#pause(pollMs, ended)
     }
+  }
+
+  /** Whether the server that answered may know less than we do. */
+  #isDoubtful(followed: Followed, reply: ApiReply): boolean {
+    if (followed.value === pending || followed.index === 0) return false
+    if (codeOf(reply) !== 'dc.unknown') return isBehind(reply, followed.index)
+    followed.unknownSinceMs ??= this.#parts.clock.nowMs()
+    return this.#parts.clock.nowMs() - followed.unknownSinceMs < rejoinMs
   }
 
   #ask({ topic, ended }: Followed, index: string): Promise<ApiReply> {

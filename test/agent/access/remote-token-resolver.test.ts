@@ -6,7 +6,7 @@ import { StateCallers } from '../../../src/agent/access/token-resolver.ts'
 import type { AclConfig } from '../../../src/agent/config/acl.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { AclSettings } from '../../../src/ports/acl.ts'
-import type { ApiRequest } from '../../../src/ports/request.ts'
+import { apiRequest, type ApiRequest } from '../../../src/ports/request.ts'
 import { aPolicy, aToken } from '../../state/builders.ts'
 import { registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
@@ -166,4 +166,15 @@ test('async-cache returns cached rights immediately, and updates them in the bac
   await new Promise(setImmediate)
   expect(client.of('SECRET')).not.toBe(old)
   expect(asked).toHaveLength(2)
+})
+
+test('with rights that no server could tell, a list is an error instead of empty', async () => {
+  isServerThere = false
+  const { api } = registryWorld(
+    {},
+    { callers: callers(), nodeName: 's2', isListingRestricted: false },
+    aclSettings,
+  )
+  const { status, body } = await api(apiRequest('GET', '/v1/catalog/services'))
+  expect(`${status} ${body.toString()}`).toMatch(/^503 the permissions of the token are unknown/)
 })

@@ -9,6 +9,7 @@ import { aPolicy, aRole, aToken, Registry } from '../../state/builders.ts'
 
 let registry: Registry
 let nowMs: number
+let isCaughtUp: boolean
 let callers: StateCallers
 /** What this server learns while it waits to be up to date. */
 let arriving: (() => void) | undefined
@@ -17,6 +18,7 @@ const errors: unknown[] = []
 beforeEach(() => {
   registry = new Registry()
   nowMs = 1_000
+  isCaughtUp = true
   arriving = undefined
   errors.length = 0
   const log = { ...silentLogger, error: (_: string, fields?: object) => errors.push(fields) }
@@ -25,7 +27,11 @@ beforeEach(() => {
     arriving?.()
     return Promise.resolve()
   }
-  const parts = { registry: { state, datacenter: 'east', readBarrier }, log, wallNowMs: () => nowMs }
+  const parts = {
+    registry: { state, datacenter: 'east', readBarrier, isCaughtUp: () => isCaughtUp },
+    log,
+    wallNowMs: () => nowMs,
+  }
   callers = new StateCallers(parts, { defaultPolicy: 'deny' })
 })
 
@@ -167,4 +173,11 @@ test('whoever keeps sending a wrong token does not wait each time', async () => 
   expect(waits).toBe(1)
   registry.setAccess({ tokens: [aToken({ secretHash: hashOf('wrong') })] })
   expect(callerOf('wrong').accessorId).toBe('token-1')
+})
+
+test('a server that has not caught up does not say that a token does not exist', async () => {
+  isCaughtUp = false
+  await expect(callers.of('SECRET')).rejects.toThrow('No cluster leader')
+  arriving = () => create({})
+  expect(await callers.of('SECRET')).toMatchObject({ accessorId: 'token-1' })
 })

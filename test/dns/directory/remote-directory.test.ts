@@ -1,6 +1,6 @@
 /** DNS on a client agent: results are kept up to date, and remain available without servers. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { type ApiHandler, replyOf } from '../../../src/ports/request.ts'
+import { type ApiHandler, type ApiReply, replyOf } from '../../../src/ports/request.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { RemoteDirectory } from '../../../src/dns/directory/remote-directory.ts'
@@ -14,16 +14,19 @@ const web = { name: 'web.service.consul', type: 'A' } as const
 let world: DnsWorld
 let directory: RemoteDirectory
 let isServerThere: boolean
+/** What is answered while the server is not there. */
+let instead: ApiReply
 /** The requested paths, in order. */
 let asked: string[]
 
 beforeEach(() => {
   const server = registryWorld()
   isServerThere = true
+  instead = replyOf(failure('agent.no-servers'))
   asked = []
   const handler: ApiHandler = async (request) => {
     asked.push(request.path)
-    return isServerThere ? server.api(request) : replyOf(failure('agent.no-servers'))
+    return isServerThere ? server.api(request) : instead
   }
   const { clock } = server
   directory = new RemoteDirectory({ handler, clock, metrics: silentMetrics }, { ...usualConfig, maxStaleMs })
@@ -169,4 +172,33 @@ test('an address that is looked up constantly is kept', async () => {
     await world.clock.advanceUntil(() => world.clock.nowMs() > second * 1_000, 1_000)
     expect(world.responder.answer(question, false)).toBeInstanceOf(Buffer)
   }
+})
+
+const emptyList: ApiReply = {
+  status: 200,
+  headers: { 'X-Consul-Index': '1', 'X-Consul-Knownleader': 'false' },
+  body: Buffer.from('[]'),
+}
+
+/** Whether the address is still known 30 s and 90 s after servers began to give this answer. */
+async function keptDespite(reply: ApiReply): Promise<boolean[]> {
+  await world.register(instance(1))
+  await ask(web)
+  ;[isServerThere, instead] = [false, reply]
+  // Ends the current blocking query.
+  await world.register(instance(2))
+  const kept: boolean[] = []
+  for (const ms of [30_000, 90_000]) {
+    await world.clock.advanceUntil(() => world.clock.nowMs() > ms, 1_000)
+    kept.push(addressesIn(await ask(web)).length > 0)
+  }
+  return kept
+}
+
+test('older data from a server without a leader does not replace a known answer', async () => {
+  expect(await keptDespite(emptyList)).toEqual([true, true])
+})
+
+test('a server that does not know a datacenter has a minute to find it again', async () => {
+  expect(await keptDespite(replyOf(failure('dc.unknown')))).toEqual([true, false])
 })

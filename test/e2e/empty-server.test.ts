@@ -1,0 +1,93 @@
+/** A server that has lost its disk does not know the registry. It never says that something does not exist. */
+import { rmSync } from 'node:fs'
+import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
+import type { AgentProcess } from '../support/agent-process.ts'
+import { DnsClient } from '../support/dns-client.ts'
+import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+/** The last test waits for refusals. */
+const impatient = ['-hcl=performance { rpc_hold_timeout = "3s" }']
+const cluster = new TestCluster(await claimNet(), impatient)
+const client = cluster.client(9, 'client-1', impatient)
+const [first, second, third] = cluster.servers as [AgentProcess, AgentProcess, AgentProcess]
+const serverFailure = 2
+
+beforeAll(async () => {
+  await cluster.start(client)
+  await client.put('/v1/catalog/register', { Node: 'n', Address: '10.0.0.1', Service: { Service: 'web' } })
+  await client.put('/v1/kv/config', 'x')
+  // Each server has it, and has saved that it is committed.
+  await client.put('/v1/kv/later', 'x')
+  for (const server of cluster.servers) await server.get('/v1/kv/later')
+})
+afterAll(() => cluster.stop())
+beforeEach(() => onTestFailed(() => console.log(cluster.output())))
+
+type Verdict = 'right' | 'unknown'
+const allRight = ['right', 'right', 'right']
+
+/** For DNS, health and a key. Throws if an answer is wrong. */
+function verdictsOf(agent: AgentProcess): Promise<Verdict[]> {
+  const overHttp = async (path: string, expected: string): Promise<Verdict> => {
+    const { status, body } = await agent.api.request('GET', path, { query: 'stale' })
+    if (status === 500) return 'unknown'
+    expect(`${status} ${body.toString()}`).toContain(expected)
+    return 'right'
+  }
+  const overDns = async (): Promise<Verdict> => {
+    const { code, answers } = await new DnsClient(agent.host).ask({ name: 'web.service.consul', type: 'A' })
+    if (code === serverFailure) return 'unknown'
+    expect(answers).toMatchObject([{ data: '10.0.0.1' }])
+    return 'right'
+  }
+  return Promise.all([
+    overDns(),
+    overHttp('/v1/health/service/web', '10.0.0.1'),
+    overHttp('/v1/kv/config', '"Key"'),
+  ])
+}
+
+/** Unlike in `eventually`, a wrong answer ends the test. */
+async function untilRight(agent: AgentProcess): Promise<void> {
+  let wrong: unknown
+  await eventually(`${agent.name} answers`, () =>
+    verdictsOf(agent).then(
+      (verdicts) => !verdicts.includes('unknown'),
+      (error: unknown) => (wrong = error),
+    ),
+  )
+  expect(wrong).toBeUndefined()
+}
+
+async function restartEmpty(server: AgentProcess): Promise<void> {
+  await server.kill()
+  rmSync(server.dataDir, { recursive: true })
+  await server.start()
+}
+
+test('a replaced server gives no wrong answer from its first moment', async () => {
+  await restartEmpty(second)
+  await untilRight(second)
+  await cluster.ready()
+  expect(await verdictsOf(second)).toEqual(allRight)
+})
+
+test('if only an empty server runs, it refuses, and a client agent keeps its DNS answers', async () => {
+  expect(await verdictsOf(client)).toEqual(allRight)
+  await Promise.all(cluster.servers.map((server) => server.kill()))
+  await restartEmpty(first)
+  await first.put(`/v1/agent/join/${client.host}`)
+  expect(await Promise.all([verdictsOf(first), verdictsOf(client)])).toEqual([
+    ['unknown', 'unknown', 'unknown'],
+    ['right', 'unknown', 'unknown'],
+  ])
+})
+
+test('one server with its data is enough for stale reads everywhere, and it does not call them fresh', async () => {
+  await third.start()
+  for (const agent of [third, first, client]) await untilRight(agent)
+  const { status, body } = await third.api.request('GET', '/v1/kv/config', { query: 'max_stale=1h' })
+  expect([status, body.toString()]).toEqual([500, 'No cluster leader'])
+})
