@@ -31,6 +31,8 @@ afterEach(() => {
 class Agent {
   readonly events: Event[] = []
   readonly known = new Map<string, string>()
+  /** The fewest instances that a watch could have been given since the first list. */
+  fewest = Infinity
   index = 0
   error: { readonly code: status; readonly details: string } | undefined
   #isReady = false
@@ -60,7 +62,9 @@ class Agent {
         )
     }
     if (event.EndOfSnapshot) this.#isReady = true
-    if (this.#isReady) this.index = event.Index ?? 0
+    if (!this.#isReady) return
+    this.index = event.Index ?? 0
+    this.fewest = Math.min(this.fewest, this.known.size)
   }
 }
 
@@ -178,7 +182,7 @@ test('agents with the same answer share the encoded events', async () => {
   const [old, sameOld] = [feed.view(4, body(1)), feed.view(4, body(1))]
   const [next, sameNext] = [feed.view(5, body(2)), feed.view(5, body(2))]
   expect(await old.snapshot()).toBe(await sameOld.snapshot())
-  expect(next.changesSince(old)).toBeDefined()
+  expect(next.changesSince(old)).toHaveLength(1)
   expect(next.changesSince(old)).toBe(sameNext.changesSince(sameOld))
 })
 
@@ -217,12 +221,57 @@ const reply = (index: number, body: string) => ({
 })
 const row = '[{"Node":{"Node":"a"},"Service":{"ID":"x"},"Checks":[]}]'
 
+const rowsOf = (...ids: readonly string[]): string =>
+  JSON.stringify(ids.map((ID) => ({ Node: { Node: 'a' }, Service: { ID }, Checks: [] })))
+
 test.each([
-  ['the rights of its token changed', answers([5, row], [5, '[]'])],
-  ['a snapshot with older indexes was restored', answers([5, row], [3, row])],
-])('an agent begins anew after %s', async (_, handler) => {
+  ['the rights of its token changed', 5],
+  ['the cluster was rebuilt with lower indexes', 3],
+])('an agent gets the difference, and never an empty list, after %s', async (_, index) => {
+  const agent = (await serve(answers([5, rowsOf('x')], [index, rowsOf('y')]))).subscribe(web)
+  await eventually('the difference', () => agent.known.has('a y'))
+  expect([[...agent.known.keys()], agent.index, agent.fewest, agent.error]).toEqual([
+    ['a y'],
+    index,
+    1,
+    undefined,
+  ])
+})
+
+test('more changes than one message holds arrive in several, without an empty list in between', async () => {
+  const ids = (name: string): string[] =>
+    Array.from({ length: 50 }, (_, at) => `${name}${at}`.padEnd(100_000))
+  const handler = answers([5, rowsOf(...ids('old'))], [6, rowsOf(...ids('new'))])
   const agent = (await serve(handler)).subscribe(web)
-  await eventually('the end', () => agent.error?.code === status.ABORTED)
+  await eventually('the last change', () => agent.index === 6 || agent.error)
+  expect([agent.error, agent.fewest]).toEqual([undefined, 50])
+  expect([...agent.known.keys()].map((name) => name.slice(0, 5))).toEqual(Array(50).fill('a new'))
+})
+
+test('an agent that reconnects keeps its list, unless its token may now see less', async () => {
+  const world = aclWorld()
+  world.registry.apply(register('a'))
+  const rules = 'service "web" { policy = "read" } node "a" { policy = "read" }'
+  await world.ask('PUT /v1/acl/policy', { Name: 'p', Rules: rules })
+  const { SecretID: Token } = (await world.ask('PUT /v1/acl/token', { Policies: [{ Name: 'p' }] })).json as {
+    SecretID: string
+  }
+  const { subscribe } = await serve(({ method, path, query, headers, cancellation }) =>
+    world.ask(`${method} ${path}?${query}`, '', '', { headers, cancellation }),
+  )
+  const before = subscribe({ ...web, Token })
+  const Index = await eventually('the snapshot', () => before.index)
+  const [reader, anonymous] = [subscribe({ ...web, Token, Index }), subscribe({ ...web, Index })]
+  await eventually('both answers', () => reader.known.size === 1 && anonymous.index > 0)
+  expect(reader.events.filter((event) => event.NewSnapshotToFollow)).toEqual([])
+  expect(anonymous.events[0]).toMatchObject({ NewSnapshotToFollow: true })
+})
+
+test('a server without a leader does not replace the list of an agent by an older one', async () => {
+  const older = { ...reply(3, '[]'), headers: { 'X-Consul-Index': '3', 'X-Consul-Knownleader': 'false' } }
+  const agent = (await serve(async () => older)).subscribe({ ...web, Index: 5 })
+  await eventually('the end', () => agent.error?.code === status.UNAVAILABLE)
+  expect(agent.events).toEqual([])
 })
 
 test('an agent keeps its subscription if nothing changed, however many other answers there are', () => {
@@ -252,14 +301,14 @@ test('a change only costs as much as the instances that it concerns', async () =
     )
   const ids = Array.from({ length: 1_000 }, (_, id) => id)
   const old = feed.view(4, body(80, ids))
-  expect(feed.view(5, body(81, ids)).changesSince(old)).toBeDefined()
+  expect(feed.view(5, body(81, ids)).changesSince(old)).toHaveLength(1)
   expect(parsed.length).toBeLessThan(10)
 })
 
-test('agents of a server that stops begin anew on another one', async () => {
+test('agents of a server that stops get an error that leaves their list alone', async () => {
   const { subscriptions, subscribe } = await serve(answers([5, row]))
   const agent = subscribe(web)
   await eventually('the snapshot', () => agent.index === 5)
   subscriptions.stop()
-  await eventually('the end', () => agent.error?.code === status.ABORTED)
+  await eventually('the end', () => agent.error?.code === status.UNAVAILABLE)
 })

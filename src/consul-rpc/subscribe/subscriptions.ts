@@ -5,7 +5,8 @@ import { codeOf } from '../../base/error-code.ts'
 import { InvariantViolation } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Question__Output as Question } from '../../gen/subscribe/Question.ts'
-import type { ApiHandler, ApiReply } from '../../ports/request.ts'
+import { isBehind, type ApiHandler, type ApiReply } from '../../ports/request.ts'
+import { omissionsHeader } from '../../ports/route.ts'
 import { encodeEvent, subscriptionService } from './contract.ts'
 import { Feeds, type Feed } from './feeds.ts'
 import { topics } from './topics.ts'
@@ -13,7 +14,7 @@ import type { View } from './view.ts'
 
 type Subscriber = ServerWritableStream<Question, Buffer>
 
-/** Ends a subscription with an error. */
+/** Ends a subscription with an error. Never `ABORTED`: agents would discard their list, and hand out an empty one. */
 class Refusal extends Error {
   readonly code: status
 
@@ -25,8 +26,6 @@ class Refusal extends Error {
 
 /** After this time, rights are checked again even if nothing has changed. */
 const waitTime = '1m'
-/** Agents accept messages of 4 MiB. */
-const eventBytesMax = 4_000_000
 
 export class Subscriptions {
   readonly #handler: ApiHandler
@@ -45,7 +44,7 @@ export class Subscriptions {
     server.addService(subscriptionService, { Subscribe: (call: Subscriber) => void this.#serve(call) })
   }
 
-  /** Sends all subscribers to other servers. They begin anew there, and their callers notice nothing. */
+  /** Sends all subscribers to other servers. They keep their lists meanwhile. */
   stop(): void {
     this.#server?.tryShutdown(() => {})
     this.#stopping.cancel()
@@ -57,7 +56,7 @@ export class Subscriptions {
     call.on('cancelled', () => cancellation.cancel())
     try {
       await this.#follow(call, cancellation)
-      if (!call.cancelled) throw new Refusal(status.ABORTED, 'this server is stopping')
+      if (!call.cancelled) throw new Refusal(status.UNAVAILABLE, 'this server is stopping')
     } catch (error) {
       if (error instanceof InvariantViolation) throw error
       if (!call.cancelled) call.emit('error', error instanceof Refusal ? error : this.#internalError(error))
@@ -91,21 +90,20 @@ export class Subscriptions {
     feed: Feed,
     ask: (options: string) => Promise<ApiReply | undefined>,
   ): Promise<void> {
-    let view = viewIn(feed, await ask(''))
-    if (!view) return
-    if ((call.request.Index ?? 0) > 0)
-      await write(call, encodeEvent({ Index: view.index, NewSnapshotToFollow: true }))
-    for (const event of await view.snapshot()) await write(call, event)
+    const first = await ask('')
+    if (!first) return
+    if (isBehind(first, call.request.Index ?? 0))
+      throw new Refusal(status.UNAVAILABLE, 'this server has no leader, and older data than the agent')
+    let view = viewIn(feed, first)
+    for (const event of await opening(view, first, call.request.Index ?? 0)) await write(call, event)
     for (;;) {
       // Without a leader, agents keep what they have, so this server may be behind.
-      const next = viewIn(feed, await ask(`&index=${view.index}&wait=${waitTime}&stale`), view)
-      if (!next) return
-      if (next === view) continue
-      if (next.index <= view.index)
-        throw new Refusal(status.ABORTED, 'the rights of the token changed, or a snapshot was restored')
-      const event = next.changesSince(view)
-      if (event && event.length > eventBytesMax) throw new Refusal(status.ABORTED, 'too much changed at once')
-      if (event) await write(call, event)
+      const reply = await ask(`&index=${view.index}&wait=${waitTime}&stale`)
+      if (!reply) return
+      if (isBehind(reply, view.index)) continue
+      // The index does not rise if the rights of the token changed, or the cluster was rebuilt.
+      const next = viewIn(feed, reply, view)
+      if (next !== view) for (const event of next.changesSince(view)) await write(call, event)
       view = next
     }
   }
@@ -114,7 +112,7 @@ export class Subscriptions {
   async #ask(call: Subscriber, target: string, cancellation: Cancellation): Promise<ApiReply | undefined> {
     const [path = '', query = ''] = target.split('?')
     const { Token: token = '' } = call.request
-    const headers: Record<string, string> = token === '' ? {} : { 'x-consul-token': token }
+    const headers = { [omissionsHeader]: '1', ...(token !== '' && { 'x-consul-token': token }) }
     const request = { method: 'GET', path, query, headers, body: Buffer.alloc(0), cancellation }
     const reply = await this.#handler(request)
     if (cancellation.cancelled) return undefined
@@ -129,8 +127,18 @@ export class Subscriptions {
   }
 }
 
-function viewIn(feed: Feed, reply: ApiReply | undefined, own?: View): View | undefined {
-  return reply && feed.view(Number(reply.headers['X-Consul-Index']), reply.body, own)
+function viewIn(feed: Feed, { headers, body }: ApiReply, own?: View): View {
+  return feed.view(Number(headers['X-Consul-Index']), body, own)
+}
+
+/** The first events for an agent that has the answer of `known`, or none if that is 0. */
+async function opening(view: View, { headers }: ApiReply, known: number): Promise<readonly Buffer[]> {
+  const { index: Index } = view
+  const rows = await view.snapshot()
+  // It has no row that this answer lacks, so it need not discard its list.
+  if (known === Index && headers['X-Consul-Results-Filtered-By-Acls'] === undefined) return rows
+  const reset = known > 0 ? [encodeEvent({ Index, NewSnapshotToFollow: true })] : []
+  return [...reset, ...rows, encodeEvent({ Index, EndOfSnapshot: true })]
 }
 
 /** Waits for slow agents, so that they receive the newest state instead of a queue. */

@@ -6,13 +6,21 @@ import type { Topic } from './topics.ts'
 /** Characters of JSON that are encoded at once, which takes about a millisecond. */
 const textAtOnce = 65_536
 
+/** Agents accept messages of 4 MiB, and an event is shorter than its JSON of up to three bytes a character. */
+const textPerEventMax = 1_000_000
+
+interface Change {
+  readonly row: string
+  readonly isGone: boolean
+}
+
 export class View {
   readonly index: number
   readonly #topic: Topic
   readonly #body: Buffer
   #rows: readonly string[] | undefined
   #snapshot: Promise<readonly Buffer[]> | undefined
-  readonly #changes = new WeakMap<View, Buffer | undefined>()
+  readonly #changes = new WeakMap<View, readonly Buffer[]>()
 
   constructor(topic: Topic, index: number, body: Buffer) {
     this.#topic = topic
@@ -25,16 +33,17 @@ export class View {
     return this.index === index && (this.#body === body || this.#body.equals(body))
   }
 
-  /** The events for a subscriber that has nothing yet. */
+  /** Events that add all rows. */
   snapshot(): Promise<readonly Buffer[]> {
     this.#snapshot ??= this.#encodeAll()
     return this.#snapshot
   }
 
-  /** One event with all changes since an older view. Undefined if there are none. */
-  changesSince(older: View): Buffer | undefined {
-    if (!this.#changes.has(older)) this.#changes.set(older, this.#encodeChanges(older))
-    return this.#changes.get(older)
+  /** The events with all changes since an older view: none, one, or several if there are very many changes. */
+  changesSince(older: View): readonly Buffer[] {
+    const events = this.#changes.get(older) ?? this.#encodeChanges(older)
+    this.#changes.set(older, events)
+    return events
   }
 
   get #allRows(): readonly string[] {
@@ -44,39 +53,48 @@ export class View {
 
   async #encodeAll(): Promise<readonly Buffer[]> {
     const events: Buffer[] = []
-    let batch: string[] = []
-    let length = 0
-    for (const row of this.#allRows) {
-      batch.push(row)
-      length += row.length
-      if (length < textAtOnce) continue
-      events.push(this.#encode(batch, []))
-      batch = []
-      length = 0
-      await nextTurn()
+    for (const batch of inBatches(this.#allRows.map(present), textAtOnce)) {
+      if (events.length > 0) await nextTurn()
+      events.push(this.#encode(batch, this.index))
     }
-    if (batch.length > 0) events.push(this.#encode(batch, []))
-    return [...events, encodeEvent({ Index: this.index, EndOfSnapshot: true })]
+    return events
   }
 
-  #encodeChanges(older: View): Buffer | undefined {
+  /** Additions come first, so that the list is never empty in between. Only the last event wakes watchers. */
+  #encodeChanges(older: View): readonly Buffer[] {
     const [before, after] = differing(older.#allRows, this.#allRows)
     const [known, kept] = [new Set(before), new Set(after)]
     const changed = after.filter((row) => !known.has(row))
-    const present = new Set(changed.map(this.#topic.keyOf))
-    const gone = before.filter((row) => !kept.has(row) && !present.has(this.#topic.keyOf(row)))
-    return changed.length + gone.length > 0 ? this.#encode(changed, gone) : undefined
+    const keys = new Set(changed.map(this.#topic.keyOf))
+    const gone = before.filter((row) => !kept.has(row) && !keys.has(this.#topic.keyOf(row)))
+    const changes = [...changed.map(present), ...gone.map((row) => ({ row, isGone: true }))]
+    const batches = inBatches(changes, textPerEventMax)
+    return batches.map((batch, at) =>
+      this.#encode(batch, at === batches.length - 1 ? this.index : older.index),
+    )
   }
 
   /** The index of the answer applies to all events, because agents may use it for other queries. */
-  #encode(present: readonly string[], gone: readonly string[]): Buffer {
-    const { index: Index } = this
-    const events = [
-      ...gone.map((row) => ({ Index, ...this.#topic.event(row, true) })),
-      ...present.map((row) => ({ Index, ...this.#topic.event(row, false) })),
-    ]
+  #encode(changes: readonly Change[], Index: number): Buffer {
+    const events = changes.map(({ row, isGone }) => ({ Index, ...this.#topic.event(row, isGone) }))
     return encodeEvent({ Index, EventBatch: { Events: events } })
   }
+}
+
+const present = (row: string): Change => ({ row, isGone: false })
+
+function inBatches(changes: readonly Change[], textMax: number): readonly (readonly Change[])[] {
+  const batches: Change[][] = []
+  let length = Infinity
+  for (const change of changes) {
+    if (length + change.row.length > textMax) {
+      batches.push([])
+      length = 0
+    }
+    batches.at(-1)?.push(change)
+    length += change.row.length
+  }
+  return batches
 }
 
 /** Both lists without the rows that they have in common at the start and the end. */
