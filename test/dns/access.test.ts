@@ -1,5 +1,6 @@
 /** DNS answers only what the agent's token may see. */
 import { beforeEach, expect, test } from 'vitest'
+import { denied } from '../../src/access/authorizers.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { GuardedDirectory } from '../../src/dns/directory/guarded-directory.ts'
@@ -108,7 +109,8 @@ test('while no server can tell the rights of the token, queries fail instead of 
   let isResolved = true
   const rights = new NameRights({
     callers: {
-      of: (name) => (isResolved ? callers.of(name) : ({ ...callers.of(''), isUnresolved: true } as never)),
+      of: (name) =>
+        isResolved ? callers.of(name) : { accessorId: '', authorizer: denied, isUnresolved: true },
     },
     secret: () => secret,
     clock: world.clock,
