@@ -9,7 +9,8 @@ import { bundle } from './package/bundle.ts'
 import { notices } from './package/notices.ts'
 
 const root = join(import.meta.dirname, '..')
-const built = process.argv[2] ?? join(root, 'dist')
+/** Other scripts import this one, and have arguments of their own. */
+const built = (import.meta.main && process.argv[2]) || join(root, 'dist')
 const storage = join(root, 'node_modules/classic-level')
 
 /** The file that `scripts/package/addon.ts` loads, and its name in `classic-level`. */
