@@ -14,7 +14,7 @@ import type {
 import type { AccessReader } from './access.ts'
 import type { InstanceMark, KeyChange, ServiceMark } from './changes.ts'
 import type { PreparedQueryReader } from './prepared-query.ts'
-import type { SetMetadataCommand } from './commands/command.ts'
+import type { RegisterCommand, SetMetadataCommand } from './commands/command.ts'
 import type { Operation, TransactionOutcome } from './commands/operations.ts'
 import type { KeyVersion, VersionLimits } from './tables/key-versions.ts'
 
@@ -94,10 +94,31 @@ export interface StateSizes {
   readonly keys: number
 }
 
+/** Estimated memory of the state. */
+export interface StateUsage {
+  /** Keys with their values, the catalog, sessions, prepared queries and access control. */
+  readonly recordBytes: number
+  /** Versions of keys, tombstones and lock delays. They have limits of their own, and deletes add to them. */
+  readonly historyBytes: number
+}
+
+/** Finds single records of the catalog without building a list. Names of nodes ignore case. */
+export interface CatalogLookup {
+  nodeRecord(name: string): NodeRecord | undefined
+  nodeById(id: string): NodeRecord | undefined
+  service(node: string, id: string): ServiceRecord | undefined
+  check(node: string, id: string): CheckRecord | undefined
+  /** True if the command would change nothing. */
+  isRegistered(command: RegisterCommand): boolean
+}
+
 /** The registry as known to one server, with synchronous reads. Returned values are immutable. */
 export interface StateReader extends PreparedQueryReader {
   readonly access: AccessReader
+  /** A restore replaces it, so do not keep it. */
+  readonly catalog: CatalogLookup
   sizes(): StateSizes
+  usage(): StateUsage
   kv(key: string): Query<KvRecord | undefined>
   /** The latest versions of a key, newest first. The current value is always one of them. */
   kvVersions(key: string): Query<readonly KeyVersion[]>

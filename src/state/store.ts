@@ -14,9 +14,11 @@ import type {
   SetMetadataCommand,
 } from './commands/command.ts'
 import { inSteps } from './catalog/preparation.ts'
+import { sessionFault } from './catalog/refusals.ts'
 import { prefixQuery } from './prefix-query.ts'
 import { withLock, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
 import type {
+  CatalogLookup,
   Followed,
   InstanceChange,
   ListQuery,
@@ -26,6 +28,7 @@ import type {
   ServiceChange,
   StateReader,
   StateSizes,
+  StateUsage,
   Topic,
 } from './reader.ts'
 import type { Operation, TransactionOutcome } from './commands/operations.ts'
@@ -50,6 +53,7 @@ import { Tables } from './tables/tables.ts'
 import { emptyIndex } from './tables/tombstones.ts'
 import * as topics from './topics.ts'
 import { transact, tryOperations } from './commands/transaction.ts'
+import { growthOf, sweepStepsMax } from './usage/growth.ts'
 import { Watchers } from './watchers.ts'
 
 /** The replicated state. The same log entries lead to the same state, answers and indexes on every server. */
@@ -100,7 +104,7 @@ export class StateStore implements StateReader {
         kv.versions.limits = command.limits
         return { done: true }
       case 'create-session': {
-        const refused = catalog.refusal(command.session)
+        const refused = sessionFault(command.session, catalog.host(command.session.node))
         return refused === undefined ? sessions.create(command.session, index) : { refused }
       }
       case 'end-sessions':
@@ -188,6 +192,24 @@ export class StateStore implements StateReader {
   sizes(): StateSizes {
     const { catalog, kv } = this.#tables
     return { ...catalog.sizes(), keys: kv.size }
+  }
+
+  usage(): StateUsage {
+    return this.#tables.usage()
+  }
+
+  /** See `growthOf`. */
+  growth(command: Command, roomBytes = 0): number {
+    return growthOf(this.#tables, command, roomBytes)
+  }
+
+  /** Frees some of the keys that large deletes have left in memory. No answer changes. */
+  reclaim(): void {
+    for (let step = 0; step < sweepStepsMax; step++) this.#tables.kv.sweep()
+  }
+
+  get catalog(): CatalogLookup {
+    return this.#tables.catalog
   }
 
   get restores(): number {

@@ -1,7 +1,7 @@
 /** The permissions needed to change the catalog. All functions throw `access.denied`. */
 import { failure } from '../../base/failure.ts'
 import type { CheckData, NodeData, ServiceData } from '../../state/records.ts'
-import type { NodeWithServices, StateReader } from '../../state/reader.ts'
+import type { StateReader } from '../../state/reader.ts'
 import { sameContent } from '../../state/tables/same-content.ts'
 import type { Rights } from '../rights.ts'
 
@@ -16,16 +16,16 @@ interface Registration {
 export function requireRegistration(rights: Rights, state: StateReader, asked: Registration): void {
   if (!rights.authorizer) return
   const { node, skipNodeUpdate, service, checks } = asked
-  const place = state.node(node.name).run().value
+  const place = state.catalog.nodeRecord(node.name)
   if (!place || (!skipNodeUpdate && !isUnchanged(node, place))) requireNode(rights, state, node)
-  const services = [...(place?.services ?? []), ...(service ? [service] : [])]
+  const services = servicesOn(state, node.name, service ? [service] : [])
   if (service) requireService(rights, services, service)
   for (const check of checks) requireCheck(rights, state, { node: node.name, services, check })
 }
 
 function isUnchanged(
   { id, name, address, taggedAddresses, meta, asSent }: NodeData,
-  { node }: NodeWithServices,
+  node: NodeData,
 ): boolean {
   return (
     id === node.id &&
@@ -40,7 +40,7 @@ function isUnchanged(
 
 /** The catalog ignores the case of a node's name, but rules do not. They apply to the name in the catalog. */
 export function nodeNameIn(state: StateReader, name: string): string {
-  return state.node(name).run().value?.node.name ?? name
+  return state.catalog.nodeRecord(name)?.name ?? name
 }
 
 /** A node with the id of another one replaces it. */
@@ -51,30 +51,32 @@ export function requireNode(
 ): void {
   rights.require('node', 'write', name)
   rights.require('node', 'write', nodeNameIn(state, name))
-  const before =
-    id === ''
-      ? undefined
-      : state
-          .nodes()
-          .run()
-          .value.find((node) => node.id === id)
+  const before = state.catalog.nodeById(id)
   if (before) rights.require('node', 'write', before.name)
 }
 
 type Service = Pick<ServiceData, 'id' | 'name'>
 
-/**
- * An entry replaces the one with the same id, whatever its name. `services`: all services of the node, including the
- * new one.
- */
-export function requireService(rights: Rights, services: readonly Service[], { id, name }: Service): void {
+/** Returns the services of a node that have this id, before or after the write. */
+type ServicesById = (id: string) => readonly Service[]
+
+/** `added`: the services that the same write registers on the node. */
+export function servicesOn(state: StateReader, node: string, added: readonly Service[]): ServicesById {
+  return (id) => {
+    const stored = state.catalog.service(node, id)
+    return [...(stored ? [stored] : []), ...added.filter((service) => service.id === id)]
+  }
+}
+
+/** An entry replaces the one with the same id, whatever its name. */
+export function requireService(rights: Rights, services: ServicesById, { id, name }: Service): void {
   rights.require('service', 'write', name)
-  for (const other of services) if (other.id === id) rights.require('service', 'write', other.name)
+  for (const other of services(id)) rights.require('service', 'write', other.name)
 }
 
 export interface CheckOnNode {
   readonly node: string
-  readonly services: readonly Service[]
+  readonly services: ServicesById
   readonly check: Pick<CheckData, 'id' | 'serviceId'>
 }
 
@@ -84,20 +86,15 @@ export function requireCheck(
   state: StateReader,
   { node, services, check }: CheckOnNode,
 ): void {
-  const before = checkOn(state, node, check.id)
+  const before = state.catalog.check(node, check.id)
   for (const { id, serviceId } of before ? [before, check] : [check]) {
-    const owners = services.filter((service) => service.id === serviceId)
+    const owners = services(serviceId)
     if (serviceId !== '' && owners.length === 0) {
       throw failure('api.failed', { reason: `Unknown service ID '${serviceId}' for check ID '${id}'` })
     }
     if (serviceId === '') rights.require('node', 'write', nodeNameIn(state, node))
     for (const { name } of owners) rights.require('service', 'write', name)
   }
-}
-
-function checkOn(state: StateReader, node: string, id: string): CheckData | undefined {
-  const checks = state.nodeChecks(node).run().value
-  return checks.find((check) => check.id === id)
 }
 
 interface Deregistration {
@@ -116,13 +113,12 @@ export function requireDeregistration(rights: Rights, state: StateReader, asked:
   const node = nodeNameIn(state, asked.node)
   if (rights.allows('node', 'write', node)) return
   if (serviceId === '' && checkId === '') throw rights.refusal('node', 'write', node)
-  const services = state.node(node).run().value?.services ?? []
   if (serviceId !== '') {
-    const service = services.find(({ id }) => id === serviceId)
+    const service = state.catalog.service(node, serviceId)
     if (!service) throw failure('api.failed', { reason: `Unknown service ID '${serviceId}'` })
     return rights.require('service', 'write', service.name)
   }
-  const check = checkOn(state, node, checkId)
+  const check = state.catalog.check(node, checkId)
   if (!check) throw failure('api.failed', { reason: `Unknown check ID '${checkId}'` })
-  requireCheck(rights, state, { node, services, check })
+  requireCheck(rights, state, { node, services: servicesOn(state, node, []), check })
 }

@@ -4,7 +4,7 @@ import type { Operation, OperationError, OperationRow } from '../../state/comman
 import type { StateReader } from '../../state/reader.ts'
 import type { ServiceData } from '../../state/records.ts'
 import type { Rights } from '../rights.ts'
-import { requireCheck, requireNode, requireService } from './catalog-rights.ts'
+import { requireCheck, requireNode, requireService, servicesOn } from './catalog-rights.ts'
 
 /**
  * Returns the operations that the caller may not perform. Data that it may not read is removed from the results
@@ -51,23 +51,17 @@ function requireOperation(rights: Rights, state: StateReader, { operation, earli
   }
   if (verb === 'get') return
   if (operation.on === 'node') return requireNode(rights, state, operation.node)
-  const services = servicesAfter(state, operation.node, earlier)
+  const services = servicesOn(state, operation.node, servicesAdded(operation.node, earlier))
   if (operation.on === 'service') requireService(rights, services, operation.service)
   else requireCheck(rights, state, { ...operation, services })
 }
 
-/** The services of a node, including those that the same transaction registers. */
-function servicesAfter(
-  state: StateReader,
-  node: string,
-  earlier: readonly Operation[],
-): readonly Pick<ServiceData, 'id' | 'name'>[] {
-  const added = earlier.flatMap((operation) =>
+function servicesAdded(node: string, earlier: readonly Operation[]): readonly ServiceData[] {
+  return earlier.flatMap((operation) =>
     operation.on === 'service' && operation.node.toLowerCase() === node.toLowerCase()
       ? operation.service
       : [],
   )
-  return [...(state.node(node).run().value?.services ?? []), ...added]
 }
 
 export function isRowShown(rights: Rights, row: OperationRow): boolean {

@@ -21,16 +21,17 @@ import type {
   NodeCoordinate,
   ServiceInstance,
   ServiceRecord,
-  SessionData,
   Stamped,
 } from '../records.ts'
 import { sameContent } from '../tables/same-content.ts'
 import type { Scopes } from '../tables/scopes.ts'
+import { missingService, nameConflict } from './refusals.ts'
 import { ServiceGroup } from './service-group.ts'
-import { checksOf, type SessionTable } from '../tables/session-table.ts'
+import type { SessionTable } from '../tables/session-table.ts'
 import type { StateHash } from '../state-hash.ts'
 import * as topics from '../topics.ts'
 import { foldCase } from '../topics.ts'
+import { nodeBytes, serviceNameBytes, type ByteCount } from '../usage/footprint.ts'
 
 const done: CommandResult = { done: true }
 
@@ -48,6 +49,7 @@ interface CatalogParts {
 
 /** Nodes, services and checks. Every change updates the index of the scopes that show it, and no others. */
 export class Catalog {
+  readonly usage: ByteCount = { bytes: 0 }
   /** By case-folded name, like the groups. */
   readonly #hosts = new OrderedMap<Host>()
   readonly #hostsById = new Map<string, Host>()
@@ -80,19 +82,6 @@ export class Catalog {
     return { nodes: this.#hosts.size, services: this.#groups.size, instances }
   }
 
-  /** Copies these nodes from another catalog, found by name and id, with everything on them. */
-  branchFrom(other: Catalog, nodes: readonly Pick<NodeData, 'name' | 'id'>[]): void {
-    const touched = nodes.flatMap(({ name, id }) => [
-      other.#hosts.get(foldCase(name)),
-      other.#hostsById.get(id),
-    ])
-    for (const { record, services, checks } of [...new Set(touched)].flatMap((host) => host?.copy() ?? [])) {
-      const host = this.restoreNode(record)
-      for (const service of services) this.restoreService(host, service)
-      for (const check of checks) host.setCheck(check)
-    }
-  }
-
   /** The current content, unaffected by later writes. */
   copy(): readonly HostCopy[] {
     return this.#hosts.valuesArray().map((host) => host.copy())
@@ -100,7 +89,8 @@ export class Catalog {
 
   /** For an empty catalog. Returns the host that the node's services and checks are added to. */
   restoreNode(record: NodeRecord): Host {
-    const host = new Host(record)
+    const host = new Host(record, this.usage)
+    this.usage.bytes += nodeBytes(record)
     this.#hosts.set(foldCase(record.name), host)
     if (record.id !== '') this.#hostsById.set(record.id, host)
     return host
@@ -114,7 +104,8 @@ export class Catalog {
     const { node, service, checks } = command
     const holder = this.#hosts.get(foldCase(node.name))
     const kept = command.skipNodeUpdate ? holder : undefined
-    const refused = (kept ? undefined : this.#nameConflict(node, holder)) ?? missingService(command, holder)
+    const conflict = kept ? undefined : nameConflict(node, holder, this.#hostsById.has(node.id))
+    const refused = conflict ?? missingService(command, holder)
     if (refused) return { refused }
     this.#index = index
     const host = kept ?? this.#putNode(node, holder)
@@ -171,16 +162,16 @@ export class Catalog {
     return this.#hosts.get(foldCase(node))?.coordinate
   }
 
-  /** Returns why a session cannot depend on its node and checks, or undefined. */
-  refusal(session: SessionData): string | undefined {
-    const host = this.#hosts.get(foldCase(session.node))
-    if (!host) return 'Missing node registration'
-    for (const id of checksOf(session)) {
-      const check = host.check(id)
-      if (!check) return `Missing check '${id}' registration`
-      if (check.status === 'critical') return `Check '${id}' is in critical state`
-    }
-    return undefined
+  host(name: string): Host | undefined {
+    return this.#hosts.get(foldCase(name))
+  }
+
+  nodeRecord(name: string): NodeRecord | undefined {
+    return this.host(name)?.record
+  }
+
+  hasService(name: string): boolean {
+    return this.#groups.has(foldCase(name))
   }
 
   nodeById(id: string): NodeRecord | undefined {
@@ -259,30 +250,14 @@ export class Catalog {
     return found
   }
 
-  /**
-   * A name belongs to the node id that registered it as long as that node is alive. A node registered without
-   * an id passes its name to the first one that has an id.
-   */
-  #nameConflict({ id, name, address }: NodeData, holder: Host | undefined): string | undefined {
-    if (!holder || id === '' || id === holder.record.id) return undefined
-    const renamed = this.#hostsById.has(id)
-    const free = holder.record.id === '' && !renamed
-    if (free || (holder.check('serfHealth')?.status ?? 'critical') === 'critical') return undefined
-    const newcomer = renamed ? `"${id}" (${address})` : `"${id}"`
-    const { record } = holder
-    return (
-      `failed inserting node: Error while renaming Node ID: ${newcomer}: Node name ${name} ` +
-      `is reserved by node ${record.id} with name ${record.name} (${record.address})`
-    )
-  }
-
   #putNode(node: NodeData, holder: Host | undefined): Host {
     const known = node.id === '' ? undefined : this.#hostsById.get(node.id)
     if (known && known !== holder) this.#removeHost(known)
     const old = (known ?? holder)?.record
     const record = this.#newer(this.#nodeRecord(node, old), old)
     if (record === holder?.record) return holder
-    const host = holder ?? new Host(record)
+    const host = holder ?? new Host(record, this.usage)
+    this.usage.bytes += nodeBytes(record) - (holder ? nodeBytes(holder.record) : 0)
     if (host.coordinate && host.record.name !== record.name) this.#move(topics.coordinatesTopic)
     this.#hostsById.delete(host.record.id)
     host.record = record
@@ -331,6 +306,7 @@ export class Catalog {
     this.#sessions.endDependents(name, this.#index)
     this.#hosts.delete(foldCase(name))
     this.#hostsById.delete(id)
+    this.usage.bytes -= nodeBytes(host.record)
     this.#removed(host.record)
     this.#move(topics.nodesTopic)
     this.#moveNode(host)
@@ -354,6 +330,7 @@ export class Catalog {
   #joinGroup(instance: Instance, old?: ServiceRecord): void {
     const name = foldCase(instance.service.name)
     const group = this.#groups.get(name) ?? new ServiceGroup(name, this.#progress)
+    if (group.size === 0) this.usage.bytes += serviceNameBytes(name)
     group.set(instance, old && foldCase(old.name) === name ? old : undefined)
     this.#groups.set(name, group)
   }
@@ -364,7 +341,7 @@ export class Catalog {
     group?.delete(service)
     this.#moveInstance(service)
     if (group && group.size > 0) return
-    this.#groups.delete(name)
+    if (this.#groups.delete(name)) this.usage.bytes -= serviceNameBytes(name)
     this.#scopes.end(topics.instancesTopic(name), this.#index)
     this.#scopes.end(topics.serviceChecksTopic(name), this.#index)
   }
@@ -386,7 +363,9 @@ export class Catalog {
       this.#moveInstance({ name: check.serviceName, node: check.node, id: check.serviceId })
       return
     }
-    // The checks of a node affect all of its services.
+    // The checks of a node affect all of its services. Once is enough for all checks of an entry.
+    if (host.nodeChecksChangedAt === this.#index) return
+    host.nodeChecksChangedAt = this.#index
     for (const service of host.services()) this.#moveInstance(service)
   }
 
@@ -470,17 +449,5 @@ function isShownAlike(old: CheckRecord, record: CheckRecord): boolean {
     old.node === record.node &&
     old.serviceId === record.serviceId &&
     old.serviceName === record.serviceName
-  )
-}
-
-function missingService(command: RegisterCommand, holder: Host | undefined): string | undefined {
-  const { node, service, checks } = command
-  const orphan = checks.find(
-    ({ serviceId }) => serviceId !== '' && serviceId !== service?.id && !holder?.instance(serviceId),
-  )
-  return (
-    orphan &&
-    `failed inserting check: Missing service registration on node "${node.name}": ` +
-      `check "${orphan.id}" names service "${orphan.serviceId}"`
   )
 }

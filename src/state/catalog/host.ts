@@ -3,8 +3,12 @@ import { OrderedMap } from '../tables/ordered-map.ts'
 import type { NodeWithChecks, NodeWithServices, Topic } from '../reader.ts'
 import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '../records.ts'
 import { nodeChecksTopic, nodeTopic } from '../topics.ts'
+import { checkBytes, inheritedBytes, serviceBytes, type ByteCount } from '../usage/footprint.ts'
+import { listOf, withCheck, withoutCheck, type CheckGroup } from './check-group.ts'
 
-const noChecks: readonly CheckRecord[] = []
+export function storedCheckBytes(check: CheckRecord): number {
+  return checkBytes(check) + inheritedBytes(check.node, check.serviceName, check.serviceTags)
+}
 
 /** A node with everything on it at one point in time. */
 export interface HostCopy {
@@ -81,15 +85,20 @@ export class Host {
    * Grouped by service id, in the same order. A node may have
    * thousands of services with one or two checks each.
    */
-  readonly #checksByService = new Map<string, readonly CheckRecord[]>()
+  readonly #checksByService = new Map<string, CheckGroup>()
   /** For copies made since the last change. */
   #content: Content | undefined
   /** Of the node and of its checks. Kept, because every registration changes them. */
   readonly topic: Topic
   readonly checksTopic: Topic
+  /** Index of the last entry that changed a check of the node itself, and so all of its instances. */
+  nodeChecksChangedAt = -1
+  /** Shared by all hosts of a catalog, which add their services and checks. */
+  readonly #usage: ByteCount
 
-  constructor(record: NodeRecord) {
+  constructor(record: NodeRecord, usage: ByteCount) {
     this.record = record
+    this.#usage = usage
     this.topic = nodeTopic(record.name)
     this.checksTopic = nodeChecksTopic(record.name)
   }
@@ -145,7 +154,9 @@ export class Host {
     this.#keepCopies()
     this.#shown = undefined
     const known = this.#instances.get(service.id)
+    this.#usage.bytes += serviceBytes(service, service.node)
     if (known) {
+      this.#usage.bytes -= serviceBytes(known.service, known.service.node)
       known.service = service
       return known
     }
@@ -157,6 +168,8 @@ export class Host {
   deleteService(id: string): void {
     this.#keepCopies()
     this.#shown = undefined
+    const old = this.#instances.get(id)?.service
+    if (old) this.#usage.bytes -= serviceBytes(old, old.node)
     this.#instances.delete(id)
   }
 
@@ -170,21 +183,19 @@ export class Host {
 
   /** Returns the checks of a service, or those of the node itself if the id is empty. */
   checksOf(serviceId: string): readonly CheckRecord[] {
-    return this.#checksByService.get(serviceId) ?? noChecks
+    return listOf(this.#checksByService.get(serviceId))
   }
 
   setCheck(check: CheckRecord): void {
     this.#keepCopies()
     const old = this.#checks.get(check.id)
     if (old && old.serviceId !== check.serviceId) this.deleteCheck(check.id)
+    else if (old) this.#usage.bytes -= storedCheckBytes(old)
+    this.#usage.bytes += storedCheckBytes(check)
     this.checksVersion++
     this.#checkList = undefined
     this.#checks.set(check.id, check)
-    const others = this.checksOf(check.serviceId)
-    const at = others.findIndex(({ id }) => id >= check.id)
-    const isReplaced = others[at]?.id === check.id
-    const place = at < 0 ? others.length : at
-    this.#checksByService.set(check.serviceId, others.toSpliced(place, isReplaced ? 1 : 0, check))
+    this.#checksByService.set(check.serviceId, withCheck(check, this.#checksByService.get(check.serviceId)))
   }
 
   deleteCheck(id: string): void {
@@ -194,8 +205,9 @@ export class Host {
     const old = this.#checks.get(id)
     if (!old) return
     this.#checks.delete(id)
-    const others = this.checksOf(old.serviceId).filter((check) => check !== old)
-    if (others.length > 0) this.#checksByService.set(old.serviceId, others)
+    this.#usage.bytes -= storedCheckBytes(old)
+    const others = withoutCheck(id, this.#checksByService.get(old.serviceId))
+    if (others) this.#checksByService.set(old.serviceId, others)
     else this.#checksByService.delete(old.serviceId)
   }
 }

@@ -65,9 +65,9 @@ export function runOnCatalog<S extends Subject, R extends Stamped>(
 export const nodeKind: Kind<NodeOperation, NodeRecord> = {
   name: 'Node',
   describe: ({ node }) => `node ${JSON.stringify(node.name)}`,
-  find: (catalog, { node: { name } }) => catalog.node(name)?.node,
+  find: (catalog, { node: { name } }) => catalog.nodeRecord(name),
   findForGet: (catalog, { node: { id, name } }) =>
-    id === '' ? catalog.node(name)?.node : catalog.nodeById(id),
+    id === '' ? catalog.nodeRecord(name) : catalog.nodeById(id),
   row: (node) => ({ node }),
   set({ catalog, index }, { node }) {
     const result = catalog.register(
@@ -87,7 +87,7 @@ export const serviceKind: Kind<ServiceOperation, ServiceRecord> = {
   find: (catalog, { node, service }) => catalog.service(node, service.id),
   row: (service) => ({ service }),
   set({ catalog, index }, { node: name, service }) {
-    const node = catalog.node(name)?.node
+    const node = catalog.nodeRecord(name)
     if (!node) return 'Missing node registration'
     catalog.register({ type: 'register', node, skipNodeUpdate: true, service, checks: [] }, index)
     return undefined
@@ -103,7 +103,7 @@ export const checkKind: Kind<CheckOperation, CheckRecord> = {
   find: (catalog, { node, check }) => catalog.check(node, check.id),
   row: (check) => ({ check }),
   set({ catalog, index }, { node: name, check }) {
-    const node = catalog.node(name)?.node
+    const node = catalog.nodeRecord(name)
     if (!node) return 'Missing node registration'
     const { serviceId } = check
     if (serviceId !== '' && !catalog.service(name, serviceId)) return 'Missing service registration'

@@ -71,7 +71,7 @@ export interface ReapTombstonesCommand {
 /** Sets a permanent property of the whole cluster. Only the first value takes effect. */
 export interface SetMetadataCommand {
   readonly type: 'set-metadata'
-  readonly key: 'cluster-id' | 'mesh-root' | 'all-use-tls' | 'client-authority'
+  readonly key: 'cluster-id' | 'mesh-root' | 'all-use-tls' | 'client-authority' | 'quota-floor'
   readonly value: string
 }
 

@@ -1,5 +1,6 @@
 /** Executes several operations atomically: all of them in order, or none. */
 import { checkKind, nodeKind, runOnCatalog, serviceKind } from './catalog-operations.ts'
+import { branchCatalog } from '../catalog/branch.ts'
 import { Changes } from '../changes.ts'
 import { runOnKey } from './key-operations.ts'
 import type {
@@ -10,7 +11,6 @@ import type {
   OperationRow,
   TransactionOutcome,
 } from './operations.ts'
-import type { NodeRecord } from '../records.ts'
 import { Tables } from '../tables/tables.ts'
 import { Watchers } from '../watchers.ts'
 
@@ -21,7 +21,7 @@ export function transact(
   index: number,
 ): TransactionOutcome {
   const tried = tryOperations(tables, operations, index)
-  return 'errors' in tried ? tried : run(tables, operations, index)
+  return 'errors' in tried ? tried : runOperations(tables, operations, index)
 }
 
 export function tryOperations(
@@ -29,19 +29,24 @@ export function tryOperations(
   operations: readonly Operation[],
   index: number,
 ): TransactionOutcome {
-  const copy = new Tables(new Watchers(), new Changes())
-  copy.kv.branchFrom(tables.kv)
-  copy.sessions.branchFrom(tables.sessions)
-  copy.catalog.branchFrom(tables.catalog, operations.flatMap(touchedNode))
-  return run(copy, operations, index)
+  return runOperations(branchFor(tables, operations), operations, index)
 }
 
-function touchedNode(operation: Operation): readonly Pick<NodeRecord, 'name' | 'id'>[] {
-  if (operation.on === 'node') return [operation.node]
-  return 'node' in operation ? [{ name: operation.node, id: '' }] : []
+/** An independent copy of what the operations can see. */
+export function branchFor(tables: Tables, operations: readonly Operation[]): Tables {
+  const branch = new Tables(new Watchers(), new Changes())
+  branch.kv.branchFrom(tables.kv)
+  branch.sessions.branchFrom(tables.sessions)
+  branchCatalog(tables.catalog, branch.catalog, operations)
+  return branch
 }
 
-function run(tables: Tables, operations: readonly Operation[], index: number): TransactionOutcome {
+/** Does not stop at an error, and undoes nothing. */
+export function runOperations(
+  tables: Tables,
+  operations: readonly Operation[],
+  index: number,
+): TransactionOutcome {
   const rows: (OperationRow | KeyTree)[] = []
   const errors: OperationError[] = []
   for (const [at, operation] of operations.entries()) {

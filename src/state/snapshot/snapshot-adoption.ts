@@ -19,6 +19,7 @@ import {
   type VersionRow,
 } from './snapshot-format.ts'
 import { SnapshotReader } from './snapshot-reader.ts'
+import { SnapshotFootprint } from '../usage/snapshot-footprint.ts'
 
 export interface Owner {
   /** The last entry of our log. */
@@ -35,14 +36,18 @@ export interface Adoption {
   add(chunk: Buffer): Iterable<Buffer>
   /** Throws if the snapshot was incomplete. */
   end(): void
+  /** The memory that the records read so far will take. */
+  recordBytes(): number
 }
 
 export function adoption(owner: Owner): Adoption {
   let frames: Frame[] = []
   let offset = owner.indexOffset
   let count = 0
+  const footprint = new SnapshotFootprint()
   const add = (kind: number, body: unknown): void => {
     frames.push([kind, body])
+    footprint.add(kind, body)
     count += 1
   }
   const reader = new SnapshotReader((kind, body) => {
@@ -63,6 +68,7 @@ export function adoption(owner: Owner): Adoption {
       return encodeFrames(frames)
     },
     end: () => reader.end(),
+    recordBytes: () => footprint.bytes,
   }
 }
 

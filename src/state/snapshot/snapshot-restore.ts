@@ -61,7 +61,7 @@ export function filler(tables: Tables, present: Tables): (kind: number, body: un
   }
 
   function restoreNode(record: NodeRecord): Host {
-    return catalog.restoreNode(shared(present.catalog.node(record.name)?.node, record))
+    return catalog.restoreNode(shared(present.catalog.nodeRecord(record.name), record))
   }
 
   function restoreService(on: Host, record: ServiceRecord): void {

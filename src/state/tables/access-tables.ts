@@ -13,6 +13,7 @@ import type { CommandResult } from '../commands/command.ts'
 import type { History } from '../history.ts'
 import type { StateHash } from '../state-hash.ts'
 import { accessTopic, foldCase } from '../topics.ts'
+import { recordBytes, type ByteCount } from '../usage/footprint.ts'
 import { OrderedMap } from './ordered-map.ts'
 import type { Scopes } from './scopes.ts'
 
@@ -37,15 +38,18 @@ const nameOf: { readonly [K in AccessKind]?: (data: AccessData[K]) => string } =
 export class AccessTables {
   /** Log index of the last bootstrap. */
   bootstrappedAt = 0
+  readonly usage: ByteCount = { bytes: 0 }
   readonly #scopes: Scopes
   readonly #hash: StateHash
   readonly #removals: History<AccessRemoval>
+  /** While a command removes policies or roles: who links to each, so that one pass serves all removals. */
+  readonly #holders = new Map<string, ReadonlyMap<string, readonly string[]>>()
   readonly #tables = {
-    policies: new AccessTable('policies'),
-    roles: new AccessTable('roles'),
-    tokens: new AccessTable('tokens'),
-    authMethods: new AccessTable('authMethods'),
-    bindingRules: new AccessTable('bindingRules'),
+    policies: new AccessTable('policies', this.usage),
+    roles: new AccessTable('roles', this.usage),
+    tokens: new AccessTable('tokens', this.usage),
+    authMethods: new AccessTable('authMethods', this.usage),
+    bindingRules: new AccessTable('bindingRules', this.usage),
   } satisfies { readonly [K in AccessKind]: AccessTable<K> }
 
   constructor(scopes: Scopes, hash: StateHash, removals: History<AccessRemoval>) {
@@ -72,6 +76,7 @@ export class AccessTables {
     const reason = refused.find((each) => each !== undefined)
     if (reason !== undefined) return { refused: reason }
     for (const kind of accessKinds) for (const id of remove[kind] ?? []) this.#remove(kind, id, index)
+    this.#holders.clear()
     for (const kind of accessKinds) for (const data of set[kind] ?? []) this.#put(kind, data, index)
     return { done: true }
   }
@@ -133,10 +138,13 @@ export class AccessTables {
     index: number,
   ): void {
     const { id } = removed as AccessRecord<'policies'>
-    for (const record of this.of(kind).all()) {
-      const linked: readonly string[] | undefined = (record as Grants & Partial<TokenRecord>)[links]
-      if (!linked?.includes(id)) continue
-      this.#put(kind, { ...record, [links]: linked.filter((each) => each !== id) }, index)
+    const table = this.of(kind)
+    const linksOf = (record: Grants & Partial<TokenRecord>): readonly string[] => record[links] ?? []
+    const holders = this.#holders.get(`${kind} ${links}`) ?? holdersByLink(table.all(), linksOf)
+    this.#holders.set(`${kind} ${links}`, holders)
+    for (const holder of holders.get(id) ?? []) {
+      const record = table.get(holder) as AccessRecord<typeof kind>
+      this.#put(kind, { ...record, [links]: linksOf(record).filter((each) => each !== id) }, index)
     }
   }
 
@@ -157,13 +165,32 @@ export class AccessTables {
   }
 }
 
+/** For each linked id, the ids of the records that link to it, in their order. */
+function holdersByLink(
+  records: readonly AccessRecord<'roles' | 'tokens'>[],
+  linksOf: (record: Grants) => readonly string[],
+): ReadonlyMap<string, readonly string[]> {
+  const holders = new Map<string, string[]>()
+  for (const record of records) {
+    const id = 'accessorId' in record ? record.accessorId : record.id
+    for (const link of linksOf(record)) {
+      const known = holders.get(link)
+      if (!known) holders.set(link, [id])
+      else if (known.at(-1) !== id) known.push(id)
+    }
+  }
+  return holders
+}
+
 /** Records of one kind. */
 class AccessTable<K extends AccessKind> {
   readonly #kind: K
   readonly #byId = new OrderedMap<AccessRecord<K>>()
   readonly #byName = new Map<string, AccessRecord<K>>()
+  readonly #usage: ByteCount
 
-  constructor(kind: K) {
+  constructor(kind: K, usage: ByteCount) {
+    this.#usage = usage
     this.#kind = kind
   }
 
@@ -180,6 +207,11 @@ class AccessTable<K extends AccessKind> {
     return this.#byName.get(name)
   }
 
+  /** The record that currently has this one's id. */
+  replacedBy(data: AccessData[K]): AccessRecord<K> | undefined {
+    return this.get(idOf[this.#kind](data))
+  }
+
   /** The record that currently has this one's name. */
   holder(data: AccessData[K]): AccessRecord<K> | undefined {
     const name = nameOf[this.#kind]?.(data)
@@ -190,6 +222,7 @@ class AccessTable<K extends AccessKind> {
     const id = idOf[this.#kind](record)
     this.delete(id)
     this.#byId.set(foldCase(id), record)
+    this.#usage.bytes += recordBytes(record)
     const name = nameOf[this.#kind]?.(record)
     if (name !== undefined) this.#byName.set(name, record)
   }
@@ -198,6 +231,7 @@ class AccessTable<K extends AccessKind> {
     const record = this.get(id)
     if (!record) return undefined
     this.#byId.delete(foldCase(id))
+    this.#usage.bytes -= recordBytes(record)
     const name = nameOf[this.#kind]?.(record)
     // Another record may have taken over the name in the same command.
     if (name !== undefined && this.#byName.get(name) === record) this.#byName.delete(name)

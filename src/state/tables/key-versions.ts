@@ -51,6 +51,8 @@ interface ChangeLog {
   /** Hashes of the keys, to find the changes of a key without looking at the others. */
   readonly hashes: number[]
   readonly sizes: number[]
+  /** The sum of `sizes`. */
+  bytes: number
 }
 
 /** What a change takes besides key and value: 410 bytes of objects, and what the system needs for a buffer of its own. */
@@ -84,6 +86,11 @@ export class KeyVersions {
   /** Part of the state, because all servers must remove the same changes at the same time. */
   get room(): number {
     return this.#room
+  }
+
+  /** Includes changes that the next pass removes, so it may differ between servers. */
+  get bytes(): number {
+    return this.#log.bytes
   }
 
   add(change: KeyChange): void {
@@ -155,7 +162,7 @@ export class KeyVersions {
     const isTail = kept.length === log.changes.length - first
     const keep = <T>(list: readonly T[]): T[] => (isTail ? list.slice(first) : picked(list, kept))
     const [times, hashes, sizes] = [keep(log.times), keep(log.hashes), keep(log.sizes)]
-    this.#log = { changes: keep(log.changes), times, hashes, sizes }
+    this.#log = { changes: keep(log.changes), times, hashes, sizes, bytes: used }
     this.#room = Math.min(bytes - used, Math.max(used, roomMin))
   }
 }
@@ -180,7 +187,7 @@ function isSame(one: Pick<Content, 'value' | 'flags'>, other: Pick<Content, 'val
 }
 
 function emptyLog(): ChangeLog {
-  return { changes: [], times: [], hashes: [], sizes: [] }
+  return { changes: [], times: [], hashes: [], sizes: [], bytes: 0 }
 }
 
 /** Rows point back at the previous change of their key if that wrote what they replace. */
@@ -210,6 +217,7 @@ function append(log: ChangeLog, change: ContentChange, writtenAt: number): numbe
   log.times.push(writtenAt)
   log.hashes.push(hashOf(key))
   log.sizes.push(size)
+  log.bytes += size
   return size
 }
 

@@ -13,6 +13,7 @@ import type { KvRecord, SessionRecord, Stamped } from '../records.ts'
 import type { StateHash } from '../state-hash.ts'
 import { sameContent } from './same-content.ts'
 import { Tombstones, type ReapLimits } from './tombstones.ts'
+import { keyBytes } from '../usage/footprint.ts'
 import type { Watchers } from '../watchers.ts'
 
 /** Number of cached lists between two writes. They contain references, not copies of values. */
@@ -35,6 +36,7 @@ export class KvTable {
   #records = new OrderedMap<KvRecord>()
   /** Number of live keys. */
   #size = 0
+  #bytes = 0
   /**
    * Locked keys by `lockSlot`. Keys in deleted ranges stay here until they are swept, so the record decides.
    */
@@ -59,10 +61,16 @@ export class KvTable {
     return this.#size
   }
 
+  /** Memory of the live keys, and of deleted ranges until they are swept. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
   /** Takes over the keys and locks of another table at no cost. Later changes are independent. */
   branchFrom(other: KvTable): void {
     this.#records = other.#records.clone()
     this.#size = other.#size
+    this.#bytes = other.#bytes
     this.#locks = other.#locks.clone()
     this.ranges.branchFrom(other.ranges)
   }
@@ -213,10 +221,10 @@ export class KvTable {
       looked += 1
       if (record.modifyIndex < range.index) gone.push([slot, record])
     }
-    for (const [slot, { key, session, createIndex }] of gone) {
+    for (const [slot, record] of gone) {
       this.#records.delete(slot)
-      if (createIndex !== 0) this.#size -= 1
-      if (session !== undefined) this.#locks.delete(lockSlot(session, key))
+      this.#count(record, -1)
+      if (record.session !== undefined) this.#locks.delete(lockSlot(record.session, record.key))
     }
     this.#sweptTo = last ?? ''
     if (last === undefined) this.ranges.finishSweep()
@@ -336,10 +344,16 @@ export class KvTable {
   }
 
   #put(slot: string, record: KvRecord): void {
-    const wasLive = (this.#records.get(slot)?.createIndex ?? 0) !== 0
-    this.#size += Number(record.createIndex !== 0) - Number(wasLive)
+    this.#count(this.#records.get(slot), -1)
+    this.#count(record, 1)
     this.#records.set(slot, record)
     if (this.ranges.unswept.length > 0) this.ranges.wrote(slot)
+  }
+
+  #count(record: KvRecord | undefined, sign: 1 | -1): void {
+    if (!record || record.createIndex === 0) return
+    this.#size += sign
+    this.#bytes += sign * keyBytes(record)
   }
 
   #live(slot: string): KvRecord | undefined {
@@ -398,7 +412,7 @@ export class KvTable {
   #deleteNewest({ slot: low, index }: DeletedRange): void {
     this.#records.editRange(low, endOfPrefix(low), false, (_, record) => {
       if (record.createIndex === 0 || record.modifyIndex < index) return undefined
-      this.#size -= 1
+      this.#count(record, -1)
       return { value: this.#tombstoneFor(record, index) }
     })
   }

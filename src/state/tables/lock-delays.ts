@@ -2,6 +2,7 @@ import type { EndLockDelaysCommand } from '../commands/command.ts'
 import type { LockDelay } from '../records.ts'
 import type { StateHash } from '../state-hash.ts'
 import { lockDelaysTopic } from '../topics.ts'
+import { lockDelayBytes } from '../usage/footprint.ts'
 import { OrderedMap } from './ordered-map.ts'
 import type { Scopes } from './scopes.ts'
 
@@ -19,6 +20,7 @@ const delayMsMax = 60_000
 export class LockDelays {
   readonly #parts: Parts
   #byKey = new OrderedMap<LockDelay>()
+  #bytes = 0
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -27,10 +29,15 @@ export class LockDelays {
   /** Takes over the content of another table at no cost. Later changes are independent. */
   branchFrom(other: LockDelays): void {
     this.#byKey = other.#byKey.clone()
+    this.#bytes = other.#bytes
+  }
+
+  get bytes(): number {
+    return this.#bytes
   }
 
   restore(delay: LockDelay): void {
-    this.#byKey.set(delay.key, delay)
+    if (this.#byKey.set(delay.key, delay)) this.#bytes += lockDelayBytes(delay.key)
   }
 
   /** Sorted by key. */
@@ -47,7 +54,7 @@ export class LockDelays {
   begin(keys: readonly string[], wantedMs: number, index: number): void {
     const delayMs = Math.min(wantedMs, delayMsMax)
     if (delayMs <= 0 || keys.length === 0) return
-    for (const key of keys) this.#byKey.set(key, { key, delayMs, since: index })
+    for (const key of keys) this.restore({ key, delayMs, since: index })
     this.#parts.scopes.move(lockDelaysTopic, index)
   }
 
@@ -55,6 +62,7 @@ export class LockDelays {
     for (const { key, since } of delays) {
       if (this.#byKey.get(key)?.since !== since) continue
       this.#byKey.delete(key)
+      this.#bytes -= lockDelayBytes(key)
       this.#parts.hash.text(key)
       this.#parts.scopes.move(lockDelaysTopic, index)
     }

@@ -5,6 +5,7 @@ import type { Scopes } from './scopes.ts'
 import type { StateHash } from '../state-hash.ts'
 import * as topics from '../topics.ts'
 import { foldCase } from '../topics.ts'
+import { recordBytes } from '../usage/footprint.ts'
 
 const done: CommandResult = { done: true }
 
@@ -16,13 +17,19 @@ export class PreparedQueryTable {
   readonly #byName = new Map<string, PreparedQueryRecord>()
   /** Queries that end with a session, by `slotOf`. */
   readonly #bound = new OrderedMap<PreparedQueryRecord>()
+  #bytes = 0
 
   constructor(scopes: Scopes, hash: StateHash) {
     this.#scopes = scopes
     this.#hash = hash
   }
 
+  get bytes(): number {
+    return this.#bytes
+  }
+
   restore(query: PreparedQueryRecord): void {
+    this.#bytes += recordBytes(query)
     this.#byId.set(query.id, query)
     if (query.name !== '' || isTemplate(query)) this.#byName.set(foldCase(query.name), query)
     if (query.session !== '') this.#bound.set(slotOf(query), query)
@@ -95,6 +102,7 @@ export class PreparedQueryTable {
 
   #remove(query: PreparedQueryRecord): void {
     this.#byId.delete(query.id)
+    this.#bytes -= recordBytes(query)
     if (this.#byName.get(foldCase(query.name)) === query) this.#byName.delete(foldCase(query.name))
     this.#bound.delete(slotOf(query))
     this.#hash.number(-query.createIndex)

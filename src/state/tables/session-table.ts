@@ -8,6 +8,7 @@ import type { Scopes } from './scopes.ts'
 import type { StateHash } from '../state-hash.ts'
 import * as topics from '../topics.ts'
 import { foldCase } from '../topics.ts'
+import { sessionBytes } from '../usage/footprint.ts'
 
 interface Parts {
   readonly scopes: Scopes
@@ -29,6 +30,9 @@ export class SessionTable {
   #sessions = new OrderedMap<SessionRecord>()
   /** The same sessions by `slotOf`, to find those of a node. */
   #byNode = new OrderedMap<SessionRecord>()
+  /** And by `checkSlotOf`, to find those that depend on a check. */
+  #byCheck = new OrderedMap<SessionRecord>()
+  #bytes = 0
   readonly delays: LockDelays
 
   constructor(parts: Parts) {
@@ -40,12 +44,20 @@ export class SessionTable {
   branchFrom(other: SessionTable): void {
     this.#sessions = other.#sessions.clone()
     this.#byNode = other.#byNode.clone()
+    this.#byCheck = other.#byCheck.clone()
+    this.#bytes = other.#bytes
     this.delays.branchFrom(other.delays)
+  }
+
+  get bytes(): number {
+    return this.#bytes
   }
 
   restore(session: SessionRecord): void {
     this.#sessions.set(session.id, session)
     this.#byNode.set(slotOf(session), session)
+    for (const check of checksOf(session)) this.#byCheck.set(checkSlotOf(session, check), session)
+    this.#bytes += sessionBytes(session)
   }
 
   get(id: string): SessionRecord | undefined {
@@ -58,10 +70,7 @@ export class SessionTable {
   }
 
   onNode(node: string): readonly SessionRecord[] {
-    const found: SessionRecord[] = []
-    const slot = slotOf({ node, id: '' })
-    this.#byNode.forRange(slot, endOfPrefix(slot), false, (_, session) => void found.push(session))
-    return found
+    return withPrefix(this.#byNode, slotOf({ node, id: '' }))
   }
 
   /** The catalog checks that its node and checks exist and are healthy. */
@@ -84,9 +93,12 @@ export class SessionTable {
 
   /** A check became critical or was removed, or the whole node was removed if `check` is missing. */
   endDependents(node: string, index: number, check?: string): void {
-    for (const session of this.onNode(node)) {
-      if (check === undefined || checksOf(session).includes(check)) this.#end(session, index)
-    }
+    if (this.#sessions.size === 0) return
+    const dependents =
+      check === undefined
+        ? this.onNode(node)
+        : withPrefix(this.#byCheck, checkSlotOf({ node, id: '' }, check))
+    for (const session of dependents) this.#end(session, index)
   }
 
   lock(command: KvLockCommand, index: number): CommandResult {
@@ -105,6 +117,8 @@ export class SessionTable {
     const { scopes, kv, preparedQueries, hash } = this.#parts
     this.#sessions.delete(session.id)
     this.#byNode.delete(slotOf(session))
+    for (const check of checksOf(session)) this.#byCheck.delete(checkSlotOf(session, check))
+    this.#bytes -= sessionBytes(session)
     this.#moved(session, index)
     scopes.end(topics.sessionTopic(session.id), index)
     if (!this.#hasAny(session.node)) scopes.end(topics.nodeSessionsTopic(session.node), index)
@@ -137,4 +151,13 @@ export function checksOf({ checks, nodeChecks = [], serviceChecks = [] }: Sessio
 function slotOf({ node, id }: Pick<SessionRecord, 'node' | 'id'>): string {
   const name = foldCase(node)
   return `${name.length}:${name}:${id}`
+}
+
+/** The same for all sessions that depend on one check of a node. */
+function checkSlotOf(session: Pick<SessionRecord, 'node' | 'id'>, check: string): string {
+  return `${check.length}:${check}:${slotOf(session)}`
+}
+
+function withPrefix(sessions: OrderedMap<SessionRecord>, prefix: string): readonly SessionRecord[] {
+  return sessions.getRange(prefix, endOfPrefix(prefix)).map(([, session]) => session)
 }

@@ -5,6 +5,7 @@ import type { Changes } from '../changes.ts'
 import type { SetMetadataCommand } from '../commands/command.ts'
 import { KvTable } from './kv-table.ts'
 import { PreparedQueryTable } from './prepared-query-table.ts'
+import type { StateUsage } from '../reader.ts'
 import type { AutopilotRecord } from '../records.ts'
 import { Scopes } from './scopes.ts'
 import { SessionTable } from './session-table.ts'
@@ -46,6 +47,15 @@ export class Tables {
   /** Determines what the log and snapshots may contain. */
   get formatLevel(): number {
     return this.#formatLevel
+  }
+
+  usage(): StateUsage {
+    const { kv, catalog, sessions, preparedQueries, access, scopes } = this
+    return {
+      recordBytes:
+        kv.bytes + catalog.usage.bytes + sessions.bytes + preparedQueries.bytes + access.usage.bytes,
+      historyBytes: kv.versions.bytes + kv.tombstones.bytes + scopes.tombstones.bytes + sessions.delays.bytes,
+    }
   }
 
   /** Returns false if the level was as high already. */

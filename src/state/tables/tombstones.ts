@@ -1,3 +1,5 @@
+import { tombstoneBytes } from '../usage/footprint.ts'
+
 /**
  * The index of answers from an empty state. With 0, clients would repeat their requests without waiting. No
  * write ever has index 1, because the first log entry belongs to Raft.
@@ -23,6 +25,11 @@ export class Tombstones {
   /** Sorted by index, oldest first. */
   #tombstones: Tombstone[] = []
   #reaped = emptyIndex
+  #bytes = 0
+
+  get bytes(): number {
+    return this.#bytes
+  }
 
   /** The index of answers about absent names without a tombstone. */
   get reaped(): number {
@@ -51,12 +58,13 @@ export class Tombstones {
 
   add(name: string, index: number): void {
     this.#tombstones.push({ name, index })
+    this.#bytes += tombstoneBytes(name)
   }
 
   /** Removes the newest tombstone with this name. */
   remove(name: string): void {
     const at = this.#tombstones.findLastIndex((grave) => grave.name === name)
-    this.#tombstones.splice(at, 1)
+    for (const removed of this.#tombstones.splice(at, 1)) this.#bytes -= tombstoneBytes(removed.name)
   }
 
   /** Other deletions up to this index were forgotten as well. */
@@ -69,6 +77,7 @@ export class Tombstones {
     let count = 0
     while (count < atMost && (this.#tombstones[count]?.index ?? Infinity) <= upTo) count += 1
     for (const { name, index } of this.#tombstones.splice(0, count)) {
+      this.#bytes -= tombstoneBytes(name)
       if (forget(name, index)) this.raise(index)
     }
   }
