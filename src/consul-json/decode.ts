@@ -7,6 +7,7 @@
  */
 import { parseDurationMs } from '../base/duration.ts'
 import { exactText, parseExact } from '../base/syntax/exact-json.ts'
+import { jsonExcess } from '../base/syntax/json-limits.ts'
 import { failure } from '../base/failure.ts'
 import { looksLikeUtf16 } from '../base/text.ts'
 
@@ -23,9 +24,15 @@ class Refusal extends Error {}
  * names the field and begins like Consul's at this endpoint.
  */
 export function decodeBody<T>(body: Buffer, read: Reader<T>, trouble = 'Request decode failed'): T {
+  const excess = jsonExcess(body)
+  if (excess === undefined) return decodeTrusted(body, read, trouble)
+  throw failure('api.bad-request', { reason: `${trouble}: ${excess}; send less in one request` })
+}
+
+/** The same without limits, for configuration files and stored data, which must stay usable. */
+export function decodeTrusted<T>(body: Buffer, read: Reader<T>, trouble: string): T {
   try {
     if (looksLikeUtf16(body)) throw new Refusal('this is UTF-16 text; send UTF-8')
-    refuseDeep(body)
     const json = body.toString()
     return read(parse(json.startsWith('\uFEFF') ? json.slice(1) : json), '')
   } catch (error) {
@@ -234,25 +241,6 @@ const shownMax = 200
 function shown(value: unknown): string {
   const text = exactText(value)
   return text.length > shownMax ? `${text.slice(0, shownMax)}…` : text
-}
-
-/** As in Go. */
-const depthMax = 10_000
-
-/** Lists in lists in lists would overflow the stack. */
-function refuseDeep(body: Buffer): void {
-  if (body.length <= depthMax) return
-  const [quote, backslash, list, object, listEnd, objectEnd] = Buffer.from('"\\[{]}')
-  let depth = 0
-  let isInText = false
-  for (let at = 0; at < body.length; at++) {
-    const byte = body[at]
-    if (byte === quote) isInText = !isInText
-    else if (isInText) at += byte === backslash ? 1 : 0
-    else if (byte === list || byte === object) depth += 1
-    else if (byte === listEnd || byte === objectEnd) depth -= 1
-    if (depth > depthMax) throw new Refusal('exceeded max depth')
-  }
 }
 
 /** Parses the first value of the text and ignores the rest. */

@@ -12,7 +12,19 @@ export interface Fields {
 /** Deeper values are not in any record of Consul. */
 const depthMax = 64
 
-export function readValue(reader: Reader, depth = 0): Value {
+/** Far more than any record or call has. A single byte can become an object of a hundred. */
+const valuesMax = 262_144
+
+/** How many more values may be read. */
+interface Budget {
+  values: number
+}
+
+export function readValue(reader: Reader): Value {
+  return readNested(reader, 0, { values: valuesMax })
+}
+
+function readNested(reader: Reader, depth: number, budget: Budget): Value {
   if (depth > depthMax) throw new Malformed('a value is nested too deeply')
   switch (reader.nextKind()) {
     case 'nil':
@@ -27,17 +39,31 @@ export function readValue(reader: Reader, depth = 0): Value {
     case 'raw':
       return reader.raw()
     case 'array':
-      return Array.from({ length: reader.arrayLength() }, () => readValue(reader, depth + 1))
+      return Array.from({ length: spend(budget, reader.arrayLength()) }, () =>
+        readNested(reader, depth + 1, budget),
+      )
     case 'map':
-      return readFields(reader, depth + 1)
+      return readFields(reader, depth + 1, budget)
   }
 }
 
-function readFields(reader: Reader, depth: number): Fields {
+/** Returns `count`. */
+function spend(budget: Budget, count: number): number {
+  budget.values -= count
+  if (budget.values < 0) throw new Malformed(`its lists and maps have more than ${valuesMax} entries`)
+  return count
+}
+
+function readFields(reader: Reader, depth: number, budget: Budget): Fields {
   const fields: Record<string, Value> = {}
-  for (let left = reader.mapLength(); left > 0; left--) {
-    const name = reader.nextKind() === 'raw' ? reader.text() : JSON.stringify(plain(readValue(reader, depth)))
-    setField(fields, name, readValue(reader, depth))
+  for (let left = spend(budget, reader.mapLength()); left > 0; left--) {
+    // Each level of keys within keys doubles the escapes in the name, so these may nest very little.
+    const keyDepth = Math.max(depth, depthMax - 3)
+    const name =
+      reader.nextKind() === 'raw'
+        ? reader.text()
+        : JSON.stringify(plain(readNested(reader, keyDepth, budget)))
+    setField(fields, name, readNested(reader, depth, budget))
   }
   return fields
 }

@@ -41,6 +41,9 @@ test.each(['session/create', 'catalog/register', 'txn'])(
     }
     expect(isForLeader({ ...request, body: lists })).toBe(path !== 'txn')
     const { status, text } = await ask(registryWorld().api, `PUT /v1/${path}`, { body: lists })
-    expect([status, text]).toEqual([400, expect.stringMatching(/: exceeded max depth$/)])
+    expect([status, text]).toEqual([
+      400,
+      expect.stringMatching(/: exceeded max depth: .* more than 128 levels/),
+    ])
   },
 )

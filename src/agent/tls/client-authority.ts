@@ -7,6 +7,7 @@ import {
   timingSafeEqual,
 } from 'node:crypto'
 import { failure } from '../../base/failure.ts'
+import { jsonExcess } from '../../base/syntax/json-limits.ts'
 import type { KeyRing } from '../../rpc/ring-identity.ts'
 import type { Caller } from '../../ports/access.ts'
 import type { Registry } from '../../ports/registry.ts'
@@ -59,6 +60,8 @@ interface Parts {
 export function certificateIssuer(parts: Parts): ApiHandler {
   return async ({ body, headers }) => {
     try {
+      const excess = jsonExcess(body)
+      if (excess !== undefined) throw failure('api.bad-request', { reason: excess })
       const question = JSON.parse(body.toString()) as CertificateQuestion
       await check(question, headers['x-consul-token'] ?? '', parts)
       return { status: 200, headers: {}, body: Buffer.from(await issue(question, parts)) }

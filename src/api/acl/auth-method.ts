@@ -1,6 +1,6 @@
 /** The common part of all auth methods: they turn a bearer token into a verified identity. */
 import { failure, RegistryError } from '../../base/failure.ts'
-import { decodeBody, type Reader } from '../../consul-json/decode.ts'
+import { decodeTrusted, type Reader } from '../../consul-json/decode.ts'
 import type { Fields } from '../filter/fields.ts'
 
 export interface VerifiedIdentity {
@@ -28,7 +28,7 @@ export function authFailure(reason: string): RegistryError {
 /** Throws `api.failed` for settings that are unknown or of the wrong type. */
 export function readConfig<T>(config: Readonly<Record<string, unknown>>, read: Reader<T>): T {
   try {
-    return decodeBody(Buffer.from(JSON.stringify(config)), read, 'error decoding config')
+    return decodeTrusted(Buffer.from(JSON.stringify(config)), read, 'error decoding config')
   } catch (error) {
     throw error instanceof RegistryError ? authFailure(error.message) : error
   }

@@ -7,7 +7,7 @@ import { failure } from '../../base/failure.ts'
 import type { AuthMethodRecord, TokenData } from '../../state/access.ts'
 import { authMethodOf } from '../acl/auth-methods.ts'
 import { allowsNothing, bindingsFor } from '../acl/binding.ts'
-import { askPrimary, change, hasLocalTokens, isPrimary, refusal, save } from '../acl/context.ts'
+import { askPrimary, badRequest, change, hasLocalTokens, isPrimary, refusal, save } from '../acl/context.ts'
 import { nameOf } from '../acl/names.ts'
 import type { Call } from '../call.ts'
 import type { RegistryContext } from '../reading/registry-context.ts'
@@ -15,9 +15,17 @@ import { doneReply } from '../replies.ts'
 import { tokenOf } from '../rights.ts'
 import { tokenBySecret } from './acl-tokens.ts'
 
+/** A JWT contains JSON, which is parsed before its signature is verified. */
+const bearerTokenMax = 131_072
+
 export async function login(context: RegistryContext, { request }: Call): Promise<ApiReply> {
   requireLocalTokens(context)
   const { AuthMethod, BearerToken, Meta } = readLoginBody(request.body)
+  if (BearerToken.length > bearerTokenMax) {
+    throw badRequest(
+      `BearerToken has ${BearerToken.length} characters, but at most ${bearerTokenMax} are allowed`,
+    )
+  }
   const { access } = context.registry.state
   const method = access.one('authMethods', AuthMethod).run().value
   if (!method) throw failure('access.unknown-token')

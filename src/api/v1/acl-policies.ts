@@ -6,9 +6,19 @@ import { policyJson, policyStubJson } from '../../consul-json/acl-records.ts'
 import { encodeJson, encodeRows } from '../../consul-json/encode.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
+import { jsonExcess } from '../../base/syntax/json-limits.ts'
 import type { PolicyRecord } from '../../state/access.ts'
 import type { Query } from '../../state/reader.ts'
-import { cannotDelete, change, inPrimary, missing, orNotFound, refusal, save } from '../acl/context.ts'
+import {
+  badRequest,
+  cannotDelete,
+  change,
+  inPrimary,
+  missing,
+  orNotFound,
+  refusal,
+  save,
+} from '../acl/context.ts'
 import type { Call } from '../call.ts'
 import { read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleToAll } from '../reading/visibility.ts'
@@ -68,6 +78,7 @@ function savePolicy(context: RegistryContext, body: Body): Promise<ApiReply> {
   if (ID !== '' && !existing) throw refusal(`cannot find policy ${ID}`)
   if (name !== existing?.name) checkName(name)
   checkBuiltIn(body, existing)
+  if (rules !== existing?.rules) refuseLarge(rules)
   try {
     readPolicy(rules, 'request')
   } catch (error) {
@@ -89,6 +100,19 @@ function checkName(name: string): void {
   }
   if (/^[\w-]+\/?[\w-]*$/.test(name)) return
   throw invalid("invalid Name. Only alphanumeric characters, a single '/', '-' and '_' are allowed")
+}
+
+/** About 20,000 rules. */
+const rulesBytesMax = 1_048_576
+
+/** The rules are a document of their own, which the limits of the body do not cover. */
+function refuseLarge(rules: string): void {
+  const text = Buffer.from(rules)
+  const isJson = rules.trimStart().startsWith('{')
+  const tooLong =
+    text.length > rulesBytesMax && `they take ${text.length} bytes, but at most ${rulesBytesMax} are allowed`
+  const excess = tooLong || (isJson && jsonExcess(text))
+  if (excess) throw badRequest(`Invalid ACL rules: ${excess}; split them into several policies`)
 }
 
 function checkBuiltIn({ Rules, Datacenters }: Body, existing: PolicyRecord | undefined): void {

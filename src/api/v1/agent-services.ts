@@ -83,8 +83,16 @@ export async function read(
   return jsonReply(agentServiceJson(service, self.datacenter, hash), 200, { 'X-Consul-Contenthash': hash })
 }
 
+/** Each check has a timer and a file of its own. */
+const serviceChecksMax = 1_024
+
 export async function register({ local }: AgentContext, { request, query, rights }: Call): Promise<ApiReply> {
-  const { service, checks } = serviceRegistration(decodeBody(request.body, readServiceBody), local.services())
+  const body = decodeBody(request.body, readServiceBody)
+  if (body.Checks.length > serviceChecksMax) {
+    const reason = `Checks has ${body.Checks.length} entries, but a service may have at most ${serviceChecksMax}`
+    throw failure('api.bad-request', { reason })
+  }
+  const { service, checks } = serviceRegistration(body, local.services())
   rights.require('service', 'write', service.name)
   const before = local.services().get(service.id)
   if (before) rights.require('service', 'write', before.name)
