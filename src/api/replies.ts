@@ -24,8 +24,8 @@ export function jsonReply(value: unknown, status = 200, headers: Headers = {}): 
 }
 
 /**
- * JSON that may be very long. Clients of this agent receive it piece by piece, so that it is never in memory at once.
- * Other agents need all of it, because they ask another server if this one fails.
+ * JSON that may be very long. HTTP clients receive it piece by piece, also through other agents, so that it is never in
+ * memory at once. Agents that read it themselves need all of it.
  */
 export async function encodedReply(
   { caller }: Pick<ApiRequest, 'caller'>,

@@ -25,7 +25,10 @@ export interface ApiRequest {
   readonly stream?: BodyStream
   /** Cancelled when the client has disconnected. Waiting handlers must then stop. */
   readonly cancellation: Cancellation
-  /** The client's socket, or undefined if the request came from another agent or from this one. */
+  /**
+   * The socket of the HTTP client, without an address if another agent relays the request. Its reply may be a stream.
+   * Undefined if an agent reads the reply itself.
+   */
   readonly caller?: Caller
 }
 
@@ -93,4 +96,10 @@ export function wasWithLeader(reply: ApiReply): boolean {
 /** Whether the request was refused without effect and can still be sent to another server. */
 export function canTryAnotherServer({ stream }: ApiRequest, reply: ApiReply): boolean {
   return hadNoEffect(reply) && !stream?.isSpent
+}
+
+/** The same request for an agent that reads the reply itself, and so needs it as a whole body. */
+export function withoutCaller(request: ApiRequest): ApiRequest {
+  const { caller: _, ...rest } = request
+  return rest
 }

@@ -68,10 +68,7 @@ test('a long list is compressed for clients that ask for it', async () => {
   const whole = await wholeAnswer(world, 'GET /v1/kv/?recurse')
   const asked = { query: 'recurse', headers: { 'Accept-Encoding': 'gzip' } }
   const { headers, body } = await world.client.request('GET', '/v1/kv/', asked)
-  expect(headers).toMatchObject({
-    'content-encoding': 'gzip',
-    'content-length': String(body.length),
-  })
+  expect(headers).toMatchObject({ 'content-encoding': 'gzip', 'transfer-encoding': 'chunked' })
   expect(gunzipSync(body).equals(whole.body)).toBe(true)
 })
 

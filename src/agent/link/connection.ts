@@ -9,6 +9,7 @@ import { type ApiReply, type ApiRequest, replyOf } from '../../ports/request.ts'
 import type { LinkLimits } from './limits.ts'
 import { LinkLost } from './link-lost.ts'
 import { Outbox } from './outbox.ts'
+import { withRelayMark } from './relayed-replies.ts'
 import { linkService } from './service-definition.ts'
 import { StreamedBodies } from './streamed-bodies.ts'
 
@@ -76,7 +77,8 @@ export class LinkConnection {
   }
 
   request(request: ApiRequest): Promise<ApiReply> {
-    const { method, path, query, headers, body, stream, cancellation } = request
+    const { method, path, query, body, stream, cancellation } = request
+    const headers = withRelayMark(request)
     const refusal = this.#refusal(request)
     if (refusal) return Promise.resolve(replyOf(refusal))
     // If the connection ended now, nobody could tell whether the server had handled it.

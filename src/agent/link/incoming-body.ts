@@ -2,7 +2,10 @@ import { failure } from '../../base/failure.ts'
 import type { BodyStream } from '../../ports/request.ts'
 
 /** How far the sender may be ahead of the reader. */
-const windowBytes = 4_194_304
+const windowBytesMax = 4_194_304
+const windowBytesMin = 262_144
+/** Concurrent bodies of a connection share this, so that slow readers do not fill the memory. */
+const windowsBytes = 8_388_608
 
 interface Sender {
   /** Allows the sender to send this many more bytes. */
@@ -15,6 +18,7 @@ interface Sender {
 export class IncomingBody implements BodyStream {
   isSpent = false
   readonly #sender: Sender
+  readonly #windowBytes: number
   readonly #chunks: Buffer[] = []
   #bytes = 0
   /** Bytes read since the last grant. */
@@ -22,14 +26,16 @@ export class IncomingBody implements BodyStream {
   #end: 'complete' | Error | undefined
   #notice = (): void => {}
 
-  constructor(sender: Sender) {
+  /** `bodies`: how many are being received on the connection, including this one. */
+  constructor(sender: Sender, bodies: number) {
     this.#sender = sender
+    this.#windowBytes = Math.min(windowBytesMax, Math.max(windowBytesMin, Math.floor(windowsBytes / bodies)))
   }
 
   add(chunk: Buffer): void {
     this.#chunks.push(chunk)
     this.#bytes += chunk.length
-    if (this.#bytes > windowBytes)
+    if (this.#bytes > this.#windowBytes)
       this.end(failure('link.busy', { reason: 'a streamed body exceeded its window' }))
     this.#notice()
   }
@@ -42,7 +48,7 @@ export class IncomingBody implements BodyStream {
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Buffer> {
     this.isSpent = true
-    this.#sender.grant(windowBytes)
+    this.#sender.grant(this.#windowBytes)
     try {
       for (;;) {
         const chunk = this.#chunks.shift()
@@ -61,7 +67,7 @@ export class IncomingBody implements BodyStream {
   #grantAgain(bytes: number): void {
     this.#bytes -= bytes
     this.#read += bytes
-    if (this.#end || this.#read < windowBytes / 2) return
+    if (this.#end || this.#read < this.#windowBytes / 2) return
     this.#sender.grant(this.#read)
     this.#read = 0
   }

@@ -10,6 +10,7 @@ import { type ApiHandler, type ApiReply, replyOf } from '../../ports/request.ts'
 import { isWriteMethod } from '../../ports/route.ts'
 import type { LinkLimits } from './limits.ts'
 import { Outbox } from './outbox.ts'
+import { readRelayMark, streamedIfLong } from './relayed-replies.ts'
 import { StreamedBodies } from './streamed-bodies.ts'
 
 export type IncomingStream = ServerDuplexStream<Frames__Output, Frames>
@@ -99,9 +100,11 @@ export class LinkSession {
     incoming.isComplete = true
     const { head, body, cancellation } = incoming
     const { method = 'GET', path = '/', query = '', headers = {}, streamed } = head
-    const request = { method, path, query, headers, body: body.join(), cancellation }
+    const request = { method, path, query, body: body.join(), cancellation, ...readRelayMark(headers) }
     const stream = streamed && { stream: this.#bodies.expect(id, () => {}) }
-    const answered = this.#handler({ ...request, ...stream }).then((reply) => this.#reply(id, reply))
+    const answered = this.#handler({ ...request, ...stream }).then((reply) =>
+      this.#reply(id, request.caller ? streamedIfLong(reply) : reply),
+    )
     if (isRead(head)) return
     this.#writes.add(answered)
     void answered.then(() => this.#writes.delete(answered))

@@ -26,13 +26,16 @@ export class StreamedBodies {
 
   /** Call after the head arrived. `giveUp` is called if the body is not read to its end. */
   expect(id: number, giveUp: () => void): BodyStream {
-    const body = new IncomingBody({
-      grant: (bytes) => this.#outbox.add({ id, grant: bytes }),
-      giveUp: () => {
-        this.#incoming.delete(id)
-        giveUp()
+    const body = new IncomingBody(
+      {
+        grant: (bytes) => this.#outbox.add({ id, grant: bytes }),
+        giveUp: () => {
+          this.#incoming.delete(id)
+          giveUp()
+        },
       },
-    })
+      this.#incoming.size + 1,
+    )
     this.#incoming.set(id, body)
     return body
   }

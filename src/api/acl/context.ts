@@ -1,6 +1,6 @@
 /** Shared parts of the access control endpoints. */
 import type { AclSettings } from '../../ports/acl.ts'
-import type { ApiReply } from '../../ports/request.ts'
+import { withoutCaller, type ApiReply } from '../../ports/request.ts'
 import { routedHeader } from '../../ports/route.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import type { AccessData, AccessKind, AccessRecord, ChangeAccessCommand } from '../../state/access.ts'
@@ -32,7 +32,10 @@ export function inPrimary(run: Run<RegistryContext>): Run<RegistryContext> {
 
 export async function askPrimary(context: RegistryContext, { request }: Call): Promise<ApiReply> {
   const { primaryDatacenter } = settingsOf(context)
-  const { status, headers, body } = await context.registry.inDatacenter(primaryDatacenter, fromHere(request))
+  const { status, headers, body } = await context.registry.inDatacenter(
+    primaryDatacenter,
+    withoutCaller(fromHere(request)),
+  )
   // Removes the index of the write, which belongs to another log.
   return { status, headers, body }
 }

@@ -1,10 +1,17 @@
-import { buffer } from 'node:stream/consumers'
-import { pipeline } from 'node:stream/promises'
+import { finished } from 'node:stream/promises'
+import { promisify } from 'node:util'
 import { constants, createGzip, gzip } from 'node:zlib'
+import { ThreadShare } from '../../base/files/thread-share.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
 
 /** Compressing smaller responses has no benefit. */
 export const gzipBytesMin = 1_400
+/** Up to this size, compression takes a millisecond or two, and does not wait behind large responses. */
+const shortBytesMax = 131_072
+
+const level = constants.Z_BEST_SPEED
+const threads = new ThreadShare(1 / 8)
+const compress = promisify(gzip)
 
 /** By source buffer, so that a response for many clients is compressed only once. */
 const compressed = new WeakMap<Buffer, Promise<Buffer>>()
@@ -12,18 +19,31 @@ const compressed = new WeakMap<Buffer, Promise<Buffer>>()
 export function gzipped(body: Buffer): Promise<Buffer> {
   const known = compressed.get(body)
   if (known) return known
-  const fresh = new Promise<Buffer>((resolve, reject) => {
-    gzip(body, { level: constants.Z_BEST_SPEED }, (error, result) =>
-      error ? reject(error) : resolve(ownBytes(result)),
-    )
-  })
+  const job = (): Promise<Buffer> => compress(body, { level }).then(ownBytes)
+  const fresh = body.length <= shortBytesMax ? job() : threads.run(job)
   compressed.set(body, fresh)
   return fresh
 }
 
-/** Keeps only the compressed bytes of a long text. */
-export function gzippedText(text: AsyncIterable<Buffer>): Promise<Buffer> {
-  return pipeline(text, createGzip({ level: constants.Z_BEST_SPEED }), buffer)
+/** Reads the next piece of `text` only when the compressed bytes of the last one were taken. */
+export async function* gzippedText(text: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const ready: Buffer[] = []
+  const zip = createGzip({ level, chunkSize: 65_536 }).on('data', (bytes: Buffer) => ready.push(bytes))
+  const ended = finished(zip)
+  // It rejects when the reader stops early.
+  ended.catch(() => {})
+  const write = promisify<Buffer, void>((piece, done) => zip.write(piece, (error) => done(error)))
+  try {
+    for await (const piece of text) {
+      await threads.run(() => write(piece))
+      yield* ready.splice(0)
+    }
+    zip.end()
+    await ended
+    yield* ready
+  } finally {
+    zip.destroy()
+  }
 }
 
 export function acceptsGzip(accepted: string | undefined): boolean {

@@ -27,24 +27,19 @@ export async function sendReply(
   const { status, headers } = reply
   const head = ['Vary', 'Accept-Encoding', 'X-Consul-Default-Acl-Policy', options.defaultPolicy]
   for (const name in headers) head.push(name, headers[name] as string)
-  let body = reply.body
   if (reply.stream) {
+    // Only texts have a known length. Snapshots are compressed already, and events must not wait in a compressor.
     const length = head.indexOf('Content-Length')
-    const isText = length >= 0
-    if (!isText || !acceptsGzip(options.acceptEncoding)) {
-      return sendStream(response.writeHead(status, head), reply.stream, options)
-    }
-    head.splice(length, 2)
-    const compressed = await gzippedText(reply.stream).catch(() => undefined)
-    if (!compressed) return void response.destroy()
-    body = compressed
+    const compresses = length >= 0 && acceptsGzip(options.acceptEncoding)
+    if (compresses) head.splice(length, 2, 'Content-Encoding', 'gzip')
+    const stream = compresses ? gzippedText(reply.stream) : reply.stream
+    return sendStream(response.writeHead(status, head), stream, options)
+  }
+  let body = reply.body
+  if (wantsPretty.test(options.query) && canBePretty(reply)) body = await indented(body)
+  if (body.length >= gzipBytesMin && acceptsGzip(options.acceptEncoding)) {
+    body = await gzipped(body)
     head.push('Content-Encoding', 'gzip')
-  } else {
-    if (wantsPretty.test(options.query) && canBePretty(reply)) body = await indented(body)
-    if (body.length >= gzipBytesMin && acceptsGzip(options.acceptEncoding)) {
-      body = await gzipped(body)
-      head.push('Content-Encoding', 'gzip')
-    }
   }
   head.push('Content-Length', String(body.length))
   response.writeHead(status, head)

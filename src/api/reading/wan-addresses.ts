@@ -1,5 +1,6 @@
 /** `translate_wan_addrs`: answers about another datacenter contain addresses that are reachable from here. */
-import type { ApiReply } from '../../ports/request.ts'
+import { buffer } from 'node:stream/consumers'
+import { replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
 import { elsewhere } from '../elsewhere.ts'
 
@@ -13,11 +14,21 @@ type Tagged = Readonly<Record<string, string | Place>> | null | undefined
 /** Wraps a handler to translate the addresses. `here` is the datacenter of this agent. */
 export function withWanAddresses(handler: ClassifiedHandler, here: string): ClassifiedHandler {
   return async (request) => {
-    const reply = await handler(request)
-    const isMeant = request.route.hasAddresses && isJson(reply) && originOf(request, reply, here) !== here
+    const { hasAddresses } = request.route
+    const isRemote = hasAddresses && elsewhere(request, here) !== undefined
+    const reply = isRemote ? await collected(await handler(request)) : await handler(request)
+    const isMeant = hasAddresses && isJson(reply) && originOf(request, reply, here) !== here
     const body = isMeant ? translate(reply.body) : reply.body
     return { ...reply, headers: { ...reply.headers, 'X-Consul-Translate-Addresses': 'true' }, body }
   }
+}
+
+/** Other agents stream long replies, but translating needs the whole text. */
+async function collected(reply: ApiReply): Promise<ApiReply> {
+  const { stream, headers: all, ...rest } = reply
+  const { 'Content-Length': length, ...headers } = all
+  if (!stream || length === undefined) return reply
+  return buffer(stream).then((body) => ({ ...rest, headers, body }), replyOf)
 }
 
 /** The datacenter of the rows. A prepared query may find them in another datacenter, which its answer names. */
@@ -30,7 +41,7 @@ function datacenterIn(body: Buffer): string | undefined {
   return (JSON.parse(body.toString()) as { readonly Datacenter?: string }).Datacenter
 }
 
-/** False for a stream: very long answers have no body, and are always about this datacenter. */
+/** False for a stream: those that were not collected are about this datacenter. */
 function isJson({ status, headers, stream }: ApiReply): boolean {
   return status === 200 && headers['Content-Type'] === 'application/json' && !stream
 }

@@ -1,6 +1,6 @@
 /** Manages the gossip encryption keys in all pools and datacenters at once. */
 import type { KeyedPool } from '../../ports/registry.ts'
-import type { ApiReply } from '../../ports/request.ts'
+import { withoutCaller, type ApiReply } from '../../ports/request.ts'
 import { routedHeader } from '../../ports/route.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { keyFault, type KeyReport, type KeyTask } from '../../base/rules/gossip-key.ts'
@@ -76,7 +76,7 @@ async function askDatacenter(
 ): Promise<PoolJson[]> {
   const query = `relay-factor=${task.relayFactor}`
   const { status, body } = await registry.inDatacenter(datacenter, {
-    ...request,
+    ...withoutCaller(request),
     method: methods[task.kind],
     query,
   })

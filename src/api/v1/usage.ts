@@ -1,5 +1,5 @@
 /** Number of registered items, counted as in Consul: `/v1/operator/usage`. */
-import type { ApiReply } from '../../ports/request.ts'
+import { withoutCaller, type ApiReply } from '../../ports/request.ts'
 import { routedHeader } from '../../ports/route.ts'
 import { failure } from '../../base/failure.ts'
 import type { NodeWithServices } from '../../state/reader.ts'
@@ -77,7 +77,7 @@ async function askOthers(
   { request }: Call,
 ): Promise<(readonly [string, object])[]> {
   const ask = async (datacenter: string): Promise<(readonly [string, object])[]> => {
-    const { status, body } = await registry.inDatacenter(datacenter, { ...request, query: '' })
+    const { status, body } = await registry.inDatacenter(datacenter, { ...withoutCaller(request), query: '' })
     if (status === 200) return Object.entries((JSON.parse(body.toString()) as Usage).Usage)
     log.warn('a datacenter did not report its usage', { datacenter, reason: body.toString() })
     return []
