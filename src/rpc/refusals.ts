@@ -42,8 +42,12 @@ export class Refusals {
 
 /** After a failed handshake, the closed socket has no address any more, but the underlying one does. */
 export function clientOf(socket: TLSSocket): string {
-  const { _parent: raw } = socket as { readonly _parent?: Socket }
-  return socket.remoteAddress ?? raw?.remoteAddress ?? ''
+  return socket.remoteAddress ?? rawSocketOf(socket).remoteAddress ?? ''
+}
+
+/** The TCP connection below TLS, or the socket itself if it has no TLS. */
+export function rawSocketOf(socket: Socket): Socket {
+  return (socket as { readonly _parent?: Socket })._parent ?? socket
 }
 
 const causes: Readonly<Record<string, string>> = {

@@ -9,12 +9,14 @@ import { createServer, type SecureContext, type Server, type TlsOptions, type TL
 import type { Logger } from '../base/logger.ts'
 import { fingerprintOf, poolOf, type PoolName } from './agent-name.ts'
 import { newcomer, type Credentials } from './credentials.ts'
-import { causeOf, clientOf, Refusals } from './refusals.ts'
+import type { HandshakeQueue } from './handshake-queue.ts'
+import { causeOf, clientOf, rawSocketOf, Refusals } from './refusals.ts'
 
 interface GateParts {
   readonly credentials: Credentials
   readonly log: Logger
   readonly handshakeMs: number
+  readonly handshakes: Pick<HandshakeQueue, 'finish'>
   /** Passes the decrypted connection to the gRPC server. */
   readonly admit: (socket: Socket) => void
   /** The same for clients that request a certificate. Undefined if this agent issues none. */
@@ -135,7 +137,7 @@ export class TlsGate {
     socket.on('error', () => {})
     const { admitNewcomer } = this.#parts
     if (nameOf(socket).startsWith(newcomer)) {
-      if (admitNewcomer) return admitNewcomer(socket)
+      if (admitNewcomer) return this.#inTurn(socket, admitNewcomer)
       return this.#refuse(socket, 'it asks for a certificate, and auto_encrypt.allow_tls is not set here')
     }
     const origin = this.#authenticate(socket)
@@ -182,7 +184,12 @@ export class TlsGate {
   #admit(socket: Socket, origin: Origin): void {
     this.#open.set(socket, origin)
     socket.on('close', () => this.#open.delete(socket))
-    this.#parts.admit(socket)
+    this.#inTurn(socket, this.#parts.admit)
+  }
+
+  /** Setting up HTTP/2 and gRPC costs as much as the handshake, so it is paced too. */
+  #inTurn(socket: Socket, admit: (socket: Socket) => void): void {
+    this.#parts.handshakes.finish(rawSocketOf(socket), () => socket.destroyed || admit(socket))
   }
 
   #refuse(socket: Socket, reason: string): void {

@@ -1,9 +1,12 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import type { OutgoingCredentials } from '../../rpc/credentials.ts'
+import { Backoff } from './backoff.ts'
 import { LinkConnection, type Target } from './connection.ts'
 import { linkLimits, type LinkLimits } from './limits.ts'
+import { LinkLost } from './link-lost.ts'
 
 interface AgentLinkParts {
   readonly log: Logger
@@ -22,6 +25,7 @@ export class AgentLink {
   readonly #connections = new Map<string, LinkConnection>()
   /** Those that only finish what they have. */
   readonly #retired = new Set<LinkConnection>()
+  readonly #backoff = new Backoff()
   readonly #timer: NodeJS.Timeout
   #onLost = (_address: string): void => {}
   #closed = false
@@ -41,15 +45,16 @@ export class AgentLink {
    */
   request(address: string, request: ApiRequest, datacenter = this.#datacenter): Promise<ApiReply> {
     if (this.#closed) return Promise.reject(failure('agent.stopping'))
-    const target = { address, datacenter }
-    return (this.#connections.get(keyOf(target)) ?? this.#connect(target)).request(request)
+    const connection = this.#connectionTo({ address, datacenter })
+    if (connection) return connection.request(request)
+    // Not at once, so that a caller that retries in a loop lets timers run.
+    return nextTurn().then(() => Promise.reject(new LinkLost(address, { unsent: true })))
   }
 
   /** True if a request can be sent to this address without waiting for a connection. Otherwise one is opened. */
   isReady(address: string): boolean {
     if (this.#closed) return false
-    const target = { address, datacenter: this.#datacenter }
-    return (this.#connections.get(keyOf(target)) ?? this.#connect(target)).isOpen
+    return this.#connectionTo({ address, datacenter: this.#datacenter })?.isOpen ?? false
   }
 
   /** Calls `run` when a stream ended that we did not close, or that failed to open. */
@@ -84,11 +89,19 @@ export class AgentLink {
     return [...this.#connections.values(), ...this.#retired]
   }
 
+  /** Undefined during the pause after repeated failures to connect. */
+  #connectionTo(target: Target): LinkConnection | undefined {
+    const key = keyOf(target)
+    return this.#connections.get(key) ?? (this.#backoff.isDue(key) ? this.#connect(target) : undefined)
+  }
+
   #connect(target: Target): LinkConnection {
     const connection: LinkConnection = new LinkConnection(target, {
       credentials: this.#credentials,
       limits: this.#limits,
       onEnd: (reason) => {
+        if (connection.isOpen) this.#backoff.succeeded(keyOf(target))
+        else this.#backoff.failed(keyOf(target), { isRefused: reason.includes('ECONNREFUSED') })
         this.#forget(connection, reason)
         this.#onLost(target.address)
       },

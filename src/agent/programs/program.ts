@@ -6,6 +6,7 @@ export interface Ended {
   readonly code: number | undefined
   /** Why it did not start. */
   readonly problem?: string
+  readonly error?: Error
 }
 
 export interface Task {
@@ -41,10 +42,12 @@ export function runProgram(
   // Many programs end before they have read all of their input.
   child.stdin?.on('error', () => {})
   child.stdin?.end(input)
-  let problem: string | undefined
-  child.on('error', (error) => (problem = problemText(name, error)))
+  let error: Error | undefined
+  child.on('error', (cause) => (error = cause))
   child.on('close', (code) =>
-    ended(problem === undefined ? { code: code ?? undefined } : { code: undefined, problem }),
+    ended(
+      error ? { code: undefined, problem: problemText(name, error), error } : { code: code ?? undefined },
+    ),
   )
   return { output: () => tail.text(), kill: () => killGroup(child) }
 }

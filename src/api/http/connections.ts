@@ -3,6 +3,7 @@ import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Cancellation } from '../../base/cancellation.ts'
+import { descriptors, shortageText } from '../../base/files/descriptors.ts'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
 
 /** `long`: a blocking query or an endless stream. */
@@ -20,17 +21,18 @@ export class UnderWay extends Map<Cancellation, Kind> {
 const closeDelayMs = 2_000
 
 export class Connections {
-  readonly #clients: ClientConnections
+  readonly #clients: ClientConnections | undefined
   readonly #underWay = new Map<Socket, UnderWay>()
 
-  constructor(clients: ClientConnections) {
+  /** `clients` is undefined if the limits were applied before, as for HTTPS. */
+  constructor(clients: ClientConnections | undefined) {
     this.#clients = clients
   }
 
   /** Tracks a new connection until it closes, or rejects it and ignores its data. */
   add(socket: Socket): void {
-    const client = socket.remoteAddress ?? ''
-    if (!this.#clients.begin(client)) return refuse(socket, this.#clients.max)
+    const refusal = this.#clients && admit(socket, this.#clients)
+    if (refusal) return refuse(socket, refusal)
     const underWay = new UnderWay()
     this.#underWay.set(socket, underWay)
     // A client that closed its sending side still receives quick responses. If it would have to wait, it has more
@@ -39,7 +41,6 @@ export class Connections {
       if ([...underWay.values()].includes('long')) socket.destroy()
     })
     socket.on('close', () => {
-      this.#clients.end(client)
       this.#underWay.delete(socket)
       for (const request of underWay.keys()) request.cancel()
     })
@@ -70,12 +71,36 @@ export class Connections {
   }
 }
 
+export interface ConnectionRefusal {
+  readonly status: string
+  readonly text: string
+  /** The client has exceeded its own limit. */
+  readonly isOwnFault: boolean
+}
+
+/** Counts a new connection against the limits until it closes, or returns why it exceeds one. */
+export function admit(socket: Socket, clients: ClientConnections): ConnectionRefusal | undefined {
+  const client = socket.remoteAddress ?? ''
+  if (!clients.begin(client)) {
+    const text =
+      'Your IP is issuing too many concurrent connections, please rate limit your calls: ' +
+      `${clients.max} are open (limits.http_max_conns_per_client)\n`
+    return { status: '429 Too Many Requests', text, isOwnFault: true }
+  }
+  if (descriptors.admit(socket, 'http')) return void socket.on('close', () => clients.end(client))
+  clients.end(client)
+  return {
+    status: '503 Service Unavailable',
+    text: `${shortageText(descriptors.limit)}\n`,
+    isOwnFault: false,
+  }
+}
+
 /** Immediate, without waiting for a request, so that a silent client cannot hold the connection. */
-function refuse(socket: Socket, most: number): void {
-  const text =
-    'Your IP is issuing too many concurrent connections, please rate limit your calls: ' +
-    `${most} are open (limits.http_max_conns_per_client)\n`
-  closeWith(socket, '429 Too Many Requests', text)
+function refuse(socket: Socket, { status, text }: ConnectionRefusal): void {
+  closeWith(socket, status, text)
+  // The answer is in the kernel already, but some systems discard it when the connection is reset.
+  if (!descriptors.admit(socket, 'refusal')) socket.destroy()
 }
 
 /** Responds to whatever the client sends, then closes the connection, even if the client keeps its side open. */

@@ -9,6 +9,7 @@ import { formatAddress, type Address } from '../../base/net/address.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
+import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import { isApiPath, routeOf } from '../classify.ts'
 import { takeToken } from './caller-token.ts'
 import { closeWith, Connections, type UnderWay } from './connections.ts'
@@ -106,9 +107,8 @@ class HttpListener implements Listener {
     this.#isFile = 'file' in settings
     this.#timeLimits = timeLimits
     this.#bodies = new BodyReader({ bodyBytesMax, arrivingBytesMax, stalledMs: timeLimits.stalledMs })
-    const unlimited = new ClientConnections(() => Infinity)
-    const { clients = unlimited, tls } = settings
-    this.#connections = new Connections(tls ? unlimited : clients)
+    const { clients = new ClientConnections(() => Infinity), tls } = settings
+    this.#connections = new Connections(tls ? undefined : clients)
     this.#rules = rules
     this.#guard = guard(rules)
     this.#headers = Object.keys(rules.headers).length > 0 ? rules.headers : undefined
@@ -128,6 +128,8 @@ class HttpListener implements Listener {
     // option.
     Object.assign(this.#server, { httpAllowHalfOpen: true })
     this.#server.on('connection', (socket: Socket) => this.#connections.add(socket))
+    // Without a listener, a failed `accept` would end the process.
+    this.#server.on('error', (error) => lacksDescriptor(error) && descriptors.noteRefusal())
     this.#server.on('clientError', (error, socket) => this.#refuse(error, socket as Socket))
     // It counts the connections of each client itself, starting before the handshake.
     this.#tls = tls && new TlsFront(this.#server, tls, clients)

@@ -2,11 +2,14 @@
 import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { createServer, type Server as TlsServer, type TlsOptions, type TLSSocket } from 'node:tls'
+import { descriptors } from '../../base/files/descriptors.ts'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
-import { causeOf, clientOf, Refusals } from '../../rpc/refusals.ts'
+import { HandshakeQueue } from '../../rpc/handshake-queue.ts'
+import { causeOf, clientOf, rawSocketOf, Refusals } from '../../rpc/refusals.ts'
 import { contextOptions } from '../../rpc/tls-options.ts'
+import { admit, closeWith, type ConnectionRefusal } from './connections.ts'
 
 export interface TlsFrontParts {
   readonly source: TlsSource
@@ -16,6 +19,9 @@ export interface TlsFrontParts {
   readonly log: Logger
 }
 
+const tooManyNew = 'too many clients are connecting at once'
+const tooSlow = causeOf('ERR_TLS_HANDSHAKE_TIMEOUT')
+
 type TakeConnection = (this: HttpServer, socket: Socket) => void
 
 export class TlsFront {
@@ -24,6 +30,9 @@ export class TlsFront {
   readonly #refusals: Refusals
   /** Includes connections during the handshake. */
   readonly #open = new Set<Socket>()
+  /** Connections beyond a limit, which get a handshake only to learn the reason. */
+  readonly #refused = new WeakMap<Socket, ConnectionRefusal>()
+  readonly #handshakes = new HandshakeQueue((socket) => this.#close(socket, tooManyNew))
   readonly #admit: (socket: TLSSocket) => void
   readonly #forget: () => void
   /** Undefined while there is no certificate. */
@@ -37,7 +46,13 @@ export class TlsFront {
     const takers = server.listeners('connection') as TakeConnection[]
     this.#admit = (socket) => {
       socket.allowHalfOpen = true
-      for (const take of takers) take.call(server, socket)
+      socket.on('error', () => {})
+      const raw = rawSocketOf(socket)
+      const refusal = this.#refused.get(raw)
+      this.#handshakes.finish(raw, () => {
+        if (refusal) closeWith(socket.resume(), refusal.status, refusal.text)
+        else if (!socket.destroyed) for (const take of takers) take.call(server, socket)
+      })
     }
     server.removeAllListeners('connection')
     server.on('connection', (socket: Socket) => this.#take(socket))
@@ -63,16 +78,41 @@ export class TlsFront {
   }
 
   #take(socket: Socket): void {
-    const client = socket.remoteAddress ?? ''
-    if (!this.#tls || !this.#clients.begin(client)) return void socket.destroy()
+    if (!this.#tls) return void socket.destroy()
+    const refusal = admit(socket, this.#clients)
+    if (refusal) {
+      // A client beyond its own limit gets no handshake, or it could cause any number of them.
+      if (refusal.isOwnFault || !descriptors.admit(socket, 'refusal')) return void socket.destroy()
+      this.#refused.set(socket, refusal)
+    }
     this.#open.add(socket)
-    socket.on('close', () => {
-      this.#open.delete(socket)
-      this.#clients.end(client)
-    })
     // Otherwise a client that disconnects during the handshake would hold its connection until the timeout.
     socket.allowHalfOpen = false
-    this.#tls.emit('connection', socket)
+    socket.on('error', () => {})
+    socket.on('close', () => this.#open.delete(socket))
+    this.#queue(socket)
+  }
+
+  /** Only connections that have sent something take a place in the queue. */
+  #queue(socket: Socket): void {
+    const { handshakeMs } = this.#parts
+    const expire = (): void => this.#close(socket, socket.bytesRead > 0 ? tooManyNew : tooSlow)
+    // 0 means no limit, as in Consul.
+    const late = handshakeMs > 0 ? setTimeout(expire, handshakeMs) : undefined
+    socket.on('close', () => clearTimeout(late))
+    socket.once('data', (first: Buffer) => {
+      socket.pause().unshift(first)
+      const start = (): void => {
+        clearTimeout(late)
+        if (!this.#tls?.emit('connection', socket)) socket.destroy()
+      }
+      this.#handshakes.add({ socket, isServer: false, start })
+    })
+  }
+
+  #close(socket: Socket, reason: string): void {
+    this.#refusals.add(socket.remoteAddress ?? '', reason)
+    socket.destroy()
   }
 
   #refuse(error: Error, socket: TLSSocket): void {

@@ -26,7 +26,7 @@ const severities: Readonly<Record<LogLevel, string>> = {
  * - The `logger` of util-linux, which most Linux distributions have, splits lines after 1 KiB and ignores a missing
  *   socket unless told otherwise. Other versions lack these options.
  */
-const script = `trap "" HUP INT TERM
+const script = `trap "" HUP INT TERM USR2
 case $(logger --version </dev/null 2>/dev/null) in
   *util-linux*) set -- --size 64KiB --socket-errors=on "$@" ;;
 esac
@@ -44,14 +44,20 @@ export function openSyslog({ facility, onFailure }: SyslogParts): (line: string,
     let write = writers.get(level)
     if (!write) {
       const priority = `${facility.toLowerCase()}.${severities[level]}`
-      writers.set(level, (write = startLogger(['-t', 'consul', '-p', priority], failOnce)))
+      write = startLogger(['-t', 'consul', '-p', priority], failOnce)
+      if (write) writers.set(level, write)
     }
-    write(line)
+    write?.(line)
   }
 }
 
-function startLogger(args: readonly string[], onFailure: (reason: string) => void): (line: string) => void {
+/** Undefined if there are no descriptors for its pipes. The next line tries again. */
+function startLogger(
+  args: readonly string[],
+  onFailure: (reason: string) => void,
+): ((line: string) => void) | undefined {
   const logger = spawn('/bin/sh', ['-c', script, 'sh', ...args], { stdio: ['pipe', 'ignore', 'pipe'] })
+  if (!(logger.stdin as typeof logger.stdin | undefined)) return void logger.on('error', () => {})
   let complaint = ''
   logger.stderr.on('data', (text: Buffer) => (complaint = text.toString().trim()))
   logger.on('error', ({ message }) => onFailure(message))

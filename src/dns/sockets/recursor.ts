@@ -3,6 +3,7 @@ import { createSocket } from 'node:dgram'
 import { connect, isIPv6 } from 'node:net'
 import type { Address } from '../../base/net/address.ts'
 import type { Clock } from '../../base/clock.ts'
+import { descriptors } from '../../base/files/descriptors.ts'
 import { shuffle, type Random } from '../../base/random.ts'
 import { rcode, uint16 } from '../answer/message.ts'
 import { endOfWholeName, inLowerCase, questionAt } from '../answer/name.ts'
@@ -84,12 +85,14 @@ function overUdp(question: Buffer, { host, port }: Address, { take, lost }: Exch
   socket.on('error', lost)
   socket.on('connect', () => socket.send(question))
   // Without a callback, because Node.js would also call it after failures.
-  socket.connect(port, host)
+  if (descriptors.admit(socket, 'recursor')) socket.connect(port, host)
+  else lost()
   return () => socket.close()
 }
 
 function overTcp(question: Buffer, { host, port }: Address, { take, lost }: Exchange): () => void {
   const socket = connect({ host, port })
+  if (!descriptors.admit(socket, 'recursor')) lost()
   let received = Buffer.alloc(0)
   socket.on('data', (chunk: Buffer) => {
     received = Buffer.concat([received, chunk])

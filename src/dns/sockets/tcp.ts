@@ -2,6 +2,7 @@
 import { createServer, type Socket } from 'node:net'
 import { formatAddress, type Address } from '../../base/net/address.ts'
 import { failure } from '../../base/failure.ts'
+import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import { questionBytesMax, uint16 } from '../answer/message.ts'
 import type { ServingParts } from './udp.ts'
 
@@ -20,6 +21,8 @@ export async function serveTcp(
 ): Promise<() => Promise<void>> {
   const sockets = new Set<Socket>()
   const server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
+    // DNS has no way to refuse a connection but to close it. Resolvers then ask their next server.
+    if (!descriptors.admit(socket, 'dns')) return void socket.destroy()
     sockets.add(socket)
     socket.on('close', () => sockets.delete(socket))
     new Connection(socket, responder).begin()
@@ -32,7 +35,10 @@ export async function serveTcp(
     })
     server.listen(port, host, resolve)
   })
-  server.on('error', (error) => log.warn('could not accept a DNS connection', { error: error.message }))
+  server.on('error', (error) => {
+    if (lacksDescriptor(error)) descriptors.noteRefusal()
+    else log.warn('could not accept a DNS connection', { error: error.message })
+  })
   return () => {
     for (const socket of sockets) socket.destroy()
     return new Promise((resolve) => server.close(() => resolve()))

@@ -2,6 +2,7 @@
 import { connect, type Socket } from 'node:net'
 import type { Address } from '../../base/net/address.ts'
 import type { Clock } from '../../base/clock.ts'
+import { descriptors } from '../../base/files/descriptors.ts'
 import { FrameReader, type Frame, type StreamRules } from '../wire/frame.ts'
 import type { Envelope } from './envelope.ts'
 
@@ -55,7 +56,7 @@ export class Streams {
     socket: Socket,
     { answer, timeoutMs }: { answer: (frame: Frame) => Buffer | undefined; timeoutMs: number },
   ): void {
-    if (this.#incoming >= incomingMax) return void socket.destroy()
+    if (this.#incoming >= incomingMax || !descriptors.admit(socket, 'gossip')) return void socket.destroy()
     this.#incoming += 1
     const stopWaiting = this.#guard(socket, timeoutMs)
     // A peer that disconnects either has what it needs or will retry.

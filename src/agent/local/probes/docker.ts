@@ -2,7 +2,7 @@ import { type ClientRequest, type IncomingMessage, type RequestOptions, request 
 import { Tail } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { dialErrorText } from './dial.ts'
-import type { Probe, ProbeResult } from './probe.ts'
+import { failedWith, type Probe, type ProbeResult } from './probe.ts'
 import { statusOf } from './script.ts'
 
 type DockerAction = Extract<CheckAction, { kind: 'docker' }>
@@ -56,7 +56,7 @@ class DockerRun {
     } catch (error) {
       // An aborted response does not say why.
       const reason = dialErrorText(this.#late ? late() : (error as Error), 'docker')
-      return { status: 'critical', output: `exec in container ${container} failed: ${reason}` }
+      return failedWith(error, `exec in container ${container} failed: ${reason}`)
     }
   }
 

@@ -6,7 +6,7 @@ import { agentThrough } from '../../proxy-agent.ts'
 import { cutBytes } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { dialErrorText, lookup, tlsOptions } from './dial.ts'
-import { foregone, type Probe, type ProbeResult } from './probe.ts'
+import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
 import { tidyHead } from './tidy-head.ts'
 
 type HttpAction = Extract<CheckAction, { kind: 'http' }>
@@ -159,7 +159,7 @@ class HttpRun {
     const verb = method.charAt(0) + method.slice(1).toLowerCase()
     const reason = dialErrorText(this.#timeout ?? error, this.#proxy?.address ?? url.hostname)
     const output = this.#proxy && reason.startsWith('dial ') ? `proxyconnect tcp: ${reason}` : reason
-    this.#done({ status: 'critical', output: `${verb} "${url}": ${output}` })
+    this.#done(failedWith(error, `${verb} "${url}": ${output}`))
   }
 }
 

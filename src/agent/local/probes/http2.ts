@@ -2,7 +2,7 @@ import { type ClientHttp2Session, connect } from 'node:http2'
 import { formatAddress } from '../../../base/net/address.ts'
 import type { TlsTerms } from '../../../ports/local-services.ts'
 import { dial, dialErrorText, targetOf } from './dial.ts'
-import { type Probe, type ProbeResult, foregone } from './probe.ts'
+import { failedWith, type Probe, type ProbeResult, foregone } from './probe.ts'
 
 export const timedOut = 'i/o timeout'
 
@@ -27,7 +27,7 @@ export function http2Probe({ address, tls, talk, failed }: Conversation): Probe 
     let connected = false
     let result: ProbeResult | undefined
     const fail = (error: Error): void => {
-      result ??= { status: 'critical', output: failed(dialErrorText(error, target.host), connected) }
+      result ??= failedWith(error, failed(dialErrorText(error, target.host), connected))
     }
     // We open the socket ourselves, because a session that is still connecting does not report its end.
     const socket = dial({ ...target, ALPNProtocols: ['h2'] }, tls, () => {

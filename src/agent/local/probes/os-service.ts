@@ -1,6 +1,6 @@
 import type { CheckStatus } from '../../../state/records.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
-import type { Probe } from './probe.ts'
+import { failedWith, type Probe } from './probe.ts'
 import { runProgram } from '../../programs/program.ts'
 
 const outputBytesMax = 4096
@@ -22,9 +22,10 @@ export function osServiceProbe({ name }: Extract<CheckAction, { kind: 'os_servic
     const program = runProgram(
       { args: ['systemctl', 'is-active', '--', name] },
       outputBytesMax,
-      ({ problem }) => {
+      ({ problem, error }) => {
         const said = late ? 'systemctl did not respond in time' : (problem ?? program.output().trim())
-        done({ status: statuses[said] ?? 'critical', output: `OS service ${JSON.stringify(name)}: ${said}` })
+        const output = `OS service ${JSON.stringify(name)}: ${said}`
+        done(error ? failedWith(error, output) : { status: statuses[said] ?? 'critical', output })
       },
     )
     return () => {

@@ -1,8 +1,16 @@
+import { lacksDescriptor } from '../../../base/files/descriptors.ts'
 import type { CheckStatus } from '../../../state/records.ts'
 
 export interface ProbeResult {
   readonly status: CheckStatus
   readonly output: string
+  /** The agent had no descriptor for this run, which says nothing about the service. */
+  readonly isInconclusive?: true
+}
+
+/** The result of a run that ended with an error. */
+export function failedWith(error: unknown, output: string): ProbeResult {
+  return { status: 'critical', output, ...(lacksDescriptor(error) && { isInconclusive: true }) }
 }
 
 /**

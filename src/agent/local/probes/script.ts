@@ -1,7 +1,7 @@
 import { formatDurationMs } from '../../../base/duration.ts'
 import type { CheckStatus } from '../../../state/records.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
-import type { Probe } from './probe.ts'
+import { failedWith, type Probe } from './probe.ts'
 import { type RunningProgram, runProgram } from '../../programs/program.ts'
 
 /** The exit code decides. A script that runs for too long is killed with all processes that it started. */
@@ -21,9 +21,11 @@ export function scriptProbe(
     const begin = (): void => {
       if (brokenOff) return
       const { promise, resolve: gone } = Promise.withResolvers<void>()
-      program = runProgram({ args }, outputBytesMax, ({ code, problem }) => {
+      program = runProgram({ args }, outputBytesMax, ({ code, problem, error }) => {
         gone()
-        if (!brokenOff) done({ status: statusOf(code), output: problem ?? program?.output() ?? '' })
+        if (brokenOff) return
+        if (problem !== undefined) done(failedWith(error, problem))
+        else done({ status: statusOf(code), output: program?.output() ?? '' })
       })
       lastIsGone = promise
     }

@@ -1,6 +1,6 @@
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { dial, dialErrorText, targetOf } from './dial.ts'
-import { foregone, type Probe } from './probe.ts'
+import { failedWith, foregone, type Probe } from './probe.ts'
 
 /** Passing if the port accepts a connection; nothing is sent. */
 export function tcpProbe({ address, tls }: Extract<CheckAction, { kind: 'tcp' }>): Probe {
@@ -12,7 +12,7 @@ export function tcpProbe({ address, tls }: Extract<CheckAction, { kind: 'tcp' }>
       socket.destroy()
       done({ status: 'passing', output })
     })
-    socket.on('error', (error) => done({ status: 'critical', output: dialErrorText(error, target.host) }))
+    socket.on('error', (error) => done(failedWith(error, dialErrorText(error, target.host))))
     return () => socket.destroy(new Error(`dial tcp ${address}: i/o timeout`))
   }
 }

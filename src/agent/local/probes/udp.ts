@@ -1,7 +1,7 @@
 import { type Socket, createSocket } from 'node:dgram'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { dialErrorText, lookup, targetOf } from './dial.ts'
-import { foregone, type Probe, type ProbeResult } from './probe.ts'
+import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
 
 /** Sends an empty datagram. No response is passing; only a closed port is refused by its host. */
 export function udpProbe({ address }: Extract<CheckAction, { kind: 'udp' }>): Probe {
@@ -19,10 +19,7 @@ export function udpProbe({ address }: Extract<CheckAction, { kind: 'udp' }>): Pr
     }
     const fail = (error: Error): void => {
       const reason = dialErrorText(error, target.host).replace('dial tcp', 'dial udp')
-      end({
-        status: 'critical',
-        output: reason.startsWith('dial') ? reason : `read udp ${address}: ${reason}`,
-      })
+      end(failedWith(error, reason.startsWith('dial') ? reason : `read udp ${address}: ${reason}`))
     }
     lookup(target.host, {}, (error, address, family) => {
       if (over) return

@@ -1,0 +1,44 @@
+/** Failed attempts that are repeated at once, so that a short interruption delays nothing. */
+const freeAttempts = 3
+const firstMs = 50
+const longestMs = 2_000
+/** A refused connection costs the server nothing. The pause only spreads the callers that find it running again. */
+const longestRefusedMs = 500
+/** Failures that are further apart are unrelated. */
+const forgetMs = 60_000
+
+interface Failures {
+  readonly count: number
+  readonly retryAtMs: number
+}
+
+/** Random, growing pauses between attempts to connect, so that thousands of agents do not retry in step. */
+export class Backoff {
+  readonly #failures = new Map<string, Failures>()
+  readonly #nowMs: () => number
+  readonly #random: () => number
+
+  constructor(nowMs: () => number = () => performance.now(), random: () => number = Math.random) {
+    this.#nowMs = nowMs
+    this.#random = random
+  }
+
+  isDue(target: string): boolean {
+    return this.#nowMs() >= (this.#failures.get(target)?.retryAtMs ?? -Infinity)
+  }
+
+  failed(target: string, { isRefused }: { readonly isRefused: boolean }): void {
+    const nowMs = this.#nowMs()
+    for (const [each, { retryAtMs }] of this.#failures) {
+      if (nowMs > retryAtMs + forgetMs) this.#failures.delete(each)
+    }
+    const count = (this.#failures.get(target)?.count ?? 0) + 1
+    const limitMs = Math.min(isRefused ? longestRefusedMs : longestMs, firstMs * 2 ** (count - freeAttempts))
+    const pauseMs = count <= freeAttempts ? 0 : this.#random() * limitMs
+    this.#failures.set(target, { count, retryAtMs: nowMs + pauseMs })
+  }
+
+  succeeded(target: string): void {
+    this.#failures.delete(target)
+  }
+}
