@@ -57,6 +57,6 @@ function limitMemory(): void {
 
 // The rest of what `bin/proconsul` does.
 if (process.argv[2] === 'agent') limitMemory()
-process.env['UV_THREADPOOL_SIZE'] ??= '8'
+process.env['UV_THREADPOOL_SIZE'] ??= '16'
 process.env['PROCONSUL_INVOKED_AS'] = basename(process.argv0)
 await load('./proconsul.js')

@@ -1,4 +1,5 @@
-/** How an agent leaves the cluster for good. */
+/** How an agent leaves the cluster: for good, or for a restart. */
+import { restartGraceMs } from '../gossip/index.ts'
 import type { LocalServices } from './local/local-services.ts'
 import type { Pools } from './membership/pools.ts'
 import type { RunningServer } from './server/server.ts'
@@ -7,7 +8,7 @@ interface DepartureParts {
   /** Undefined on a client agent. */
   readonly server: Pick<RunningServer, 'refuseLoss' | 'refuseWeakening' | 'resign' | 'removed'> | undefined
   readonly pools: Pools
-  readonly local: Pick<LocalServices, 'stop'>
+  readonly local: Pick<LocalServices, 'stop' | 'prepareRestart'>
 }
 
 export class Departure {
@@ -40,6 +41,14 @@ export class Departure {
   async leaveOnSignal(): Promise<void> {
     if (!this.#gone) this.#parts.server?.refuseWeakening()
     await (this.#gone ??= this.#go())
+  }
+
+  /** Call before a stop after which the agent returns at once. Its services then stay available meanwhile. */
+  async announceRestart(): Promise<void> {
+    const { server, pools, local } = this.#parts
+    local.prepareRestart(restartGraceMs)
+    // Agents must not keep sending requests to a server that is away.
+    if (!server) await pools.lan.announceRestart()
   }
 
   async #go(): Promise<void> {

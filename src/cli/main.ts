@@ -1,22 +1,28 @@
 /** Connects the command line to this process. Started by `bin/proconsul`. */
 import { buffer } from 'node:stream/consumers'
+import { flushLogs, flushLogsSync } from '../base/files/line-writer.ts'
 import { startProgram } from './program.ts'
 import { runCommandLine } from './run.ts'
 import { letHeapGrowAfter } from './agent/heap-growth.ts'
-import { writeWhileRead } from './agent/unread.ts'
+import { openOutput } from './agent/standard-output.ts'
 import type { World } from './world.ts'
 
 /** An agent keeps running when its output fails. For any other command the output is the purpose. */
 const isAgent = process.argv[2] === 'agent'
 
+const flushMsMax = 2_000
+
+const outputTo = (stream: typeof process.stdout | typeof process.stderr, name: string): World['print'] =>
+  isAgent ? openOutput(stream, name) : (data) => void stream.write(data)
+const print = outputTo(process.stdout, 'the standard output')
+const printError = outputTo(process.stderr, 'the standard error')
+if (isAgent) process.on('exit', flushLogsSync)
+
 const world: World = {
   program: process.env.PROCONSUL_INVOKED_AS === 'consul' ? 'consul' : 'proconsul',
   environment: process.env,
-  print(data) {
-    if (isAgent) writeWhileRead(process.stdout, data)
-    else process.stdout.write(data)
-  },
-  complain: (line) => void process.stderr.write(`${line}\n`),
+  print,
+  complain: (line) => printError(`${line}\n`),
   readInput: () => buffer(process.stdin),
   color: process.stdout.isTTY && !process.env.NO_COLOR,
   async startAgent(config, ...others) {
@@ -46,7 +52,10 @@ process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
 process.stderr.on('error', () => {}) // There is no other place to report it.
 
 const exitCode = await runCommandLine(process.argv.slice(2), world)
-if (isAgent) process.exit(exitCode)
+if (isAgent) {
+  await flushLogs(flushMsMax)
+  process.exit(exitCode)
+}
 // Written data may still be in transit to a slow pipe, or fail, which changes the exit code; see above.
 process.stdout.write('', (error) => {
   if (!error) process.exit(exitCode)

@@ -75,8 +75,11 @@ export interface RunningAgent {
   leave(): Promise<void>
   /** Whether a leave has begun, also through the API. In that case `leave` resolves when it is complete. */
   isLeaving(): boolean
-  /** Stops without leaving the cluster. Other members see a failure until the agent is back. */
-  stop(): Promise<void>
+  /**
+   * Stops without leaving the cluster. Other members see a failure until the agent is back, unless `isRestart` asks them
+   * to wait for it.
+   */
+  stop(how?: { readonly isRestart: boolean }): Promise<void>
   /** Resolves after a leave through the API; rejects if the agent cannot continue. */
   readonly ended: Promise<void>
 }

@@ -17,3 +17,4 @@ export type {
   ReceivedQuery,
   UserEvent,
 } from './ports.ts'
+export { restartGraceMs } from './core/restart.ts'

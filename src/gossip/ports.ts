@@ -76,8 +76,8 @@ export interface ReceivedQuery {
   readonly answerBytesMax: number
 }
 
-/** Returns undefined if this member does not answer. */
-export type QueryHandler = (question: ReceivedQuery) => Buffer | undefined
+/** Returns undefined if this member does not answer. A promise must not reject. */
+export type QueryHandler = (question: ReceivedQuery) => Buffer | undefined | Promise<Buffer | undefined>
 
 /**
  * Timing of the gossip protocol. `core/timing.ts` has the values for each kind of pool, with those of a
@@ -239,6 +239,8 @@ export interface GossipPool {
   join(addresses: readonly string[]): Promise<number>
   /** Announces that we are leaving, and waits until that has spread. Call `stop` afterwards. */
   leave(): Promise<void>
+  /** Asks the others to wait `restartGraceMs` before they count us as failed. Call `stop` afterwards. */
+  announceRestart(): Promise<void>
   /**
    * Marks a failed member as `left` on all members. With `prune`, it is also removed from
    * the list. Rejects if the member is unknown.

@@ -6,7 +6,10 @@ test('an agent sends nothing to the catalog after it has announced its departure
   const steps: string[] = []
   const does = (step: string) => async (): Promise<void> => void steps.push(step)
   const pools = { lan: { leave: does('leave') }, wan: undefined } as unknown as Pools
-  const departure = new Departure({ server: undefined, pools, local: { stop: does('stop') } }, { holdMs: 0 })
+  const departure = new Departure(
+    { server: undefined, pools, local: { prepareRestart: () => {}, stop: does('stop') } },
+    { holdMs: 0 },
+  )
   await departure.leave(false)
   expect(steps).toEqual(['stop', 'leave'])
 })

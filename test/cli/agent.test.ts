@@ -64,6 +64,22 @@ describe('a signal', () => {
     expect(notes).toEqual([note])
   })
 
+  test('SIGUSR2 stops a client for a restart, although it would leave on the other signals', async () => {
+    const stop: RunningAgent['stop'] = async (how) => void notes.push(how?.isRestart ? 'restart' : 'stop')
+    const agent = {
+      stop,
+      leave: () => forever,
+      reconfigure: () => forever,
+      ended: forever,
+      isLeaving: () => false,
+    }
+    const onSignal: World['onSignal'] = (name, handle) => {
+      if (name === 'SIGUSR2') setImmediate(handle)
+    }
+    expect((await runWith(client(), { startAgent: async () => agent, onSignal })).code).toBe(1)
+    expect(notes).toEqual(['restart'])
+  })
+
   test('ends an agent that cannot leave, if it is the second', async () => {
     const leave = (): Promise<void> => {
       raise('SIGINT')

@@ -10,6 +10,7 @@ import type { Logger } from '../../base/logger.ts'
 import { tokenPurposes, type AgentTokens, type TokenPurpose } from '../../ports/agent-tokens.ts'
 import type { AclConfig } from '../config/acl.ts'
 import { replaceFile } from '../../base/files/replace-file.ts'
+import { fileWrites } from '../../base/files/write-queue.ts'
 
 type Secrets = Partial<Record<TokenPurpose, string>>
 
@@ -67,10 +68,14 @@ export class OwnTokens implements AgentTokens {
     if (secret !== before) for (const run of this.#listeners) run()
     if (this.#file === undefined) return
     const file = this.#file
-    const write = (): Promise<void> => replaceFile(file, JSON.stringify(this.#set))
+    const write = (): Promise<void> =>
+      fileWrites.run(file, () => replaceFile(file, JSON.stringify(this.#set)))
     // Written one after the other, so that the file contains the latest.
-    this.#written = this.#written.then(write, write)
-    await this.#written
+    const saved = fileWrites.unlessStalled(() => (this.#written = this.#written.then(write, write)))
+    await saved.catch(({ message }: Error) => {
+      const reason = `the token is in use, but could not be saved and would be lost at a restart: ${message}`
+      throw failure('api.failed', { reason })
+    })
   }
 
   /** Calls `run` after each token change, over HTTP or in the configuration. */

@@ -33,8 +33,8 @@ import {
   serviceRecord,
 } from './files/registration-files.ts'
 import type { CheckState } from './files/state-journal.ts'
-import { refuseUnsaved } from './files/unsaved.ts'
-import { RegistrationTokens } from './registration-tokens.ts'
+import { type Changed, RegistrationSaver } from './files/registration-saver.ts'
+import { type Kind, RegistrationTokens } from './registration-tokens.ts'
 import type { LocalAgentParts, LocalAgentSettings, LocalAgentTerms } from './settings.ts'
 
 export type { LocalAgentParts, LocalAgentSettings }
@@ -69,6 +69,7 @@ export class LocalServices implements LocalAgent {
   /** Which of these come from configuration files, and were not registered again over the API. */
   #defined = { services: new Set<string>(), checks: new Set<string>() }
   readonly #files: RegistrationFiles | undefined
+  readonly #saver: RegistrationSaver
   readonly #entropy: AntiEntropy
   readonly #tokens: RegistrationTokens
   readonly #services = new Map<string, ServiceData>()
@@ -80,6 +81,8 @@ export class LocalServices implements LocalAgent {
   /** Remaining TTL of TTL checks when the previous process ended. */
   readonly #ttlLeftMs = new Map<string, number>()
   #started = false
+  /** How long an announced restart may take; undefined if there is none. */
+  #restartMs: number | undefined
 
   constructor(parts: LocalAgentParts, settings: LocalAgentSettings, { files, registered }: Memory) {
     this.#parts = parts
@@ -88,6 +91,7 @@ export class LocalServices implements LocalAgent {
     const { clock, random, log, catalog, clusterSize, fileToken = () => '' } = parts
     const isDefined = (kind: 'service' | 'check', id: string): boolean => this.#defined[`${kind}s`].has(id)
     this.#tokens = new RegistrationTokens({ isDefined, ofFiles: fileToken }, registered?.tokens)
+    this.#saver = new RegistrationSaver({ clock, files, compose: (kind, id) => this.#recordOf(kind, id) })
     this.#node = nodeOf(settings)
     this.#entropy = new AntiEntropy({
       clock,
@@ -140,8 +144,7 @@ export class LocalServices implements LocalAgent {
     await Promise.all([
       ...services.map((id) => this.deregisterService(id)),
       ...others.map((id) => this.deregisterCheck(id)),
-      ...overruled.services.map((id) => this.#saveService(id)),
-      this.#saveChecks(overruled.checks),
+      this.#save({ services: overruled.services, dropped: overruled.checks }),
       this.#entropy.settled(),
     ])
   }
@@ -162,7 +165,17 @@ export class LocalServices implements LocalAgent {
     this.#started = false
     for (const check of this.#live.values()) check.stop()
     this.#entropy.stop()
+    await this.#saver.stop()
     await this.#files?.idle()
+  }
+
+  /**
+   * Programs cannot renew their TTL checks while the agent is away. If it returns within `restartMs`, each check that has
+   * not expired begins a full TTL.
+   */
+  prepareRestart(restartMs: number): void {
+    this.#restartMs = restartMs
+    for (const id of this.#live.keys()) this.#saveState(id)
   }
 
   /** Call when the cluster has a new leader, or when this agent reaches a server again. */
@@ -214,10 +227,7 @@ export class LocalServices implements LocalAgent {
     // An operator enabled maintenance mode, so only an operator ends it.
     const gone = dropped.filter((id) => id !== maintenanceCheckId(service.id))
     for (const id of gone) this.#drop(id)
-    // Checks come first: a service restored without them would count as healthy.
-    await this.#saveChecks([...kept])
-    await this.#saveService(service.id)
-    await this.#saveChecks(gone)
+    await this.#save({ checks: [...kept], services: [service.id], dropped: gone })
     await this.#entropy.settled()
   }
 
@@ -240,8 +250,7 @@ export class LocalServices implements LocalAgent {
     for (const check of checks) this.#drop(check)
     this.#changed()
     this.#notifyWatchers()
-    await this.#saveService(id)
-    await this.#saveChecks(checks)
+    await this.#save({ services: [id], dropped: checks })
     await this.#entropy.settled()
     // Consul registered it together with the service.
     const proxy = this.#services.get(`${id}-sidecar-proxy`)
@@ -264,7 +273,7 @@ export class LocalServices implements LocalAgent {
   async deregisterCheck(id: string): Promise<boolean> {
     if (!this.#checks.has(id)) return false
     this.#drop(id)
-    await this.#saveChecks([id])
+    await this.#save({ dropped: [id] })
     await this.#entropy.settled()
     return true
   }
@@ -299,7 +308,7 @@ export class LocalServices implements LocalAgent {
 
   async #add(check: HeldCheck): Promise<void> {
     this.#hold(check)
-    await this.#saveChecks([check.data.id])
+    await this.#save({ checks: [check.data.id] })
     await this.#entropy.settled()
   }
 
@@ -402,7 +411,7 @@ export class LocalServices implements LocalAgent {
   #inBackground(removal: Promise<unknown>): void {
     removal.catch((error: unknown) => {
       this.#parts.log.error(
-        'could not save a removal; the removed registration will return after a restart',
+        'could not save a removal; until that succeeds, a restart would restore the registration',
         { error },
       )
     })
@@ -416,18 +425,9 @@ export class LocalServices implements LocalAgent {
     return this.#checks.get(id)?.status ?? 'critical'
   }
 
-  async #saveService(id: string): Promise<void> {
-    const compose = (): unknown => {
-      const service = this.#defined.services.has(id) ? undefined : this.#services.get(id)
-      return service && serviceRecord(service, this.#tokens.own('service', id))
-    }
-    await this.#files?.services
-      .save(id, compose)
-      .catch((error: unknown) => refuseUnsaved(`service "${id}"`, error))
-  }
-
-  async #saveChecks(ids: readonly string[]): Promise<void> {
-    await Promise.all(ids.map((id) => this.#saveCheck(id)))
+  #save(changed: Changed): Promise<void> {
+    for (const id of [...(changed.checks ?? []), ...(changed.dropped ?? [])]) this.#saveState(id)
+    return this.#saver.save(changed)
   }
 
   /** Registered over the API, not defined in a file and not removed. */
@@ -435,22 +435,20 @@ export class LocalServices implements LocalAgent {
     return this.#checks.has(checkId) && !this.#defined.checks.has(checkId)
   }
 
-  async #saveCheck(id: string): Promise<void> {
-    const compose = (): unknown => {
-      const data = this.#isRegistered(id) ? this.#checks.get(id) : undefined
-      const live = this.#live.get(id)
-      return data && live && checkRecord({ ...live.held, data }, this.#tokens.own('check', id))
+  #recordOf(kind: Kind, id: string): unknown {
+    const token = this.#tokens.own(kind, id)
+    if (kind === 'service') {
+      const service = this.#defined.services.has(id) ? undefined : this.#services.get(id)
+      return service && serviceRecord(service, token)
     }
-    this.#saveState(id)
-    await this.#files?.checks
-      .save(id, compose)
-      .catch((error: unknown) => refuseUnsaved(`check "${id}"`, error))
+    const live = this.#isRegistered(id) ? this.#live.get(id) : undefined
+    return live && checkRecord({ ...live.held, data: this.#checks.get(id) as CheckData }, token)
   }
 
   #saveState(id: string): void {
     if (!this.#files) return
     const data = this.#checks.get(id)
-    const leftMs = this.#live.get(id)?.ttlLeftMs() ?? this.#ttlLeftMs.get(id)
+    const leftMs = this.#live.get(id)?.ttlLeftMs(this.#restartMs) ?? this.#ttlLeftMs.get(id)
     const ttlEndsAtMs = leftMs === undefined ? undefined : this.#parts.wallNowMs() + leftMs
     this.#files.states.write(id, data && { id, status: data.status, output: data.output, ttlEndsAtMs })
   }
@@ -471,15 +469,17 @@ export class LocalServices implements LocalAgent {
       if (serviceId === '' || this.#services.has(serviceId)) this.#revive(held, stateById.get(id))
     }
     // Overridden registrations must not return at a later start.
-    for (const { id } of services) if (defined.services.has(id)) this.#inBackground(this.#saveService(id))
-    const overruled = checks.map(({ data }) => data.id).filter((id) => !this.#isRegistered(id))
-    this.#inBackground(this.#saveChecks(overruled))
+    const overruled = services.map(({ id }) => id).filter((id) => defined.services.has(id))
+    const dropped = checks.map(({ data }) => data.id).filter((id) => !this.#isRegistered(id))
+    this.#inBackground(this.#save({ services: overruled, dropped }))
     for (const { id } of states) if (!this.#checks.has(id)) this.#saveState(id)
   }
 
   #revive(held: HeldCheck, state: CheckState | undefined): void {
     const { id } = held.data
-    this.#live.set(id, this.#liveCheck(held))
+    const live = this.#liveCheck(held)
+    this.#live.set(id, live)
+    if (state) live.resume(state.status)
     this.#shared.add(held.data)
     const output = this.#settings.discardOutput ? '' : (state?.output ?? held.data.output)
     this.#checks.set(id, { ...held.data, status: state?.status ?? held.data.status, output })

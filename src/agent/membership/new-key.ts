@@ -52,15 +52,15 @@ export class ConfiguredKey {
     this.#key = key?.reveal()
   }
 
-  /** Throws `api.failed`. */
-  change(key: Secret | undefined): void {
+  /** Rejects with `api.failed`. */
+  async change(key: Secret | undefined): Promise<void> {
     if (!key || key.reveal() === this.#key) return
     const { pools, keyrings, clock, log } = this.#parts
     if (!keyrings.lan) return log.warn('encrypt takes effect after a restart: this agent has no keyring yet')
     this.stop()
     for (const name of ['lan', 'wan'] as const) {
       const [pool, ring] = [pools[name], keyrings[name]]
-      if (pool && ring) this.#stops.push(introduceKey(key, { pool, ring, clock, log }))
+      if (pool && ring) this.#stops.push(await introduceKey(key, { pool, ring, clock, log }))
     }
     this.#key = key.reveal()
   }
@@ -79,11 +79,11 @@ interface Parts {
 
 /**
  * Accepts messages with the new key immediately. Encrypts with it as soon as all members have it, because those without
- * it would consider this agent failed. The returned function cancels the wait. Throws `api.failed`.
+ * it would consider this agent failed. The returned function cancels the wait. Rejects with `api.failed`.
  */
-function introduceKey(key: Secret, { pool, ring, clock, log }: Parts): () => void {
+async function introduceKey(key: Secret, { pool, ring, clock, log }: Parts): Promise<() => void> {
   const raw = Buffer.from(key.reveal(), 'base64')
-  const refusal = ring.install(raw)
+  const refusal = await ring.install(raw)
   if (refusal !== undefined) throw failure('api.failed', { reason: `encrypt was not changed: ${refusal}` })
   const tag = keyTagOf(key)
   pool.setTags({ ...pool.self().tags, ...tag })
@@ -97,9 +97,10 @@ function introduceKey(key: Secret, { pool, ring, clock, log }: Parts): () => voi
   log.info('the new gossip key is installed, and used as soon as all members have it', { missing: behind() })
   const use = (): void => {
     stop()
-    const fault = ring.use(raw)
-    if (fault === undefined) log.info('the new gossip key is in use')
-    else log.error('the new gossip key cannot be used', { reason: fault })
+    void ring.use(raw).then((fault) => {
+      if (fault === undefined) log.info('the new gossip key is in use')
+      else log.error('the new gossip key cannot be used', { reason: fault })
+    })
   }
   const look = (): void => {
     if (behind().length === 0) use()

@@ -4,7 +4,7 @@
  * ends.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
@@ -89,13 +89,13 @@ class TaskKeys {
 async function run(task: Task, keys: TaskKeys, { clock }: ExecutionParts): Promise<number> {
   const silenceMs = Math.max(100, (task.Wait ?? 0) / 1e6)
   if (!task.Script) return follow(commandOf(task), { keys, clock, silenceMs })
-  const folder = mkdtempSync(join(tmpdir(), 'proconsul-exec-'))
+  const folder = await mkdtemp(join(tmpdir(), 'proconsul-exec-'))
   try {
     const file = join(folder, 'script')
-    writeFileSync(file, Buffer.from(task.Script, 'base64'), { mode: 0o700 })
+    await writeFile(file, Buffer.from(task.Script, 'base64'), { mode: 0o700 })
     return await follow(commandOf({ Command: file }), { keys, clock, silenceMs })
   } finally {
-    rmSync(folder, { recursive: true, force: true })
+    await rm(folder, { recursive: true, force: true })
   }
 }
 

@@ -1,14 +1,5 @@
 /** Replaces files atomically: readers see either the old or the new text, even after a power failure. */
-import {
-  closeSync,
-  fsyncSync,
-  openSync,
-  rename as renameThen,
-  renameSync,
-  rmSync,
-  writeFile as writeFileThen,
-  writeFileSync,
-} from 'node:fs'
+import { rename as renameThen, renameSync, rmSync, writeFile as writeFileThen, writeFileSync } from 'node:fs'
 import { open, rm } from 'node:fs/promises'
 import { promisify } from 'node:util'
 
@@ -28,7 +19,7 @@ export async function replaceFile(path: string, text: string, mode = 0o600): Pro
   }
 }
 
-/** For rare changes during which nothing else may happen. */
+/** Only for the start of an agent, or a command: on a frozen disk it blocks the event loop. */
 export function replaceFileSync(path: string, text: string): void {
   const temporary = `${path}.new`
   try {
@@ -47,14 +38,5 @@ export async function syncFolder(path: string): Promise<void> {
     await handle.sync()
   } finally {
     await handle.close()
-  }
-}
-
-export function syncFolderSync(path: string): void {
-  const handle = openSync(path, 'r')
-  try {
-    fsyncSync(handle)
-  } finally {
-    closeSync(handle)
   }
 }

@@ -4,6 +4,7 @@ import { setTimeout as wait } from 'node:timers/promises'
 import type { AgentConfig } from '../../agent/config/config.ts'
 import type { Logger } from '../../base/logger.ts'
 import { RegistryError, isFailure } from '../../base/failure.ts'
+import { isDiskFull } from '../../base/files/write-queue.ts'
 import type { AgentLog } from './log.ts'
 import { Refusal } from '../refusal.ts'
 import type { Reloader } from './reloader.ts'
@@ -29,6 +30,7 @@ export interface AgentRun {
 export async function runAgent(run: AgentRun, world: World): Promise<number> {
   const { config, log, reloader } = run
   world.onSignal('SIGHUP', reloader.reloadSoon)
+  const restart = new Promise<'SIGUSR2'>((resolve) => world.onSignal('SIGUSR2', () => resolve('SIGUSR2')))
   const begun = performance.now()
   const starting = world.startAgent(config, log, reloader.reload).catch((error: unknown) => {
     throw explain(error)
@@ -41,41 +43,53 @@ export async function runAgent(run: AgentRun, world: World): Promise<number> {
     `Consul agent running! Ready after ${Math.round(performance.now() - begun)} ms; stop it with Ctrl-C`,
   )
   // Written late, so that a second agent started by mistake does not overwrite the file of the first.
-  if (config.pidFile !== undefined) await writePid(config.pidFile, agent)
+  if (config.pidFile !== undefined) await writePid(config.pidFile, agent, log)
   const { NOTIFY_SOCKET: systemd } = world.environment
   if (systemd)
     void notifyReady(systemd).catch((error: Error) => log.warn(notNotified, { reason: error.message }))
   try {
-    return await untilStopped(agent, run, world)
+    return await untilStopped(agent, { ...run, restart }, world)
   } finally {
     if (config.pidFile !== undefined) rmSync(config.pidFile, { force: true })
   }
 }
 
-async function writePid(file: string, agent: RunningAgent): Promise<void> {
+async function writePid(file: string, agent: RunningAgent, log: Logger): Promise<void> {
   try {
     writeFileSync(file, String(process.pid))
   } catch (error) {
+    if (isDiskFull(error)) return log.warn('could not write pid_file; free some disk space', { file, error })
     await Promise.race([agent.stop(), wait(shutdownTimeoutMs)])
     throw new Refusal(`==> Could not write pid_file: ${(error as Error).message}`)
   }
 }
 
-async function untilStopped(agent: RunningAgent, { config, log }: AgentRun, world: World): Promise<number> {
-  const signal = await Promise.race([agent.ended, world.nextStop()]).catch(async (error: unknown) => {
-    // Acknowledged writes are safe already; close what can still be closed.
-    await Promise.race([agent.stop(), wait(shutdownTimeoutMs)])
-    throw explain(error)
-  })
-  if (signal === undefined) return 0
-  const mayLeave = signal === 'SIGINT' ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate
-  // Service managers may ask it to leave first, and then send a signal.
-  const leaves = mayLeave || agent.isLeaving()
-  log.info(
-    `${signal}: ${leaves ? 'leaving the cluster' : 'stopping without leaving the cluster'}; send it again to stop immediately`,
+interface Running extends AgentRun {
+  /** Resolves at the signal that stops the agent for a restart, whatever the settings say about leaving. */
+  readonly restart: Promise<'SIGUSR2'>
+}
+
+async function untilStopped(
+  agent: RunningAgent,
+  { config, log, restart }: Running,
+  world: World,
+): Promise<number> {
+  const signal = await Promise.race([agent.ended, world.nextStop(), restart]).catch(
+    async (error: unknown) => {
+      // Acknowledged writes are safe already; close what can still be closed.
+      await Promise.race([agent.stop(), wait(shutdownTimeoutMs)])
+      throw explain(error)
+    },
   )
+  if (signal === undefined) return 0
+  const mayLeave = { SIGINT: !config.skipLeaveOnInterrupt, SIGTERM: config.leaveOnTerminate, SIGUSR2: false }
+  // Service managers may ask it to leave first, and then send a signal.
+  const leaves = mayLeave[signal] || agent.isLeaving()
+  const isRestart = signal === 'SIGUSR2'
+  const action = leaves ? 'leaving the cluster' : 'stopping without leaving the cluster'
+  log.info(`${signal}: ${action}; send ${isRestart ? 'SIGTERM' : 'it again'} to stop immediately`)
   return Promise.race([
-    end(agent, leaves, log),
+    end(agent, { leaves, isRestart }, log),
     world.nextStop().then(() => 1),
     wait(shutdownTimeoutMs).then(() => {
       log.error(`shutdown did not finish within ${shutdownTimeoutMs / 1_000} s; stopping now`)
@@ -84,7 +98,11 @@ async function untilStopped(agent: RunningAgent, { config, log }: AgentRun, worl
   ])
 }
 
-async function end(agent: RunningAgent, leaves: boolean, log: Logger): Promise<number> {
+async function end(
+  agent: RunningAgent,
+  { leaves, isRestart }: { readonly leaves: boolean; readonly isRestart: boolean },
+  log: Logger,
+): Promise<number> {
   try {
     if (leaves) {
       await agent.leave()
@@ -94,7 +112,7 @@ async function end(agent: RunningAgent, leaves: boolean, log: Logger): Promise<n
     if (!isFailure(error, 'agent.needed')) throw error
     log.info(`stopping without leaving: ${error.message}`)
   }
-  await agent.stop()
+  await agent.stop({ isRestart })
   return 1
 }
 

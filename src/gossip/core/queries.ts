@@ -1,7 +1,7 @@
 /** Queries to many members at once: sending them, answering them, and relaying answers. */
 import type { Address } from '../../base/net/address.ts'
 import { failure } from '../../base/failure.ts'
-import type { QueryHandler, PoolMember, Query, QueryListener } from '../ports.ts'
+import type { PoolMember, Query, QueryListener, ReceivedQuery } from '../ports.ts'
 import { formatIp, parseIp } from '../wire/ip.ts'
 import {
   encodeRelay,
@@ -28,6 +28,9 @@ const relayFactorMax = 5
 const relayVersion = 5
 const idMax = 0x7fff_ffff
 
+/** Returns the answer, or undefined. In that case it may pass one to `respond` in a later input. */
+export type Responder = (question: ReceivedQuery, respond: (answer: Buffer) => void) => Buffer | undefined
+
 interface QueriesParts {
   readonly context: Context
   readonly queue: BroadcastQueue
@@ -41,7 +44,7 @@ export class Queries {
   /** The ids of recent queries. */
   readonly #recent = new Recent<number>((a, b) => a === b)
   readonly #pending: PendingQueries
-  readonly #handlers = new Map<string, QueryHandler>()
+  readonly #handlers = new Map<string, Responder>()
 
   constructor(parts: QueriesParts) {
     this.#parts = parts
@@ -58,7 +61,7 @@ export class Queries {
   }
 
   /** Registers the handler for queries of this name. Returns a function that removes it. */
-  answer(name: string, handler: QueryHandler): () => void {
+  answer(name: string, handler: Responder): () => void {
     this.#handlers.set(name, handler)
     return () => {
       if (this.#handlers.get(name) === handler) this.#handlers.delete(name)
@@ -130,11 +133,13 @@ export class Queries {
     if (flags & queryFlag.ack) this.#send(query, { ...response, flags: queryFlag.ack })
     const headBytes = encodeSerf('response', { ...response, payload: Buffer.alloc(32) }).length - 32
     const answerBytesMax = responseBytesMax - headBytes
-    const answer = this.#handlers.get(name)?.({ payload, from: sourceNode, answerBytesMax })
-    if (!answer) return
-    if (answer.length <= answerBytesMax) return this.#send(query, { ...response, payload: answer })
-    const sizes = { query: name, bytes: answer.length, bytesMax: answerBytesMax }
-    this.#parts.context.warnings.warn('cannot send the answer to a query because it is too long', sizes)
+    const respond = (answer: Buffer): void => {
+      if (answer.length <= answerBytesMax) return this.#send(query, { ...response, payload: answer })
+      const sizes = { query: name, bytes: answer.length, bytesMax: answerBytesMax }
+      this.#parts.context.warnings.warn('cannot send the answer to a query because it is too long', sizes)
+    }
+    const answer = this.#handlers.get(name)?.({ payload, from: sourceNode, answerBytesMax }, respond)
+    if (answer) respond(answer)
   }
 
   #send(query: QueryMessage, response: ResponseMessage): void {

@@ -23,6 +23,7 @@ import { Coordinates } from './coordinates.ts'
 import { Queries } from './queries.ts'
 import type { Peer } from './roster.ts'
 import { retransmitLimit } from './scaling.ts'
+import { restartTag } from './restart.ts'
 import { Swim, type SwimListener } from './swim.ts'
 import { UserEvents } from './user-events.ts'
 
@@ -133,6 +134,12 @@ export class Serf implements SwimListener {
   /** Has no effect after a leave, because new tags would announce us as alive again. */
   setTags(tags: Tags): void {
     if (!this.#members.leaving) this.swim.setTags(tags)
+  }
+
+  /** `done` is called once, when the other members know or after a timeout. */
+  announceRestart(done: () => void): void {
+    if (this.#members.leaving) return done()
+    this.#spread((sent) => this.swim.setTags({ ...this.swim.self.tags, [restartTag]: '1' }, sent), done)
   }
 
   /**

@@ -9,6 +9,7 @@ export class Suspicion {
   readonly #timers: Timers
   readonly #bounds: SuspicionBounds
   readonly #sinceMs: number
+  readonly #notBeforeMs: number
   readonly #accusers: Set<string>
   readonly #expire: () => void
   #endsAtMs = Number.POSITIVE_INFINITY
@@ -17,11 +18,12 @@ export class Suspicion {
   constructor(
     timers: Timers,
     bounds: SuspicionBounds,
-    { accuser, expire }: { accuser: string; expire: () => void },
+    { accuser, expire, atLeastMs = 0 }: { accuser: string; expire: () => void; atLeastMs?: number },
   ) {
     this.#timers = timers
     this.#bounds = bounds
     this.#sinceMs = timers.nowMs
+    this.#notBeforeMs = timers.nowMs + atLeastMs
     this.#accusers = new Set([accuser])
     this.#expire = expire
     this.endWithin(suspicionMs(bounds, 0))
@@ -36,9 +38,10 @@ export class Suspicion {
     return true
   }
 
-  /** Shortens the remaining time to at most this limit. */
-  endWithin(limitMs: number): void {
+  /** Shortens the remaining time to at most this limit, but not below `atLeastMs` in total. */
+  endWithin(wantedMs: number): void {
     const { nowMs } = this.#timers
+    const limitMs = Math.max(wantedMs, this.#notBeforeMs - nowMs)
     if (nowMs + limitMs >= this.#endsAtMs) return
     this.#cancel()
     this.#endsAtMs = nowMs + limitMs

@@ -22,6 +22,7 @@ import { Health } from './health.ts'
 import { Prober } from './prober.ts'
 import { isDown, Roster, type Peer } from './roster.ts'
 import { pushPullIntervalMs, retransmitLimit, suspicionBounds } from './scaling.ts'
+import { isRestarting, restartGraceMs } from './restart.ts'
 import { Suspicion } from './suspicion.ts'
 
 const uint32Max = 0xffff_ffff
@@ -147,11 +148,11 @@ export class Swim {
     return this.#roster.all().some((peer) => peer !== this.self && !isDown(peer))
   }
 
-  /** Changes our tags and announces them. */
-  setTags(tags: Tags): void {
+  /** Changes our tags and announces them. `done` is called when they were sent often enough. */
+  setTags(tags: Tags, done?: () => void): void {
     this.self.tags = tags
     this.self.meta = encodeTags(tags)
-    this.#raiseAbove(this.self.incarnation)
+    this.#raiseAbove(this.self.incarnation, done)
     this.#parts.listener.updated(this.self)
   }
 
@@ -400,6 +401,7 @@ export class Swim {
     const bounds = suspicionBounds(timing, { members: this.#roster.size, present })
     peer.suspicion = new Suspicion(timers, bounds, {
       accuser: suspect.from,
+      atLeastMs: isRestarting(peer) ? restartGraceMs : 0,
       expire: () => this.#dead({ incarnation: peer.incarnation, node: peer.name, from: this.self.name }),
     })
     // Only some members should probe the suspect soon: a few more than can
@@ -412,6 +414,8 @@ export class Swim {
     const peer = this.#roster.get(dead.node)
     if (!peer || dead.incarnation < peer.incarnation || isDown(peer)) return
     if (peer === this.self) return this.#refute(dead.incarnation)
+    // Members of Consul and of older releases do not wait for a restart, so only our own timeout counts.
+    if (isRestarting(peer) && ![dead.node, this.self.name].includes(dead.from)) return this.#suspect(dead)
     peer.suspicion?.cancel()
     peer.suspicion = undefined
     peer.incarnation = dead.incarnation
@@ -427,22 +431,22 @@ export class Swim {
     this.#raiseAbove(accused)
   }
 
-  #raiseAbove(incarnation: number): void {
+  #raiseAbove(incarnation: number, finished?: () => void): void {
     this.self.incarnation = Math.min(uint32Max, Math.max(this.self.incarnation, incarnation) + 1)
-    this.#announceSelf()
+    this.#announceAlive(this.self, finished)
   }
 
   #announceSelf(): void {
     this.#announceAlive(this.self)
   }
 
-  #announceAlive(peer: Peer): void {
+  #announceAlive(peer: Peer, finished?: () => void): void {
     // Members known before the start come from our own records, so there is nothing to announce.
     if (this.self.incarnation === 0) return
     const { name, address, incarnation, meta, versions } = peer
     const addr = parseIp(address.host) ?? Buffer.alloc(0)
     const alive = { incarnation, node: name, addr, port: address.port, meta, vsn: Buffer.from(versions) }
-    this.#queue.add({ bytes: encodeSwim('alive', alive), subject: name })
+    this.#queue.add({ bytes: encodeSwim('alive', alive), subject: name, ...(finished && { finished }) })
   }
 
   #announceAccusation(kind: 'suspect' | 'dead', accusation: Accusation): void {

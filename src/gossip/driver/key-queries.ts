@@ -36,8 +36,8 @@ interface AnswerParts {
 export function answerKeyQueries(pool: Pick<GossipPool, 'onQuery'>, { ring, log }: AnswerParts): void {
   pool.onQuery(queryNames.list, ({ answerBytesMax }) => listKeys(ring, answerBytesMax))
   for (const kind of ['install', 'use', 'remove'] as const) {
-    pool.onQuery(queryNames[kind], ({ payload, from }) => {
-      const refusal = changeKeys(ring, kind, payload)
+    pool.onQuery(queryNames[kind], async ({ payload, from }) => {
+      const refusal = await changeKeys(ring, kind, payload)
       if (refusal === undefined) log.info('changed the keyring', { kind, from })
       else log.warn('did not change the keyring', { kind, from, reason: refusal })
       return encodeKeyAnswer({ ...noKeys, result: refusal === undefined, message: refusal ?? '' })
@@ -48,11 +48,11 @@ export function answerKeyQueries(pool: Pick<GossipPool, 'onQuery'>, { ring, log 
 const noKeys = { keys: [], primaryKey: '' } as const
 
 /** Returns why the change was refused, or undefined. */
-function changeKeys(
+async function changeKeys(
   ring: Keyring | undefined,
   kind: 'install' | 'use' | 'remove',
   payload: Buffer,
-): string | undefined {
+): Promise<string | undefined> {
   if (!ring) return 'No keyring to modify (encryption not enabled)'
   const key = decodeKeyRequest(payload)
   return key ? ring[kind](key) : 'the question is malformed'

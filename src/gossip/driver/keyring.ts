@@ -1,9 +1,9 @@
 /** The keys of a pool. Messages are encrypted with the first one, and decrypted with any. */
 import { createSecretKey, type KeyObject } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
-import { mkdirSync } from 'node:fs'
+import { mkdir, readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { replaceFileSync, syncFolderSync } from '../../base/files/replace-file.ts'
+import { replaceFile, syncFolder } from '../../base/files/replace-file.ts'
+import { fileWrites } from '../../base/files/write-queue.ts'
 import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
 import { keyFault } from '../../base/rules/gossip-key.ts'
@@ -11,12 +11,17 @@ import type { Logger } from '../../base/logger.ts'
 import { decodeText, parseJson } from '../../base/text.ts'
 import type { PoolEncryption } from '../ports.ts'
 
+const textOf = (key: KeyObject): string => key.export().toString('base64')
+
 export class Keyring {
   #keys: readonly KeyObject[]
   readonly #file: string | undefined
   readonly #listeners = new Listeners()
   #isProven = false
   #isKept: boolean
+  /** Changes run one at a time, each on the result of the last. */
+  #lastChange: Promise<unknown> = Promise.resolve()
+  #keeping: Promise<void> | undefined
 
   /**
    * Takes at least one key in base64, the primary one first. `isKept`
@@ -43,7 +48,7 @@ export class Keyring {
 
   /** The keys in base64, the primary one first. */
   texts(): string[] {
-    return this.#keys.map((key) => key.export().toString('base64'))
+    return this.#keys.map(textOf)
   }
 
   /** Call this when one of the keys has decrypted a message. */
@@ -53,62 +58,82 @@ export class Keyring {
 
   /**
    * Call this when another member joins. Writes the keyring to its file, but only if a key has been used
-   * successfully: a wrong key must remain correctable in the configuration. Throws if writing fails.
+   * successfully: a wrong key must remain correctable in the configuration. Rejects if writing fails.
    */
-  keep(): void {
-    if (this.#isProven && !this.#isKept) this.#save()
+  async keep(): Promise<void> {
+    if (!this.#isProven || this.#isKept || this.#keeping) return
+    this.#keeping = this.#inTurn(() => this.#save(this.#keys))
+    await this.#keeping.finally(() => (this.#keeping = undefined))
   }
 
-  // Each change returns undefined, or the reason why it was refused, in serf's words.
+  /** Resolves when no change is being saved, or the disk stalls. */
+  async idle(): Promise<void> {
+    await this.#inTurn(async () => {}).catch(() => {})
+  }
+
+  // Each change resolves with undefined, or with the reason why it was refused, in serf's words.
 
   /** Also accepts messages encrypted with this key from now on. */
-  install(raw: Buffer): string | undefined {
-    const fault = keyFault(raw.toString('base64'))
-    if (fault !== undefined) return fault
-    return this.#find(raw) ? undefined : this.#change([...this.#keys, createSecretKey(raw)])
+  install(raw: Buffer): Promise<string | undefined> {
+    return this.#change(() => {
+      const fault = keyFault(raw.toString('base64'))
+      return fault ?? (this.#find(raw) ? undefined : [...this.#keys, createSecretKey(raw)])
+    })
   }
 
   /** Encrypts our messages with this key from now on. */
-  use(raw: Buffer): string | undefined {
-    const key = this.#find(raw)
-    if (!key) return 'Requested key is not in the keyring'
-    return this.#change([key, ...this.#keys.filter((other) => other !== key)])
+  use(raw: Buffer): Promise<string | undefined> {
+    return this.#change(() => {
+      const key = this.#find(raw)
+      return key
+        ? [key, ...this.#keys.filter((other) => other !== key)]
+        : 'Requested key is not in the keyring'
+    })
   }
 
-  remove(raw: Buffer): string | undefined {
-    const key = this.#find(raw)
-    if (key === this.primary) return 'Removing the primary key is not allowed'
-    return key && this.#change(this.#keys.filter((other) => other !== key))
+  remove(raw: Buffer): Promise<string | undefined> {
+    return this.#change(() => {
+      const key = this.#find(raw)
+      if (key === this.primary) return 'Removing the primary key is not allowed'
+      return key && this.#keys.filter((other) => other !== key)
+    })
   }
 
   /**
-   * A change takes effect only if it was saved. Otherwise the pool
-   * could not decrypt our messages after a restart.
+   * A change takes effect only when it is saved. Otherwise the pool could not decrypt our messages after a restart.
+   * `decide` returns the new keys, a refusal, or undefined if nothing changes.
    */
-  #change(keys: readonly KeyObject[]): string | undefined {
-    const before = this.#keys
-    this.#keys = keys
-    try {
-      this.#save()
-    } catch (error) {
-      this.#keys = before
-      return `could not save the keyring: ${(error as Error).message}`
+  #change(decide: () => readonly KeyObject[] | string | undefined): Promise<string | undefined> {
+    const change = async (): Promise<string | undefined> => {
+      const keys = decide()
+      if (typeof keys !== 'object') return keys
+      await this.#save(keys)
+      this.#keys = keys
+      this.#listeners.notify()
+      return undefined
     }
-    this.#listeners.notify()
-    return undefined
+    return this.#inTurn(change).catch(({ message }: Error) => `could not save the keyring: ${message}`)
   }
 
-  /**
-   * Replaces the file atomically. This is synchronous, because changes are rare and
-   * nothing may be sent while a change is incomplete.
-   */
-  #save(): void {
-    if (this.#file === undefined) return
-    const folder = dirname(this.#file)
-    mkdirSync(folder, { recursive: true })
-    replaceFileSync(this.#file, JSON.stringify(this.texts(), undefined, 2))
-    // The new name is durable once the folder is synced. The same applies to a new folder.
-    for (const each of [folder, dirname(folder)]) syncFolderSync(each)
+  #inTurn<T>(step: () => Promise<T>): Promise<T> {
+    const enqueue = (): Promise<T> => {
+      const result = this.#lastChange.then(step)
+      this.#lastChange = result.catch(() => {})
+      return result
+    }
+    return this.#file === undefined ? enqueue() : fileWrites.unlessStalled(enqueue)
+  }
+
+  async #save(keys: readonly KeyObject[]): Promise<void> {
+    const file = this.#file
+    if (file === undefined) return
+    const folder = dirname(file)
+    await fileWrites.run(file, async () => {
+      await mkdir(folder, { recursive: true })
+      await replaceFile(file, JSON.stringify(keys.map(textOf), undefined, 2))
+      // The new name is durable once the folder is synced. The same applies to a new folder.
+      for (const each of [folder, dirname(folder)]) await syncFolder(each)
+    })
     this.#isKept = true
   }
 

@@ -5,6 +5,7 @@
 import { appendFile, mkdir, readFile, truncate } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { replaceFile } from '../../base/files/replace-file.ts'
+import { fileWrites, writeRetryMs } from '../../base/files/write-queue.ts'
 import { formatAddress } from '../../base/net/address.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clocks } from '../core/serf.ts'
@@ -30,7 +31,12 @@ export class KnownMembers {
   #clocks: Clocks
   #pending = ''
   #writtenBytes: number
+  #compactedBytes = 0
   #writing: Promise<void> | undefined
+  /** The file lacks lines, or ends with an incomplete one. */
+  #needsRewrite = false
+  #isFailing = false
+  #retry: NodeJS.Timeout | undefined
   #left = false
 
   private constructor(path: string, log: Logger, content: Content & { readonly bytes: number }) {
@@ -96,44 +102,58 @@ export class KnownMembers {
     this.#append(leaveLine)
   }
 
-  /** Resolves when everything is written. */
+  /** Resolves when everything is written, or the disk fails or stalls. */
   async close(): Promise<void> {
-    while (this.#writing) await this.#writing
+    if (this.#needsRewrite) this.#append('')
+    await fileWrites.unlessStalled(async () => this.#writing).catch(() => {})
+    clearTimeout(this.#retry)
   }
 
   #append(line: string): void {
     this.#pending += line
+    const bytesMax = Math.max(
+      compactBytesMin,
+      2 * lineBytesTypical * this.#alive.size,
+      2 * this.#compactedBytes,
+    )
+    if (this.#writtenBytes + this.#pending.length > bytesMax) this.#needsRewrite = true
+    if (this.#needsRewrite) this.#pending = ''
+    clearTimeout(this.#retry)
     this.#writing ??= this.#write()
   }
 
   async #write(): Promise<void> {
     try {
-      while (this.#pending !== '') {
-        const lines = this.#pending
-        this.#pending = ''
-        await appendFile(this.#path, lines)
-        this.#writtenBytes += lines.length
-        if (this.#writtenBytes > Math.max(compactBytesMin, 2 * lineBytesTypical * this.#alive.size))
-          await this.#compact()
-      }
+      do
+        await fileWrites.run(this.#path, () => (this.#needsRewrite ? this.#compact() : this.#appendPending()))
+      while (this.#pending !== '' || this.#needsRewrite)
+      this.#isFailing = false
     } catch (error) {
-      this.#log.warn(
-        'could not save the known members; after a restart, this agent may need -join or -retry-join to find them',
-        {
-          file: this.#path,
-          error: String(error),
-        },
-      )
+      const effect = 'after a restart, this agent may need -join or -retry-join to find them'
+      const fields = { file: this.#path, error: String(error) }
+      if (!this.#isFailing) this.#log.warn(`could not save the known members; ${effect}`, fields)
+      this.#isFailing = true
+      this.#needsRewrite = true
+      this.#retry = setTimeout(() => this.#append(''), writeRetryMs).unref()
     }
     this.#writing = undefined
+  }
+
+  async #appendPending(): Promise<void> {
+    const lines = this.#pending
+    this.#pending = ''
+    this.#writtenBytes += lines.length
+    await appendFile(this.#path, lines)
   }
 
   async #compact(): Promise<void> {
     const members = this.list().map(([name, address]) => `alive: ${name} ${address}\n`)
     const clocks = clockKinds.map((kind) => clockLine(this.#clocks, kind))
     const text = [...members, ...clocks, ...(this.#left ? [leaveLine] : [])].join('')
+    this.#pending = ''
+    this.#needsRewrite = false
+    this.#writtenBytes = this.#compactedBytes = text.length
     await replaceFile(this.#path, text, 0o666)
-    this.#writtenBytes = text.length
   }
 }
 

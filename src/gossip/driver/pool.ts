@@ -3,6 +3,7 @@ import type { RemoteInfo } from 'node:dgram'
 import { formatAddress, type Address } from '../../base/net/address.ts'
 import type { Coordinate } from '../../base/coordinate.ts'
 import { failure } from '../../base/failure.ts'
+import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import type { KeyReport, KeyTask } from '../../base/rules/gossip-key.ts'
 import { shuffle } from '../../base/random.ts'
 import { tagBytesMax } from '../core/admission.ts'
@@ -157,6 +158,10 @@ class Pool implements GossipPool {
     return this.#leaving
   }
 
+  announceRestart(): Promise<void> {
+    return this.#untilDone((done) => this.#core.serf.announceRestart(done))
+  }
+
   async forceLeave(name: string, prune: boolean): Promise<void> {
     if (!this.#core.serf.knows(name)) throw failure('gossip.unknown-member', { name })
     await this.#untilDone((done) => this.#core.serf.forceLeave({ name, prune }, done))
@@ -183,7 +188,11 @@ class Pool implements GossipPool {
   }
 
   onQuery(name: string, answer: QueryHandler): () => void {
-    return this.#core.serf.queries.answer(name, answer)
+    return this.#core.serf.queries.answer(name, (question, respond) => {
+      const result = answer(question)
+      if (!(result instanceof Promise)) return result
+      return void result.then((late) => late && this.#input(() => respond(late)))
+    })
   }
 
   manageKeys(task: KeyTask): Promise<KeyReport> {
@@ -234,6 +243,7 @@ class Pool implements GossipPool {
       new Promise<void>((resolve) => udp.close(() => resolve())),
       new Promise<void>((resolve) => tcp.close(() => resolve())),
       this.#known?.close(),
+      this.#ring?.idle(),
     ])
   }
 
@@ -256,7 +266,7 @@ class Pool implements GossipPool {
     const report = (error: Error): void =>
       this.#parts.log.warn('error on a gossip socket', { error: error.message })
     udp.on('error', report)
-    tcp.on('error', report)
+    tcp.on('error', (error) => (lacksDescriptor(error) ? descriptors.noteRefusal() : report(error)))
   }
 
   #packet(from: Address, bytes: Buffer): void {
@@ -308,17 +318,10 @@ class Pool implements GossipPool {
   }
 
   #keepRing(): void {
-    try {
-      this.#ring?.keep()
-    } catch (error) {
-      const { message } = error as Error
-      this.#parts.log.warn(
-        'could not save the keyring; after a restart, this agent uses the configured key',
-        {
-          error: message,
-        },
-      )
-    }
+    this.#ring?.keep().catch(({ message }: Error) => {
+      const effect = 'after a restart, this agent uses the configured key'
+      this.#parts.log.warn(`could not save the keyring; ${effect}`, { error: message })
+    })
   }
 
   /** An agent starts its pool before the parts that listen to it, so events wait for the first listener. */

@@ -26,7 +26,7 @@ async function reloadedWith(key: string) {
     log: silentLogger,
   }
   const configured = new ConfiguredKey(new Secret(oldKey), parts)
-  configured.change(new Secret(key))
+  await configured.change(new Secret(key))
   const readBy = (key: string): void =>
     pool.tell('update', { ...other, tags: { ...other.tags, ...keyTagOf(new Secret(key)) } })
   return { ring, clock, configured, readBy }
@@ -36,30 +36,33 @@ test('a new key in the configuration is used as soon as all members have it', as
   const { ring, readBy } = await reloadedWith(newKey)
   expect(ring.texts()).toEqual([oldKey, newKey])
   readBy(newKey)
+  await ring.idle()
   expect(ring.texts()).toEqual([newKey, oldKey])
 })
 
 test('a member that never gets it does not keep the others from using it', async () => {
   const { ring, clock } = await reloadedWith(newKey)
   clock.advance(599_000)
+  await ring.idle()
   expect(ring.texts()).toEqual([oldKey, newKey])
   clock.advance(1_000)
+  await ring.idle()
   expect(ring.texts()).toEqual([newKey, oldKey])
 })
 
 test('a key that has not changed there leaves the one that keyring chose', async () => {
   const { ring, configured } = await reloadedWith(oldKey)
-  ring.install(Buffer.from(newKey, 'base64'))
-  ring.use(Buffer.from(newKey, 'base64'))
-  configured.change(new Secret(oldKey))
+  await ring.install(Buffer.from(newKey, 'base64'))
+  await ring.use(Buffer.from(newKey, 'base64'))
+  await configured.change(new Secret(oldKey))
   expect(ring.texts()).toEqual([newKey, oldKey])
 })
 
 test('the key that keyring chose can be written to the configuration, and nothing waits for it', async () => {
   const { ring, clock, configured } = await reloadedWith(oldKey)
-  ring.install(Buffer.from(newKey, 'base64'))
-  ring.use(Buffer.from(newKey, 'base64'))
-  configured.change(new Secret(newKey))
+  await ring.install(Buffer.from(newKey, 'base64'))
+  await ring.use(Buffer.from(newKey, 'base64'))
+  await configured.change(new Secret(newKey))
   expect(ring.texts()).toEqual([newKey, oldKey])
   expect(clock.pending).toBe(0)
 })

@@ -33,15 +33,20 @@ const open = (name: string, more: Partial<LogFileConfig> = {}): LogFile =>
     parts,
   )
 
+function write(log: LogFile, line: string): Promise<void> {
+  log.write(line)
+  return log.flushed()
+}
+
 const contents = (): string[] =>
   readdirSync(folder)
     .toSorted()
     .map((name) => readFileSync(join(folder, name), 'utf8'))
 
-test('the log has the configured name, and rotated files have a timestamp', () => {
+test('the log has the configured name, and rotated files have a timestamp', async () => {
   const log = open('agent.txt', { bytesMax: 4 })
-  for (const line of ['one\n', 'two\n', 'three\n']) log.write(line)
-  open('./').write('one\n')
+  for (const line of ['one\n', 'two\n', 'three\n']) await write(log, line)
+  await write(open('./'), 'one\n')
   expect(readdirSync(folder).toSorted()).toEqual([
     'agent-1600000000000000000.txt',
     'agent-1600000000000000001.txt',
@@ -51,63 +56,70 @@ test('the log has the configured name, and rotated files have a timestamp', () =
   expect(contents()).toEqual(['one\n', 'two\n', 'three\n', 'one\n'])
 })
 
-test('a folder without a slash at the end gets a file too', () => {
-  open('.').write('one\n')
+test('lines that wait for the disk together are still divided by the size of a file', async () => {
+  const log = open('a.log', { bytesMax: 8 })
+  for (const line of ['one\n', 'two\n', 'three\n', 'four\n', 'five\n']) log.write(line)
+  await log.flushed()
+  expect(contents()).toEqual(['one\ntwo\n', 'three\nfour\n', 'five\n'])
+})
+
+test('a folder without a slash at the end gets a file too', async () => {
+  await write(open('.'), 'one\n')
   expect(readdirSync(folder)).toEqual(['consul.log'])
 })
 
-test('a new file begins when one is old enough', () => {
+test('a new file begins when one is old enough', async () => {
   const log = open('a.log', { rotateMs: 1_000 })
-  log.write('one\n')
-  log.write('two\n')
+  await write(log, 'one\n')
+  await write(log, 'two\n')
   nowMs += 1_000
-  log.write('three\n')
+  await write(log, 'three\n')
   expect(contents()).toEqual(['one\ntwo\n', 'three\n'])
 })
 
-test('a restarted agent appends to the file, however long it is', () => {
-  open('a.log').write('one\n')
+test('a restarted agent appends to the file, however long it is', async () => {
+  await write(open('a.log'), 'one\n')
   const log = open('a.log', { bytesMax: 8 })
-  for (const line of ['two\n', 'three\n']) log.write(line)
+  for (const line of ['two\n', 'three\n']) await write(log, line)
   expect(contents()).toEqual(['one\ntwo\n', 'three\n'])
 })
 
-test('a file that another program moved is replaced by a new one', () => {
+test('a file that another program moved is replaced by a new one', async () => {
   const log = open('a.log', { bytesMax: 4 })
-  log.write('one\n')
+  await write(log, 'one\n')
   renameSync(join(folder, 'a.log'), join(folder, 'moved'))
-  log.write('two\n')
+  await write(log, 'two\n')
   expect(readFileSync(join(folder, 'a.log'), 'utf8')).toBe('two\n')
   expect(failures).toEqual([])
 })
 
-test('only the configured number of old files is kept, and other files are not touched', () => {
+test('only the configured number of old files is kept, and other files are not touched', async () => {
   writeFileSync(join(folder, 'a-notes.log'), 'mine')
   const log = open('a.log', { bytesMax: 1, keep: 1 })
   for (const line of ['1', '2', '3', '4']) {
     nowMs += 1
-    log.write(line)
+    await write(log, line)
   }
   expect(contents()).toEqual(['3', 'mine', '4'])
 })
 
-test('while a new file cannot be created, the log continues in the old one', () => {
+test('while a new file cannot be created, the log continues in the old one', async () => {
   const log = open('a.log', { bytesMax: 4 })
-  log.write('one\n')
+  await write(log, 'one\n')
   mkdirSync(join(folder, `a-${nowMs}000000.log`))
-  log.write('two\n')
+  await write(log, 'two\n')
   expect(readFileSync(join(folder, 'a.log'), 'utf8')).toBe('one\ntwo\n')
   expect(failures).toEqual([expect.stringContaining('EISDIR')])
-  log.write('three\n')
+  await write(log, 'three\n')
   expect(readFileSync(join(folder, 'a.log'), 'utf8')).toBe('three\n')
 })
 
-test('a deleted folder is reported once', () => {
+test('a deleted folder is reported once', async () => {
   const log = open('gone/', { path: `${folder}/`, bytesMax: 1 })
-  log.write('1')
+  await write(log, '1')
   rmSync(folder, { recursive: true })
-  log.write('2')
-  log.write('3')
+  await write(log, '2')
+  await write(log, '3')
   expect(failures).toHaveLength(1)
   expect(existsSync(folder)).toBe(false)
   folder = mkdtempSync(join(tmpdir(), 'proconsul-log-'))

@@ -7,4 +7,4 @@ import { openKeyring } from '../../../src/gossip/driver/keyring.ts'
 const key = new Secret(Buffer.alloc(32, 1).toString('base64'))
 const keyringFile = join(process.argv[2] as string, 'serf/local.keyring')
 const ring = await openKeyring({ key, keyringFile, verifyIncoming: true, verifyOutgoing: true }, silentLogger)
-console.log(ring?.install(Buffer.alloc(32, 2)) ?? 'installed')
+console.log((await ring?.install(Buffer.alloc(32, 2))) ?? 'installed')

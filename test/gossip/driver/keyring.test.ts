@@ -34,34 +34,34 @@ const onDisk = async (): Promise<unknown> => JSON.parse(await readFile(file, 'ut
 describe('a keyring', () => {
   test('is rotated: a new key is installed and used, then the old one is removed', async () => {
     const ring = await open(1)
-    expect(ring.install(key(2))).toBeUndefined()
+    expect(await ring.install(key(2))).toBeUndefined()
     expect(ring.texts()).toEqual([text(1), text(2)])
-    expect(ring.use(key(2))).toBeUndefined()
+    expect(await ring.use(key(2))).toBeUndefined()
     expect(ring.texts()).toEqual([text(2), text(1)])
-    expect(ring.remove(key(1))).toBeUndefined()
+    expect(await ring.remove(key(1))).toBeUndefined()
     expect(ring.texts()).toEqual([text(2)])
     expect(await onDisk()).toEqual([text(2)])
   })
 
   test('refuses invalid changes in the words of serf', async () => {
     const ring = await open(1)
-    expect(ring.install(key(2, 15))).toBe('key size must be 16, 24 or 32 bytes')
-    expect(ring.use(key(2))).toBe('Requested key is not in the keyring')
-    expect(ring.remove(key(1))).toBe('Removing the primary key is not allowed')
+    expect(await ring.install(key(2, 15))).toBe('key size must be 16, 24 or 32 bytes')
+    expect(await ring.use(key(2))).toBe('Requested key is not in the keyring')
+    expect(await ring.remove(key(1))).toBe('Removing the primary key is not allowed')
     expect(ring.texts()).toEqual([text(1)])
   })
 
   test('accepts the same change twice', async () => {
     const ring = await open(1)
-    for (const _ of [1, 2]) expect(ring.install(key(2))).toBeUndefined()
+    for (const _ of [1, 2]) expect(await ring.install(key(2))).toBeUndefined()
     expect(ring.texts()).toEqual([text(1), text(2)])
-    for (const _ of [1, 2]) expect(ring.remove(key(2))).toBeUndefined()
+    for (const _ of [1, 2]) expect(await ring.remove(key(2))).toBeUndefined()
   })
 
   test('does not change if it cannot be saved', async () => {
     const ring = await open(1)
     await writeFile(join(folder, 'serf'), 'a file where a folder should be')
-    expect(ring.install(key(2))).toMatch(/^could not save the keyring: /)
+    expect(await ring.install(key(2))).toMatch(/^could not save the keyring: /)
     expect(ring.texts()).toEqual([text(1)])
   })
 })
@@ -70,24 +70,24 @@ describe('the file of a keyring', () => {
   test('is readable only by its owner', async () => {
     const ring = await open(1)
     ring.prove()
-    ring.keep()
+    await ring.keep()
     expect((await stat(file)).mode & 0o777).toBe(0o600)
   })
 
   test('is not written before a key has decrypted a message, so that the configured key can be corrected', async () => {
     const wrong = await open(1)
-    wrong.keep()
+    await wrong.keep()
     const right = await open(2)
     expect(right.texts()).toEqual([text(2)])
     right.prove()
-    right.keep()
+    await right.keep()
     expect((await open(1)).texts()).toEqual([text(2)])
   })
 
   test('takes precedence over the configured key, with a warning if that is not in it', async () => {
     const ring = await open(1)
-    ring.install(key(2))
-    ring.use(key(2))
+    await ring.install(key(2))
+    await ring.use(key(2))
     expect((await open(1)).texts()).toEqual([text(2), text(1)])
     expect((await open(undefined)).texts()).toEqual([text(2), text(1)])
     expect(warnings).toEqual([])

@@ -77,9 +77,20 @@ export class LiveCheck {
     this.#ttlEndsAtMs = clock.nowMs() + ttlMs
   }
 
-  /** What remains of the application's TTL; undefined for checks that run by themselves. */
-  ttlLeftMs(): number | undefined {
-    return this.#ttlEndsAtMs === undefined ? undefined : this.#ttlEndsAtMs - this.#parts.clock.nowMs()
+  /**
+   * What remains of the application's TTL; undefined for checks that run by themselves. With `restartMs`, a
+   * TTL that has not expired lasts for the restart and then once more in full.
+   */
+  ttlLeftMs(restartMs?: number): number | undefined {
+    const { action } = this.held
+    if (this.#ttlEndsAtMs === undefined || action?.kind !== 'ttl') return undefined
+    const leftMs = this.#ttlEndsAtMs - this.#parts.clock.nowMs()
+    return restartMs !== undefined && leftMs > 0 ? restartMs + action.ttlMs : leftMs
+  }
+
+  /** The check had this status before the agent restarted. */
+  resume(status: CheckStatus): void {
+    if (status !== 'critical') this.#results.forgetFailures()
   }
 
   /** Tracks how long the check has been critical without interruption. */
@@ -110,7 +121,7 @@ export class LiveCheck {
       cancelTimeout()
       this.#abortRun = nothing
       this.#runAfter(nextAtMs - clock.nowMs(), { pauseMs: action.intervalMs })
-      const news = this.#results.weigh(result)
+      const news = result.isInconclusive ? undefined : this.#results.weigh(result)
       if (news) onResult(news)
     })
     const cancelTimeout = clock.after(action.timeoutMs, () => abort('timeout'))

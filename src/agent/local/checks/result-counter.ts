@@ -16,6 +16,11 @@ export class ResultCounter {
     this.#failures = rules.failuresBeforeCritical
   }
 
+  /** The status is known and healthy, so a first failure counts like any other. */
+  forgetFailures(): void {
+    this.#failures = 0
+  }
+
   /** The result to publish; undefined to keep the current one. */
   weigh(result: ProbeResult): ProbeResult | undefined {
     const { successBeforePassing, failuresBeforeCritical, failuresBeforeWarning } = this.#rules

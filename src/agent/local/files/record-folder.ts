@@ -3,6 +3,7 @@ import { mkdir, readFile, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from '../../../base/logger.ts'
 import { replaceFile, syncFolder } from '../../../base/files/replace-file.ts'
+import { fileWrites } from '../../../base/files/write-queue.ts'
 
 const unknown =
   'this version does not support this kind of registration and ignores it; upgrade this agent, or register it again'
@@ -19,6 +20,8 @@ export class RecordFolder {
   readonly #waiting = new Map<string, Promise<void>>()
   /** By file: what it certainly contains. Many programs register again all the time, without a change. */
   readonly #written = new Map<string, string>()
+  /** The files that exist, or may exist after a failed write. */
+  readonly #existing = new Set<string>()
   /** The newest sync of the folder, and the one that will follow it. */
   #sync: Promise<void> = Promise.resolve()
   #nextSync: Promise<void> | undefined
@@ -38,24 +41,42 @@ export class RecordFolder {
     for (const name of (await readdir(this.#path)).toSorted()) {
       if (!name.endsWith('.json')) continue
       const file = join(this.#path, name)
-      const json = parse(await readFile(file, 'utf8'))
+      const text = await readFile(file, 'utf8')
+      const json = parse(text)
+      this.#existing.add(file)
+      // So a program can register again after a restart, even if the disk is full.
+      if (json !== undefined) this.#written.set(file, text)
       const record = json === undefined ? undefined : decode(json)
       if (record !== undefined) records.push(record)
       else if (json === undefined) await this.#setAside(file)
       else this.#log.warn(unknown, { file })
     }
+    // The last process may have ended between renaming a file and syncing the folder. If this fails, so will writes.
+    if (records.length > 0) await syncFolder(this.#path).catch(() => this.#written.clear())
     return records
   }
 
-  /** Resolves when the record is on disk, or deleted if `compose` returns undefined. */
+  /** Whether there may be a file for this ID. */
+  mayHold(id: string): boolean {
+    return this.#existing.has(this.#fileOf(id))
+  }
+
+  /** Resolves when the record is on disk, or deleted if `compose` returns undefined. Rejects if the disk stalls. */
   save(id: string, compose: () => unknown): Promise<void> {
+    const isIdle = !this.#running.has(id) && !this.#waiting.has(id)
+    if (fileWrites.isStalled && isIdle && this.#holds(this.#fileOf(id), textOf(compose())))
+      return Promise.resolve()
+    return fileWrites.unlessStalled(() => this.#enqueue(id, compose))
+  }
+
+  #enqueue(id: string, compose: () => unknown): Promise<void> {
     const waiting = this.#waiting.get(id)
     if (waiting) return waiting
     const write = async (): Promise<void> => {
       this.#waiting.delete(id)
       this.#running.set(id, saved)
       try {
-        await this.#replace(id, compose())
+        await this.#replace(this.#fileOf(id), compose)
       } finally {
         if (this.#running.get(id) === saved) this.#running.delete(id)
       }
@@ -72,32 +93,52 @@ export class RecordFolder {
     await Promise.allSettled([...this.#running.values(), ...this.#waiting.values()])
   }
 
-  async #replace(id: string, record: unknown): Promise<void> {
-    const file = join(this.#path, `${hash('sha256', id)}.json`)
-    const text = record === undefined ? undefined : JSON.stringify(record)
-    if (text !== undefined && this.#written.get(file) === text) return
+  #fileOf(id: string): string {
+    return join(this.#path, `${hash('sha256', id)}.json`)
+  }
+
+  /** Whether the file certainly has this text, or is certainly absent if it is undefined. */
+  #holds(file: string, text: string | undefined): boolean {
+    return text === undefined ? !this.#existing.has(file) : this.#written.get(file) === text
+  }
+
+  async #replace(file: string, compose: () => unknown): Promise<void> {
+    const text = textOf(compose())
+    if (this.#holds(file, text)) return
     this.#written.delete(file)
-    if (text === undefined) await rm(file, { force: true })
-    else await replaceFile(file, text)
+    await fileWrites.run(this.#path, () => {
+      this.#existing.add(file)
+      return text === undefined ? rm(file, { force: true }) : replaceFile(file, text)
+    })
     await this.#syncFolder()
-    if (text !== undefined) this.#written.set(file, text)
+    if (text === undefined) this.#existing.delete(file)
+    else this.#written.set(file, text)
   }
 
   /** A sync covers all files that were replaced before it began, so many registrations at once need few. */
   #syncFolder(): Promise<void> {
     const begin = (): Promise<void> => {
       this.#nextSync = undefined
-      return syncFolder(this.#path)
+      return fileWrites.run(this.#path, () => syncFolder(this.#path))
     }
     return (this.#nextSync ??= this.#sync = this.#sync.then(begin, begin))
   }
 
   async #setAside(file: string): Promise<void> {
     const aside = `${file}.damaged`
-    await rename(file, aside)
-    this.#log.warn('a registration file was damaged and has been renamed; register it again', { file: aside })
+    try {
+      await rename(file, aside)
+      this.#log.warn('a registration file was damaged and has been renamed; register it again', {
+        file: aside,
+      })
+    } catch (error) {
+      this.#log.warn('a registration file is damaged and is ignored; register it again', { file, error })
+    }
   }
 }
+
+const textOf = (record: unknown): string | undefined =>
+  record === undefined ? undefined : JSON.stringify(record)
 
 function parse(text: string): unknown {
   try {

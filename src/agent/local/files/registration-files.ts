@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { fileWrites } from '../../../base/files/write-queue.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { ServiceData } from '../../../state/records.ts'
 import { readService, serviceJson } from '../../../consul-json/service.ts'
@@ -79,9 +80,10 @@ export class RegistrationFiles {
     return { services, checks, states: await this.states.load(), tokens }
   }
 
-  /** Resolves when no writes are pending, whether they succeeded or not. */
+  /** Resolves when no writes are pending, whether they succeeded or not, or when the disk stalls. */
   async idle(): Promise<void> {
-    await Promise.all([this.services.idle(), this.checks.idle(), this.states.written()])
+    const records = fileWrites.unlessStalled(() => Promise.all([this.services.idle(), this.checks.idle()]))
+    await Promise.all([records.catch(() => {}), this.states.close()])
   }
 }
 

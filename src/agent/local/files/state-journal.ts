@@ -4,6 +4,7 @@ import type { CheckStatus } from '../../../state/records.ts'
 import { readStatus } from '../../../consul-json/check.ts'
 import { membersOf, text } from '../../../consul-json/decode.ts'
 import { replaceFile } from '../../../base/files/replace-file.ts'
+import { fileWrites, writeRetryMs } from '../../../base/files/write-queue.ts'
 
 /** The last result of a check. */
 export interface CheckState {
@@ -17,6 +18,8 @@ export interface CheckState {
 /** The file is rewritten after growing by this much, and by a multiple of its minimum size. */
 const growthBytesMin = 1024 * 1024
 const growthFactor = 4
+/** With more unwritten removals than this, the file is rewritten instead. */
+const removedMax = 1_024
 
 /**
  * The last result of every check, one line each, in an append-only file. The last line about a check counts; a line
@@ -27,15 +30,17 @@ export class StateJournal {
   readonly #path: string
   readonly #log: Logger
   readonly #states = new Map<string, CheckState>()
-  /** IDs whose line is not written yet. Limited by the number of checks, however slow the disk is. */
+  /** IDs whose line is not written yet. */
   #unwritten = new Set<string>()
   /** The batch that waits for the current one, and the last of the two. */
   #nextBatch: Promise<void> | undefined
   #lastBatch: Promise<void> = Promise.resolve()
-  /** Infinity: the file may end with an incomplete line, so it is rewritten before anything is appended. */
-  #growthBytes = Infinity
+  /** The file may lack lines or end with an incomplete one, so nothing can be appended. */
+  #needsRewrite = true
+  #growthBytes = 0
   #growthBytesMax = growthBytesMin
   #failing = false
+  #retry: NodeJS.Timeout | undefined
 
   constructor(path: string, log: Logger) {
     this.#path = path
@@ -61,13 +66,32 @@ export class StateJournal {
     if (state) this.#states.set(id, state)
     else this.#states.delete(id)
     this.#unwritten.add(id)
+    // Checks that come and go while the disk stands still would grow the set for ever.
+    if (this.#unwritten.size > this.#states.size + removedMax) this.#needRewrite()
+    this.#schedule()
+  }
+
+  #needRewrite(): void {
+    this.#unwritten.clear()
+    this.#needsRewrite = true
+  }
+
+  #schedule(): void {
+    clearTimeout(this.#retry)
     this.#nextBatch ??= this.#lastBatch.then(() => this.#writeBatch())
     this.#lastBatch = this.#nextBatch
   }
 
-  /** Resolves when everything noted so far is written, or the write failed. */
+  /** Resolves when everything noted so far is written, or the write failed or stalls. */
   written(): Promise<void> {
-    return this.#lastBatch
+    return fileWrites.unlessStalled(() => this.#lastBatch).catch(() => {})
+  }
+
+  /** Like `written`, after a last attempt if writing has failed. */
+  async close(): Promise<void> {
+    if (this.#failing) this.#schedule()
+    await this.written()
+    clearTimeout(this.#retry)
   }
 
   #take(line: string): boolean {
@@ -83,17 +107,17 @@ export class StateJournal {
     this.#unwritten = new Set()
     this.#nextBatch = undefined
     try {
-      await this.#append(ids)
+      await fileWrites.run(this.#path, () => this.#append(ids))
       this.#failing = false
     } catch (error) {
-      for (const id of ids) this.#unwritten.add(id) // The next change writes them too.
-      this.#growthBytes = Infinity
+      this.#needRewrite()
+      this.#retry = setTimeout(() => this.#schedule(), writeRetryMs).unref()
       this.#complain(error)
     }
   }
 
   async #append(ids: ReadonlySet<string>): Promise<void> {
-    if (this.#growthBytes > this.#growthBytesMax) return this.#rewrite()
+    if (this.#needsRewrite || this.#growthBytes > this.#growthBytesMax) return this.#rewrite()
     let lines = ''
     for (const id of ids) lines += lineOf(this.#states.get(id) ?? { id })
     await appendFile(this.#path, lines, { mode: 0o600 })
@@ -102,6 +126,7 @@ export class StateJournal {
 
   async #rewrite(): Promise<void> {
     const lines = [...this.#states.values()].map(lineOf).join('')
+    this.#needsRewrite = false
     await replaceFile(this.#path, lines)
     this.#growthBytes = 0
     this.#growthBytesMax = Math.max(growthBytesMin, growthFactor * lines.length)

@@ -1,0 +1,90 @@
+import type { Clock } from '../../../base/clock.ts'
+import { failure } from '../../../base/failure.ts'
+import { writeRetryMs } from '../../../base/files/write-queue.ts'
+import type { Kind } from '../registration-tokens.ts'
+import type { RecordFolder } from './record-folder.ts'
+
+interface SaverParts {
+  readonly clock: Clock
+  /** Undefined if nothing is saved. */
+  readonly files: { readonly services: RecordFolder; readonly checks: RecordFolder } | undefined
+  /** The current content of a file; undefined if there must be none. */
+  readonly compose: (kind: Kind, id: string) => unknown
+}
+
+/** The IDs of records that were added, changed or removed. */
+export interface Changed {
+  readonly services?: readonly string[]
+  readonly checks?: readonly string[]
+  /** Checks that are gone. */
+  readonly dropped?: readonly string[]
+}
+
+/** Writes changed registrations in a safe order, and catches up by itself after a disk was full or stood still. */
+export class RegistrationSaver {
+  readonly #parts: SaverParts
+  /** Only records that are in memory or on disk, so these cannot grow with the length of an outage. */
+  readonly #unsaved = { service: new Set<string>(), check: new Set<string>() }
+  #cancelRetry: (() => void) | undefined
+  #isStopped = false
+
+  constructor(parts: SaverParts) {
+    this.#parts = parts
+  }
+
+  /** Rejects with `api.failed` if the change is not on disk. It is then written as soon as possible. */
+  async save({ services = [], checks = [], dropped = [] }: Changed): Promise<void> {
+    try {
+      // Checks exist before their service and outlast it: a service restored without them would count as healthy.
+      await this.#saveAll('check', checks)
+      await this.#saveAll('service', services)
+      await this.#saveAll('check', dropped)
+    } catch (error) {
+      this.#remember('service', services)
+      this.#remember('check', [...checks, ...dropped])
+      if (!this.#isStopped)
+        this.#cancelRetry ??= this.#parts.clock.after(writeRetryMs, () => void this.#retry())
+      throw error
+    }
+  }
+
+  /** Makes a last attempt at what is unsaved. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#cancelRetry?.()
+    await this.#retry()
+  }
+
+  async #retry(): Promise<void> {
+    this.#cancelRetry = undefined
+    const { service, check } = this.#unsaved
+    const isLive = (id: string): boolean => this.#parts.compose('check', id) !== undefined
+    const { checks = [], dropped = [] } = Object.groupBy(check, (id) => (isLive(id) ? 'checks' : 'dropped'))
+    const services = [...service]
+    service.clear()
+    check.clear()
+    // A failure was reported to the first caller, and stays visible as a condition of the agent.
+    await this.save({ services, checks, dropped }).catch(() => {})
+  }
+
+  #remember(kind: Kind, ids: readonly string[]): void {
+    const { files, compose } = this.#parts
+    for (const id of ids) {
+      if (compose(kind, id) !== undefined || files?.[`${kind}s`].mayHold(id)) this.#unsaved[kind].add(id)
+      else this.#unsaved[kind].delete(id)
+    }
+  }
+
+  async #saveAll(kind: Kind, ids: readonly string[]): Promise<void> {
+    const { files, compose } = this.#parts
+    const save = async (id: string): Promise<void> => {
+      try {
+        await files?.[`${kind}s`].save(id, () => compose(kind, id))
+      } catch (error) {
+        const reason = `${kind} "${id}" could not be saved and would be lost at a restart: ${(error as Error).message}`
+        throw failure('api.failed', { reason })
+      }
+    }
+    await Promise.all(ids.map(save))
+  }
+}

@@ -1,0 +1,78 @@
+/** What this process lacks at the moment: file descriptors, or a disk that takes its writes. */
+import type { Clock } from '../base/clock.ts'
+import { descriptors, shortageText } from '../base/files/descriptors.ts'
+import { logTroubles } from '../base/files/line-writer.ts'
+import { fileWrites, type WriteTrouble } from '../base/files/write-queue.ts'
+import type { Logger } from '../base/logger.ts'
+
+export interface ProcessCondition {
+  readonly code: string
+  /** Names the problem and the remedy. */
+  readonly message: string
+}
+
+/** Every code, for gauges that must return to 0. */
+export const processConditionCodes = [
+  'connections-refused',
+  'files-stalled',
+  'files-full',
+  'files-failing',
+  'log-incomplete',
+] as const
+
+const pollMs = 2_000
+/** A condition that lasts, or keeps returning, is logged this often. */
+const repeatMs = 60_000
+
+const remedies: Readonly<Record<WriteTrouble['kind'], string>> = {
+  stalled: 'check the disk',
+  full: 'free some disk space',
+  failing: 'check the disk and the permissions',
+}
+
+/** Empty if all is well. Each condition ends by itself when its cause does. */
+export function conditions(): readonly ProcessCondition[] {
+  const found: ProcessCondition[] = []
+  const shortage = descriptors.shortage()
+  if (shortage) {
+    const message = `${shortageText(shortage.limit)}; refused since the start: ${shortage.refused}`
+    found.push({ code: 'connections-refused', message })
+  }
+  const writes = fileWrites.trouble()
+  if (writes) {
+    const problem = `cannot write ${writes.path}: ${writes.reason}`
+    const effect = 'changes of local services, keys and tokens are not saved until it can'
+    found.push({ code: `files-${writes.kind}`, message: `${problem}; ${effect}; ${remedies[writes.kind]}` })
+  }
+  const logs = logTroubles().map(({ name, reason }) => `cannot write ${name}: ${reason}`)
+  if (logs.length > 0) {
+    found.push({ code: 'log-incomplete', message: `${logs.join('; ')}; lines may be lost; check the disk` })
+  }
+  return found
+}
+
+/** Logs when a condition begins and ends. The returned function stops that. */
+export function logConditions(
+  { clock, log }: { readonly clock: Clock; readonly log: Logger },
+  current: () => readonly ProcessCondition[] = conditions,
+): () => void {
+  const loggedAtMs = new Map<string, number>()
+  const announced = new Set<string>()
+  const look = (): void => {
+    cancel = clock.after(pollMs, look)
+    const found = current()
+    for (const { code, message } of found) {
+      if (clock.nowMs() < (loggedAtMs.get(code) ?? -Infinity) + repeatMs) continue
+      loggedAtMs.set(code, clock.nowMs())
+      announced.add(code)
+      log.warn(message, { condition: code })
+    }
+    for (const code of announced) {
+      if (found.some((each) => each.code === code)) continue
+      announced.delete(code)
+      log.info('the condition has ended', { condition: code })
+    }
+  }
+  let cancel = clock.after(pollMs, look)
+  return () => cancel()
+}
