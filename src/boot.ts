@@ -47,6 +47,7 @@ import type { TokenPurpose } from './ports/agent-tokens.ts'
 import type { EventFeed } from './ports/events.ts'
 import type { ApiHandler } from './ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from './ports/route.ts'
+import { logConditions } from './agent/process-conditions.ts'
 import { executeOrder } from './agent/programs/remote-exec.ts'
 import { describeSelf } from './agent/self.ts'
 import { taggedAddressesOf } from './agent/membership/tagged-addresses.ts'
@@ -145,7 +146,7 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
   const nodeId = config.nodeId ?? crypto.randomUUID()
   const { ended, fail } = followEnd(log)
   const { telemetry, stop: stopTelemetry } = startTelemetry(clock, config.telemetry)
-  endings.push(stopTelemetry)
+  endings.push(stopTelemetry, logConditions({ clock, log }))
   const disk = config.server ? watchLimits(config, { metrics: telemetry, log }, endings) : undefined
   const certificates = openCertificates({ config, log, metrics: telemetry }, endings)
   const secured = await openLink({ config, nodeId, certificates, log }, endings)
@@ -204,7 +205,7 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
     ended: ended.promise,
     reconfigure: (next) =>
       reconfigure(next, { ...shared, current, pools, key, local, dns, telemetry, watches }),
-    stop: () => endings.run(),
+    stop: (how) => (how?.isRestart ? departure.announceRestart().then(() => endings.run()) : endings.run()),
     leave: () => departure.leaveOnSignal().then(() => endings.run()),
     isLeaving: () => departure.hasBegun,
   }
@@ -330,7 +331,7 @@ async function reconfigure(
   const config = reloaded(current.config, next)
   const useCertificates = certificates.read(config.tls)
   await local.reconfigure(config)
-  key.change(config.gossip.encryptKey)
+  await key.change(config.gossip.encryptKey)
   useCertificates()
   dns.reconfigure(config.dns)
   tokens.reconfigure(config.acl)

@@ -141,7 +141,7 @@ export async function startServer(parts: ServerParts, settings: ServerSettings):
   try {
     const newcomers = welcomeNewcomers(parts, registry, config)
     if (newcomers) ending.push(() => newcomers.forceShutdown())
-    ending.push(await openPort({ grpc, newcomers, consul: consul.entrance, credentials, log }, config))
+    ending.push(await openPort({ grpc, newcomers, consul: consul.entrance, credentials, log }, group, config))
     // Applies all committed entries before the first request, and before the cluster ID is needed. They are all in
     // the local log, so this needs no other server and takes time in proportion to the log.
     await raft.waitApplied(raft.status().commit, Number.POSITIVE_INFINITY)
@@ -168,9 +168,12 @@ export async function startServer(parts: ServerParts, settings: ServerSettings):
 
 function openPort(
   parts: Omit<AgentPortParts, 'limits'>,
+  { raft, servers }: Pick<DutyParts, 'raft' | 'servers'>,
   { bindHost: host, ports, limits }: AgentConfig,
 ): Promise<() => void> {
-  return openAgentPort({ ...parts, limits }, { host, port: ports.server })
+  // Raft knows the servers before gossip does, and gossip knows those that have moved.
+  const known = () => [...raft.status().configuration.servers, ...servers.all()]
+  return openAgentPort({ ...parts, limits, servers: known }, { host, port: ports.server })
 }
 
 interface DutyParts extends ServerParts, Pick<LeaderParts, 'raft' | 'registry' | 'autopilot' | 'sessions'> {
