@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
+import { LongestFirst } from './test/support/longest-first.ts'
 import { groups } from './test/suites.ts'
 
 const processors = availableParallelism()
@@ -30,6 +31,7 @@ export default defineConfig({
     hookTimeout: 600_000,
     // CommonJS packages look here as they look to Node.
     deps: { interopDefault: false },
+    sequence: { sequencer: LongestFirst },
     projects: projects.map((test) => ({ extends: true, test })),
   },
 })

@@ -38,6 +38,11 @@ export const quickSuites: readonly string[] = ['unit', 'sim', 'smoke']
 /** These keep the processors busy, which would cause elections and failed hosts in the tests beside them. */
 const heavy = [...filesOf('e2e/{leader-loss,sdk-traffic,far-apart,catch-up}'), ...filesOf('interop/migrate')]
 
+/** From the list of slowest files that each run prints. */
+export const longest = filesOf(
+  '{chaos/chaos,containers/cluster,install/*,interop/examples,e2e/{manual,membership,upgrade}}',
+)
+
 /** Mocks, timers and the environment belong to the process, and the hooks of `loading.ts` to its first importer. */
 const changesProcess = /\bvi\.|\bprocess\.(?:chdir|env)\b|\/loading\.ts'/
 const isolated = inProcessFiles.filter((file) => changesProcess.test(readFileSync(join(root, file), 'utf8')))

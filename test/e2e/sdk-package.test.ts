@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { exclusively } from '../support/port-lock.ts'
 
 const net = await claimNet()
 const project = join(import.meta.dirname, '../..')
@@ -28,8 +29,10 @@ async function run(program: string, args: readonly string[], cwd = folder): Prom
 }
 
 beforeAll(async () => {
-  await run('npm', ['run', 'build-sdk'], project)
-  await run('npm', ['pack', join(project, 'sdk')])
+  await exclusively('sdk/dist', async () => {
+    await run('npm', ['run', 'build-sdk'], project)
+    await run('npm', ['pack', join(project, 'sdk')])
+  })
   await agent.start()
   await eventually('it leads', () => agent.put('/v1/kv/ready'))
 })

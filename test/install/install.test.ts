@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { run } from '../support/agent-process.ts'
 import { findProgram } from '../support/find-program.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { exclusively } from '../support/port-lock.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 import { CleanRoot } from './clean-root.ts'
 
@@ -16,7 +17,7 @@ const roots: CleanRoot[] = []
 
 beforeAll(async () => {
   const order = ['run', 'release', '--silent', '--', `linux_${architecture}`]
-  await promisify(execFile)('npm', order, { cwd: project })
+  await exclusively('sdk/dist', () => promisify(execFile)('npm', order, { cwd: project }))
 })
 afterAll(() => {
   for (const root of roots) root.remove()

@@ -2,9 +2,10 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { languages } from '../../scripts/example-languages.ts'
-import { AgentProcess, run } from '../support/agent-process.ts'
+import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { exclusively, type SharedFolder } from '../support/port-lock.ts'
 
 const net = await claimNet()
 const root = join(import.meta.dirname, '../..')
@@ -16,12 +17,19 @@ beforeAll(async () => {
 })
 afterAll(() => agent.kill())
 
+const builtIn: Readonly<Record<string, SharedFolder>> = {
+  typescript: 'sdk/dist',
+  java: 'the repository of Maven',
+}
+
 test.for(Object.keys(languages))(
   '%s: calls go on when one of three instances is killed',
   async (name, { skip }) => {
     const example = [join(root, 'scripts/example.ts'), name]
     const environment = { CONSUL_HTTP_ADDR: `${agent.host}:8500` }
-    const { code, stdout, stderr } = await run(example, environment, process.execPath)
+    const start = (): Promise<Outcome> => run(example, environment, process.execPath)
+    const folder = builtIn[name]
+    const { code, stdout, stderr } = await (folder ? exclusively(folder, start) : start())
     skip(code === 2, stderr)
     expect(code, `${stdout}${stderr}`).toBe(0)
     expect(stdout).toMatch(/^Killed [^]*^The calls went on: \d+ succeeded, 0 failed\.$/m)

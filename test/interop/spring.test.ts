@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { exclusively } from '../support/port-lock.ts'
 import { endOf, Program } from './program.ts'
 
 const net = await claimNet()
@@ -19,7 +20,9 @@ async function get(path: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  const built = await endOf('mvn', ['--quiet', '--batch-mode', `--file=${project}`, 'package'])
+  const built = await exclusively('the repository of Maven', () =>
+    endOf('mvn', ['--quiet', '--batch-mode', `--file=${project}`, 'package']),
+  )
   if (built.code !== 0) throw new Error(`Maven cannot build the application:\n${built.output}`)
   await agent.start()
   await agent.put('/v1/kv/config/orders/greeting', 'hello 0')

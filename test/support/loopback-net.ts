@@ -1,6 +1,6 @@
 /** Hands out loopback subnets, so that tests can use the standard ports at the same time. */
 import { randomInt } from 'node:crypto'
-import { createServer } from 'node:net'
+import { tryLock } from './port-lock.ts'
 
 /** Whoever listens on this port of the last host owns the subnet. */
 const lock = { host: 254, port: 8299 }
@@ -14,18 +14,7 @@ export async function claimNet(): Promise<string> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     // Random, so that a subnet is rarely used again right after its last owner.
     const net = `127.${randomInt(1, 10)}.${randomInt(10, 100)}`
-    if (await tryLock(net)) return net
+    if (await tryLock(`${net}.${lock.host}`, lock.port)) return net
   }
   throw new Error(`no free loopback subnet after ${attemptsMax} attempts; stop other test runs`)
-}
-
-function tryLock(net: string): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    createServer()
-      .unref()
-      .on('error', (error: NodeJS.ErrnoException) =>
-        error.code === 'EADDRINUSE' ? resolve(false) : reject(error),
-      )
-      .listen(lock.port, `${net}.${lock.host}`, () => resolve(true))
-  })
 }
