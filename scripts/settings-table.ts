@@ -131,6 +131,7 @@ const examples: Readonly<Record<Exclude<SettingKey, BooleanKey | RepeatedKey>, s
   'telemetry.dogstatsd_tags': '["env:test"]',
   'limits.kv_max_value_size': '1048576',
   'limits.kv_versions': '100',
+  'limits.state_max_size': '1073741824',
   'limits.kv_versions_size': '67108864',
   'limits.txn_max_req_len': '1048576',
   'limits.http_max_conns_per_client': '1000',

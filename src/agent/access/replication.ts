@@ -1,6 +1,7 @@
 /** Copies policies, roles and global tokens from the primary datacenter while this server leads. */
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
+import { isFailure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import { pause } from '../../base/pause.ts'
 import type { Replication } from '../../ports/acl.ts'
@@ -37,6 +38,8 @@ const waitMs = 60_000
 /** Delay after a failure. It doubles with each further one. */
 const retryMsMin = 1_000
 const retryMsMax = 60_000
+/** While new records exceed the quota, each attempt still copies the revocations. */
+const overQuotaRetryMsMax = 4_000
 /** Changes within this time are copied together. */
 const roundMs = 1_000
 /** Approximate size of a log entry. */
@@ -106,6 +109,7 @@ export class Replicator {
       } catch (error) {
         if (end.cancelled) return
         const reason = error instanceof Error ? error.message : String(error)
+        if (isFailure(error, 'limits.state-quota')) retryMs = Math.min(retryMs, overQuotaRetryMsMax)
         this.#outcome = { ...this.#outcome, failedAtMs: registry.nowMs(), error: `${kind}: ${reason}` }
         log.warn(`${kind} are not copied from the primary datacenter, trying again`, { reason, retryMs })
         await pause(clock, retryMs, end)
@@ -160,7 +164,10 @@ export class Replicator {
     const changed = [...records].filter(([id, record]) => contentOf(record) !== contentOf(known.get(id)))
     // Removals are first, because new records may reuse the names.
     const removals = inPieces(gone, (id) => id.length).map((ids) => ({ set: {}, remove: { [kind]: ids } }))
-    const changes = inPieces(changed, ([, record]) => contentOf(record).length).map((piece) => ({
+    // Updates may revoke permissions, so they must not wait behind new records for which there is no room.
+    const groups = [changed.filter(([id]) => known.has(id)), changed.filter(([id]) => !known.has(id))]
+    const pieces = groups.flatMap((group) => inPieces(group, ([, record]) => contentOf(record).length))
+    const changes = pieces.map((piece) => ({
       set: { [kind]: piece.map(([, record]) => dataOf(record)) },
       remove: {},
     }))

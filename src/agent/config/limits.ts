@@ -10,6 +10,8 @@ export interface Limits {
   readonly transactionBytesMax: number
   /** How many versions of keys the leader lets the cluster keep. */
   readonly versions: { readonly perKey: number; readonly bytes: number }
+  /** The quota of the state. Undefined: it follows the memory and the disk. */
+  readonly stateBytesMax: number | undefined
   readonly httpConnectionsPerClient: number
   readonly httpsHandshakeMs: number
   readonly rpcConnectionsPerClient: number
@@ -38,6 +40,11 @@ export const limitSettings = {
   'limits.kv_versions_size': {
     kind: 'number',
     help: 'Memory for all versions of keys together, in bytes (default 8388608)',
+  },
+  'limits.state_max_size': {
+    kind: 'number',
+    help: 'Quota of the whole state, in bytes; -1 for none (default 0: follows the memory and the disk)',
+    reloads: true,
   },
   'limits.http_max_conns_per_client': {
     kind: 'number',
@@ -105,6 +112,7 @@ export function settleLimits(choices: Choices): Limits {
       perKey: whole(choices, 'limits.kv_versions', { usual: 20, least: 0, most: 1_000 }),
       bytes: whole(choices, 'limits.kv_versions_size', versionsSize),
     },
+    stateBytesMax: settleQuota(choices),
     httpConnectionsPerClient: connections(choices.get('limits.http_max_conns_per_client') ?? 200),
     httpsHandshakeMs: notNegative(choices, 'limits.https_handshake_timeout', 5_000),
     rpcConnectionsPerClient: connections(choices.get('limits.rpc_max_conns_per_client') ?? 100),
@@ -119,6 +127,19 @@ export function settleLimits(choices: Choices): Limits {
       writeRate: unlimited(choices.get('limits.request_limits.write_rate') ?? -1),
     },
   }
+}
+
+/** A smaller number was probably meant as megabytes. */
+const quotaBytesMin = 1_048_576
+
+function settleQuota(choices: Choices): number | undefined {
+  const bytes = choices.get('limits.state_max_size') ?? 0
+  if (bytes > 0 && bytes < quotaBytesMin) {
+    choices.problems.push(
+      `limits.state_max_size cannot be ${bytes}. Must be at least ${quotaBytesMin} bytes, 0 for the default, or -1 for no quota`,
+    )
+  }
+  return bytes === 0 ? undefined : unlimited(bytes)
 }
 
 const modes = ['disabled', 'permissive', 'enforcing'] as const

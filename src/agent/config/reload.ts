@@ -11,7 +11,7 @@ export function reloaded(current: AgentConfig, next: AgentConfig): AgentConfig {
   const { nodeMeta, definitions, watches, logLevel, areaLogLevels, checks, limits, telemetry } = next
   const { formatLevel, acl, tls } = next
   const { port, hosts, domain, altDomain, translateWanAddrs } = current.dns
-  const { httpConnectionsPerClient, rpcRate, rpcBurst, requests, consulAgents } = limits
+  const { httpConnectionsPerClient, rpcRate, rpcBurst, requests, consulAgents, stateBytesMax } = limits
   return {
     ...current,
     nodeMeta,
@@ -24,7 +24,15 @@ export function reloaded(current: AgentConfig, next: AgentConfig): AgentConfig {
     acl: { ...current.acl, tokens: acl.tokens },
     tls: { ...tls, autoEncrypt: current.tls.autoEncrypt },
     checks: { ...current.checks, scripts: checks.scripts, discardOutput: checks.discardOutput },
-    limits: { ...current.limits, httpConnectionsPerClient, rpcRate, rpcBurst, requests, consulAgents },
+    limits: {
+      ...current.limits,
+      httpConnectionsPerClient,
+      rpcRate,
+      rpcBurst,
+      requests,
+      consulAgents,
+      stateBytesMax,
+    },
     telemetry: { ...current.telemetry, filter: telemetry.filter },
     dns: { ...next.dns, port, hosts, domain, altDomain, translateWanAddrs },
   }

@@ -29,6 +29,32 @@ export const tlsTagOf = (accepts: readonly SecurityMode[]): Record<string, strin
 /** Another one: `limits.kv_versions` and `limits.kv_versions_size` of a server, e.g. `20/16777216`. */
 export const versionsTag = 'kv_versions'
 
+/** Another one: how large a state a server can hold, e.g. `40265318/memory/full` or `none/setting`. */
+export const capacityTag = 'capacity'
+
+export interface Capacity {
+  /** `Infinity` if the quota is disabled. */
+  readonly bytes: number
+  readonly source: 'memory' | 'disk' | 'setting'
+  readonly isDiskFull: boolean
+}
+
+export function formatCapacity({ bytes, source, isDiskFull }: Capacity): string {
+  return `${bytes === Infinity ? 'none' : bytes}/${source}${isDiskFull ? '/full' : ''}`
+}
+
+function parseCapacity(tag: string | undefined): Capacity | undefined {
+  const [, bytes, source, full] =
+    /^(none|[1-9]\d{0,15})\/(memory|disk|setting)(\/full)?/.exec(tag ?? '') ?? []
+  if (bytes === undefined) return undefined
+  const isDiskFull = full !== undefined
+  return {
+    bytes: bytes === 'none' ? Infinity : Number(bytes),
+    source: source as Capacity['source'],
+    isDiskFull,
+  }
+}
+
 /** Whether an agent secures the connections that it opens. */
 export const speaksTls = ({ tags }: PoolMember): boolean => Boolean(tags[tlsTag])
 
@@ -82,6 +108,8 @@ export interface ServerMember {
   readonly accepts: readonly SecurityMode[]
   /** How many versions of keys it wants to keep. Undefined for older releases. */
   readonly versionLimits?: VersionLimits | undefined
+  /** Undefined for releases without quotas. */
+  readonly capacity?: Capacity | undefined
 }
 
 export function serverOf({ name, host, status, tags }: PoolMember): ServerMember | undefined {
@@ -96,7 +124,8 @@ export function serverOf({ name, host, status, tags }: PoolMember): ServerMember
   const known = { id: tags['id'], node: name, host, address, status, expect, build }
   const accepts = (tags[tlsTag] || undefined)?.split(',') ?? []
   const versionLimits = limitsIn(tags[versionsTag])
-  return { ...known, cluster, founded, formatLevel, accepts: accepts as SecurityMode[], versionLimits }
+  const limits = { versionLimits, capacity: parseCapacity(tags[capacityTag]) }
+  return { ...known, cluster, founded, formatLevel, accepts: accepts as SecurityMode[], ...limits }
 }
 
 function limitsIn(tag: string | undefined): VersionLimits | undefined {

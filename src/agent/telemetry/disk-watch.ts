@@ -1,12 +1,15 @@
-/** Warns before a server ends because the disk has no room for its Raft log. */
-import { statfs } from 'node:fs/promises'
+/** Measures the disk of a server for its quota, and warns before it has no room for the Raft log. */
+import { readdir, stat, statfs } from 'node:fs/promises'
+import { join } from 'node:path'
+import { MiB } from '../../base/syntax/bytes.ts'
 import type { Clock } from '../../base/clock.ts'
 import { reservedBytes, spaceOf, type DiskSpace } from '../../base/files/disk-space.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
 
-const MiB = 1_048_576
 const everyMs = 10_000
+/** While space is scarce, so that writes resume soon after some was freed. */
+const scarceEveryMs = 1_000
 
 /** On small disks less, but never less than the space in which no snapshots are written. */
 function scarceBytes(totalBytes: number): number {
@@ -18,8 +21,14 @@ interface Tools {
   readonly metrics: Metrics
 }
 
+export interface DiskUse extends DiskSpace {
+  /** What the log and the snapshots take. */
+  readonly raftBytes: number
+}
+
 export class DiskWatch {
-  freeBytes: number | undefined
+  /** Undefined until it was measured. */
+  use: DiskUse | undefined
   /** Undefined while there is enough space. */
   warning: string | undefined
   readonly #folder: string
@@ -30,14 +39,23 @@ export class DiskWatch {
     this.#log = log
   }
 
-  async look(): Promise<void> {
-    // Some file systems do not say how much space they have.
-    const stats = await statfs(this.#folder).catch(() => undefined)
-    if (stats && stats.blocks > 0) this.measured(spaceOf(stats))
+  get freeBytes(): number | undefined {
+    return this.use?.freeBytes
   }
 
-  measured({ freeBytes, totalBytes }: DiskSpace): void {
-    this.freeBytes = freeBytes
+  async look(): Promise<void> {
+    const raft = join(this.#folder, 'raft')
+    const before = await folderBytes(raft)
+    // Some file systems do not say how much space they have.
+    const stats = await statfs(this.#folder).catch(() => undefined)
+    if (!stats || stats.blocks === 0) return
+    // A snapshot that is written or deleted meanwhile must not look like the files of another program.
+    const sizes = [before, await folderBytes(raft)].filter((bytes) => bytes !== undefined)
+    this.measured(spaceOf(stats), sizes.length > 0 ? Math.max(...sizes) : undefined)
+  }
+
+  measured({ freeBytes, totalBytes }: DiskSpace, raftBytes = this.use?.raftBytes ?? 0): void {
+    this.use = { freeBytes, totalBytes, raftBytes }
     const isWarned = this.warning !== undefined
     // A little more than at the warning, so that there is not one after another.
     const isScarce = freeBytes < scarceBytes(totalBytes) * (isWarned ? 1.25 : 1)
@@ -48,8 +66,19 @@ export class DiskWatch {
 
   #say(freeBytes: number): string {
     const left = `${Math.floor(freeBytes / MiB)} MiB`
-    return `the disk of ${this.#folder} is nearly full (${left} left); free some space, because this server stops when it is full`
+    return `the disk of ${this.#folder} is nearly full (${left} left); free some space, because this server cannot write when it is full`
   }
+}
+
+/** Undefined if the folder cannot be listed, for example without file descriptors. */
+async function folderBytes(folder: string): Promise<number | undefined> {
+  const names = await readdir(folder, { recursive: true }).catch(() => undefined)
+  if (!names) return undefined
+  let bytes = 0
+  // One at a time, so that a disk that stands still blocks only one thread.
+  for (const name of names)
+    bytes += 512 * ((await stat(join(folder, name)).catch(() => undefined))?.blocks ?? 0)
+  return bytes
 }
 
 /** The returned function stops this. */
@@ -59,7 +88,8 @@ export function watchDisk(disk: DiskWatch, { clock, metrics }: Tools): () => voi
   let cancel = (): void => {}
   const look = async (): Promise<void> => {
     await disk.look()
-    if (!isStopped) cancel = clock.after(everyMs, () => void look())
+    if (!isStopped)
+      cancel = clock.after(disk.warning === undefined ? everyMs : scarceEveryMs, () => void look())
   }
   void look()
   return () => {

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Replicator } from '../../../src/agent/access/replication.ts'
 import type { AclConfig } from '../../../src/agent/config/acl.ts'
+import { failure } from '../../../src/base/failure.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { AccessKind, ChangeAccessCommand } from '../../../src/state/index.ts'
 import { aPolicy, aRole, aToken } from '../../state/builders.ts'
@@ -161,4 +162,21 @@ test('the status contains the error, and replication continues when it is fixed'
   await copied('tokens', 'token-1')
   end?.()
   expect(replicator.status().isRunning).toBe(false)
+})
+
+test('while the quota refuses new records, updates and removals are still copied', async () => {
+  lead()
+  await copied('policies', 'policy-1', 'policy-2')
+  here.write = async (command) => {
+    const isNew = command.type === 'change-access' && command.set.policies?.some(({ id }) => id === 'new')
+    if (isNew) throw failure('limits.state-quota', { reason: 'full' })
+    return here.apply(command)
+  }
+  changePrimary({ policies: [aPolicy({ id: 'new', name: 'new' })] })
+  changePrimary({ policies: [aPolicy({ rules: 'acl = "deny"' })] }, { policies: ['policy-2'] })
+  await eventually('the policy denies', () => {
+    clock.advance(1_000)
+    return here.state.access.one('policies', 'policy-1').run().value?.rules === 'acl = "deny"'
+  })
+  expect(idsOf('policies')).toEqual(['policy-1'])
 })

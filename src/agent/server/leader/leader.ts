@@ -4,14 +4,16 @@
  * lost or applied in the wrong order.
  */
 import type { Clock } from '../../../base/clock.ts'
+import { isFailure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { GossipPool, PoolMember } from '../../../gossip/index.ts'
 import type { RaftServer } from '../../../raft/index.ts'
-import { levelOf, metadataTopic, type VersionLimits } from '../../../state/index.ts'
+import { levelOf, metadataTopic, type CommandResult, type VersionLimits } from '../../../state/index.ts'
 import { serverOf } from '../../membership/tags.ts'
 import { createClientAuthority } from '../../tls/client-authority.ts'
 import type { Credentials } from '../../../rpc/credentials.ts'
 import { announceLeader } from '../../membership/user-events.ts'
+import { formatFloor, noFloor } from '../quota/capacity.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
 import { noteAllUseTls } from './all-use-tls.ts'
 import { absentCommand, catalogCommand, releaseName, serfHealth } from './catalog-member.ts'
@@ -171,6 +173,7 @@ export class LeaderDuties {
     const { clock, log } = this.#parts
     try {
       await this.#foundCluster()
+      await this.#recordQuotaFloor()
       await this.#limitVersions()
       let compared = 0
       // Includes members that are added during the loop.
@@ -192,6 +195,7 @@ export class LeaderDuties {
   async #foundCluster(): Promise<void> {
     const { registry, autopilot } = this.#parts
     if (registry.state.metadata('cluster-id') === undefined) {
+      await registry.write({ type: 'set-metadata', key: 'quota-floor', value: formatFloor(noFloor) })
       await registry.write({ type: 'set-metadata', key: 'cluster-id', value: registry.newId() })
     }
     if (registry.state.metadata('mesh-root') === undefined) {
@@ -205,6 +209,13 @@ export class LeaderDuties {
     if (registry.state.autopilot().run().value === undefined) {
       await registry.write({ type: 'set-autopilot', settings: autopilot.settings, cas: 0 })
     }
+  }
+
+  /** Runs once after an upgrade from a release without quotas. */
+  async #recordQuotaFloor(): Promise<void> {
+    const { registry } = this.#parts
+    const value = registry.quota.floorToRecord()
+    if (value !== undefined) await registry.write({ type: 'set-metadata', key: 'quota-floor', value })
   }
 
   async #limitVersions(): Promise<void> {
@@ -234,7 +245,7 @@ export class LeaderDuties {
       ? catalogCommand(registry.state, member)
       : absentCommand(registry.state, name, gone)
     if (!command) return
-    const { result } = await registry.write(command)
+    const { result } = await registry.write(command).catch(quotaAsRefusal)
     if ('refused' in result)
       log.warn('the catalog rejected a member', { member: name, reason: result.refused })
     else {
@@ -251,4 +262,10 @@ export class LeaderDuties {
     if (server?.status !== 'failed' || !autopilot.settings.cleanupDeadServers) return false
     return !raft.status().configuration.servers.some(({ id }) => id === server.id)
   }
+}
+
+/** A member without room must not keep the leader from marking others as failed. The next full pass tries it again. */
+function quotaAsRefusal(error: unknown): { readonly result: CommandResult } {
+  if (!isFailure(error, 'limits.state-quota')) throw error
+  return { result: { refused: error.message } }
 }

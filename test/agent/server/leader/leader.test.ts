@@ -23,6 +23,7 @@ function lead(pool: FakePool, clock = new ManualClock()): Registry {
   const status = { role: 'leader', ready: true, applied: 1, configuration: { servers: [] } }
   const registry: Partial<ServerRegistry> = {
     state: log.store,
+    quota: { floorToRecord: () => undefined } as ServerRegistry['quota'],
     newId: () => 'id',
     nowMs: () => 0,
     write: async (command: Command) => ({ result: log.write(command), index: log.index }),
