@@ -131,6 +131,7 @@ export interface Foundation {
   readonly tokens: OwnTokens
   /** Observations of trial mode; undefined if it is disabled. */
   readonly usage: Usage | undefined
+  readonly disk: DiskWatch | undefined
   /** Stops the agent after a fatal error. */
   readonly fail: (error: Error) => void
 }
@@ -157,7 +158,7 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
   const limits = (): Limits => current.config.limits
   const tokens = await OwnTokens.open(config, log.child({ area: 'acl' }))
   const usage = observeTokens(config, log.child({ area: 'acl' }))
-  const reached = { ...secured, ...directories, certificates, limits, tokens, usage, fail }
+  const reached = { ...secured, ...directories, certificates, limits, tokens, usage, disk, fail }
   const shared = { config, nodeId, clock, random, log, metrics: telemetry, ...reached }
   const { server, registry, access } = await openRegistry(shared, endings)
   const pools = await openGossip(shared, server, endings)
@@ -171,7 +172,7 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
 
   const events = receiveEvents(shared, { pool, local, api: catalog })
   const departure = new Departure({ server, pools, local }, config)
-  const self = describeSelf({ ...shared, current, pools, local, server, disk })
+  const self = describeSelf({ ...shared, current, pools, local, server })
   const leaveAndEnd = async (force: boolean): Promise<void> => {
     await departure.leave(force)
     // The response is sent first, because the listener waits for it.
@@ -211,7 +212,7 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
   }
 }
 
-/** A server ends when its memory or its disk is full. */
+/** The quota of a server follows its memory and its disk. */
 function watchLimits(
   { dataDir }: AgentConfig,
   { metrics, log }: Pick<Foundation, 'metrics' | 'log'>,

@@ -31,6 +31,7 @@ import { CoordinateBatches } from './leader/coordinate-batches.ts'
 import type { DatacenterRouter } from './datacenter-router.ts'
 import { LeaderLoss } from './raft-group/leader-loss.ts'
 import { entryOf } from './machine.ts'
+import { StateQuota, type StateQuotaParts } from './quota/state-quota.ts'
 import type { FormatLevels } from './raft-group/format-levels.ts'
 import type { SessionKeeper } from './leader/session-keeper.ts'
 import type { Timeline } from './raft-group/timeline.ts'
@@ -45,7 +46,7 @@ const restoreMsMax = 30_000
  */
 const unknownAgeMs = 365 * 86_400_000
 
-interface RegistryParts {
+interface RegistryParts extends StateQuotaParts {
   readonly raft: RaftServer
   readonly state: StateStore
   readonly servers: ServerDirectory
@@ -72,6 +73,7 @@ export class ServerRegistry implements Registry {
   readonly datacenter: string
   readonly state: StateStore
   readonly operator: GroupOperator
+  readonly quota: StateQuota
   readonly #parts: RegistryParts
   readonly #holdMs: number
   readonly #proposed: Meter
@@ -87,6 +89,7 @@ export class ServerRegistry implements Registry {
     this.#parts = parts
     this.state = parts.state
     this.operator = parts.operator
+    this.quota = new StateQuota(parts)
     this.datacenter = parts.datacenters.here
     this.#holdMs = settings.holdMs
     this.#proposed = parts.metrics.meter('raft.apply')
@@ -103,6 +106,7 @@ export class ServerRegistry implements Registry {
   stop(): void {
     this.#coordinates.stop()
     this.#leaderLoss.stop()
+    this.quota.stop()
   }
 
   datacenters(): readonly string[] {
@@ -132,6 +136,7 @@ export class ServerRegistry implements Registry {
 
   meet(pools: Pools): void {
     this.#pools = pools
+    this.quota.start(pools.lan)
   }
 
   fireEvent(event: UserEvent): void {
@@ -186,7 +191,9 @@ export class ServerRegistry implements Registry {
     const unchanged = unchangedAt(this.#parts, command, this.#holdMs)
     const at = unchanged && (await unchanged)
     if (at !== undefined) return { index: at, result: { done: true } }
-    const { index, result } = await raft.propose(entryOf(command, this.state))
+    const { index, result } = await this.quota.admit(command, () =>
+      raft.propose(entryOf(command, this.state)),
+    )
     this.#proposed.add(1)
     const tookMs = clock.nowMs() - beganMs
     this.#commitTime.add(tookMs)
@@ -230,7 +237,8 @@ export class ServerRegistry implements Registry {
         resolve()
       })
     })
-    const restored = raft.restoreSnapshot(adopt(content, this.state.adoption(raft.status().applied)))
+    const adoption = this.state.adoption(raft.status().applied)
+    const restored = raft.restoreSnapshot(adopt(content, adoption, this.quota))
     this.#restored = restored.catch(() => {})
     return restored
   }
@@ -259,8 +267,16 @@ export class ServerRegistry implements Registry {
   }
 }
 
-async function* adopt(content: AsyncIterable<Buffer>, adoption: Adoption): AsyncGenerator<Buffer> {
-  for await (const chunk of content) yield* adoption.add(chunk)
+async function* adopt(
+  content: AsyncIterable<Buffer>,
+  adoption: Adoption,
+  quota: StateQuota,
+): AsyncGenerator<Buffer> {
+  for await (const chunk of content) {
+    const adopted = adoption.add(chunk)
+    quota.admitRestore(adoption.recordBytes())
+    yield* adopted
+  }
   adoption.end()
 }
 

@@ -44,6 +44,7 @@ import { withinRates } from './request-rates.ts'
 import { untilCaughtUp } from './until-caught-up.ts'
 import { SessionKeeper } from './leader/session-keeper.ts'
 import { Timeline } from './raft-group/timeline.ts'
+import type { DiskWatch } from '../telemetry/disk-watch.ts'
 import { countedRequests, measureState } from '../telemetry/registry.ts'
 
 /** How long a stopping server may take to answer pending writes of other agents. */
@@ -60,6 +61,8 @@ export interface ServerParts {
   readonly datacenters: DatacenterDirectory
   /** The current settings. */
   readonly limits: () => Limits
+  /** Undefined without a data directory. */
+  readonly disk: DiskWatch | undefined
   readonly onFatal: (error: Error) => void
   readonly registryApi: (registry: Registry, replicator: Replicator | undefined) => ClassifiedHandler
   readonly tokens: AgentTokens

@@ -1,4 +1,5 @@
-import type { ApiReply, ApiRequest } from '../../../src/ports/request.ts'
+import { failure } from '../../../src/base/failure.ts'
+import { replyOf, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
 
 type Json = Record<string, unknown>
 
@@ -14,6 +15,9 @@ export class MemoryCatalog {
   refusal: string | undefined
   /** Names of services that are always refused. */
   readonly unwanted = new Set<string>()
+  /** Refuses services unless they come with the result of a registered check. */
+  isOverQuota = false
+  quotaRefusals = 0
 
   readonly handle = async ({ method, path, body }: ApiRequest): Promise<ApiReply> => {
     if (this.refusal !== undefined) return reply(500, this.refusal)
@@ -36,6 +40,13 @@ export class MemoryCatalog {
   #register(json: Json): ApiReply {
     const service = json['Service'] as Json | undefined
     if (service && this.unwanted.has(service['Service'] as string)) return reply(500, 'not wanted')
+    const hasResult = (json['Checks'] as Json[] | undefined)?.some(({ CheckID }) =>
+      this.checks.has(CheckID as string),
+    )
+    if (service && this.isOverQuota && !hasResult) {
+      this.quotaRefusals += 1
+      return replyOf(failure('limits.state-quota', { reason: 'full' }))
+    }
     if (!this.node && json['SkipNodeUpdate']) return reply(500, 'the node is not registered')
     this.writes.push({ path: '/v1/catalog/register', body: json })
     const { ID, Node, Address, TaggedAddresses, NodeMeta } = json

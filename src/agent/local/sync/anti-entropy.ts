@@ -175,7 +175,10 @@ export class AntiEntropy {
     if (reads) reportForeign(this.#parts.log, { local: local(), before, changes })
     const sent = withTokens(changes, this.#parts.tokens)
     if (reads) this.#denials.keepOnly(sent)
-    const outcome = await this.#send(reads ? sent : sent.filter((each) => !this.#denials.has(each)), known)
+    const outcome = await this.#send(
+      reads ? sent : sent.filter((each) => !this.#denials.has(each, known)),
+      known,
+    )
     return { ...outcome, answered: outcome.answered || reads }
   }
 
@@ -204,8 +207,9 @@ export class AntiEntropy {
   /** Returns why the change must be tried again soon. */
   async #apply(sent: SentChange, known: KnownContents): Promise<string | undefined> {
     const refusal = await this.#parts.catalog.apply(sent, known)
-    if (!refusal || refusal.isDenied) this.#denials.note(sent, refusal?.reason)
-    return refusal?.isDenied ? undefined : refusal?.reason
+    if (refusal && !refusal.isDenied && !refusal.isOverQuota) return refusal.reason
+    this.#denials.note(sent, refusal)
+    return undefined
   }
 
   #judge({ answered, refusal }: Outcome): void {

@@ -1,8 +1,9 @@
-/** Changes that the catalog rejects because their token lacks a permission. */
+/** Changes that the catalog rejects because their token lacks a permission, or because its quota is exceeded. */
 import type { Logger } from '../../../base/logger.ts'
 import type { CheckData } from '../../../state/records.ts'
-import type { CatalogChange } from './compare.ts'
+import type { CatalogChange, NodeContents } from './compare.ts'
 import { namesOf } from './foreign-changes.ts'
+import type { Refusal } from './node-catalog.ts'
 
 export interface ChangeTokens {
   forService(id: string): string
@@ -28,9 +29,8 @@ export function withTokens(changes: readonly CatalogChange[], tokens: ChangeToke
   })
 }
 
-interface Denial {
+interface Denial extends Refusal {
   readonly token: string
-  readonly reason: string
 }
 
 export class Denials {
@@ -48,21 +48,29 @@ export class Denials {
   }
 
   /** Whether the change was rejected with the same token, and there is no sign that its permissions have changed. */
-  has({ change, token }: SentChange): boolean {
-    return namesOf(change).some((name) => this.#denied.get(name)?.token === token)
+  has({ change, token }: SentChange, known: NodeContents): boolean {
+    // The quota lets the results of registered checks pass.
+    const hasResults = change.kind === 'register' && change.checks.some(({ id }) => known.checks.has(id))
+    return namesOf(change).some((name) => {
+      const denial = this.#denied.get(name)
+      return denial?.token === token && !(denial.isOverQuota && hasResults)
+    })
   }
 
-  /** `reason`: undefined if the catalog accepted the change. */
-  note({ change, token }: SentChange, reason: string | undefined): void {
-    const remedy = remedyFor(change)
+  /** `refusal`: undefined if the catalog accepted the change. */
+  note({ change, token }: SentChange, refusal: Refusal | undefined): void {
+    const remedy = refusal?.isOverQuota ? 'this agent sends it again later' : remedyFor(change)
     for (const name of namesOf(change)) {
       const before = this.#denied.get(name)
-      if (reason === undefined) {
+      if (refusal === undefined) {
         if (this.#denied.delete(name)) this.#log.info('the catalog accepts this now', { change: name })
-      } else if (before?.reason !== reason) {
-        this.#log.warn(`the catalog refuses this change; ${remedy}`, { change: name, reason })
+        continue
       }
-      if (reason !== undefined) this.#denied.set(name, { token, reason })
+      // The numbers in the message of the quota change all the time.
+      const isKnown = refusal.isOverQuota ? before?.isOverQuota : before?.reason === refusal.reason
+      if (!isKnown)
+        this.#log.warn(`the catalog refuses this change; ${remedy}`, { change: name, reason: refusal.reason })
+      this.#denied.set(name, { ...refusal, token })
     }
   }
 

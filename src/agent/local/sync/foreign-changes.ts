@@ -20,8 +20,10 @@ export function reportForeign(log: Logger, { local, before, changes }: Compariso
     change,
     names: namesOf(change).filter((name) => !own.has(name)),
   }))
-  const removed = foreign.filter(({ change }) => change.kind.startsWith('deregister'))
-  const corrected = before ? foreign.filter((each) => !removed.includes(each)) : []
+  const isRemoval = ({ change }: { readonly change: CatalogChange }): boolean =>
+    change.kind.startsWith('deregister')
+  const removed = foreign.filter(isRemoval)
+  const corrected = before ? foreign.filter((each) => !isRemoval(each)) : []
   const [gone, changed] = [removed, corrected].map((list) => list.flatMap(({ names }) => names))
   if (gone?.length) {
     log.info(

@@ -30,6 +30,8 @@ export interface Refusal {
   readonly reason: string
   /** The token lacks a permission, so it is pointless to try again soon. */
   readonly isDenied: boolean
+  /** The catalog has no room for more data, which is just as lasting. */
+  readonly isOverQuota: boolean
 }
 
 const replyMsMax = 10_000
@@ -72,7 +74,7 @@ export class NodeCatalog {
     const reply = await this.#ask('PUT', target, { body: this.#bodyOf(change), token })
     if (reply.status !== 200) {
       const isDenied = codeOf(reply)?.startsWith('access.') ?? false
-      return { reason: reply.body.toString(), isDenied }
+      return { reason: reply.body.toString(), isDenied, isOverQuota: codeOf(reply) === 'limits.state-quota' }
     }
     note(change, known)
     return undefined

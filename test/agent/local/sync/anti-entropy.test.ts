@@ -227,3 +227,20 @@ test.each([
 ])('with %i agents each one reads the catalog every %i minutes', (agents, minutes) => {
   expect(clusterScale(agents)).toBe(minutes)
 })
+
+test('services that the quota refuses wait for the next full comparison, and hold back no check result', async () => {
+  const { agent, catalog, clock } = await aWorld()
+  agent.start()
+  await agent.registerService(aService('web'), [aDefinition(ttl(600_000))], false)
+  catalog.isOverQuota = true
+  for (let at = 0; at < 100; at++) await agent.registerService(aService(`new-${at}`), [], false)
+  await agent.registerService(aService('web', { tags: ['more'] }), [], false)
+  expect(agent.denials().get('service new-0')).toContain('state quota exceeded')
+  agent.updateCheck('service:web', 'passing', '')
+  await agent.settled()
+  expect([catalog.checks.get('service:web')?.['Status'], catalog.quotaRefusals]).toEqual(['passing', 101])
+  catalog.isOverQuota = false
+  clock.advance(75_000)
+  await clock.advanceUntil(() => catalog.services.size === 101 && agent.denials().size === 0, 0)
+  await agent.stop()
+})
