@@ -58,6 +58,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The server {{ $labels.instance }} ends soon, because the registry needs more memory than it may use'
+      - alert: ProconsulAgentInTrouble
+        expr: rate(consul_agent_condition_seconds[5m]) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The agent {{ $labels.instance }} reports {{ $labels.code }}; "proconsul info" has the remedy'
       - alert: ProconsulDnsOutdated
         expr: consul_dns_unconfirmed > 60000
         for: 1m

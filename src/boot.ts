@@ -47,7 +47,6 @@ import type { TokenPurpose } from './ports/agent-tokens.ts'
 import type { EventFeed } from './ports/events.ts'
 import type { ApiHandler } from './ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from './ports/route.ts'
-import { logConditions } from './agent/process-conditions.ts'
 import { executeOrder } from './agent/programs/remote-exec.ts'
 import { describeSelf } from './agent/self.ts'
 import { taggedAddressesOf } from './agent/membership/tagged-addresses.ts'
@@ -57,8 +56,7 @@ import { ServerDirectory } from './agent/membership/server-directory.ts'
 import type { RunningServer } from './agent/server/server.ts'
 import { systemClock as clock } from './agent/system-clock.ts'
 import { measureEvents, measureMembers } from './agent/telemetry/members.ts'
-import { DiskWatch, watchDisk } from './agent/telemetry/disk-watch.ts'
-import { watchHeapLimit } from './agent/telemetry/heap-limit.ts'
+import { watchResources, type Resources } from './agent/telemetry/resources.ts'
 import { startTelemetry } from './agent/telemetry/start.ts'
 import type { Telemetry } from './agent/telemetry/telemetry.ts'
 import { formatTag } from './agent/membership/tags.ts'
@@ -110,7 +108,7 @@ export const startAgent: StartAgent = async (config, log, reload) => {
 }
 
 /** What the parts of an agent have in common. */
-export interface Foundation {
+export interface Foundation extends Resources {
   readonly config: AgentConfig
   readonly nodeId: string
   readonly clock: Clock
@@ -131,7 +129,6 @@ export interface Foundation {
   readonly tokens: OwnTokens
   /** Observations of trial mode; undefined if it is disabled. */
   readonly usage: Usage | undefined
-  readonly disk: DiskWatch | undefined
   /** Stops the agent after a fatal error. */
   readonly fail: (error: Error) => void
 }
@@ -147,8 +144,8 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
   const nodeId = config.nodeId ?? crypto.randomUUID()
   const { ended, fail } = followEnd(log)
   const { telemetry, stop: stopTelemetry } = startTelemetry(clock, config.telemetry)
-  endings.push(stopTelemetry, logConditions({ clock, log }))
-  const disk = config.server ? watchLimits(config, { metrics: telemetry, log }, endings) : undefined
+  endings.push(stopTelemetry)
+  const resources = watchResources(config, { clock, log, metrics: telemetry }, endings)
   const certificates = openCertificates({ config, log, metrics: telemetry }, endings)
   const secured = await openLink({ config, nodeId, certificates, log }, endings)
   const { datacenter } = config
@@ -158,7 +155,7 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
   const limits = (): Limits => current.config.limits
   const tokens = await OwnTokens.open(config, log.child({ area: 'acl' }))
   const usage = observeTokens(config, log.child({ area: 'acl' }))
-  const reached = { ...secured, ...directories, certificates, limits, tokens, usage, disk, fail }
+  const reached = { ...secured, ...directories, ...resources, certificates, limits, tokens, usage, fail }
   const shared = { config, nodeId, clock, random, log, metrics: telemetry, ...reached }
   const { server, registry, access } = await openRegistry(shared, endings)
   const pools = await openGossip(shared, server, endings)
@@ -210,19 +207,6 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
     leave: () => departure.leaveOnSignal().then(() => endings.run()),
     isLeaving: () => departure.hasBegun,
   }
-}
-
-/** The quota of a server follows its memory and its disk. */
-function watchLimits(
-  { dataDir }: AgentConfig,
-  { metrics, log }: Pick<Foundation, 'metrics' | 'log'>,
-  endings: Endings,
-): DiskWatch | undefined {
-  endings.push(watchHeapLimit(metrics, log))
-  if (dataDir === undefined) return undefined
-  const disk = new DiskWatch(dataDir, log)
-  endings.push(watchDisk(disk, { clock, metrics }))
-  return disk
 }
 
 /** Creates handlers for this agent's own requests, and for callers without a token. */

@@ -36,7 +36,14 @@ export interface Member {
 export interface Self {
   Config: { Datacenter: string; NodeName: string; Revision: string; Version: string; Server: boolean }
   DebugConfig?: { UIConfig?: { DashboardURLTemplates?: Record<string, string> } }
-  Stats: { raft?: Record<string, string>; tls?: Record<string, string>; disk?: Record<string, string> }
+  Stats: { raft?: Record<string, string>; tls?: Record<string, string>; conditions?: Record<string, string> }
+}
+
+/** A row of `/v1/internal/conditions`. */
+export interface ServerCondition {
+  Node: string
+  Code: string
+  Message: string
 }
 
 /** A member of `/v1/agent/services`. */

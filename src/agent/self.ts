@@ -17,13 +17,14 @@ interface SelfSources {
   readonly local: LocalServices
   readonly server: RunningServer | undefined
   readonly certificates: Certificates
+  readonly conditions: StatsSources['conditions']
   readonly disk: StatsSources['disk']
 }
 
 type Picture = Omit<AgentSelf, 'leave' | 'reload'>
 
 export function describeSelf(sources: SelfSources): Picture {
-  const { current, nodeId, pools, local, server, certificates, disk } = sources
+  const { current, nodeId, pools, server } = sources
   const { config } = current
   return {
     nodeName: config.nodeName,
@@ -39,7 +40,7 @@ export function describeSelf(sources: SelfSources): Picture {
     },
     coordinate: () => (config.coordinates ? pools.lan.coordinate() : undefined),
     stats: () =>
-      statsOf({ config, pools, raft: server && (() => statusOf(server)), local, certificates, disk }),
+      statsOf({ ...sources, config, raft: server && (() => statusOf(server)), quota: server?.quota }),
   }
 }
 

@@ -3,6 +3,8 @@ import type { RaftStatus } from '../raft/index.ts'
 import type { AgentConfig } from './config/config.ts'
 import type { LocalAgent } from '../ports/local-services.ts'
 import type { Pools } from './membership/pools.ts'
+import type { QuotaReport, StateQuota } from './server/quota/state-quota.ts'
+import type { Conditions } from './telemetry/conditions.ts'
 import type { DiskWatch } from './telemetry/disk-watch.ts'
 import type { Certificates } from './tls/certificates.ts'
 import { version } from './version.ts'
@@ -20,20 +22,25 @@ export interface StatsSources {
   readonly certificates: Pick<Certificates, 'expiresMs' | 'warnings'>
   /** Of a server's data directory. */
   readonly disk: Pick<DiskWatch, 'freeBytes' | 'warning'> | undefined
+  readonly quota: Pick<StateQuota, 'report'> | undefined
+  readonly conditions: Pick<Conditions, 'current'>
 }
 
 export function statsOf(sources: StatsSources): Readonly<Record<string, Section>> {
-  const { config, pools, raft, local, certificates, disk } = sources
+  const { config, pools, raft, local, certificates, disk, quota } = sources
+  const conditions = sources.conditions.current().map(({ code, message }) => [code, message] as const)
   const status = raft?.()
   return {
     agent: agentSection(local),
     build: { version },
+    ...(conditions.length > 0 && { conditions: Object.fromEntries(conditions) }),
     consul: {
       server: String(config.server),
       known_servers: String(pools.lan.members().filter(({ tags }) => tags['role'] === 'consul').length),
       ...(status && { leader: String(status.role === 'leader'), leader_addr: status.leaderAddress ?? '' }),
     },
     ...(disk?.freeBytes !== undefined && { disk: diskSection(disk) }),
+    ...(quota && { quota: quotaSection(quota.report()) }),
     ...(status && { raft: raftSection(status) }),
     runtime: {
       arch: process.arch,
@@ -47,7 +54,10 @@ export function statsOf(sources: StatsSources): Readonly<Record<string, Section>
   }
 }
 
-/** The web page shows the warning, like that about certificates. */
+function quotaSection({ usedBytes, bytes }: QuotaReport): Section {
+  return { used_bytes: String(usedBytes), limit_bytes: Number.isFinite(bytes) ? String(bytes) : 'none' }
+}
+
 function diskSection({ freeBytes, warning }: NonNullable<StatsSources['disk']>): Section {
   return { free_bytes: String(freeBytes), ...(warning !== undefined && { warning }) }
 }

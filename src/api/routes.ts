@@ -19,6 +19,7 @@ import * as self from './v1/agent-self.ts'
 import * as services from './v1/agent-services.ts'
 import * as catalog from './v1/catalog.ts'
 import * as cluster from './v1/cluster.ts'
+import { listConditions } from './v1/conditions.ts'
 import * as coordinates from './v1/coordinates.ts'
 import * as events from './v1/events.ts'
 import * as health from './v1/health.ts'
@@ -204,6 +205,12 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
   get('/v1/internal/raft/timeline', cluster.readTimeline, {
     needsNoState: true,
+    scope: 'cluster',
+    permission: operatorRead,
+  }),
+  get('/v1/internal/conditions', listConditions, {
+    needsNoState: true,
+    isRateExempt: true,
     scope: 'cluster',
     permission: operatorRead,
   }),

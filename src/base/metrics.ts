@@ -152,6 +152,11 @@ export const metricTable = {
     help: 'For how long no server could be reached and DNS has answered with the last known data; 0 while connected',
   },
 
+  'agent.conditions': {
+    kind: 'gauge',
+    help: 'Things that are wrong with this agent now; `proconsul info` names them',
+  },
+  'agent.condition_seconds': { kind: 'counter', help: 'Time that each condition has lasted; by code' },
   'agent.tls.cert.expiry': {
     kind: 'gauge',
     help: 'Seconds until the first certificate of this agent or its authority expires; negative afterwards',

@@ -4,6 +4,7 @@ import type { KeyReport, KeyTask } from '../base/rules/gossip-key.ts'
 import type { Command, CommandResult } from '../state/commands/command.ts'
 import type { StateReader } from '../state/reader.ts'
 import type { NodeCoordinate, SessionRecord } from '../state/records.ts'
+import type { NodeCondition } from './conditions.ts'
 import type { UserEvent } from './events.ts'
 import type { GroupOperator, RaftView, TimelineEntry } from './operator.ts'
 import type { ApiReply, ApiRequest } from './request.ts'
@@ -61,6 +62,8 @@ export interface Registry {
    */
   hashOf(text: string): string
   raft(): RaftView
+  /** What is wrong with this server now. */
+  conditions(): readonly NodeCondition[]
   /** The events of the Raft group in the last hour, as this server saw them. Oldest first. */
   timeline(): readonly TimelineEntry[]
   /** Returns the whole current state. */

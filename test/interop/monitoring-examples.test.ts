@@ -59,6 +59,14 @@ const cases = [
     ],
     fires: ['ProconsulNoLeader', 'ProconsulNoFailureTolerance', 'ProconsulBackupTooOld'],
   },
+  {
+    name: 'a full disk',
+    series: [
+      { series: `consul_agent_condition_seconds{${labels}, code="disk-full"}`, values: '0+60x300' },
+      ...backups('0+60x300'),
+    ],
+    fires: ['ProconsulAgentInTrouble'],
+  },
   { name: 'no backup at all', series: [], fires: ['ProconsulBackupMissing'] },
 ]
 

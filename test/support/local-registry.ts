@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import type { NodeCondition } from '../../src/ports/conditions.ts'
 import type { UserEvent } from '../../src/ports/events.ts'
 import type { GroupHealth, GroupOperator, RaftView, TimelineEntry } from '../../src/ports/operator.ts'
 import type { Consistency, KeyedPool, Registry, StateSnapshot } from '../../src/ports/registry.ts'
@@ -78,10 +79,14 @@ export class LocalRegistry implements Registry {
     return this.pools
   }
 
-  hasCaughtUp = true
-
   isCaughtUp(): boolean {
-    return this.hasCaughtUp
+    return true
+  }
+
+  currentConditions: readonly NodeCondition[] = []
+
+  conditions(): readonly NodeCondition[] {
+    return this.currentConditions
   }
 
   readBarrier(mode: Consistency): Promise<void> | undefined {

@@ -14,7 +14,7 @@ import { timeline } from './timeline.js'
 import { troubles } from './troubles.js'
 
 /**
- * @import { Cluster, Happening, LocalService, Self, ServiceSummary } from '../answers.d.ts'
+ * @import { Cluster, Happening, LocalService, Self, ServerCondition, ServiceSummary } from '../answers.d.ts'
  * @import { Cause, Resident } from '../catalog/causes.js'
  * @import { Counts } from '../parts/counts.js'
  * @import { Child } from '../parts/dom.js'
@@ -40,13 +40,17 @@ export function overview(page, cluster) {
   const summaries = new Live('/v1/internal/ui/services', page)
   /** @type {Live<Happening[]>} */
   const history = new Live('/v1/internal/raft/timeline', page, 2_000)
+  /** @type {Live<ServerCondition[]>} */
+  const ofServers = new Live('/v1/internal/conditions', page, 2_000)
   const chronicle = new Chronicle(page.redraw)
   const steady = new SteadyRows(page.redraw)
   return {
     title: say('overview'),
     draw() {
+      const warnings = warningsOf(self.value, Object.values(local.value ?? {}), ofServers.value ?? [])
+      // They may tell why the rest is missing.
       if (!(cluster.known || cluster.isDenied) || !everyone.known || !summaries.known)
-        return [h('p.empty', say('loading'))]
+        return [warnings, h('p.empty', say('loading'))]
       const nodes = everyone.value
       if (nodes.length === 0 && cluster.isDenied) return nothingToSee
       const services = summaries.value ?? []
@@ -55,8 +59,8 @@ export function overview(page, cluster) {
       chronicle.observe(conditionsOf(servers, nodes, causes))
       const term = otherDatacenter() === '' && self.value?.Stats.raft?.['term']
       return [
-        headline(servers, causes),
-        warningsOf(self.value, Object.values(local.value ?? {})),
+        headline(servers, causes, new Set(ofServers.value?.map(({ Node }) => Node)).size),
+        warnings,
         tiles({ nodes, services, causes }),
         h(
           'div.columns',
@@ -73,13 +77,23 @@ export function overview(page, cluster) {
   }
 }
 
-/** Of the agent that shows the page. @param {Self | undefined} self @param {readonly LocalService[]} services */
-function warningsOf(self, services) {
+/**
+ * Of the agent that shows the page, and of the servers.
+ *
+ * @param {Self | undefined} self
+ * @param {readonly LocalService[]} services
+ * @param {readonly ServerCondition[]} ofServers
+ */
+function warningsOf(self, services, ofServers) {
   const node = self?.Config.NodeName
-  const { tls, disk } = self?.Stats ?? {}
+  const { tls, conditions = {} } = self?.Stats ?? {}
+  const messages = [
+    ...[tls?.['warning'], ...Object.values(conditions)].map((Message) => ({ Node: node, Message })),
+    ...ofServers.filter(({ Node }) => Node !== node || otherDatacenter() !== ''),
+  ]
   const warnings = [
-    ...[tls, disk].map(
-      (stats) => stats?.['warning'] && sentence('isNow', { name: node, state: verbatim(stats['warning']) }),
+    ...messages.map(
+      ({ Node: name, Message }) => Message && sentence('isNow', { name, state: verbatim(Message) }),
     ),
     ...services.map(
       ({ ID, SyncError: reason }) => reason && sentence('cannotUpdate', { node, service: ID, reason }),
@@ -93,15 +107,12 @@ const nothingToSee = [
   h('p.empty', sentence('logInToSee', { link: h('a', { href: viewLink('access') }, say('logIn')) })),
 ]
 
-/** @param {readonly Server[]} servers @param {readonly Cause[]} causes */
-function headline(servers, causes) {
+/** @param {readonly Server[]} servers @param {readonly Cause[]} causes @param {number} troubled servers with a condition */
+function headline(servers, causes, troubled) {
   const { bad, hope } = outlook(servers)
-  const status = bad ? 'critical' : (causes[0]?.status ?? 'passing')
-  return h(
-    'header.headline',
-    h('h1', { tabindex: -1 }, mark(status), h('span', bad || inNeed(causes))),
-    h('p', hope),
-  )
+  const status = bad ? 'critical' : (causes[0]?.status ?? (troubled > 0 ? 'warning' : 'passing'))
+  const title = bad || (troubled > 0 ? say('serversInTrouble', { count: troubled }) : inNeed(causes))
+  return h('header.headline', h('h1', { tabindex: -1 }, mark(status), h('span', title)), h('p', hope))
 }
 
 /** Names what needs attention if it is only one thing. @param {readonly Cause[]} causes */

@@ -96,6 +96,7 @@ export const texts = {
   tooFewServers: '{count} of {all} servers are up, but {majority} are needed to elect one.',
   electing: 'The servers are electing one.',
   serversDown: { one: 'A server is down', other: '{count} servers are down' },
+  serversInTrouble: { one: 'A server is in trouble', other: '{count} servers are in trouble' },
   onlyOneServer: 'There is only one server. With three, the cluster tolerates the loss of one.',
   noMoreFailures: 'The cluster cannot tolerate another failure.',
   moreFailures: {

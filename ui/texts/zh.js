@@ -89,6 +89,7 @@ export const texts = {
   tooFewServers: '{all} 台服务器中只有 {count} 台在线，至少需要 {majority} 台才能选出领导者。',
   electing: '服务器正在选举领导者。',
   serversDown: '{count} 台服务器离线',
+  serversInTrouble: '{count} 台服务器状态异常',
   onlyOneServer: '只有一台服务器。部署三台服务器时，集群可以容忍一台发生故障。',
   noMoreFailures: '集群无法再承受新的故障。',
   moreFailures: '再有 {count} 台发生故障，集群仍可正常工作。',

@@ -17,6 +17,7 @@ import {
 import { withTimeout } from '../client/with-timeout.ts'
 import type { AgentLink } from '../link/index.ts'
 import type { Pools } from '../membership/pools.ts'
+import type { NodeCondition } from '../../ports/conditions.ts'
 import type { UserEvent } from '../../ports/events.ts'
 import type { GroupOperator, RaftView, TimelineEntry } from '../../ports/operator.ts'
 import type { Consistency, KeyedPool, Registry, StateSnapshot } from '../../ports/registry.ts'
@@ -25,6 +26,7 @@ import type { ClassifiedRequest } from '../../ports/route.ts'
 import type { DatacenterDirectory } from '../membership/datacenter-directory.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import type { ServerDirectory } from '../membership/server-directory.ts'
+import type { Conditions } from '../telemetry/conditions.ts'
 import { writeTimes } from '../telemetry/registry.ts'
 import { fireEvent } from '../membership/user-events.ts'
 import { CoordinateBatches } from './leader/coordinate-batches.ts'
@@ -59,6 +61,7 @@ interface RegistryParts extends StateQuotaParts {
   readonly clock: Clock
   readonly metrics: Metrics
   readonly timeline: Timeline
+  readonly conditions: Pick<Conditions, 'current'>
   readonly sessions: SessionKeeper
   readonly levels: FormatLevels
   readonly classify: (request: ApiRequest) => ClassifiedRequest
@@ -67,6 +70,7 @@ interface RegistryParts extends StateQuotaParts {
 interface RegistrySettings {
   /** How long a read waits for a leader (`rpc_hold_timeout`). */
   readonly holdMs: number
+  readonly nodeName: string
 }
 
 export class ServerRegistry implements Registry {
@@ -76,6 +80,7 @@ export class ServerRegistry implements Registry {
   readonly quota: StateQuota
   readonly #parts: RegistryParts
   readonly #holdMs: number
+  readonly #nodeName: string
   readonly #proposed: Meter
   readonly #commitTime: Meter
   readonly #written: ReturnType<typeof writeTimes>
@@ -92,6 +97,7 @@ export class ServerRegistry implements Registry {
     this.quota = new StateQuota(parts)
     this.datacenter = parts.datacenters.here
     this.#holdMs = settings.holdMs
+    this.#nodeName = settings.nodeName
     this.#proposed = parts.metrics.meter('raft.apply')
     this.#commitTime = parts.metrics.meter('raft.commitTime')
     this.#written = writeTimes(parts.metrics)
@@ -241,6 +247,10 @@ export class ServerRegistry implements Registry {
     const restored = raft.restoreSnapshot(adopt(content, adoption, this.quota))
     this.#restored = restored.catch(() => {})
     return restored
+  }
+
+  conditions(): readonly NodeCondition[] {
+    return this.#parts.conditions.current().map((condition) => ({ ...condition, node: this.#nodeName }))
   }
 
   timeline(): readonly TimelineEntry[] {

@@ -37,13 +37,15 @@ import { warnOfIgnoredTokens } from './leader/ignored-tokens.ts'
 import { LeaderDuties, type LeaderParts } from './leader/leader.ts'
 import { gatherNeighbours } from './neighbours.ts'
 import { measureGroup, measureRaft } from './raft-group/raft-metrics.ts'
+import type { StateQuota } from './quota/state-quota.ts'
 import { Reachability } from './reachability.ts'
 import { warnOfLeaderLoss } from './raft-group/leader-loss.ts'
 import { ServerRegistry } from './registry.ts'
 import { withinRates } from './request-rates.ts'
-import { untilCaughtUp } from './until-caught-up.ts'
+import { catchUpConditions, untilCaughtUp } from './until-caught-up.ts'
 import { SessionKeeper } from './leader/session-keeper.ts'
 import { Timeline } from './raft-group/timeline.ts'
+import type { Conditions } from '../telemetry/conditions.ts'
 import type { DiskWatch } from '../telemetry/disk-watch.ts'
 import { countedRequests, measureState } from '../telemetry/registry.ts'
 
@@ -63,6 +65,7 @@ export interface ServerParts {
   readonly limits: () => Limits
   /** Undefined without a data directory. */
   readonly disk: DiskWatch | undefined
+  readonly conditions: Conditions
   readonly onFatal: (error: Error) => void
   readonly registryApi: (registry: Registry, replicator: Replicator | undefined) => ClassifiedHandler
   readonly tokens: AgentTokens
@@ -82,6 +85,7 @@ export interface ServerSettings {
 export interface RunningServer {
   readonly raft: RaftServer
   readonly registry: Registry
+  readonly quota: Pick<StateQuota, 'report'>
   readonly handler: ClassifiedHandler
   /** ID of the cluster whose data this server stores; undefined for a new one. */
   clusterId(): string | undefined
@@ -101,6 +105,7 @@ export interface RunningServer {
 export async function startServer(parts: ServerParts, settings: ServerSettings): Promise<RunningServer> {
   const { clock, metrics, link, credentials, servers } = parts
   const { config, nodeId, holdMs } = settings
+  const { datacenter, nodeName } = config
   const log = parts.log.child({ area: 'server' })
   const grpc = new GrpcServer(streamOptions)
   const state = new StateStore()
@@ -109,19 +114,14 @@ export async function startServer(parts: ServerParts, settings: ServerSettings):
   const group = { raft, state, servers, clock, log }
   const levels = new FormatLevels(group)
   const autopilot = new Autopilot({ ...group, levels }, config.autopilot)
-  const probes = new AgentLink({
-    log: log.child({ area: 'link' }),
-    datacenter: config.datacenter,
-    credentials,
-  })
+  const probes = new AgentLink({ log: log.child({ area: 'link' }), datacenter, credentials })
   const router = new DatacenterRouter({ ...parts, reachability: new Reachability({ link, probes, clock }) })
   const sessions = new SessionKeeper(group)
   const registry = new ServerRegistry(
     { ...parts, ...group, nodeId, levels, router, operator: autopilot, timeline, sessions },
-    { holdMs },
+    { holdMs, nodeName },
   )
-  measureGroup(autopilot, { raft, metrics })
-  measureState(metrics, state, sessions)
+  observe(parts, { raft, registry, autopilot, sessions })
   const replicator = replicatorOf({ ...parts, log, registry }, config)
   const api = parts.registryApi(registry, replicator)
   const handler = router.around(limitedHandler({ ...parts, log, raft, api }, holdMs))
@@ -156,6 +156,7 @@ export async function startServer(parts: ServerParts, settings: ServerSettings):
   return {
     raft,
     registry,
+    quota: registry.quota,
     handler,
     stop,
     clusterId: () => state.metadata('cluster-id'),
@@ -167,6 +168,21 @@ export async function startServer(parts: ServerParts, settings: ServerSettings):
       ending.push(publishCluster(state, pools), levels.follow(), ...takeUpDuties(dutyParts, pools, config))
     },
   }
+}
+
+/** Reports the metrics and conditions of a server. */
+function observe(
+  { metrics, conditions }: ServerParts,
+  {
+    raft,
+    registry,
+    autopilot,
+    sessions,
+  }: Pick<DutyParts, 'raft' | 'autopilot' | 'sessions'> & { readonly registry: ServerRegistry },
+): void {
+  measureGroup(autopilot, { raft, metrics })
+  measureState(metrics, registry.state, sessions)
+  conditions.add(() => [...raft.conditions(), ...catchUpConditions(raft), ...registry.quota.conditions()])
 }
 
 function openPort(

@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
+import type { Condition } from '../../ports/conditions.ts'
 import { type ApiReply, hadNoEffect, replyOf } from '../../ports/request.ts'
 import {
   type ClassifiedHandler,
@@ -51,6 +52,12 @@ export function untilCaughtUp(here: ClassifiedHandler, parts: Parts, holdMs: num
     if (request.headers[forwardedHeader]) return Promise.resolve(replyOf(failure('raft.no-leader')))
     return readElsewhere(request)
   }
+}
+
+export function catchUpConditions(raft: Pick<RaftServer, 'isCaughtUp'>): readonly Condition[] {
+  const message =
+    'this server has not received the state from a leader yet, so it forwards reads to other servers'
+  return raft.isCaughtUp() ? [] : [{ code: 'catching-up', message }]
 }
 
 /** Their addresses, the leader first. A server announces the ID of the cluster once its state has it. */

@@ -22,7 +22,7 @@ test('a restore that is sent again waits for the first one, whose sender was los
     },
   }
   const parts = { raft, clock, metrics: silentMetrics, state: new StateStore(), datacenters: { here: 'dc1' } }
-  const registry = new ServerRegistry(parts as unknown as Parts, { holdMs: 7_000 })
+  const registry = new ServerRegistry(parts as unknown as Parts, { holdMs: 7_000, nodeName: 's1' })
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
   const first = registry.restore(nothing())
