@@ -38,7 +38,7 @@ services:
     command: >-
       agent -ui -client=0.0.0.0
       -retry-join=consul-1 -retry-join=consul-2 -retry-join=consul-3
-    # A restart keeps its services in the catalog. To remove it for good, run `proconsul leave` in the container.
+    # A restart keeps its services in the catalog. To remove it for good, stop it and use `proconsul force-leave`.
     stop_signal: SIGUSR2
     volumes: ['client:/consul/data']
     ports: ['127.0.0.1:${PROCONSUL_PORT:-8500}:8500']

@@ -31,7 +31,7 @@ services:
     <<: *agent
     hostname: '{{.Node.Hostname}}'
     command: [agent, -client=0.0.0.0, -retry-join=tasks.server]
-    # An update keeps its services in the catalog. To remove a node for good, run `proconsul leave` in its container.
+    # An update keeps its services in the catalog. To remove a node for good, drain it and use `proconsul force-leave`.
     stop_signal: SIGUSR2
     deploy:
       mode: global
