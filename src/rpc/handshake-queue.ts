@@ -3,6 +3,8 @@
  * thousands of them in one turn would delay Raft's heartbeats until the followers elect another leader.
  */
 import type { Socket } from 'node:net'
+import { paceClose } from './paced-close.ts'
+import { rawSocketOf } from './refusals.ts'
 
 export interface HandshakeLimits {
   /** Handshakes in progress. Their peers may all answer at the same moment, so this bounds the work of one turn. */
@@ -59,12 +61,17 @@ export class HandshakeQueue {
     this.#schedule()
   }
 
-  /** The handshake on this socket has succeeded. `serve` runs in a turn of its own, unless the socket closes first. */
+  /**
+   * The handshake on this socket has succeeded. `serve` runs in a turn of its own, unless the socket closes first.
+   * `socket` is the one that was added, or the TLS socket on top of it.
+   */
   finish(socket: Socket, serve: () => void): void {
-    clearTimeout(this.#active.get(socket))
-    this.#overdue.delete(socket)
+    const raw = rawSocketOf(socket)
+    clearTimeout(this.#active.get(raw))
+    this.#overdue.delete(raw)
+    paceClose(socket)
     this.#urgent.push(() => {
-      this.#release(socket)
+      this.#release(raw)
       if (!socket.destroyed) serve()
     })
     this.#schedule()

@@ -10,7 +10,7 @@ import type { Logger } from '../base/logger.ts'
 import { fingerprintOf, poolOf, type PoolName } from './agent-name.ts'
 import { newcomer, type Credentials } from './credentials.ts'
 import type { HandshakeQueue } from './handshake-queue.ts'
-import { causeOf, clientOf, rawSocketOf, Refusals } from './refusals.ts'
+import { causeOf, clientOf, Refusals } from './refusals.ts'
 
 interface GateParts {
   readonly credentials: Credentials
@@ -189,7 +189,7 @@ export class TlsGate {
 
   /** Setting up HTTP/2 and gRPC costs as much as the handshake, so it is paced too. */
   #inTurn(socket: Socket, admit: (socket: Socket) => void): void {
-    this.#parts.handshakes.finish(rawSocketOf(socket), () => socket.destroyed || admit(socket))
+    this.#parts.handshakes.finish(socket, () => admit(socket))
   }
 
   #refuse(socket: Socket, reason: string): void {

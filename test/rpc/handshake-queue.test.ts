@@ -85,3 +85,15 @@ test('beyond the limit, the connections that have waited longest are closed', ()
     false,
   ])
 })
+
+test('connections that end together are released over several turns, and all of them in the end', async () => {
+  const { queue } = aQueue({})
+  let closed = 0
+  const sockets = Array.from({ length: 500 }, () => new Socket().on('close', () => (closed += 1)))
+  for (const socket of sockets) queue.finish(socket, () => {})
+  for (const socket of sockets) socket.destroy()
+  expect(sockets.every(({ destroyed }) => destroyed)).toBe(true)
+  await nextTurn()
+  expect(closed).toBeLessThan(100)
+  await eventually('all are released', () => closed === 500)
+})

@@ -47,11 +47,10 @@ export class TlsFront {
     this.#admit = (socket) => {
       socket.allowHalfOpen = true
       socket.on('error', () => {})
-      const raw = rawSocketOf(socket)
-      const refusal = this.#refused.get(raw)
-      this.#handshakes.finish(raw, () => {
+      const refusal = this.#refused.get(rawSocketOf(socket))
+      this.#handshakes.finish(socket, () => {
         if (refusal) closeWith(socket.resume(), refusal.status, refusal.text)
-        else if (!socket.destroyed) for (const take of takers) take.call(server, socket)
+        else for (const take of takers) take.call(server, socket)
       })
     }
     server.removeAllListeners('connection')

@@ -1,0 +1,29 @@
+/**
+ * Releasing a TLS connection and its streams takes about 0.2 ms. Thousands end in the same turn when a proxy in front of
+ * them restarts, which would delay Raft's heartbeats as a storm of handshakes does.
+ */
+import type { Socket } from 'node:net'
+
+const stepsPerTurn = 32
+
+const waiting: (() => void)[] = []
+let stepsInTurn = 0
+
+/** The socket counts as destroyed at once, but is released, and emits `close`, a few turns later if many others do too. */
+export function paceClose(socket: Socket): void {
+  const [final, destroy] = [socket._final.bind(socket), socket._destroy.bind(socket)]
+  socket._final = (done) => pace(() => (socket.destroyed ? done() : final(done)))
+  socket._destroy = (error, done) => pace(() => destroy(error, done))
+}
+
+function pace(step: () => void): void {
+  if (stepsInTurn === 0) setImmediate(nextTurn)
+  if (stepsInTurn >= stepsPerTurn) return void waiting.push(step)
+  stepsInTurn += 1
+  step()
+}
+
+function nextTurn(): void {
+  stepsInTurn = 0
+  for (const step of waiting.splice(0, stepsPerTurn)) pace(step)
+}
