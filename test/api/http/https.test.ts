@@ -4,10 +4,11 @@ import { connect as connectPlain, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls'
-import { afterAll, afterEach, expect, test } from 'vitest'
+import { afterAll, afterEach, expect, test, vi } from 'vitest'
 import { startListener, type Listener } from '../../../src/api/index.ts'
 import { ApiClient } from '../../../src/api/client/client.ts'
 import { ClientConnections } from '../../../src/base/net/client-connections.ts'
+import { descriptors } from '../../../src/base/files/descriptors.ts'
 import { silentLogger, type Fields } from '../../../src/base/logger.ts'
 import type { TlsSettings, TlsSource } from '../../../src/ports/tls.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -103,6 +104,14 @@ test('clients are served over TLS', async () => {
   const served = await serve(new ChangingSource(settingsWith(own)))
   expect(await statusFor(clientOf(served))).toBe(200)
   await expect(statusFor(clientOf(served, { ca: stranger.pem }))).rejects.toThrow(/certificate/)
+})
+
+test('a client for which there is no descriptor to spare learns the reason after its handshake', async () => {
+  const served = await serve(new ChangingSource(settingsWith(own)))
+  const short = vi.spyOn(descriptors, 'admit').mockImplementation((_, kind) => kind === 'refusal')
+  endings.push(() => short.mockRestore())
+  const { status, body } = await clientOf(served).request('GET', '/v1/status/leader')
+  expect([status, body.toString()]).toEqual([503, expect.stringContaining('file descriptors')])
 })
 
 test('with verifyIncoming, only clients with a valid certificate of the authority are served', async () => {
