@@ -33,13 +33,7 @@ export class Sandbox {
   /** Returns whether all tests in these files pass. */
   testsPass(...files: readonly string[]): Promise<boolean> {
     return this.#run(
-      [
-        'node_modules/vitest/vitest.mjs',
-        'run',
-        '--bail=1',
-        '--testTimeout=60000',
-        ...files,
-      ],
+      ['node_modules/vitest/vitest.mjs', 'run', '--bail=1', '--testTimeout=60000', ...files],
       testsMsMax,
     )
   }
