@@ -53,6 +53,7 @@ import { Tables } from './tables/tables.ts'
 import { emptyIndex } from './tables/tombstones.ts'
 import * as topics from './topics.ts'
 import { transact, tryOperations } from './commands/transaction.ts'
+import { crowdingOf } from './usage/crowding.ts'
 import { growthOf, sweepStepsMax } from './usage/growth.ts'
 import { Watchers } from './watchers.ts'
 
@@ -198,9 +199,12 @@ export class StateStore implements StateReader {
     return this.#tables.usage()
   }
 
-  /** See `growthOf`. */
   growth(command: Command, roomBytes = 0): number {
     return growthOf(this.#tables, command, roomBytes)
+  }
+
+  crowding(command: Command): string | undefined {
+    return crowdingOf(this.#tables.catalog, command)
   }
 
   /** Frees some of the keys that large deletes have left in memory. No answer changes. */

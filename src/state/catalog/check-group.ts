@@ -15,6 +15,10 @@ export function listOf(group: CheckGroup = empty): readonly CheckRecord[] {
   return group instanceof OrderedMap ? group.valuesArray() : group
 }
 
+export function sizeOf(group: CheckGroup = empty): number {
+  return group instanceof OrderedMap ? group.size : group.length
+}
+
 /** Adds or replaces the check. The result takes the place of `group`. */
 export function withCheck(check: CheckRecord, group: CheckGroup = empty): CheckGroup {
   if (group instanceof OrderedMap) {

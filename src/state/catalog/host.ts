@@ -4,7 +4,7 @@ import type { NodeWithChecks, NodeWithServices, Topic } from '../reader.ts'
 import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '../records.ts'
 import { nodeChecksTopic, nodeTopic } from '../topics.ts'
 import { checkBytes, inheritedBytes, serviceBytes, type ByteCount } from '../usage/footprint.ts'
-import { listOf, withCheck, withoutCheck, type CheckGroup } from './check-group.ts'
+import { listOf, sizeOf, withCheck, withoutCheck, type CheckGroup } from './check-group.ts'
 
 export function storedCheckBytes(check: CheckRecord): number {
   return checkBytes(check) + inheritedBytes(check.node, check.serviceName, check.serviceTags)
@@ -143,6 +143,15 @@ export class Host {
 
   instance(id: string): Instance | undefined {
     return this.#instances.get(id)
+  }
+
+  get serviceCount(): number {
+    return this.#instances.size
+  }
+
+  /** Checks that belong to no service. */
+  get nodeCheckCount(): number {
+    return sizeOf(this.#checksByService.get(''))
   }
 
   services(): ServiceRecord[] {

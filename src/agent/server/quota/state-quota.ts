@@ -141,6 +141,8 @@ export class StateQuota {
   /** Returns the growth, or throws if it is not allowed. */
   #judge(command: Command): number {
     const { state, raft } = this.#parts
+    const crowding = state.crowding(command)
+    if (crowding !== undefined) throw failure('api.too-large', { reason: crowding })
     const known = this.#quota ?? this.#refresh()
     const room = this.#room(known) - this.#pendingBytes
     const bytes = Math.max(0, state.growth(command, room))

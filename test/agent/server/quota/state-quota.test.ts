@@ -309,6 +309,27 @@ test.each<[string, Command]>([
   await expect(leader.start().write(command)).rejects.toMatchObject({ code: 'api.too-large' })
 })
 
+test('a node takes no more services or checks of its own once their product is too large', async () => {
+  const leader = new Leader().start()
+  for (let at = 1; at < 512; at++) leader.log.register({ service: aService({ id: `more-${at}` }) })
+  const checks = Array.from({ length: 511 }, (_, at) => aCheck({ id: `${at}` }))
+  await leader.write(register({ checks }))
+  const service = aService({ id: 'new' })
+  await expect(leader.write(register({ service }))).rejects.toThrow('513 services and 512 checks of its own')
+  const check: Operation = {
+    on: 'check',
+    verb: 'set',
+    node: 'HOST-1',
+    check: aCheck({ id: 'new' }),
+    index: 0,
+  }
+  await expect(leader.write(txn(check))).rejects.toMatchObject({ code: 'api.too-large' })
+  const allowed = [...checks, aCheck({ id: '_node_maintenance' }), aCheck({ id: 'new', serviceId: 'web-1' })]
+  await expect(leader.write(register({ service: aService(), checks: allowed }))).resolves.toEqual({
+    done: true,
+  })
+})
+
 test('the log warns before the quota is reached, once for each condition', async () => {
   const leader = new Leader().start()
   for (let at = 0; at < 35; at++) await leader.write(put(`big/${at}`, 100_000))
