@@ -71,6 +71,15 @@ test('a registration at the limits is stored', async () => {
   expect(registry.state.nodeChecks('a').run().value).toHaveLength(jsonLimits.listItems)
 })
 
+test('thousands of tags in a query are matched against thousands of an instance', async () => {
+  const { api } = registryWorld()
+  const tags = Array.from({ length: jsonLimits.listItems }, (_, at) => `Tag${at}`)
+  await ask(api, 'PUT /v1/catalog/register', { body: service(`"Tags":${JSON.stringify(tags)}`) })
+  const query = tags.map((tag) => `tag=${tag.toUpperCase()}`).join('&')
+  expect((await ask(api, `GET /v1/health/service/web?${query}`)).json).toHaveLength(1)
+  expect((await ask(api, `GET /v1/health/service/web?${query}&tag=other`)).json).toEqual([])
+})
+
 test('what strings contain, and what follows the first value, does not count', () => {
   const noise = fc.array(fc.constantFrom('"', '\\', '[', '{', ',', ']', '9'), { minLength: 1, maxLength: 6 })
   const property = fc.property(noise, (characters) => {

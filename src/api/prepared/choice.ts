@@ -10,15 +10,15 @@ export function wanted(search: Search): (instance: ServiceInstance) => boolean {
   const ignored = new Set(search.ignoreCheckIds)
   const tags = (search.tags ?? []).map((tag) => tag.toLowerCase())
   const forbidden = new Set(tags.filter((tag) => tag.startsWith('!')).map((tag) => tag.slice(1)))
-  const required = tags.filter((tag) => !tag.startsWith('!'))
+  const required = [...new Set(tags.filter((tag) => !tag.startsWith('!')))]
   return ({ node, service, checks }) => {
     const isWell = checks.every(
       ({ id, status }) => ignored.has(id) || status === 'passing' || (status === 'warning' && !onlyPassing),
     )
     if (!isWell || !hasAll(node.meta, nodeMeta) || !hasAll(service.meta, serviceMeta)) return false
     if (tags.length === 0) return true
-    const own = service.tags.map((tag) => tag.toLowerCase())
-    return required.every((tag) => own.includes(tag)) && !own.some((tag) => forbidden.has(tag))
+    const own = new Set(service.tags.map((tag) => tag.toLowerCase()))
+    return required.every((tag) => own.has(tag)) && ![...own].some((tag) => forbidden.has(tag))
   }
 }
 

@@ -16,14 +16,13 @@ const everything: Narrowing<unknown> = { form: '', keep: () => true }
 /** All tags (ignoring case) and all node metadata must match. */
 export function instancesWanted(query: QueryString): Narrowing<ServiceInstance> {
   if (query.empty) return everything
-  const tags = query.all('tag').map((tag) => tag.toLowerCase())
+  const tags = [...new Set(query.all('tag').map((tag) => tag.toLowerCase()))]
   const nodes = nodesWanted(query)
   if (tags.length === 0)
     return nodes.form === '' ? everything : { ...nodes, keep: ({ node }) => nodes.keep(node) }
   return {
     form: `${JSON.stringify(tags)}${nodes.form}`,
-    keep: ({ node, service }) =>
-      tags.every((wanted) => service.tags.some((tag) => tag.toLowerCase() === wanted)) && nodes.keep(node),
+    keep: ({ node, service }) => hasAllTags(service.tags, tags) && nodes.keep(node),
   }
 }
 
@@ -133,4 +132,11 @@ export function joined<A, B, T>(
 
 function* oneByOne(lists: readonly Iterable<unknown>[]): Generator<unknown> {
   for (const steps of lists) yield* steps
+}
+
+/** `wanted` is in lower case. Usually it has one tag or none, for which a set is not worth building. */
+function hasAllTags(tags: readonly string[], wanted: readonly string[]): boolean {
+  if (wanted.length <= 2) return wanted.every((each) => tags.some((tag) => tag.toLowerCase() === each))
+  const own = new Set(tags.map((tag) => tag.toLowerCase()))
+  return wanted.every((each) => own.has(each))
 }
