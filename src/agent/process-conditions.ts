@@ -4,21 +4,7 @@ import { descriptors, shortageText } from '../base/files/descriptors.ts'
 import { logTroubles } from '../base/files/line-writer.ts'
 import { fileWrites, type WriteTrouble } from '../base/files/write-queue.ts'
 import type { Logger } from '../base/logger.ts'
-
-export interface ProcessCondition {
-  readonly code: string
-  /** Names the problem and the remedy. */
-  readonly message: string
-}
-
-/** Every code, for gauges that must return to 0. */
-export const processConditionCodes = [
-  'connections-refused',
-  'files-stalled',
-  'files-full',
-  'files-failing',
-  'log-incomplete',
-] as const
+import type { Condition } from '../ports/conditions.ts'
 
 const pollMs = 2_000
 /** A condition that lasts, or keeps returning, is logged this often. */
@@ -31,8 +17,8 @@ const remedies: Readonly<Record<WriteTrouble['kind'], string>> = {
 }
 
 /** Empty if all is well. Each condition ends by itself when its cause does. */
-export function conditions(): readonly ProcessCondition[] {
-  const found: ProcessCondition[] = []
+export function conditions(): readonly Condition[] {
+  const found: Condition[] = []
   const shortage = descriptors.shortage()
   if (shortage) {
     const message = `${shortageText(shortage.limit)}; refused since the start: ${shortage.refused}`
@@ -54,7 +40,7 @@ export function conditions(): readonly ProcessCondition[] {
 /** Logs when a condition begins and ends. The returned function stops that. */
 export function logConditions(
   { clock, log }: { readonly clock: Clock; readonly log: Logger },
-  current: () => readonly ProcessCondition[] = conditions,
+  current: () => readonly Condition[] = conditions,
 ): () => void {
   const loggedAtMs = new Map<string, number>()
   const announced = new Set<string>()

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { logConditions, type ProcessCondition } from '../../src/agent/process-conditions.ts'
+import { logConditions } from '../../src/agent/process-conditions.ts'
+import type { Condition } from '../../src/ports/conditions.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 
@@ -7,7 +8,7 @@ test('a condition is logged at most once a minute, however often it comes and go
   const clock = new ManualClock()
   const lines: string[] = []
   const write = (sentence: string): void => void lines.push(sentence)
-  let current: ProcessCondition[] = []
+  let current: Condition[] = []
   const stop = logConditions({ clock, log: { ...silentLogger, warn: write, info: write } }, () => current)
   for (let seconds = 0; seconds < 100; seconds += 2) {
     current = current.length > 0 ? [] : [{ code: 'files-full', message: 'full' }]
