@@ -24,11 +24,14 @@ export class Reloader {
   #last: Promise<void> = Promise.resolve()
   /** The files named in the current configuration. */
   #certificates: readonly string[]
+  /** The files before the agent started, so that a change during a long start is noticed too. */
+  readonly #atStart: string
 
   constructor(parts: ReloaderParts) {
     this.#parts = parts
     const { config } = parts.atStart
     this.#certificates = config ? tlsFilesOf(config.tls) : []
+    this.#atStart = this.#look()
   }
 
   /** Earlier reload requests wait for this. */
@@ -69,11 +72,10 @@ export class Reloader {
 
   /** Reloads whenever a configuration file, a certificate or a file in one of their folders changes. */
   follow(): () => void {
-    const look = (): string => fingerprint([...this.#parts.atStart.files, ...this.#certificates])
-    let seen = look()
+    let seen = this.#atStart
     let last = seen
     const timer = setInterval(() => {
-      const now = look()
+      const now = this.#look()
       // A certificate and its key are two files. Between the two writes they do not match.
       const isSettled = now === last
       last = now
@@ -82,6 +84,10 @@ export class Reloader {
       this.reloadSoon()
     }, pollIntervalMs)
     return () => clearInterval(timer)
+  }
+
+  #look(): string {
+    return fingerprint([...this.#parts.atStart.files, ...this.#certificates])
   }
 }
 
