@@ -24,14 +24,11 @@ export class Reloader {
   #last: Promise<void> = Promise.resolve()
   /** The files named in the current configuration. */
   #certificates: readonly string[]
-  /** The files before the agent started, so that a change during a long start is noticed too. */
-  readonly #atStart: string
 
   constructor(parts: ReloaderParts) {
     this.#parts = parts
     const { config } = parts.atStart
     this.#certificates = config ? tlsFilesOf(config.tls) : []
-    this.#atStart = this.#look()
   }
 
   /** Earlier reload requests wait for this. */
@@ -72,10 +69,11 @@ export class Reloader {
 
   /** Reloads whenever a configuration file, a certificate or a file in one of their folders changes. */
   follow(): () => void {
-    let seen = this.#atStart
+    const look = (): string => fingerprint([...this.#parts.atStart.files, ...this.#certificates])
+    let seen = look()
     let last = seen
     const timer = setInterval(() => {
-      const now = this.#look()
+      const now = look()
       // A certificate and its key are two files. Between the two writes they do not match.
       const isSettled = now === last
       last = now
@@ -84,10 +82,6 @@ export class Reloader {
       this.reloadSoon()
     }, pollIntervalMs)
     return () => clearInterval(timer)
-  }
-
-  #look(): string {
-    return fingerprint([...this.#parts.atStart.files, ...this.#certificates])
   }
 }
 
