@@ -46,7 +46,9 @@ async function start(...flags: readonly string[]): Promise<Running> {
       },
     }
   }
-  const onSignal = (_: string, run: () => void): void => void (hangUp = run)
+  const onSignal = (signal: string, run: () => void): void => {
+    if (signal === 'SIGHUP') hangUp = run
+  }
   const argv = [
     'agent',
     '-data-dir',
