@@ -2,6 +2,7 @@
 import type { FlagTable, FlagValues } from '../agent/config/flags.ts'
 import { readAuthorities, readPair, UnusableFile } from '../agent/config/tls-files.ts'
 import type { ClientTls } from '../api/client/client.ts'
+import { trusting } from '../base/net/trust.ts'
 import { Refusal } from './refusal.ts'
 
 export const tlsFlags = {
@@ -52,7 +53,7 @@ export function tlsOf(flags: FlagValues<typeof tlsFlags>, environment: Environme
   )
   const pair = cert && key && attempt(() => readPair(cert, key, { cert: '-client-cert', key: '-client-key' }))
   return {
-    ...(authorities.length > 0 && { ca: authorities }),
+    ...trusting(authorities),
     ...(pair && { cert: pair.certificate, key: pair.key }),
     ...(servername && { servername }),
     ...(/^(0|f|false)$/i.test(environment['CONSUL_HTTP_SSL_VERIFY'] ?? '') && { rejectUnauthorized: false }),

@@ -1,4 +1,5 @@
 import type { SecureContextOptions } from 'node:tls'
+import { trusting } from '../base/net/trust.ts'
 import type { TlsSettings } from '../ports/tls.ts'
 
 /** Converts the configured certificates and rules for Node.js. */
@@ -8,7 +9,7 @@ export function contextOptions(settings: TlsSettings): SecureContextOptions {
     minVersion,
     ...(certificate !== undefined && { cert: certificate }),
     ...(key !== undefined && { key }),
-    ...(authorities.length > 0 && { ca: [...authorities] }),
+    ...trusting(authorities),
     ...(ciphers !== undefined && { ciphers }),
   }
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import * as http from 'node:http'
 import * as https from 'node:https'
 import { proxyOf } from '../../base/net/proxy.ts'
+import type { Trust } from '../../base/net/trust.ts'
 import { agentThrough } from '../proxy-agent.ts'
 
 export interface CloudRequest {
@@ -10,7 +11,7 @@ export interface CloudRequest {
   readonly method?: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string
-  readonly tls?: Pick<https.AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>
+  readonly tls?: Trust & Pick<https.AgentOptions, 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>
   /** For metadata services, which only answer the host itself. */
   readonly isDirect?: boolean
 }

@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { parse } from 'yaml'
+import { trusting } from '../../base/net/trust.ts'
 import type { CloudRequest, CloudWorld } from './ask.ts'
 
 interface Cluster extends Pick<CloudRequest, 'headers' | 'tls'> {
@@ -57,7 +58,7 @@ async function fromFile(file: string, content: string): Promise<Cluster> {
     server: cluster['server'].replace(/\/$/, ''),
     headers: token ? { Authorization: `Bearer ${token}` } : {},
     tls: {
-      ...(ca && { ca }),
+      ...trusting(ca),
       ...(cert && key && { cert, key }),
       ...(cluster['insecure-skip-tls-verify'] === true && { rejectUnauthorized: false }),
     },
@@ -74,6 +75,6 @@ async function fromPod({ environment, podFolder }: CloudWorld): Promise<Cluster>
   return {
     server: `https://${host.includes(':') ? `[${host}]` : host}:${port}`,
     headers: { Authorization: `Bearer ${token.trim()}` },
-    tls: { ca },
+    tls: trusting(ca),
   }
 }

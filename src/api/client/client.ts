@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { agentThrough } from '../../agent/proxy-agent.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { type Proxy, proxyOf } from '../../base/net/proxy.ts'
+import type { Trust } from '../../base/net/trust.ts'
 
 export interface ApiClientSettings {
   /** `127.0.0.1:8500`, `http://…`, `https://…` or `unix:///path/to/socket`. Behind a proxy, it may include a path. */
@@ -17,7 +18,7 @@ export interface ApiClientSettings {
   readonly tls?: ClientTls
 }
 
-export type ClientTls = Pick<https.AgentOptions, 'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>
+export type ClientTls = Trust & Pick<https.AgentOptions, 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>
 
 export interface ApiClientRequest {
   /** Raw, without `?`. */
