@@ -94,8 +94,11 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     }),
     put('/v1/query/', preparedQueries.updateQuery),
     del('/v1/query/', preparedQueries.deleteQuery),
-    get('/v1/internal/query/', preparedQueries.followQuery, { wantsNodeName: true }),
-    get('/v1/internal/search', answerSearch),
+    get('/v1/internal/query/', preparedQueries.followQuery, {
+      wantsNodeName: true,
+      exposes: ['/v1/query/*/execute'],
+    }),
+    get('/v1/internal/search', answerSearch, { exposes: ['/v1/query/', '/v1/health/service/'] }),
   ]),
 
   ...sharing({ isDiscovery: true, hasAddresses: true, permission: 'by-record' }, [
@@ -135,9 +138,9 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
 
   put('/v1/event/fire/', events.fire, { ...withoutLeader, scope: 'cluster', permission: eventWrite }),
   ...sharing({ permission: 'by-record' }, [
-    get('/v1/watch/kv/', watch.watchKeys),
-    get('/v1/watch/service/', watch.watchInstances),
-    get('/v1/watch/services', watch.watchServices),
+    get('/v1/watch/kv/', watch.watchKeys, { exposes: ['/v1/kv/*'] }),
+    get('/v1/watch/service/', watch.watchInstances, { exposes: ['/v1/health/service/*'] }),
+    get('/v1/watch/services', watch.watchServices, { exposes: ['/v1/catalog/services'] }),
   ]),
 
   ...sharing({ scope: 'cluster', isRateExempt: true }, [
@@ -204,18 +207,27 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/internal/ui/node/', internalUi.readNode),
   ]),
   get('/v1/internal/raft/timeline', cluster.readTimeline, {
+    exposes: ['/v1/operator/raft/configuration'],
     needsNoState: true,
     scope: 'cluster',
     permission: operatorRead,
   }),
   get('/v1/internal/conditions', listConditions, {
+    exposes: ['/v1/operator/autopilot/health'],
     needsNoState: true,
     isRateExempt: true,
     scope: 'cluster',
     permission: operatorRead,
   }),
-  get('/v1/internal/dns/resident/', readResident, { permission: 'by-record' }),
-  get('/v1/internal/acl/rights', readTokenRights, { permission: 'by-record', failsFast: true }),
+  get('/v1/internal/dns/resident/', readResident, {
+    exposes: ['/v1/catalog/nodes', '/v1/catalog/service/'],
+    permission: 'by-record',
+  }),
+  get('/v1/internal/acl/rights', readTokenRights, {
+    exposes: ['/v1/acl/token/self', '/v1/acl/policy/'],
+    permission: 'by-record',
+    failsFast: true,
+  }),
   ...aclRoutes,
 ]
 
@@ -237,7 +249,10 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
   ]),
   ...sharing({ scope: 'partition' }, [
     get('/v1/agent/members', members.list, { permission: 'by-record' }),
-    get('/v1/internal/consul-agents', members.listConsulAgents, { permission: 'by-record' }),
+    get('/v1/internal/consul-agents', members.listConsulAgents, {
+      exposes: ['/v1/agent/members'],
+      permission: 'by-record',
+    }),
     put('/v1/agent/join/', members.join, { permission: agentWrite }),
     put('/v1/agent/force-leave/', members.forceLeave, { permission: operatorWrite }),
   ]),

@@ -30,6 +30,11 @@ export interface RouteFacts {
   readonly permission?: RoutePermission
   /** A function if it depends on the query or the body. */
   readonly answeredBy: AnsweredBy | ((request: ApiRequest) => AnsweredBy)
+  /**
+   * For endpoints that Consul lacks: the paths in Consul's API whose data they serve. `block_endpoints` blocks them
+   * together. `*` stands for the name at the end of the request's path.
+   */
+  readonly exposes?: readonly string[]
   /** The write can safely be executed twice. Reads always can. */
   readonly isRepeatable?: boolean
   /** The request or the reply contains a file of any length, which is passed on while it arrives. */

@@ -32,14 +32,21 @@ export const aclRoutes: readonly Route<RegistryContext>[] = sharing({ needsAcces
   ]),
   post('/v1/acl/logout', logout, { permission: 'by-record' }),
   post('/v1/internal/acl/authorize', authorize, question),
-  post('/v1/internal/acl/explain', explainAccess, question),
-  put('/v1/internal/acl/usage', noteUsage, question),
-  get('/v1/internal/acl/records/', readAclRecords, { permission: 'by-record' }),
+  post('/v1/internal/acl/explain', explainAccess, {
+    ...question,
+    exposes: ['/v1/internal/acl/authorize', '/v1/acl/policy/'],
+  }),
+  put('/v1/internal/acl/usage', noteUsage, { ...question, exposes: ['/v1/acl/token/self'] }),
+  get('/v1/internal/acl/records/', readAclRecords, { exposes: ['/v1/acl/*'], permission: 'by-record' }),
 
   ...sharing({ permission: aclRead }, [
-    get('/v1/internal/acl/usage/', readOwnUsage, { needsNoState: true, failsFast: true }),
-    get('/v1/internal/acl/suggest/', suggestRules),
-    get('/v1/internal/acl/denials', listDenials),
+    get('/v1/internal/acl/usage/', readOwnUsage, {
+      exposes: ['/v1/acl/token/*'],
+      needsNoState: true,
+      failsFast: true,
+    }),
+    get('/v1/internal/acl/suggest/', suggestRules, { exposes: ['/v1/acl/token/*'] }),
+    get('/v1/internal/acl/denials', listDenials, { exposes: ['/v1/acl/tokens'] }),
     get('/v1/acl/tokens', tokens.listTokens),
     get('/v1/acl/token/', tokens.readToken),
     get('/v1/acl/policies', policies.listPolicies),

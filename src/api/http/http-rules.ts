@@ -1,7 +1,7 @@
 /** Rules of the operator for HTTP clients, checked before a request is processed. */
 import { BlockList, isIPv4 } from 'node:net'
 import type { ApiReply } from '../../ports/request.ts'
-import { isWriteMethod } from '../../ports/route.ts'
+import { isWriteMethod, type RouteFacts } from '../../ports/route.ts'
 import { failure } from '../../base/failure.ts'
 import { decodePath } from '../name-in-path.ts'
 import { errorReply } from '../replies.ts'
@@ -9,7 +9,7 @@ import { errorReply } from '../replies.ts'
 export interface HttpRules {
   /** Sent with every response. */
   readonly headers: ApiReply['headers']
-  /** Requests for paths that begin with one of these are rejected. */
+  /** Requests for paths that begin with one of these are rejected, and so are routes that expose such a path. */
   readonly blockedPaths: readonly string[]
   /** Networks such as `10.0.0.0/8` that may send writes; empty: any. */
   readonly writersFrom: readonly string[]
@@ -33,6 +33,8 @@ export const usualRules: HttpRules = {
 interface Caller {
   readonly method: string
   readonly path: string
+  /** Undefined for the web page. */
+  readonly route: RouteFacts | undefined
   /** Undefined for local clients of a Unix domain socket; empty if the address is no longer known. */
   readonly from: string | undefined
 }
@@ -51,9 +53,11 @@ export function guard({ blockedPaths, writersFrom }: HttpRules): Guard | undefin
   // Access to a Unix domain socket is controlled by its file permissions.
   const mayWrite = (from: string | undefined): boolean =>
     writersFrom.length === 0 || from === undefined || writers.check(from, familyOf(from))
-  return ({ method, path: encoded, from }) => {
+  const isBlocked = (path: string): boolean => blockedPaths.some((prefix) => path.startsWith(prefix))
+  return ({ method, path: encoded, route, from }) => {
     const path = decodePath(encoded)
-    if (blockedPaths.some((blocked) => path.startsWith(blocked))) {
+    const name = (): string => path.slice(route?.pattern.length)
+    if (isBlocked(path) || route?.exposes?.some((exposed) => isBlocked(exposed.replace('*', name)))) {
       return blocked('Endpoint is blocked by agent configuration')
     }
     if (!isWriteMethod(method) || mayWrite(from)) return undefined

@@ -182,7 +182,7 @@ class HttpListener implements Listener {
     const route = isApiPath(path) ? routeOf({ method: incoming.method ?? 'GET', path }) : undefined
     const asked = { response, path, route, query, underWay, cancellation }
     const turn = (this.#turn ??= this.#endOfTurn())
-    const reply = this.#refusal(incoming, path, query) ?? (await this.#reply(incoming, asked))
+    const reply = this.#refusal(incoming, asked) ?? (await this.#reply(incoming, asked))
     // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
     const ends = route?.isFile || 'Content-Length' in reply.headers
     if (reply.stream) underWay.set(cancellation, ends ? 'read' : 'long')
@@ -222,7 +222,7 @@ class HttpListener implements Listener {
   }
 
   /** Rejections that do not depend on the endpoint. */
-  #refusal({ method = 'GET', socket }: IncomingMessage, path: string, query: string): ApiReply | undefined {
+  #refusal({ method = 'GET', socket }: IncomingMessage, { path, route, query }: Asked): ApiReply | undefined {
     try {
       const clean = cleanPath(path)
       // The page reads its own URLs, which contain names as they are. It may be at `/`, and `//v1/kv/a` is no view of it.
@@ -235,7 +235,7 @@ class HttpListener implements Listener {
       }
       // A disconnected client has no address any more, but its request may still take effect.
       const from = this.#isFile ? undefined : (socket.remoteAddress ?? '')
-      return this.#guard?.({ method, path, from })
+      return this.#guard?.({ method, path, route, from })
     } catch (error) {
       if (error instanceof RegistryError) return errorReply(error)
       throw error

@@ -36,6 +36,24 @@ test('blocked paths are rejected, with all paths below them', async () => {
   expect((await client.request('GET', '/v1/kv/public')).status).toBe(200)
 })
 
+test.each([
+  ['/v1/kv', '/v1/watch/kv/', 403],
+  ['/v1/kv/private', '/v1/watch/kv/%70rivate/a', 403],
+  ['/v1/kv/private', '/v1/watch/kv/public', 200],
+  ['/v1/kv/$&', '/v1/watch/kv/$&', 403],
+  ['/v1/health', '/v1/watch/service/web', 403],
+  ['/v1/health/service/db', '/v1/watch/service/web', 200],
+  ['/v1/catalog', '/v1/watch/services', 403],
+  ['/v1/catalog', '/v1/internal/dns/resident/10.0.0.1', 403],
+  ['/v1/query/db/execute', '/v1/internal/query/db', 403],
+  ['/v1/acl/tokens', '/v1/internal/acl/records/tokens', 403],
+  ['/v1/acl/tokens', '/v1/internal/acl/records/roles', 200],
+  ['/v1/agent', '/v1/internal/consul-agents', 403],
+])('with %s blocked, our own endpoint %s answers %i', async (blocked, path, status) => {
+  const client = await ruled({ blockedPaths: [blocked] })
+  expect((await client.request('GET', path)).status).toBe(status)
+})
+
 test('only the configured networks can write; all can read', async () => {
   const elsewhere = await ruled({ writersFrom: ['10.0.0.0/8', '::1/128'] })
   expect(await elsewhere.request('PUT', '/v1/kv/a')).toMatchObject({
