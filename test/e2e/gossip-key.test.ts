@@ -50,7 +50,7 @@ async function withKey(server: AgentProcess, number: number): Promise<OutgoingCr
 
 const isClosed = (cluster: TestCluster): Promise<unknown> =>
   eventually('the port closes for good', () =>
-    cluster.servers.some(({ output }) => output.includes('closed to everybody else')),
+    cluster.servers.some(({ output }) => output.includes('agents require TLS')),
   )
 
 test('agents without the key can neither read nor write, and a removed key does not work', async () => {

@@ -13,9 +13,16 @@ export interface PortSecurity {
 export function describeServerPort(config: AgentConfig): PortSecurity {
   const { summary, advice } = securityOf(config)
   const isPlainRefused = config.tls.internalRpc.verifyIncoming
-  if (!config.limits.consulAgents || isPlainRefused || summary.startsWith('open')) return { summary, advice }
+  if (!config.limits.consulAgents || summary.startsWith('open')) return { summary, advice }
+  if (config.tls.autoEncrypt.allowTls && !config.acl.enabled) {
+    return {
+      summary: 'open to everyone: anyone can get a certificate as an agent of Consul',
+      advice: 'with accept_consul_agents, auto_encrypt.allow_tls needs access control; encrypt is not enough',
+    }
+  }
+  if (isPlainRefused) return { summary, advice }
   return {
-    summary: `${summary}; open without encryption to Consul agents on hosts in the gossip pool`,
+    summary: `${summary}; Consul's protocol is open without encryption to hosts in the gossip pool`,
     advice:
       'give these agents certificates and set verify_incoming, or remove accept_consul_agents when they are replaced',
   }

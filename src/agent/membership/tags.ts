@@ -6,7 +6,7 @@ import type { PoolMember, PoolStatus } from '../../gossip/index.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
 import type { VersionLimits } from '../../state/index.ts'
 import type { AgentConfig } from '../config/config.ts'
-import { consulVersion, version } from '../version.ts'
+import { consulReleaseOf, consulVersion, version } from '../version.ts'
 
 /** Our own tag: the ID of the cluster whose data a server stores. Consul ignores it. */
 export const clusterTag = 'cluster'
@@ -55,8 +55,9 @@ function parseCapacity(tag: string | undefined): Capacity | undefined {
   }
 }
 
-/** Whether an agent secures the connections that it opens. */
-export const speaksTls = ({ tags }: PoolMember): boolean => Boolean(tags[tlsTag])
+/** Release 0.1.0 has no tag `format`, like agents of Consul and of other products, which only their `build` tells apart. */
+export const runsFirstRelease = ({ tags }: PoolMember): boolean =>
+  !(formatTag in tags) && 'build' in tags && consulReleaseOf(tags) === undefined
 
 export function tagsOf(config: AgentConfig, nodeId: string): Record<string, string> {
   const forgetAfterMs = config.gossip.ownReconnectTimeoutMs

@@ -28,7 +28,7 @@ test('shows who can use the server port, and how to improve security', () => {
     /^encrypted, for agents with the gossip key; any host with the gossip/,
   )
   expect(describe({ encryptKey }, {}, false, true)).toBe(
-    'encrypted, for agents with the gossip key; open without encryption to Consul agents on hosts in the gossip ' +
+    "encrypted, for agents with the gossip key; Consul's protocol is open without encryption to hosts in the gossip " +
       'pool; give these agents certificates and set verify_incoming, or remove accept_consul_agents when they are replaced',
   )
   expect(describe({ encryptKey, encryptVerifyIncoming: false })).toMatch(/^open to everyone, encrypted for/)
@@ -40,6 +40,9 @@ test('shows who can use the server port, and how to improve security', () => {
 
   expect(describe({}, strict, true)).toMatch(/^encrypted, but anyone can get a certificate; /)
   expect(describe({ encryptKey }, strict, true)).toBe('encrypted, for agents with a certificate')
+  expect(describe({ encryptKey }, strict, true, true)).toMatch(
+    /^open to everyone: anyone can get a certificate/,
+  )
 
   mkdirSync(join(folder, 'serf'))
   writeFileSync(join(folder, 'serf', 'local.keyring'), '[]')

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { GossipPool, PoolMember } from '../../../gossip/index.ts'
-import { formatTag } from '../../membership/tags.ts'
+import { runsFirstRelease } from '../../membership/tags.ts'
 
 interface Parts {
   readonly pool: GossipPool
@@ -13,8 +13,7 @@ interface Parts {
 /** Agents that join within this time are named together. */
 const gatherMs = 5_000
 
-/** Release 0.1.0 has no such tag. */
-const ignoresTokens = ({ status, tags }: PoolMember): boolean => status === 'alive' && !(formatTag in tags)
+const ignoresTokens = (member: PoolMember): boolean => member.status === 'alive' && runsFirstRelease(member)
 
 /** Logs each agent once. The returned function stops this. */
 export function warnOfIgnoredTokens({ pool, clock, log }: Parts): () => void {

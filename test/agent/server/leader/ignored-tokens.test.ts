@@ -22,3 +22,14 @@ test('agents of release 0.1.0 are named once, and together', () => {
   expect(clock.pending).toBe(0)
   expect(named).toEqual([['b', 'c']])
 })
+
+test('agents of Consul and members of other products are not called release 0.1.0', () => {
+  const consul = serverMember('consul', 'dc1', { tags: { role: 'node', build: '1.21.4:59b8b905' } })
+  const pool = new FakePool(consul, { ...old('serf'), tags: {} }, old('old'))
+  const clock = new ManualClock()
+  const named: unknown[] = []
+  const log: Logger = { ...silentLogger, warn: (_, fields) => void named.push(fields?.['agents']) }
+  warnOfIgnoredTokens({ pool: pool.pool, clock, log })
+  clock.advance(5_000)
+  expect(named).toEqual([['old']])
+})
