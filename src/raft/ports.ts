@@ -16,8 +16,18 @@ import type {
 
 export type { SnapshotMeta }
 
+/** What a server must know about itself at its next start, even if its log is damaged. */
+export interface LogNotes {
+  /** It has never stored all that a leader had committed. */
+  readonly isCatchingUp: boolean
+  /** No other server could repair it. */
+  readonly isOnlyVoter: boolean
+}
+
 export interface StoredLog {
   readonly hard: HardState
+  /** Undefined if none were stored, or an older release has used the log since. */
+  readonly notes?: LogNotes | undefined
   /** Highest index known to be committed when this was written. The log never ends before it. */
   readonly commit: LogIndex
   /** Lowest index in the store. */
@@ -30,15 +40,19 @@ export interface StoredLog {
   readonly previousConfiguration: Configuration
 }
 
-/** If `persist` fails, the process must end. Nothing may be retried with the same store. */
+/**
+ * A call that fails with a shortage may be repeated, and one that reads may report damage (`store-errors.ts`). After any
+ * other error the process must end.
+ */
 export interface LogStore {
   /**
    * Checks every record: its checksum, that indexes are contiguous, and that the log reaches the commit
-   * index. Throws an error that says what to do. May be called again to read the current state.
+   * index. Throws an error that says what to do, or keeps what is intact and sets `hard.loss`. May be called again to
+   * read the current state.
    */
   open(): Promise<StoredLog>
-  /** Writes truncation, entries, hard state and commit index atomically and durably. One call at a time. */
-  persist(batch: Omit<Persist, 'seq' | 'reset' | 'after'>): Promise<void>
+  /** Writes truncation, entries and commit index atomically and durably, and the hard state no later. One call at a time. */
+  persist(batch: Omit<Persist, 'seq' | 'reset' | 'after'> & { readonly notes?: LogNotes }): Promise<void>
   /**
    * Returns contiguous entries from `from` on, up to about `bytesMax` but at least one if
    * there is one. Empty if `from` was compacted.
@@ -59,6 +73,11 @@ export interface LogStore {
    * + 1`, and `index` is the new commit index.
    */
   reset(index: LogIndex, term: Term, hard: HardState): Promise<void>
+  /**
+   * Checks the stored records again, in steps, and yields the bytes read in each. After it or `read` has reported damage,
+   * new writes avoid the damaged files, and compacting all entries stored until then removes them.
+   */
+  verify(): AsyncIterable<number>
   close(): Promise<void>
 }
 
@@ -83,6 +102,8 @@ export interface SnapshotStore {
   read(snapshot: SnapshotMeta): Chunks
   /** Whether the last `write` left so much space that a longer log does no harm. */
   hasSpareSpace(): boolean
+  /** If the disk is nearly full, removes all snapshots but the newest and returns true. Never rejects. */
+  makeRoom(): Promise<boolean>
 }
 
 /** Reliable and in order while a stream lives. Messages in flight are lost when it breaks. Never blocks. */

@@ -1,6 +1,6 @@
 /** A server whose disk is full. The disk is a small one in memory, which only root may mount. */
 import { spawnSync } from 'node:child_process'
-import { closeSync, mkdtempSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs'
+import { closeSync, mkdtempSync, openSync, readdirSync, rmSync, statfsSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest'
@@ -17,6 +17,8 @@ const ballast = join(disk, 'ballast')
 const server = new AgentProcess(`${net}.1`, 'full', [
   '-server',
   '-bootstrap-expect=1',
+  // The quota would refuse writes long before the disk is full.
+  '-hcl=limits { state_max_size = -1 }',
   `-data-dir=${join(disk, 'data')}`,
 ])
 /** The last acknowledged write of each key. */
@@ -26,9 +28,13 @@ let count = 0
 /** Takes room until only so much is left. */
 function leave(bytes: number): void {
   const file = openSync(ballast, 'a')
-  const piece = Buffer.alloc(65_536)
+  const piece = Buffer.alloc(bytes === 0 ? 4_096 : 65_536)
   const { bsize } = statfsSync(disk)
-  while (statfsSync(disk).bavail * bsize >= bytes + piece.length) writeSync(file, piece)
+  try {
+    while (statfsSync(disk).bavail * bsize >= bytes + piece.length) writeSync(file, piece)
+  } catch {
+    // The server took the last of it.
+  }
   closeSync(file)
 }
 
@@ -39,9 +45,28 @@ async function diskWarning(): Promise<string | undefined> {
 }
 
 async function write(): Promise<void> {
-  const key = `key-${++count % 8}`
-  await server.put(`/v1/kv/${key}`, `${count} ${filler}`)
-  acknowledged.set(key, count)
+  const number = ++count
+  const key = `key-${number % 8}`
+  await server.put(`/v1/kv/${key}`, `${number} ${filler}`)
+  acknowledged.set(key, number)
+}
+
+/** Takes all room that the server frees, and writes until the answer names the full disk and the remedy. */
+async function fillUp(): Promise<void> {
+  const refusal =
+    /No cluster leader: the Raft log in \S+\/data\/raft cannot be used: .*no space left on device.*; free some disk space/
+  await eventually('writes are refused', async () => {
+    leave(0)
+    return refusal.test(String(await write().catch(String)))
+  })
+}
+
+async function expectAcknowledged(query: string): Promise<void> {
+  for (const [key, last] of acknowledged) {
+    const { status, body } = await server.api.request('GET', `/v1/kv/${key}`, { query })
+    expect(status).toBe(200)
+    expect(Number.parseInt(body.toString(), 10)).toBeGreaterThanOrEqual(last)
+  }
 }
 
 describe.skipIf(!isMounted)('on a full disk', () => {
@@ -57,7 +82,7 @@ describe.skipIf(!isMounted)('on a full disk', () => {
     rmSync(disk, { recursive: true, force: true })
   })
 
-  test('a nearly full disk causes a warning, a failed snapshot an error in the log, and writes continue', async () => {
+  test('a nearly full disk causes a warning, and small snapshots are still written', async () => {
     onTestFailed(() => console.log(server.output))
     leave(62 * MiB)
     await eventually('it warns', async () =>
@@ -66,34 +91,32 @@ describe.skipIf(!isMounted)('on a full disk', () => {
     await eventually('the log says so', async () =>
       /WARN.*the disk of \S+\/data is nearly/.test(server.output),
     )
-    while (!server.output.includes('could not write a snapshot to')) await write()
     await write()
-  })
-
-  test('the log uses all of the disk before a write stops the server, with the remedy', async () => {
-    onTestFailed(() => console.log(server.output))
-    leave(10 * MiB)
-    const failed = (async () => {
-      for (;;) await write()
-    })()
-    await expect(failed).rejects.toThrow()
-    expect(await server.ended).toBe(1)
-    const { bavail, bsize } = statfsSync(disk)
-    expect(bavail * bsize).toBeLessThan(MiB)
-    expect(server.output).toMatch(
-      /the Raft log in \S+\/data\/raft cannot be used: .*no space left on device.*; free some disk space/,
+    await eventually('a snapshot makes room', () =>
+      readdirSync(join(disk, 'data/raft/snapshots')).some((name) => name.endsWith('.snapshot')),
     )
   })
 
-  test('once there is room again it starts with everything acknowledged', async () => {
+  test('when the log has used all of the disk, writes fail at once with the remedy, and reads go on', async () => {
     onTestFailed(() => console.log(server.output))
-    rmSync(ballast)
+    await fillUp()
+    await expectAcknowledged('raw&stale')
+  })
+
+  test('it starts on a full disk, with everything acknowledged', async () => {
+    onTestFailed(() => console.log(server.output))
+    await server.kill()
+    leave(0)
     await server.start()
-    for (const [key, last] of acknowledged) {
-      const { status, body } = await server.api.request('GET', `/v1/kv/${key}`, { query: 'raw' })
-      expect(status).toBe(200)
-      expect(Number.parseInt(body.toString(), 10)).toBeGreaterThanOrEqual(last)
-    }
-    await write()
+    await eventually('it has replayed its log', () => expectAcknowledged('raw&stale').then(() => true))
+  })
+
+  test('once there is room again it resumes by itself', async () => {
+    onTestFailed(() => console.log(server.output))
+    await fillUp()
+    rmSync(ballast)
+    await eventually('it accepts a write', () => write().then(() => true))
+    await expectAcknowledged('raw')
+    expect(server.output).toContain('the disk of the Raft log has space again')
   })
 })

@@ -33,7 +33,7 @@ export const storeMutations: readonly Mutation[] = [
   {
     rule: 'the data directory of another server is refused',
     file: 'src/raft/store/disk-log.ts',
-    find: 'stored.node === node && ',
+    find: 'this.#isOwn(stored.node) && ',
     replace: '',
     test: 'test/raft/store/level-log.test.ts',
   },
@@ -54,7 +54,7 @@ export const storeMutations: readonly Mutation[] = [
   {
     rule: 'the rest of an incomplete write is removed',
     file: 'src/raft/store/segmented-log.ts',
-    find: 'await this.#clear(number, bytes, end)',
+    find: 'for (const rest of rests) await this.#files.clear(rest)',
     replace: '',
     test: 'test/raft/store/segmented-log.test.ts',
   },

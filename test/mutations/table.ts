@@ -1,4 +1,5 @@
 import type { Change } from './mutate.ts'
+import { repairMutations } from './repair-table.ts'
 import { storeMutations } from './store-table.ts'
 
 export interface Mutation extends Change {
@@ -90,8 +91,8 @@ export const mutations: readonly Mutation[] = [
   {
     rule: 'a new term starts without a vote',
     file: 'src/raft/core/ballot.ts',
-    find: 'this.#hard = { term, votedFor: undefined }',
-    replace: 'this.#hard = { term, votedFor: this.votedFor }',
+    find: '{ ...this.#hard, term, votedFor: undefined }',
+    replace: '{ ...this.#hard, term }',
     test: 'test/raft/core/election.test.ts',
   },
   {
@@ -327,8 +328,8 @@ export const mutations: readonly Mutation[] = [
   },
   {
     rule: 'a server whose disk hangs requests no votes',
-    file: 'src/raft/core/core.ts',
-    find: 'if (!isStuck) ',
+    file: 'src/raft/core/election.ts',
+    find: 'isDiskStuck || ',
     replace: '',
     test: 'test/raft/core/election.test.ts',
   },
@@ -410,6 +411,7 @@ export const mutations: readonly Mutation[] = [
     test: 'test/raft/driver/snapshots.test.ts',
   },
   ...storeMutations,
+  ...repairMutations,
   {
     rule: 'an append reply keeps its hint',
     file: 'src/raft/transport/codec.ts',

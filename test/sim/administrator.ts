@@ -10,6 +10,7 @@ import type { World } from './world.ts'
 /** Errors that an operator must expect. All but the last guarantee that nothing happened. */
 const acceptable: readonly FailureCode[] = [
   'raft.not-leader',
+  'raft.cannot-write',
   'raft.change-refused',
   'raft.transfer-failed',
   'raft.restore-refused',

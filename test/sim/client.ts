@@ -5,6 +5,7 @@ import type { World } from './world.ts'
 
 /** How long a client waits for one server, in simulated time. */
 const timeoutMs = 1_000
+const refusals = ['raft.not-leader', 'raft.overloaded', 'raft.cannot-write'] as const
 
 /** Writes, compares-and-sets and reads one after another, at the server that it considers the leader. */
 export class Client {
@@ -82,7 +83,7 @@ export class Client {
       this.#reportTo(hosts[random.below(hosts.length)] as Host, index, server.status().term)
       return true
     } catch (error) {
-      const isRefused = isFailure(error, 'raft.not-leader') || isFailure(error, 'raft.overloaded')
+      const isRefused = refusals.some((code) => isFailure(error, code))
       if (isRefused) history.refused(operation)
       else if (!isFailure(error, 'raft.outcome-unknown')) refute(`a write failed: ${String(error)}`)
       return false

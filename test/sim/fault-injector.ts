@@ -1,10 +1,12 @@
 import { shuffle } from '../../src/base/random.ts'
+import type { Damage } from './disk.ts'
 import type { Host } from './host.ts'
 import { withoutFaults, type FaultKind } from './scenario.ts'
 import type { World } from './world.ts'
 
 /** Longer than any simulation. */
 const foreverMs = 1e9
+const damages: readonly Damage[] = ['middle', 'middle', 'snapshot', 'snapshot', 'everything']
 
 /** Injects the faults of the chosen conditions until `end` is called. */
 export class FaultInjector {
@@ -25,7 +27,7 @@ export class FaultInjector {
     for (const host of hosts) {
       host.thaw()
       if (host.disk.health !== 'well') host.crash()
-      host.disk.extraMs = 0
+      host.disk.medium.extraMs = 0
       host.disk.snapshots.isFull = false
       void host.start()
     }
@@ -91,10 +93,17 @@ export class FaultInjector {
         return
       case 'hung-sync':
         return this.#hang(victim, durationMs)
+      case 'frozen-disk':
+        return this.#block('frozenUntilMs', victim, durationMs)
       case 'full-disk':
-        return this.#fill(victim, durationMs)
+        this.#fill(victim, durationMs)
+        return this.#block('fullUntilMs', victim, durationMs)
       case 'bit-rot':
-        return this.#rot(victim)
+        return this.#damage(victim, damages[random.below(damages.length)] as Damage)
+      case 'lost-tail':
+        return this.#loseTail(victim, others, durationMs)
+      case 'rot-while-running':
+        return victim.disk.rot(random.below((victim.server?.status().applied ?? 0) + 1))
       case 'crash':
         return this.crash(victim, durationMs)
       case 'blackout':
@@ -148,20 +157,42 @@ export class FaultInjector {
     })
   }
 
-  /** Damages one server at a time, so that the others have all of its data. */
-  #rot(host: Host): void {
-    const { hosts, random, replaced } = this.#world
-    const isHarmless = replaced.size === 0 && hosts.every(({ server, disk }) => server || !disk.isRotten)
-    if (!host.server || !isHarmless) return
-    this.crash(host, 500 * random.next())
-    host.disk.rot(random.below(2) === 0 ? 'log' : 'snapshot')
+  /** Hits one disk or, like shared storage, all of them. */
+  #block(how: 'frozenUntilMs' | 'fullUntilMs', victim: Host, durationMs: number): void {
+    const { heap, hosts, random, scenario } = this.#world
+    const untilMs = Math.min(scenario.faultsMs, heap.nowMs + 3 * scenario.multiplier * durationMs)
+    for (const host of random.below(2) === 0 ? hosts : [victim]) host.disk.medium[how] = untilMs
+  }
+
+  /** Most dangerous when one server has missed the newest entries, and another one that has them is away. */
+  #loseTail(victim: Host, [behind, away]: readonly Host[], durationMs: number): void {
+    const { heap, random, scenario } = this.#world
+    if (behind && random.below(2) === 0) this.crash(behind, durationMs)
+    heap.after(durationMs, () => {
+      if (this.#isOver) return
+      this.#damage(victim, 'tail')
+      if (away && random.below(2) === 0) this.crash(away, scenario.multiplier * 4_000 * random.next())
+    })
+  }
+
+  /** Damages a minority at most, since only a healthy majority is certain to elect a leader. */
+  #damage(host: Host, what: Damage): void {
+    const { hosts, network, random, replaced } = this.#world
+    const lacking = hosts.filter((other) => other === host || other.disk.lacksData).length
+    if (!host.server || replaced.size > 0 || lacking > (what === 'everything' ? 1 : (hosts.length - 1) >> 1))
+      return
+    if (hosts.some(({ disk }) => disk.medium.isLost)) return
+    this.crash(host, 1 + 500 * random.next())
+    host.losses++
+    network.forget(host)
+    void host.disk.damage(what)
   }
 
   #slowDown(host: Host, durationMs: number): void {
     const { heap, scenario } = this.#world
-    host.disk.extraMs = (scenario.multiplier * durationMs) / 4
+    host.disk.medium.extraMs = (scenario.multiplier * durationMs) / 4
     heap.after(durationMs, () => {
-      host.disk.extraMs = 0
+      host.disk.medium.extraMs = 0
     })
   }
 }

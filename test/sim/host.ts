@@ -24,6 +24,8 @@ export class Host {
   machine: Machine
   /** Undefined while the process is down or opening its log. */
   server: RaftServer | undefined
+  /** How often its disk was damaged. */
+  losses = 0
   readonly #world: World
   /** Speed of its clock. */
   readonly #clockRate: number
@@ -73,8 +75,7 @@ export class Host {
       if (founders.some(({ id }) => id === this.id)) await server.bootstrap({ servers: founders })
       this.server = server
     } catch (error) {
-      const isDamaged = isFailure(error, 'raft.log-unusable') || isFailure(error, 'raft.snapshot-missing')
-      if (!isDamaged || !this.disk.isRotten) refute(`${this.id} cannot start: ${String(error)}`)
+      if (!isFailure(error, 'raft.identity-lost')) refute(`${this.id} cannot start: ${String(error)}`)
       this.#isUp = false
       this.#world.administrator.replace(this)
     }
@@ -113,7 +114,7 @@ export class Host {
 
   /** A failing disk is the only valid reason. The operator then restarts the server. */
   #gaveUp(error: Error): void {
-    if (this.disk.health === 'well') this.#world.refute(`${this.id} gave up: ${error.stack}`)
+    if (this.disk.health !== 'failing') this.#world.refute(`${this.id} gave up: ${error.stack}`)
     else this.#world.faultInjector.crash(this, 500)
   }
 

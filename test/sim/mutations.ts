@@ -20,8 +20,10 @@ const calm = {
   isPartlyHealed: false,
 }
 
+const lostTails = { ...elections, faults: ['lost-tail'], tasks: [], isPartlyHealed: false } as const
+
 /** Snapshots are taken and needed all the time. */
-const shortLogs = { snapshots: { everyBytesMin: 300, chunkBytes: 10, retryMs: 100 } }
+const shortLogs = { snapshots: { everyBytesMin: 300, chunkBytes: 10, retryMs: 100, verifyEveryMs: 2_000 } }
 
 /**
  * Each of these mutations leaves out one rule of the protocol. The simulator must detect all of them, or
@@ -105,6 +107,24 @@ export const mutations = {
     find: 'return this.#discardIncomplete()',
     replace: 'return undefined',
     scenario: { ...elections, silencedRate: 1 },
+  },
+  'a server that lost entries votes by what is left of its log': {
+    file: 'src/raft/core/election.ts',
+    find: 'if (loss !== undefined && !reaches(request, loss.term, loss.index)) return false',
+    replace: '',
+    scenario: lostTails,
+  },
+  'a server that lost entries campaigns': {
+    file: 'src/raft/core/election.ts',
+    find: 'this.ballot.loss === undefined && ',
+    replace: '',
+    scenario: lostTails,
+  },
+  'a repair ends with the first append from a leader': {
+    file: 'src/raft/core/repair.ts',
+    find: 'return this.#target !== undefined && Math.min(commit, durable) >= this.#target',
+    replace: 'return this.hasMatched',
+    scenario: { ...lostTails, silencedRate: 0.5 },
   },
   'heartbeats wait behind appends': {
     file: 'src/raft/transport/lanes.ts',

@@ -28,6 +28,8 @@ interface Link {
   isBreaking: boolean
   /** Extra delay while the link is slow. */
   extraMs: number
+  /** The newest `Host.losses` with which a message arrived. */
+  losses: number
 }
 
 interface Cut {
@@ -62,6 +64,7 @@ export class Network {
           bulk: { busyUntilMs: 0 },
           isBreaking: false,
           extraMs: 0,
+          losses: 0,
         })
       }
     }
@@ -123,7 +126,7 @@ export class Network {
     }
   }
 
-  /** Drops everything sent by the server that was replaced here. */
+  /** Drops what a cut holds back for or from a server that has lost its data since. */
   forget(host: Host): void {
     for (const link of this.#links.values()) {
       if (link.from === host || link.to === host) link.held &&= []
@@ -167,9 +170,15 @@ export class Network {
     this.#arrive(link, messages, stream.busyUntilMs - heap.nowMs)
   }
 
-  #arrive({ from, to }: Link, messages: readonly Message[], delayMs: number): void {
-    const sender = from.id
-    to.later(delayMs, () => this.#handlers.get(to)?.onMessages(sender, messages), 'input')
+  /** A repair relies on the transport's promise that messages of a process do not follow those of its successor. */
+  #arrive(link: Link, messages: readonly Message[], delayMs: number): void {
+    const { id, losses } = link.from
+    const arrive = (): void => {
+      if (losses < link.losses) return
+      link.losses = losses
+      this.#handlers.get(link.to)?.onMessages(id, messages)
+    }
+    link.to.later(delayMs, arrive, 'input')
   }
 
   #mend(link: Link): void {

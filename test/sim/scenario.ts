@@ -14,10 +14,18 @@ export const faultKinds = [
   'slow-disk',
   'failed-sync',
   'hung-sync',
+  'frozen-disk',
   'full-disk',
   'bit-rot',
+  'lost-tail',
+  'rot-while-running',
 ] as const
 export type FaultKind = (typeof faultKinds)[number]
+
+/** These cost a server data, which only a healthy majority can replace. */
+export function losesData(kind: FaultKind): boolean {
+  return kind === 'bit-rot' || kind === 'lost-tail'
+}
 
 /** Administrative tasks during the simulation. */
 export const taskKinds = ['members', 'transfer', 'restore'] as const
@@ -74,9 +82,7 @@ export function drawScenario(random: Random): Scenario {
   const tasks = random.below(2) === 1 ? someOf(taskKinds).filter((kind) => kind !== 'members' || mayJoin) : []
   const changes = tasks.includes('members')
   // A majority must keep its data. While members change, it is not defined which majority that is.
-  const faults = someOf(faultKinds).filter(
-    (kind) => kind !== 'bit-rot' || (servers > 2 && !changes && mayJoin),
-  )
+  const faults = someOf(faultKinds).filter((kind) => !losesData(kind) || (servers > 2 && !changes && mayJoin))
   const founders = changes ? 1 + random.below(servers) : servers
   const clients = oneOf(1, 2, 4)
   return {
@@ -89,7 +95,7 @@ export function drawScenario(random: Random): Scenario {
     faultEveryMs: oneOf(300, 1_000, 2_000),
     tasks,
     taskEveryMs: oneOf(300, 1_000),
-    isPartlyHealed: servers > 2 && !changes && !faults.includes('bit-rot') && random.below(2) === 1,
+    isPartlyHealed: servers > 2 && !changes && !faults.some(losesData) && random.below(2) === 1,
     silencedRate: oneOf(0, 0, 0.5, 1),
     lostVoteRate: oneOf(0, 0, 0.1, 0.3),
     lossRate: oneOf(0, 0, 0.01, 0.1),
@@ -102,7 +108,7 @@ export function drawScenario(random: Random): Scenario {
     thinkMs: isSlow ? 200 : oneOf(20, 80, 200),
     multiplier,
     core: tight ? tightLimits : {},
-    snapshots: { everyBytesMin: oneOf(600, 3_000, 1e9), chunkBytes: 10, retryMs: 200 },
+    snapshots: { everyBytesMin: oneOf(600, 3_000, 1e9), chunkBytes: 10, retryMs: 200, verifyEveryMs: 2_000 },
   }
 }
 

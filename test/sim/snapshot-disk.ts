@@ -25,6 +25,11 @@ export class SnapshotDisk implements SnapshotStore {
     this.isFull = before.isFull
   }
 
+  async makeRoom(): Promise<boolean> {
+    if (this.isFull) this.#kept = this.#kept.slice(0, 1)
+    return this.isFull
+  }
+
   hasSpareSpace(): boolean {
     return false
   }

@@ -95,6 +95,11 @@ export class Witness {
     this.#commits(host, write.commit)
   }
 
+  /** The log on this disk is rebuilt from the beginning, after damage. */
+  forget(host: ServerId): void {
+    this.#logs.delete(host)
+  }
+
   /** A snapshot replaced the log on the disk. It contains only committed entries. */
   replaced(host: ServerId, index: LogIndex, term: Term): void {
     const log = this.#logOf(host)

@@ -48,7 +48,7 @@ export const agent: Command = {
     const reloader = new Reloader({ log, atStart, readAgain: () => loadConfig(argv, thisHost()) })
     const unfollow = config.autoReload ? reloader.follow() : undefined
     try {
-      return await runAgent({ config: identified, log, reloader }, world)
+      return await runAgent({ config: identified, log, reloader }, renewingIdentity(config, world))
     } finally {
       unfollow?.()
     }
@@ -70,6 +70,22 @@ function identify(config: AgentConfig): string {
     if (isFailure(error, 'agent.cannot-start')) throw new Refusal(`==> ${error.message}`)
     throw error
   }
+}
+
+/** A server that no longer knows how it voted starts once more with a new ID, unless the configuration sets one. */
+function renewingIdentity(config: AgentConfig, world: World): World {
+  const startAgent: World['startAgent'] = async (identified, log, reload) => {
+    try {
+      return await world.startAgent(identified, log, reload)
+    } catch (error) {
+      if (!isFailure(error, 'raft.identity-lost')) throw error
+      if (config.nodeId !== undefined) throw new Refusal(`==> ${error.message}; change or remove node_id`)
+      const nodeId = identify({ ...config, nodeId: crypto.randomUUID() })
+      log.warn(error.message, { nodeId })
+      return world.startAgent({ ...identified, nodeId }, log, reload)
+    }
+  }
+  return { ...world, startAgent }
 }
 
 function connectSyslog(facility: AgentConfig['syslog'], world: World): TakeLine[] {

@@ -1,5 +1,5 @@
 import { invariant } from '../../base/invariant.ts'
-import type { HardState, ServerId, Term } from './types.ts'
+import type { HardState, Loss, ServerId, Term } from './types.ts'
 
 /** Term and vote, which must survive a crash. */
 export class Ballot {
@@ -24,9 +24,17 @@ export class Ballot {
     return this.#hard.votedFor
   }
 
+  get loss(): Loss | undefined {
+    return this.#hard.loss
+  }
+
+  repaired(): void {
+    this.#hard = { term: this.term, votedFor: this.votedFor }
+  }
+
   enter(term: Term): void {
     invariant(term > this.term, 'the term only increases', { term, had: this.term })
-    this.#hard = { term, votedFor: undefined }
+    this.#hard = { ...this.#hard, term, votedFor: undefined }
   }
 
   voteFor(id: ServerId): void {
@@ -36,7 +44,7 @@ export class Ballot {
       had: this.votedFor,
       id,
     })
-    this.#hard = { term: this.term, votedFor: id }
+    this.#hard = { ...this.#hard, votedFor: id }
   }
 
   /** The disk now holds this state. */

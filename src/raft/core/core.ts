@@ -7,6 +7,7 @@ import { decodeConfiguration, isOneStep, Membership } from './membership.ts'
 import { Outbox } from './outbox.ts'
 import type { Parts } from './parts.ts'
 import { ForwardedReads } from './read-index.ts'
+import { Repair } from './repair.ts'
 import { Time } from './time.ts'
 import {
   EntryType,
@@ -39,6 +40,8 @@ class Core implements RaftCore {
   readonly #forwarded: ForwardedReads
   /** Defined exactly while this server leads. */
   #leadership: Leadership | undefined
+  /** Defined exactly while the ballot records a loss. */
+  #repair: Repair | undefined
   #knownLeader: ServerId | undefined
   /** The newest index that a leader has confirmed as committed, and its term. */
   #confirmed = { index: 0, term: 0 }
@@ -57,7 +60,9 @@ class Core implements RaftCore {
     const time = new Time(settings.heartbeatMs)
     this.#parts = { id, settings, log, membership, outbox: new Outbox(), time }
     this.#election = new Election(this.#parts, start.hard, random)
-    this.#forwarded = new ForwardedReads(random.below(2 ** 32) * 2 ** 20)
+    const requestId = random.below(2 ** 32) * 2 ** 20
+    this.#forwarded = new ForwardedReads(requestId)
+    this.#repair = start.hard.loss && new Repair(requestId)
   }
 
   tick(nowMs: number): void {
@@ -66,8 +71,8 @@ class Core implements RaftCore {
     // A server that cannot write can neither commit entries nor win votes.
     // It would only keep others from taking over.
     const stuckMs = outbox.isWriting ? time.awakeMs - this.#writeBeganMs : 0
-    const isStuck = stuckMs > 2 * settings.electionMaxMs
-    if (!isStuck) this.#election.tick()
+    const isStuck = stuckMs > 4 * settings.electionMaxMs
+    this.#election.tick(isStuck)
     if (this.#leadership !== undefined && (!this.#leadership.tick() || isStuck)) this.#election.stepDown()
     this.#failReads(this.#forwarded.expire(time.awakeMs))
     this.#followElection()
@@ -117,10 +122,10 @@ class Core implements RaftCore {
   }
 
   persisted(seq: number): void {
-    const { outbox, log } = this.#parts
+    const { outbox, log, time } = this.#parts
     outbox.written(seq, this.#election.ballot)
     log.written()
-    this.#election.persisted()
+    this.#election.persisted(time.awakeMs - this.#writeBeganMs)
     this.#leadership?.advanceCommit()
     this.#followElection()
   }
@@ -143,9 +148,11 @@ class Core implements RaftCore {
     this.#leadership?.snapshotSent(peer, end)
   }
 
-  install(snapshot: SnapshotMeta): boolean {
+  install(snapshot: SnapshotMeta, from?: ServerId): boolean {
     const { log, membership } = this.#parts
     const { index, term } = snapshot
+    if (from !== undefined && from === this.#election.leader)
+      this.#repair?.matched(index, this.#election.term)
     if (index <= log.commit) return false
     if (log.term(index) === term) {
       log.commitTo(index)
@@ -179,6 +186,10 @@ class Core implements RaftCore {
       }
       this.#followElection()
     } else this.#forwardReads()
+    if (this.#repair?.isComplete(log)) {
+      this.#repair = undefined
+      this.#election.ballot.repaired()
+    }
     const effects = {
       ...outbox.take(this.#election.ballot, log),
       isUnannounced: this.#leadership?.isUnannounced ?? false,
@@ -206,6 +217,7 @@ class Core implements RaftCore {
       ready: this.#leadership?.isReady ?? false,
       sinceLeaderMs,
       transferee: this.#leadership?.transferee,
+      loss: this.#election.ballot.loss,
     }
   }
 
@@ -215,7 +227,7 @@ class Core implements RaftCore {
 
   /** Messages of the current term. */
   #receive(from: ServerId, message: Exclude<Message, MessageOf<'vote'>>): void {
-    const { log, outbox } = this.#parts
+    const { outbox } = this.#parts
     const { term } = this.#election
     switch (message.kind) {
       case 'append':
@@ -226,8 +238,7 @@ class Core implements RaftCore {
         break
       case 'heartbeat':
         this.#follow(from)
-        log.commitTo(Math.max(log.commit, Math.min(message.commit, log.lastIndex)))
-        if (message.round > 0) outbox.send(from, { kind: 'heartbeat-reply', term, round: message.round })
+        this.#onHeartbeat(from, message)
         break
       case 'append-reply':
         this.#leadership?.onAppendReply(from, message)
@@ -247,10 +258,33 @@ class Core implements RaftCore {
         break
       case 'read-index-reply':
         for (const token of this.#forwarded.answered(message.id)) outbox.answerRead(token, message.index)
+        this.#repair?.answered(message.id, message.index)
         // So the reads need not wait until the leader announces its commit index.
         if (message.index !== undefined) this.committed(message.index, term)
         break
     }
+  }
+
+  /** The commit index in a heartbeat relies on what this server has acknowledged, which it may have lost since. */
+  #onHeartbeat(leader: ServerId, { term, commit, round }: MessageOf<'heartbeat'>): void {
+    const { log, outbox } = this.#parts
+    const repair = this.#repair
+    const matched = Math.min(log.lastIndex, repair?.matchedIn(term) ?? Infinity)
+    log.commitTo(Math.max(log.commit, Math.min(commit, matched)))
+    if (round === 0) return
+    outbox.send(leader, { kind: 'heartbeat-reply', term, round })
+    // An idle leader sends no append that this server could refuse.
+    if (commit > log.lastIndex || (commit > 0 && repair?.hasMatched === false)) {
+      outbox.send(leader, {
+        kind: 'append-reply',
+        term,
+        ok: false,
+        matchIndex: commit,
+        hintIndex: log.commit,
+      })
+    }
+    const id = repair?.request
+    if (id !== undefined) outbox.send(leader, { kind: 'read-index', term, id })
   }
 
   /**
@@ -265,6 +299,7 @@ class Core implements RaftCore {
 
   /** Accepting promises that the entries are durable; refusing promises nothing. */
   #acknowledge(leader: ServerId, reply: MessageOf<'append-reply'>): void {
+    if (reply.ok) this.#repair?.matched(reply.matchIndex, reply.term)
     if (reply.ok) this.#parts.outbox.sendOnceDurable(leader, reply)
     else this.#parts.outbox.send(leader, reply)
   }

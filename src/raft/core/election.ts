@@ -2,7 +2,7 @@ import type { Random } from '../../base/random.ts'
 import { Ballot } from './ballot.ts'
 import type { Parts } from './parts.ts'
 import { isMajority } from './quorum.ts'
-import type { HardState, MessageOf, Role, ServerId, Term } from './types.ts'
+import type { HardState, LogIndex, MessageOf, Role, ServerId, Term } from './types.ts'
 
 /** Term, votes and the current leader; decides when this server campaigns. */
 export class Election {
@@ -16,6 +16,8 @@ export class Election {
   #electionDueMs = 0
   #lastContactAwakeMs = 0
   #lastContactAtMs: number | undefined
+  /** A server that cannot write can neither win an election nor deliver a vote. */
+  #isDiskStuck = false
 
   constructor(parts: Parts, hard: HardState, random: Random) {
     this.ballot = new Ballot(hard)
@@ -44,7 +46,10 @@ export class Election {
     return this.#lastContactAtMs === undefined ? undefined : this.#parts.time.nowMs - this.#lastContactAtMs
   }
 
-  tick(): void {
+  tick(isDiskStuck: boolean): void {
+    this.#isDiskStuck = isDiskStuck
+    // On a slow disk, each new term would begin before the vote for the last one is written.
+    if (isDiskStuck || !this.ballot.isDurable) return
     if (this.#role !== 'leader' && this.#parts.time.awakeMs >= this.#electionDueMs) this.#startPreVote()
   }
 
@@ -87,7 +92,7 @@ export class Election {
     if (this.#hasOtherLeader(from) && !request.transfer) {
       this.#reply(from, request, false)
     } else if (request.pre) {
-      const granted = request.term > this.term && this.#isUpToDate(request)
+      const granted = request.term > this.term && this.#isUpToDate(request) && !this.#isDiskStuck
       this.#reply(from, request, granted)
       // If two servers ask each other at the same moment, both would win their pre-vote and then vote for
       // themselves. The one with the higher id gives up.
@@ -111,7 +116,10 @@ export class Election {
   }
 
   /** A candidate's own vote counts like any other: once it is durable. */
-  persisted(): void {
+  persisted(tookMs: number): void {
+    // Its requests leave only now, and the disks of the voters may be as slow.
+    if (this.#role === 'candidate')
+      this.#electionDueMs += 2 * Math.min(tookMs, this.#parts.settings.electionMaxMs)
     if (this.#role === 'candidate' && this.ballot.isDurable) this.#countVote(this.#parts.id)
   }
 
@@ -178,8 +186,10 @@ export class Election {
 
   /** §5.4.1: a server that lacks an entry which may be committed must not become leader. */
   #isUpToDate(request: MessageOf<'vote'>): boolean {
-    const { lastTerm, lastIndex } = this.#parts.log
-    return request.lastTerm > lastTerm || (request.lastTerm === lastTerm && request.lastIndex >= lastIndex)
+    const { log } = this.#parts
+    const { loss } = this.ballot
+    if (loss !== undefined && !reaches(request, loss.term, loss.index)) return false
+    return reaches(request, log.lastTerm, log.lastIndex)
   }
 
   /**
@@ -194,7 +204,7 @@ export class Election {
 
   get #canCampaign(): boolean {
     const { id, log, membership } = this.#parts
-    return membership.canCampaign(id, log.commit)
+    return this.ballot.loss === undefined && membership.canCampaign(id, log.commit)
   }
 
   #earlyDelayMs(): number {
@@ -206,4 +216,8 @@ export class Election {
     const timeoutMs = electionMinMs + this.#random.next() * (electionMaxMs - electionMinMs)
     this.#electionDueMs = this.#parts.time.awakeMs + timeoutMs
   }
+}
+
+function reaches(request: MessageOf<'vote'>, lastTerm: Term, lastIndex: LogIndex): boolean {
+  return request.lastTerm > lastTerm || (request.lastTerm === lastTerm && request.lastIndex >= lastIndex)
 }

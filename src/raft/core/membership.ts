@@ -132,3 +132,7 @@ export class Membership {
 function isVoterOf({ servers }: Configuration, id: ServerId): boolean {
   return servers.some((server) => server.id === id && server.voter)
 }
+
+export function isOnlyVoter(configuration: Configuration, id: ServerId): boolean {
+  return isVoterOf(configuration, id) && configuration.servers.every((each) => each.id === id || !each.voter)
+}

@@ -128,7 +128,7 @@ export class Progress {
     const isProbed = index === this.#probed || index === this.#next - 1
     if (this.#mode === 'probe' && !isProbed) return
     // When probed again, the peer lacks even entries that it had acknowledged.
-    // It lost its data directory but kept its id.
+    // Its log was damaged, or it lost its data directory but kept its id.
     if (this.#mode === 'probe' && index === this.#match) this.#match = 0
     if (index > this.#match) this.#probe(Math.min(agreed + 1, index))
   }

@@ -49,11 +49,21 @@ export interface SnapshotMeta {
 }
 
 /**
- * What must survive a crash besides the log. It is written atomically together with the entries of a batch.
+ * What must survive a crash besides the log. It is durable no later than the entries of its batch.
  */
 export interface HardState {
   readonly term: Term
   readonly votedFor: ServerId | undefined
+  /** Set from the moment when damage cost this server entries, until a leader has replaced them. */
+  readonly loss?: Loss
+}
+
+/** The log ended at this entry at most. If its end is unknown, that is the largest index in the server's term. */
+export interface Loss {
+  readonly index: LogIndex
+  readonly term: Term
+  /** Names the damaged file. */
+  readonly reason: string
 }
 
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader'
@@ -204,6 +214,8 @@ export interface CoreStatus {
    * Undefined again if the transfer times out.
    */
   readonly transferee: ServerId | undefined
+  /** Set while this server is under repair. */
+  readonly loss: Loss | undefined
 }
 
 /** The leader's view of another server. */
@@ -306,9 +318,9 @@ export interface RaftCore {
   /**
    * Call this when a received snapshot is durable. If it returns true, the snapshot replaces
    * the log, and the driver must replace the state in the same turn of the event loop. If it
-   * returns false, the log already leads there.
+   * returns false, the log already leads there. Also call it for a snapshot that is declined.
    */
-  install(snapshot: SnapshotMeta): boolean
+  install(snapshot: SnapshotMeta, from?: ServerId): boolean
   /**
    * The connection to this peer broke. Replication to it starts again, and if
    * it was the leader, an election starts early.

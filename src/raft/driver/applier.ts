@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/clock.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { Entry, LogIndex, RaftCore, SnapshotMeta } from '../core/types.ts'
-import type { LogStore, StateMachine } from '../ports.ts'
+import type { StateMachine } from '../ports.ts'
 import { Interpreter } from './interpreter.ts'
-import { readOld } from './old-entries.ts'
+import type { OldEntryReader } from './old-entries.ts'
 import type { Proposals } from './proposals.ts'
 
 /** How long applying may block the event loop. */
@@ -14,7 +14,7 @@ const entryOverheadBytes = 64
 
 interface ApplierParts {
   readonly core: RaftCore
-  readonly store: LogStore
+  readonly old: OldEntryReader
   readonly machine: StateMachine
   readonly clock: Clock
   readonly proposals: Proposals
@@ -98,7 +98,7 @@ export class Applier {
   async read(): Promise<void> {
     const index = this.applied + 1
     this.#isReading = true
-    this.#old = await readOld(this.#parts.core, this.#parts.store, index)
+    this.#old = await this.#parts.old.read(index)
     this.#isReading = false
     // Without the entry, this server would never answer again. After a restart it
     // finds a snapshot, or reports what is missing.

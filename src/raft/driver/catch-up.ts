@@ -1,4 +1,5 @@
-import type { CoreStatus, LogIndex } from '../core/types.ts'
+import type { CoreStart, CoreStatus, LogIndex } from '../core/types.ts'
+import type { StoredLog } from '../ports.ts'
 
 /** Decides whether the state is complete enough for stale reads: "not found" must not mean "not received yet". */
 export class CatchUp {
@@ -6,9 +7,10 @@ export class CatchUp {
   #target: LogIndex | undefined
   #isDone = false
 
-  /** `stored`: the commit index in the log, if the log is intact and has caught up before. */
-  constructor(stored: LogIndex | undefined) {
-    this.#target = stored
+  constructor({ id, commit, configuration }: CoreStart, { hard, notes }: StoredLog) {
+    // Logs of older releases have no notes. A server joins with an entry that follows everything committed before.
+    const hasJoined = commit > 0 && configuration.servers.some((server) => server.id === id)
+    if (hasJoined && !notes?.isCatchingUp && !hard.loss) this.#target = commit
   }
 
   get isDone(): boolean {
@@ -25,9 +27,13 @@ export class CatchUp {
     this.#target ??= index
   }
 
+  isReachedBy(index: LogIndex): boolean {
+    return this.#target !== undefined && index >= this.#target
+  }
+
   /** Returns true at the moment when the server has caught up. */
-  update(applied: LogIndex): boolean {
-    if (this.#isDone || this.#target === undefined || applied < this.#target) return false
+  update({ loss }: CoreStatus, applied: LogIndex): boolean {
+    if (this.#isDone || loss || !this.isReachedBy(applied)) return false
     return (this.#isDone = true)
   }
 }

@@ -1,5 +1,7 @@
 import { failure } from '../../base/failure.ts'
-import type { CoreSettings, CoreStart, Entry } from '../core/types.ts'
+import type { CoreSettings, CoreStart, Entry, Loss } from '../core/types.ts'
+import { laterLoss } from '../core/repair.ts'
+import { isOnlyVoter } from '../core/membership.ts'
 import type { StoredLog, StoredSnapshot } from '../ports.ts'
 import type { RaftParts, RaftSettings, SnapshotSettings } from './types.ts'
 
@@ -24,7 +26,8 @@ export function coreSettings({ multiplier, core }: RaftSettings): CoreSettings {
 }
 
 export function snapshotSettings({ multiplier, snapshots }: RaftSettings): SnapshotSettings {
-  return { everyBytesMin: 16 * MiB, chunkBytes: MiB / 4, retryMs: 1_000 * multiplier, ...snapshots }
+  const times = { retryMs: 1_000 * multiplier, verifyEveryMs: 600_000 }
+  return { everyBytesMin: 16 * MiB, chunkBytes: MiB / 4, ...times, ...snapshots }
 }
 
 /**
@@ -35,17 +38,39 @@ export interface StoredState {
   readonly snapshot: StoredSnapshot | undefined
 }
 
-export async function openStores({ store, snapshots }: RaftParts): Promise<StoredState> {
+export async function openStores(parts: RaftParts, settings: RaftSettings): Promise<StoredState> {
+  const { store, snapshots } = parts
   const stored = await store.open()
   const snapshot = await snapshots.newest()
   const { firstIndex, hard, commit } = stored
   const { index, term } = snapshot ?? { index: 0, term: 0 }
-  if (index < firstIndex - 1) throw failure('raft.snapshot-missing', { firstIndex })
+  if (index < firstIndex - 1) {
+    const loss = await lossOfSnapshot({ stored, snapshot }, parts, settings)
+    await store.reset(index, term, { ...hard, loss })
+    return { stored: await store.open(), snapshot }
+  }
   if (!snapshot || index <= commit) return { stored, snapshot }
   // The server crashed after the snapshot was durable but before the log was updated.
   if ((await store.term(index)) === term) return { stored: { ...stored, commit: index }, snapshot }
-  await store.reset(index, term, term > hard.term ? { term, votedFor: undefined } : hard)
+  await store.reset(index, term, term > hard.term ? { ...hard, term, votedFor: undefined } : hard)
   return { stored: await store.open(), snapshot }
+}
+
+/** The log is of no use without the snapshot that it continues, but it still tells which entries this server had. */
+async function lossOfSnapshot(
+  { stored, snapshot }: StoredState,
+  { store }: RaftParts,
+  { id, configuration: recovered }: RaftSettings,
+): Promise<Loss> {
+  const { firstIndex, lastIndex, hard, notes, configuration } = stored
+  const missing = failure('raft.snapshot-missing', { firstIndex })
+  const known = configuration.servers.length > 0 ? configuration : (snapshot?.configuration ?? configuration)
+  if (!recovered && (notes?.isOnlyVoter ?? isOnlyVoter(known, id))) throw missing
+  return laterLoss(hard.loss, {
+    index: lastIndex,
+    term: await store.term(lastIndex),
+    reason: missing.message,
+  })
 }
 
 export async function restoreState({ machine, snapshots }: RaftParts, from: StoredSnapshot): Promise<void> {
@@ -64,6 +89,7 @@ export async function coreStart(
   settings: RaftSettings,
 ): Promise<CoreStart> {
   const beforeIndex = stored.commit
+  const { term, votedFor } = stored.hard
   const tail: Entry[] = []
   while (beforeIndex + tail.length < stored.lastIndex) {
     tail.push(...(await store.read(beforeIndex + tail.length + 1, MiB)))
@@ -75,7 +101,8 @@ export async function coreStart(
   const [configuration = settled, previousConfiguration = settled] = inLog
   return {
     id: settings.id,
-    hard: stored.hard,
+    // An operator who sets the configuration accepts the loss of data.
+    hard: settings.configuration ? { term, votedFor } : stored.hard,
     configuration: settings.configuration ?? configuration,
     previousConfiguration: settings.configuration ?? previousConfiguration,
     beforeIndex,

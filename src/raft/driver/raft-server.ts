@@ -1,5 +1,5 @@
 import { failure } from '../../base/failure.ts'
-import { encodeConfiguration } from '../core/membership.ts'
+import { encodeConfiguration, isOnlyVoter } from '../core/membership.ts'
 import {
   EntryType,
   type Configuration,
@@ -16,23 +16,26 @@ import {
   type ServerId,
   type Term,
 } from '../core/types.ts'
-import type { Chunks, IncomingSnapshot, StoredSnapshot } from '../ports.ts'
+import type { Chunks, IncomingSnapshot, LogNotes } from '../ports.ts'
 import { Applier } from './applier.ts'
 import { Barriers } from './barriers.ts'
 import { CatchUp, StateAge } from './catch-up.ts'
-import { coreStart, openStores, restoreState, snapshotSettings } from './core-start.ts'
-import { readOld } from './old-entries.ts'
+import { CommitAnnouncer } from './commit-announcer.ts'
+import { CommitWatch } from './health/commit-watch.ts'
+import { Conditions, describeRepair } from './health/conditions.ts'
+import { coreStart, openStores, restoreState, snapshotSettings, type StoredState } from './core-start.ts'
+import { LogWriter } from './log-writer.ts'
+import { OldEntryReader } from './old-entries.ts'
 import { Proposals, refusal, type Applied } from './proposals.ts'
+import { Scrubber } from './health/scrubber.ts'
 import { Snapshots, type Received } from './snapshots.ts'
 import { Transfers } from './waiting-transfers.ts'
 import { UserRestore } from './user-restore.ts'
 import { recordedCore } from './recorder.ts'
 import type { Condition, RaftParts, RaftServer, RaftSettings, RaftStatus } from './types.ts'
 
-const writeMsMax = 10_000
-/** How long the commit index waits for an append that announces it, before it is sent alone. */
-const announceMs = 2
-const slowDisk = 'writing the Raft log took more than 10 s; check the disk, then restart this server'
+/** Two election timeouts, in which healthy servers would have found a leader. */
+const electionTicks = 64
 /** Acts as the leader that wrote the first entry of every log. Nothing is ever sent to it. */
 const bootstrapLeader: ServerId = ''
 
@@ -41,16 +44,14 @@ const bootstrapLeader: ServerId = ''
  * explanation if the log or the snapshot is unusable.
  */
 export async function startRaft(parts: RaftParts, settings: RaftSettings): Promise<RaftServer> {
-  const stored = await openStores(parts)
+  const stored = await openStores(parts, settings)
   if (stored.snapshot) await restoreState(parts, stored.snapshot)
   const start = await coreStart(stored, parts, settings)
-  return new Driver(parts, settings, { start, newest: stored.snapshot })
+  return new Driver(parts, settings, { ...stored, start })
 }
 
-interface InitialState {
+interface InitialState extends StoredState {
   readonly start: CoreStart
-  /** The snapshot that the state machine was restored from. */
-  readonly newest: StoredSnapshot | undefined
 }
 
 /**
@@ -61,6 +62,7 @@ class Driver implements RaftServer {
   readonly #parts: RaftParts
   readonly #core: RaftCore
   readonly #tickMs: number
+  readonly #startedAtMs: number
   readonly #proposals: Proposals
   readonly #transfers = new Transfers()
   readonly #barriers: Barriers
@@ -69,6 +71,12 @@ class Driver implements RaftServer {
   readonly #restore: UserRestore
   readonly #catchUp: CatchUp
   readonly #age = new StateAge()
+  readonly #conditions: Conditions
+  readonly #writer: LogWriter
+  readonly #old: OldEntryReader
+  readonly #commitWatch: CommitWatch
+  readonly #announcer: CommitAnnouncer
+  readonly #scrubber: Scrubber
   readonly #listeners = new Set<(status: RaftStatus) => void>()
   #status: CoreStatus
   #addresses: ReadonlyMap<ServerId, string>
@@ -76,35 +84,49 @@ class Driver implements RaftServer {
   #isReacting = false
   #stopped = false
   #cancelTimer: () => void
-  #cancelAnnouncement: (() => void) | undefined
-  #unannouncedSinceMs: number | undefined
-  #write: Promise<void> | undefined
-  #writeTicks = 0
 
-  constructor(parts: RaftParts, settings: RaftSettings, { start, newest }: InitialState) {
+  constructor(parts: RaftParts, settings: RaftSettings, { start, stored, snapshot }: InitialState) {
     const { core, recording } = recordedCore(start)
+    const { store, clock } = parts
     this.#parts = { ...parts, onFatal: (error) => parts.onFatal(error, recording()) }
     this.#core = core
-    this.#tickMs = start.settings.heartbeatMs / 3
-    this.#barriers = new Barriers(this.#tickMs)
+    this.#startedAtMs = clock.nowMs()
+    this.#status = core.status()
+    this.#addresses = addressesOf(this.#status.configuration)
+    const tickMs = (this.#tickMs = start.settings.heartbeatMs / 3)
+    const conditions = (this.#conditions = new Conditions(parts.log, () => this.#notify()))
+    this.#barriers = new Barriers(tickMs)
     this.#proposals = new Proposals(start.settings.electionMaxMs)
-    this.#applier = new Applier({ ...parts, core, proposals: this.#proposals })
-    if (newest) this.#applier.resetTo(newest)
-    const work = { ...parts, core, applier: this.#applier, settings: snapshotSettings(settings) }
-    this.#snapshots = new Snapshots(work, newest)
+    this.#old = new OldEntryReader({
+      core,
+      store,
+      clock,
+      onDamage: (reason) => snapshots.replaceDamaged(reason),
+    })
+    this.#applier = new Applier({ ...parts, core, proposals: this.#proposals, old: this.#old })
+    if (snapshot) this.#applier.resetTo(snapshot)
+    const work = { ...parts, core, conditions, applier: this.#applier, settings: snapshotSettings(settings) }
+    const snapshots: Snapshots = (this.#snapshots = new Snapshots(work, snapshot))
+    this.#scrubber = new Scrubber(
+      { store, clock, snapshots, onFatal: this.#fail },
+      work.settings.verifyEveryMs,
+    )
+    this.#writer = new LogWriter({ store, clock, conditions, tickMs, notes: this.#notes }, stored)
+    this.#commitWatch = new CommitWatch(conditions, tickMs)
+    this.#announcer = new CommitAnnouncer(clock, () => {
+      this.#guard(() => core.announceCommit())
+      this.#schedule()
+    })
     this.#restore = new UserRestore({
       propose: (data) => this.#propose(EntryType.restore, data),
       isLeading: () => core.status().role === 'leader' && !this.#stopped,
-      pause: () => new Promise((resolve) => void parts.clock.after(this.#tickMs, resolve)),
+      pause: () => new Promise((resolve) => void clock.after(tickMs, resolve)),
     })
-    // A server joins with an entry that follows everything committed before. Its log is incomplete without that entry.
-    const hasJoined = start.commit > 0 && start.configuration.servers.some(({ id }) => id === start.id)
-    this.#catchUp = new CatchUp(hasJoined ? start.commit : undefined)
+    this.#catchUp = new CatchUp(start, stored)
     // Heartbeats carry the commit index only as far as this server has entries, and a new leader may not know it yet.
     if (this.#catchUp.needsLeader) this.#barriers.read(0, Number.POSITIVE_INFINITY).catch(() => {})
-    this.#status = core.status()
-    this.#addresses = addressesOf(this.#status.configuration)
-    this.#cancelTimer = parts.clock.after(this.#tickMs, this.#onTimer)
+    if (start.hard.loss) conditions.begin('repairing', describeRepair(start.hard.loss))
+    this.#cancelTimer = clock.after(tickMs, this.#onTimer)
     const [onMessages, onLost, onSnapshot] = [this.#onMessages, this.#onLost, this.#onSnapshot]
     parts.transport.start({ onMessages, onLost, onSnapshot })
     this.#schedule()
@@ -124,6 +146,8 @@ class Driver implements RaftServer {
 
   #propose(type: EntryType, data: Buffer): Promise<Applied> {
     if (this.#stopped) return Promise.reject(failure('raft.not-leader'))
+    const reason = this.#commitWatch.refusal
+    if (reason !== undefined) return Promise.reject(failure('raft.cannot-write', { reason }))
     try {
       const outcome = this.#core.propose(type, data)
       if (!outcome.ok) return Promise.reject(refusal(outcome.why, this.#proposals.count))
@@ -176,7 +200,14 @@ class Driver implements RaftServer {
   }
 
   conditions(): readonly Condition[] {
-    return []
+    return this.#conditions.current
+  }
+
+  whyNoLeader(): string | undefined {
+    const { leader, sinceLeaderMs = this.#parts.clock.nowMs() - this.#startedAtMs } = this.#status
+    return leader === undefined && sinceLeaderMs > electionTicks * this.#tickMs
+      ? this.#conditions.obstacle
+      : undefined
   }
 
   replicas(): ReadonlyMap<ServerId, Replica> {
@@ -189,8 +220,8 @@ class Driver implements RaftServer {
   }
 
   hasState(): boolean {
-    const { term, lastIndex } = this.#core.status()
-    return term > 0 || lastIndex > 0
+    const { term, lastIndex, loss } = this.#core.status()
+    return term > 0 || lastIndex > 0 || loss !== undefined
   }
 
   /**
@@ -208,9 +239,9 @@ class Driver implements RaftServer {
   }
 
   async stop(): Promise<void> {
+    const commit = this.#stopped ? undefined : durableCommit(this.#core.status())
     this.#end()
-    await this.#parts.transport.close()
-    await this.#write
+    await Promise.all([this.#writer.close(commit), this.#parts.transport.close()])
     await this.#snapshots.close()
     await this.#parts.store.close()
   }
@@ -230,15 +261,19 @@ class Driver implements RaftServer {
     })
   }
 
-  readonly #onSnapshot = async (_from: ServerId, incoming: IncomingSnapshot): Promise<void> => {
+  readonly #onSnapshot = async (from: ServerId, incoming: IncomingSnapshot): Promise<void> => {
+    // Each attempt of the leader would leave a half-built state waiting for the disk.
+    if (this.#conditions.has('disk-stalled')) throw new Error(this.#conditions.obstacle)
     const received = await this.#snapshots.receive(incoming)
-    if (received) this.#guard(() => this.#install(received))
+    this.#guard(() =>
+      received ? this.#install(received, from) : this.#core.install(incoming.snapshot, from),
+    )
   }
 
   /** Log and state are replaced in one step, so that they never contradict each other. */
-  #install({ meta, restore }: Received): void {
+  #install({ meta, restore }: Received, from: ServerId): void {
     this.#schedule()
-    if (!this.#core.install(meta)) return
+    if (!this.#core.install(meta, from)) return
     restore.finish(meta.index)
     this.#applier.resetTo(meta)
     this.#proposals.abandon(Number.POSITIVE_INFINITY)
@@ -247,9 +282,20 @@ class Driver implements RaftServer {
 
   readonly #onTimer = (): void => {
     this.#cancelTimer = this.#parts.clock.after(this.#tickMs, this.#onTimer)
-    if (this.#write) this.#writeTicks++
+    this.#guard(() => {
+      const status = this.#core.status()
+      this.#writer.tick()
+      this.#writer.flushIfIdle(durableCommit(status))?.catch(this.#fail)
+      this.#snapshots.makeRoomIfDue()?.catch(this.#fail)
+      if (this.#commitWatch.tick(status)) this.#proposals.abandon(Number.POSITIVE_INFINITY)
+    })
     this.#schedule()
   }
+
+  readonly #notes = (commit: LogIndex): LogNotes => ({
+    isCatchingUp: !this.#catchUp.isReachedBy(commit),
+    isOnlyVoter: isOnlyVoter(this.#status.configuration, this.#status.id),
+  })
 
   #schedule(): void {
     if (this.#scheduled || this.#stopped) return
@@ -299,14 +345,12 @@ class Driver implements RaftServer {
     this.#core.tick(nowMs)
     this.#barriers.expire(nowMs)
     this.#proposals.expire(nowMs)
-    // Counted in ticks, so that a suspended process does not look like a slow disk.
-    if (this.#writeTicks * this.#tickMs > writeMsMax) throw new Error(slowDisk)
   }
 
   #execute({ send, persist, commit, reads, fetch, snapshots, isUnannounced }: Effects): void {
     this.#publishStatus()
     this.#send(send)
-    this.#followCommit(isUnannounced)
+    this.#announcer.update(isUnannounced)
     if (persist) this.#persist(persist)
     for (const answer of reads) {
       this.#barriers.answered(answer)
@@ -316,7 +360,7 @@ class Driver implements RaftServer {
     const isStarved = !hasMore && this.#applier.applied < commit
     if (isStarved && !this.#applier.isReading) void this.#runAsync(this.#applier.read())
     this.#age.update(this.#status, this.#applier.applied, this.#parts.clock.nowMs())
-    if (this.#catchUp.update(this.#applier.applied)) this.#notify()
+    if (this.#catchUp.update(this.#status, this.#applier.applied)) this.#notify()
     this.#barriers.reached(this.#applier.applied)
     if (hasMore || this.#barriers.due) this.#schedule()
     for (const each of fetch) void this.#runAsync(this.#fetch(each))
@@ -327,26 +371,6 @@ class Driver implements RaftServer {
     if (taking) void this.#runAsync(taking)
   }
 
-  /** The next append announces the commit index too. If there is none for a while, a message of its own does. */
-  #followCommit(isUnannounced: boolean): void {
-    if (!isUnannounced) this.#unannouncedSinceMs = undefined
-    else this.#unannouncedSinceMs ??= this.#parts.clock.nowMs()
-    if (isUnannounced) this.#cancelAnnouncement ??= this.#parts.clock.after(announceMs, this.#announce)
-  }
-
-  /** The timer is not cancelled by appends, because starting one costs more than that it runs in vain. */
-  readonly #announce = (): void => {
-    this.#cancelAnnouncement = undefined
-    if (this.#unannouncedSinceMs === undefined) return
-    const restMs = this.#unannouncedSinceMs + announceMs - this.#parts.clock.nowMs()
-    if (restMs > 0) {
-      this.#cancelAnnouncement = this.#parts.clock.after(restMs, this.#announce)
-      return
-    }
-    this.#guard(() => this.#core.announceCommit())
-    this.#schedule()
-  }
-
   /** Notifies listeners of a new term, role or leader before anything else happens. */
   #publishStatus(): void {
     const before = this.#status
@@ -354,6 +378,7 @@ class Driver implements RaftServer {
     this.#status = status
     this.#transfers.update(status, this.#parts.clock.nowMs())
     if (status.configuration !== before.configuration) this.#addresses = addressesOf(status.configuration)
+    if (before.loss && !status.loss) this.#conditions.end('repairing')
     if (isSame(status, before)) return
     const { role, term, leader } = status
     if (before.role === 'leader' && role !== 'leader') {
@@ -382,31 +407,22 @@ class Driver implements RaftServer {
   }
 
   #persist(batch: Persist): void {
-    this.#writeTicks = 0
-    this.#write = this.#store(batch)
+    this.#writer
+      .write(batch)
       .then(() => this.#onPersisted(batch))
       .catch(this.#fail)
   }
 
   #onPersisted({ seq, after }: Persist): void {
-    this.#write = undefined
     if (this.#stopped) return
     this.#core.persisted(seq)
     this.#send(after)
     this.#react()
   }
 
-  async #store({ reset, ...batch }: Persist): Promise<void> {
-    if (reset) await this.#parts.store.reset(reset.index, reset.term, batch.hard)
-    await this.#parts.store.persist(batch)
-  }
-
   async #fetch(fetch: Fetch): Promise<void> {
-    const { store } = this.#parts
-    const entries = await readOld(this.#core, store, fetch.from)
-    const termBefore = await store.term(fetch.from - 1)
-    const isThere = entries.length > 0 && (termBefore > 0 || fetch.from === 1)
-    this.#core.fetched(fetch, isThere ? { termBefore, entries } : undefined)
+    const old = await this.#old.fetch(fetch.from)
+    if (!this.#stopped) this.#core.fetched(fetch, old)
   }
 
   /** Runs work that ends in a later turn. Its completion schedules a pump, and an error is fatal. */
@@ -428,7 +444,9 @@ class Driver implements RaftServer {
   #end(): void {
     this.#stopped = true
     this.#cancelTimer()
-    this.#cancelAnnouncement?.()
+    this.#announcer.stop()
+    this.#scrubber.stop()
+    this.#old.stop()
     this.#proposals.abandon(Number.POSITIVE_INFINITY)
     this.#barriers.expire(Number.POSITIVE_INFINITY)
     this.#transfers.abandon('this server is stopping')
@@ -444,6 +462,10 @@ function isSame(status: CoreStatus, before: CoreStatus): boolean {
     status.ready === before.ready &&
     status.configuration === before.configuration
   )
+}
+
+function durableCommit({ commit, durable }: CoreStatus): LogIndex {
+  return Math.min(commit, durable)
 }
 
 function addressesOf({ servers }: Configuration): ReadonlyMap<ServerId, string> {

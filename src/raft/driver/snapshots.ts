@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts'
+import { isFailure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { LogIndex, RaftCore, ServerId, SnapshotMeta } from '../core/types.ts'
 import type {
@@ -11,7 +12,9 @@ import type {
   SnapshotStore,
   StateMachine,
 } from '../ports.ts'
+import { shortageOf, withDamage } from '../store-errors.ts'
 import type { Applier } from './applier.ts'
+import type { Conditions } from './health/conditions.ts'
 import { chunksInSlices } from './time-slices.ts'
 import type { SnapshotSettings } from './types.ts'
 
@@ -22,6 +25,11 @@ const postponedFactor = 4
 /** How long reading a received snapshot may block the event loop, and how much is read between two looks at the clock. */
 const sliceMs = 5
 const sliceBytes = 16_384
+/** The disk is checked for space after so many times `retryMs`. */
+const roomRetries = 3
+
+/** Snapshots that only make room write a megabyte per second at most. */
+const restMsOf = (snapshot: StoredSnapshot | undefined): number => (snapshot?.size ?? 0) / 1_000
 
 interface SnapshotParts {
   readonly core: RaftCore
@@ -30,6 +38,7 @@ interface SnapshotParts {
   readonly transport: PeerTransport
   readonly machine: StateMachine
   readonly applier: Applier
+  readonly conditions: Conditions
   readonly clock: Clock
   readonly log: Logger
   readonly settings: SnapshotSettings
@@ -45,6 +54,8 @@ export class Snapshots {
   #newest: StoredSnapshot | undefined
   /** `Applier.bytes` when the newest snapshot was taken. */
   #takenAtBytes = 0
+  /** When the last attempt began. */
+  #takenAtMs = Number.NEGATIVE_INFINITY
   #postponedUntilMs = 0
   #taking: Promise<void> | undefined
   #retryAtMs = 0
@@ -56,6 +67,11 @@ export class Snapshots {
    * up since. The log must keep what follows it.
    */
   readonly #catchingUp = new Map<ServerId, LogIndex>()
+  /** Set while stored data is damaged. A snapshot of `upTo` makes all of it unnecessary. */
+  #damage: { readonly upTo: LogIndex; isUrgent: boolean } | undefined
+  /** The disk is nearly full, so a snapshot is due however little the log has grown. */
+  #wantsRoom = false
+  #roomAtMs = 0
   #isStopped = false
 
   constructor(parts: SnapshotParts, newest: StoredSnapshot | undefined) {
@@ -69,15 +85,17 @@ export class Snapshots {
    */
   takeIfDue(): Promise<void> | undefined {
     const { applier, clock } = this.#parts
-    if (!this.#isDue()) return undefined
+    if (this.#taking || !this.#isDue()) return undefined
     const { meta } = applier
-    if (this.#taking || !meta || clock.nowMs() < this.#retryAtMs) return undefined
+    if (!meta || clock.nowMs() < this.#retryAtMs) return undefined
     this.#taking = this.#take(meta).finally(() => (this.#taking = undefined))
     return this.#taking
   }
 
   #isDue(): boolean {
     const { applier, clock, settings } = this.#parts
+    if (this.#damage && (this.#damage.isUrgent || applier.applied >= this.#damage.upTo)) return true
+    if (this.#wantsRoom) return true
     const grownBytes = applier.bytes - this.#takenAtBytes
     if (grownBytes < Math.max(settings.everyBytesMin, this.#newest?.size ?? 0)) return false
     return grownBytes >= postponedFactor * settings.everyBytesMin || clock.nowMs() >= this.#postponedUntilMs
@@ -86,6 +104,9 @@ export class Snapshots {
   async #take(meta: SnapshotMeta): Promise<void> {
     const { applier, clock, machine, settings, snapshots } = this.#parts
     const { bytes } = applier
+    const damage = this.#damage
+    this.#wantsRoom = false
+    this.#takenAtMs = clock.nowMs()
     let taken: StoredSnapshot
     try {
       const content = chunksInSlices(machine.snapshot(), clock, settings.chunkBytes)
@@ -98,8 +119,77 @@ export class Snapshots {
     this.#loggedFailure.reason = ''
     this.#postponedUntilMs = snapshots.hasSpareSpace() ? clock.nowMs() + postponedMs : 0
     const before = this.#newest
-    if (!this.#adopt(taken, bytes) || !before) return
-    await this.#compactLog(before)
+    const isNewest = this.#adopt(taken, bytes)
+    try {
+      if (damage) await this.#discardLog(taken, damage)
+      else if (isNewest && before) await this.#compactLog(before)
+    } catch (error) {
+      if (shortageOf(error) === undefined) throw error
+      this.#logFailure(String(error))
+      this.#retryAtMs = clock.nowMs() + settings.retryMs
+    }
+  }
+
+  /**
+   * The state in memory is intact, so a snapshot of it replaces whatever is damaged. One is taken at once, since a peer
+   * may be waiting, and another when the entries that share a file with the damage are committed.
+   */
+  replaceDamaged(reason: string): void {
+    const { conditions, core } = this.#parts
+    this.#damage = { upTo: core.status().lastIndex, isUrgent: true }
+    conditions.begin('damaged', `${reason}; a new snapshot replaces the damaged data; check the disk`)
+  }
+
+  async #discardLog(
+    { index }: SnapshotMeta,
+    damage: { readonly upTo: LogIndex; isUrgent: boolean },
+  ): Promise<void> {
+    const { clock, conditions, core, settings, store } = this.#parts
+    const upTo = Math.min(index, core.status().durable)
+    if (!this.#isStopped) await store.compact(upTo)
+    damage.isUrgent = false
+    if (upTo < damage.upTo) this.#retryAtMs = clock.nowMs() + settings.retryMs
+    if (upTo < damage.upTo || damage !== this.#damage) return
+    this.#damage = undefined
+    conditions.end('damaged')
+  }
+
+  /** Reads the newest snapshot, and yields the bytes read in each step. Throws damage. */
+  async *verify(): AsyncIterable<number> {
+    const newest = this.#newest
+    if (!newest) return
+    try {
+      for await (const chunk of this.#parts.snapshots.read(newest)) yield chunk.length
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException
+      const isDamage = isFailure(error, 'snapshot.damaged') || code === 'ENOENT' || code === 'EIO'
+      if (!isDamage || newest !== this.#newest) return
+      // Moves the file aside.
+      await this.#parts.snapshots.newest().catch(() => {})
+      throw withDamage(error as Error, `the snapshot of index ${newest.index} cannot be read: ${message}`)
+    }
+  }
+
+  /**
+   * Call this regularly. On a nearly full disk, only the newest snapshot and the log after it are kept. A new one follows,
+   * since users may have deleted data. Returns undefined if it is too early to look at the disk again.
+   */
+  makeRoomIfDue(): Promise<void> | undefined {
+    if (this.#taking || this.#parts.clock.nowMs() < this.#roomAtMs) return undefined
+    return (this.#taking = this.#makeRoom().finally(() => (this.#taking = undefined)))
+  }
+
+  async #makeRoom(): Promise<void> {
+    const { applier, clock, settings, snapshots } = this.#parts
+    const newest = this.#newest
+    this.#roomAtMs = clock.nowMs() + roomRetries * settings.retryMs
+    if (!(await snapshots.makeRoom())) return
+    this.#wantsRoom =
+      applier.applied > (newest?.index ?? 0) && clock.nowMs() >= this.#takenAtMs + restMsOf(newest)
+    if (!newest || (await snapshots.newest().catch(() => undefined))?.index !== newest.index) return
+    await this.#compactLog(newest).catch((error: unknown) => {
+      if (shortageOf(error) === undefined) throw error
+    })
   }
 
   /** Retries keep failing for the same reason until an operator makes room, so log it only now and then. */
@@ -120,9 +210,10 @@ export class Snapshots {
   }
 
   async #compactLog({ index }: SnapshotMeta): Promise<void> {
-    const { core, store } = this.#parts
+    const { applier, core, store } = this.#parts
     const replicas = core.replicas()
-    let upTo = Math.min(index, core.status().durable)
+    // A snapshot from the leader may be ahead of the state, if the log leads there too.
+    let upTo = Math.min(index, core.status().durable, applier.applied)
     for (const [peer, sentIndex] of this.#catchingUp) {
       const { lastIndex = index } = replicas.get(peer) ?? {}
       if (lastIndex >= index) this.#catchingUp.delete(peer)
@@ -157,11 +248,12 @@ export class Snapshots {
   }
 
   async #newestIntact(): Promise<StoredSnapshot> {
+    const expected = this.#newest?.index ?? 0
     const snapshot = await this.#parts.snapshots.newest()
-    if (snapshot) return snapshot
-    this.#newest = undefined
-    this.#takenAtBytes = Number.NEGATIVE_INFINITY
-    throw new Error('all snapshots are damaged; taking a new one')
+    if (snapshot && snapshot.index >= expected) return snapshot
+    const reason = `the snapshot of index ${expected} is damaged or missing`
+    this.replaceDamaged(reason)
+    throw new Error(reason)
   }
 
   /** The stream to the peer broke, so the log no longer waits for it. */

@@ -22,7 +22,7 @@ export interface RaftParts {
   readonly random: Random
   readonly log: Logger
   /**
-   * The log can no longer be trusted or written, and the process must end. Called at most once. If the core
+   * A sync failed or an invariant was violated, and the process must end. Called at most once. If the core
    * violated an invariant, `recording` contains the inputs that led to it.
    */
   readonly onFatal: (error: Error, recording?: Recording) => void
@@ -35,6 +35,8 @@ export interface SnapshotSettings {
   readonly chunkBytes: number
   /** Time to wait after a snapshot could not be written or sent. */
   readonly retryMs: number
+  /** Time between two verifications of the stored files. */
+  readonly verifyEveryMs: number
 }
 
 export interface RaftSettings {
@@ -64,7 +66,17 @@ export interface RaftStatus extends CoreStatus {
 
 /** Something that is wrong with this server now. */
 export interface Condition {
-  readonly code: 'disk-slow' | 'disk-stalled' | 'disk-full' | 'out-of-files' | 'repairing'
+  readonly code:
+    | 'disk-slow'
+    | 'disk-stalled'
+    | 'disk-full'
+    | 'out-of-files'
+    /** This server leads, but too few others can write. */
+    | 'majority-stalled'
+    /** Its files were damaged at the start, and it waits for a leader to replace them. */
+    | 'repairing'
+    /** Its files are damaged, but its state is intact and is about to replace them. */
+    | 'damaged'
   /** Names the thing, the value and the remedy. */
   readonly message: string
 }
@@ -73,8 +85,8 @@ export interface Condition {
 export interface RaftServer {
   /**
    * Resolves with the result of `StateMachine.apply` once the command is applied here. Rejects
-   * with `raft.not-leader` or `raft.overloaded` if the command never takes effect, so that it is
-   * safe to retry, or with `raft.outcome-unknown`.
+   * with `raft.not-leader`, `raft.overloaded` or `raft.cannot-write` if the command never takes effect, so that
+   * it is safe to retry, or with `raft.outcome-unknown`.
    */
   propose(data: Buffer): Promise<{ readonly index: LogIndex; readonly result: unknown }>
   /**
@@ -96,9 +108,11 @@ export interface RaftServer {
   isCaughtUp(): boolean
   /** Empty on a healthy server. Cheap enough for every request. */
   conditions(): readonly Condition[]
+  /** Why no leader is to be expected soon, if the disk of this server is the reason or shares it. */
+  whyNoLeader(): string | undefined
   /** Leader only: the other servers. Empty on other servers. */
   replicas(): ReadonlyMap<ServerId, Replica>
-  /** True if the log is not empty or this server has ever voted. `bootstrap` then does nothing. */
+  /** True if the log is not empty or was damaged, or this server has ever voted. `bootstrap` then does nothing. */
   hasState(): boolean
   /**
    * Writes the first configuration, with the same bytes on every

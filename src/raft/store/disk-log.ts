@@ -3,13 +3,17 @@
  * a LevelDB folder with the owner of the log and the format. It lets in only one process, and makes older releases
  * refuse a format that they do not know.
  */
-import { RegistryError } from '../../base/failure.ts'
+import { failure, RegistryError } from '../../base/failure.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { Entry, HardState, LogIndex, ServerId, Term } from '../core/types.ts'
 import type { LogStore, StoredLog } from '../ports.ts'
-import { openDatabase, type Database, type Operation } from './database.ts'
+import { damageOf } from '../store-errors.ts'
+import { databaseFiles, openDatabase, type Database, type Operation } from './leveldb/database.ts'
+import { manifestIn } from './leveldb/journal.ts'
 import { emptyLevelLog, LevelLog } from './level-log.ts'
-import { damaged, explained, unusable } from './log-errors.ts'
+import { damaged, explained, explainedForRetry, unusable } from './log-errors.ts'
+import { LogRepair, type RepairSettings } from './log-repair.ts'
+import { laterHardState, Metadata } from './metadata.ts'
 import { decodeIdentity, encodeIdentity, type IdentityRecord } from './record.ts'
 import { SegmentedLog } from './segmented-log.ts'
 
@@ -35,35 +39,47 @@ export interface LogSettings {
   readonly fileBytes?: number
   /** For a program that only reads the log. */
   readonly keepsFormat?: boolean
+  /** Without these, a damaged log is refused. */
+  readonly repair?: RepairSettings
 }
 
 const newestFormat: LogFormat = 2
+/** Format 2 under repair. Older releases refuse it, since they would vote as if the log were complete. */
+const repairFormat = 255
 const identityKey = Buffer.from('i')
 /** Exists if the log may get the newest format when it is opened. */
 const convertKey = Buffer.from('c')
 const copiedBytes = 1_048_576
 
+type Batch = Parameters<LogStore['persist']>[0]
+
 export class DiskLog implements LogStore {
   readonly #folder: string
   readonly #identity: LogIdentity
   readonly #settings: LogSettings
+  readonly #metadata: Metadata
   #database: Database | undefined
+  /** What the database says. */
+  #owner: IdentityRecord | undefined
   #opened: LevelLog | SegmentedLog | undefined
+  /** It is in the log, but its metadata could not be written. */
+  #halfWritten: Batch | undefined
 
   constructor(folder: string, identity: LogIdentity, settings: LogSettings = {}) {
     this.#folder = folder
     this.#identity = identity
     this.#settings = settings
+    this.#metadata = new Metadata(folder)
   }
 
   async open(): Promise<StoredLog> {
     try {
-      this.#database ??= await openDatabase(this.#folder)
-      this.#opened ??= await this.#find(this.#database)
-      return await this.#opened.open()
+      const stored = await (this.#opened?.open() ?? this.#load())
+      const { hard, notes } = this.#metadata.facts ?? {}
+      return { ...stored, hard: laterHardState(stored.hard, hard), notes }
     } catch (error) {
       await this.close()
-      throw error instanceof RegistryError ? error : explained(this.#folder, error as Error)
+      throw this.#explained(error)
     }
   }
 
@@ -73,8 +89,26 @@ export class DiskLog implements LogStore {
     await this.#database?.batch([{ type: 'put', key: convertKey, value: Buffer.alloc(0) }], { sync: true })
   }
 
-  persist(batch: Parameters<LogStore['persist']>[0]): Promise<void> {
-    return this.#log.persist(batch)
+  async persist(batch: Batch): Promise<void> {
+    const { hard, notes } = batch
+    const { facts } = this.#metadata
+    const isNew =
+      hard.term !== facts?.hard.term || hard.votedFor !== facts.hard.votedFor || hard.loss !== facts.hard.loss
+    const written = this.#halfWritten === batch ? undefined : this.#log.persist(batch)
+    // Both at once, so that an election waits for one sync.
+    const saved = isNew ? this.#saveHardState(hard) : undefined
+    saved?.catch(() => {})
+    await written
+    this.#halfWritten = batch
+    if (saved) await saved
+    const checkpoint = this.#checkpoint
+    // Without a durable checkpoint in a new file, nothing would reveal that the file is gone.
+    const isNewFile = checkpoint !== undefined && checkpoint.file !== facts?.checkpoint?.file
+    const areNewNotes =
+      notes?.isCatchingUp !== facts?.notes?.isCatchingUp || notes?.isOnlyVoter !== facts?.notes?.isOnlyVoter
+    if (checkpoint) this.#metadata.advance(checkpoint)
+    if (isNewFile || areNewNotes) await this.#save({ checkpoint, notes })
+    this.#halfWritten = undefined
   }
 
   read(from: LogIndex, bytesMax: number): Promise<readonly Entry[]> {
@@ -85,16 +119,27 @@ export class DiskLog implements LogStore {
     return this.#log.term(index)
   }
 
-  compact(upTo: LogIndex): Promise<void> {
-    return this.#log.compact(upTo)
+  async compact(upTo: LogIndex): Promise<void> {
+    await this.#log.compact(upTo)
+    await this.#save({ checkpoint: this.#checkpoint })
   }
 
-  reset(index: LogIndex, term: Term, hard: HardState): Promise<void> {
-    return this.#log.reset(index, term, hard)
+  async reset(index: LogIndex, term: Term, hard: HardState): Promise<void> {
+    this.#halfWritten = undefined
+    // A loss is recorded before the entries go.
+    await this.#saveHardState(hard)
+    await this.#log.reset(index, term, hard)
+    await this.#save({ checkpoint: this.#checkpoint })
+  }
+
+  async *verify(): AsyncIterable<number> {
+    await this.#metadata.restore().catch(this.#rethrow)
+    yield* this.#log.verify()
   }
 
   async close(): Promise<void> {
     await this.#opened?.close()
+    await this.#metadata.close()
     await this.#database?.close()
   }
 
@@ -107,68 +152,195 @@ export class DiskLog implements LogStore {
     return new SegmentedLog(this.#folder, this.#settings.fileBytes)
   }
 
-  async #find(database: Database): Promise<LevelLog | SegmentedLog> {
-    const record = await database.get(identityKey)
-    if (!record) return this.#create(database)
-    const identity = this.#check(record)
-    if (identity.format === 1) {
-      const old = new LevelLog(this.#folder, database)
-      const isAllowed = (await database.get(convertKey)) !== undefined
-      return isAllowed && !this.#settings.keepsFormat ? this.#convert(database, old, identity) : old
-    }
-    const log = this.#files
-    if (await log.isThere()) return log
-    throw damaged(this.#folder, 'its files are missing')
+  get #checkpoint(): SegmentedLog['checkpoint'] {
+    return this.#opened instanceof SegmentedLog ? this.#opened.checkpoint : undefined
   }
 
-  async #create(database: Database): Promise<LevelLog | SegmentedLog> {
+  #save(change: Parameters<Metadata['save']>[0]): Promise<void> {
+    return this.#metadata.save(change).catch(this.#rethrow)
+  }
+
+  async #saveHardState(hard: HardState): Promise<void> {
+    await this.#save({ hard })
+    // If this fails, older releases refuse the log until this one has started once more.
+    await this.#declare(hard).catch(() => {})
+  }
+
+  /** Makes the database tell whether the log is under repair. */
+  async #declare({ loss }: HardState): Promise<void> {
+    const owner = this.#owner
+    if (!owner || owner.format === 1) return
+    await this.#putOwner({ ...owner, format: loss ? repairFormat : 2 })
+  }
+
+  async #putOwner(owner: IdentityRecord): Promise<void> {
+    if (owner.format === this.#owner?.format && owner.node === this.#owner.node) return
+    await this.#database?.batch([putIdentity(owner)], { sync: true })
+    this.#owner = owner
+  }
+
+  readonly #rethrow = (error: Error): never => {
+    throw explainedForRetry(this.#folder, error)
+  }
+
+  #explained(error: unknown): RegistryError {
+    return error instanceof RegistryError ? error : explained(this.#folder, error as Error)
+  }
+
+  async #load(): Promise<StoredLog> {
+    const metadata = this.#metadata
+    await metadata.load()
+    const { node } = this.#identity
+    const { repair: settings } = this.#settings
+    const repair = settings && new LogRepair({ folder: this.#folder, node, metadata }, settings)
+    const stored = await this.#openLog(repair)
+    const { hard: kept, notes, isRetired, node: keptNode } = metadata.facts ?? {}
+    const hard = laterHardState(stored.hard, kept)
+    const staysRetired = isRetired === true && keptNode === node && !settings?.acceptsLoss
+    await metadata.save({
+      node,
+      format: this.#opened instanceof LevelLog ? 1 : 2,
+      manifest: await manifestIn(this.#folder),
+      // The votes and acknowledgements of the retired node do not bind its successor.
+      hard:
+        isRetired && keptNode !== node && hard.loss
+          ? { ...hard, loss: { ...hard.loss, index: 0, term: 0 } }
+          : hard,
+      notes: metadata.isCurrent ? notes : undefined,
+      checkpoint: this.#checkpoint,
+      isRetired: staysRetired,
+    })
+    await this.#declare(hard)
+    if (!staysRetired || !repair) return stored
+    throw failure('raft.identity-lost', { folder: this.#folder, reason: hard.loss?.reason ?? '' })
+  }
+
+  async #openLog(repair: LogRepair | undefined): Promise<StoredLog> {
+    const metadata = this.#metadata
+    try {
+      this.#opened = await this.#find()
+      if (this.#opened) return await this.#opened.open()
+    } catch (error) {
+      const reason = damageOf(this.#explained(error))
+      if (reason === undefined || !repair || !this.#isOwn(metadata.facts?.node)) throw error
+      await this.#rebuildDatabase(repair, reason)
+    }
+    const log = (this.#opened = this.#files)
+    if (this.#owner?.format === repairFormat && !metadata.facts) {
+      const reason = 'its metadata was lost during a repair'
+      if (!repair) throw damaged(this.#folder, reason)
+      await repair.recordLoss(reason, undefined)
+    }
+    try {
+      if (!(await log.isThere())) throw damaged(this.#folder, 'its files are missing')
+      return await log.open(metadata.facts?.checkpoint)
+    } catch (error) {
+      const reason = damageOf(error)
+      if (reason === undefined || !repair) throw error
+      await repair.salvage(reason, () => this.#declare(metadata.facts?.hard as HardState))
+      await log.openRemains()
+      return log.open()
+    }
+  }
+
+  /** With format 2 the database holds only the owner. With format 1 it holds the log, which then begins anew in format 2. */
+  async #rebuildDatabase(repair: LogRepair, reason: string): Promise<void> {
+    const format = this.#owner?.format ?? this.#metadata.facts?.format
+    if (format === 1 || !(await this.#files.isThere())) {
+      await repair.recordLoss(reason, undefined)
+      await this.#files.discard()
+    }
+    await this.#database?.close()
+    await repair.setAside(await databaseFiles(this.#folder), reason)
+    await this.#openDatabase()
+    const { node, cluster = '' } = this.#identity
+    this.#owner = undefined
+    await this.#putOwner({ format: 2, node, cluster })
+  }
+
+  async #openDatabase(): Promise<Database> {
+    this.#database = await openDatabase(this.#folder)
+    if (this.#metadata.isCurrent) await this.#metadata.save({ manifest: await manifestIn(this.#folder) })
+    return this.#database
+  }
+
+  /** A log whose node has retired passes to the next one. */
+  #isOwn(owner: ServerId | undefined): boolean {
+    const { facts } = this.#metadata
+    return (
+      owner === undefined ||
+      owner === this.#identity.node ||
+      (facts?.isRetired === true && facts.node === owner)
+    )
+  }
+
+  /** Returns a log of format 1, or undefined for format 2. */
+  async #find(): Promise<LevelLog | undefined> {
+    const { facts } = this.#metadata
+    // LevelDB would do without its newest writes.
+    if (facts?.format === 1 && !(await databaseFiles(this.#folder)).some((path) => path.endsWith('.log'))) {
+      throw damaged(this.#folder, 'the journal of LevelDB is missing')
+    }
+    const database = await this.#openDatabase()
+    const record = await database.get(identityKey)
+    const owner = (this.#owner = record ? this.#check(record) : await this.#create(database))
+    if (!this.#isOwn(facts?.node)) this.#metadata.forget()
+    await this.#putOwner({ ...owner, node: this.#identity.node })
+    if (owner.format !== 1) return undefined
+    const old = new LevelLog(this.#folder, database)
+    const isAllowed = (await database.get(convertKey)) !== undefined && !this.#settings.keepsFormat
+    return isAllowed && (await this.#convert(database, old, owner)) ? undefined : old
+  }
+
+  async #create(database: Database): Promise<IdentityRecord> {
     const rest = await database.keys({ limit: 1 }).all()
-    if (rest.length > 0) throw damaged(this.#folder, 'the record that identifies its server is missing')
+    if (rest.length > 0 || this.#metadata.facts || (await this.#files.hasWrites())) {
+      throw damaged(this.#folder, 'the record that identifies its server is missing')
+    }
     const { node, cluster } = this.#identity
     if (cluster === undefined) {
       const remedy = 'choose the folder of a server that belongs to a cluster'
       throw unusable(this.#folder, 'it is empty', remedy)
     }
     const identity = { format: this.#settings.format ?? newestFormat, node, cluster }
-    if (identity.format === 1) {
-      await database.batch([putIdentity(identity), emptyLevelLog], { sync: true })
-      return new LevelLog(this.#folder, database)
+    if (identity.format === 2) {
+      const log = this.#files
+      await log.create().finally(() => log.close())
     }
-    const log = this.#files
-    await log.create()
-    await database.batch([putIdentity(identity)], { sync: true })
-    return log
+    await database.batch([putIdentity(identity), ...(identity.format === 1 ? [emptyLevelLog] : [])], {
+      sync: true,
+    })
+    return identity
   }
 
   /** The last write makes the copy the log. After a crash before it, the next start copies again. */
-  async #convert(
-    database: Database,
-    old: LevelLog,
-    identity: IdentityRecord,
-  ): Promise<LevelLog | SegmentedLog> {
+  async #convert(database: Database, old: LevelLog, identity: IdentityRecord): Promise<boolean> {
     const log = this.#files
     try {
       await copy(old, log)
     } catch {
       // The disk has no room for both. The server works with the old one, which also reports its own damage.
       await log.discard()
-      return old
+      return false
     }
+    await log.close()
     const removed = (await database.keys().all()).map((key): Operation => ({ type: 'del', key }))
-    await database.batch([...removed, putIdentity({ ...identity, format: 2 })], { sync: true })
+    const converted = { ...identity, format: 2 }
+    await database.batch([...removed, putIdentity(converted)], { sync: true })
+    this.#owner = converted
     await database.compactRange(Buffer.alloc(0), Buffer.from([0xff]))
-    return log
+    return true
   }
 
   #check(record: Buffer): IdentityRecord {
     const stored = decodeIdentity(record)
     if (!stored) throw damaged(this.#folder, 'the record that identifies its server is damaged')
     const { node, cluster = stored.cluster } = this.#identity
-    if (stored.format > newestFormat) {
+    if (stored.format > newestFormat && stored.format !== repairFormat) {
       const reason = `it has format ${stored.format}, but this version reads formats up to ${newestFormat}`
       throw unusable(this.#folder, reason, 'use the version that wrote it')
     }
-    if (stored.node === node && stored.cluster === cluster) return stored
+    if (this.#isOwn(stored.node) && stored.cluster === cluster) return stored
     const owner = `${stored.node} of ${stored.cluster}`
     const reason = `it belongs to server ${owner}, but this is server ${node} of ${cluster}`
     const remedy =

@@ -10,7 +10,7 @@ import {
   type Term,
 } from '../core/types.ts'
 import type { LogStore, StoredLog } from '../ports.ts'
-import type { Database, Operation } from './database.ts'
+import type { Database, Operation } from './leveldb/database.ts'
 import { damaged, explained, unknownEntryType } from './log-errors.ts'
 import type { Position } from './log-record.ts'
 import {
@@ -41,6 +41,7 @@ const noServers: Configuration = { servers: [] }
 const emptyStart: Position = { index: 0, term: 0 }
 /** Number of blocks removed per write. Writes that wait behind it are delayed by a few milliseconds. */
 const removedBlocksMax = 4_096
+const verifiedBytes = 1_048_576
 
 /** The record of a log without entries. */
 export const emptyLevelLog: Operation = {
@@ -126,6 +127,15 @@ export class LevelLog implements LogStore {
 
   reset(index: LogIndex, term: Term, hard: HardState): Promise<void> {
     return this.#moveStart(() => this.#replace({ index, term }, hard))
+  }
+
+  async *verify(): AsyncIterable<number> {
+    for (let from = this.#start.index + 1; ;) {
+      const entries = await this.read(from, verifiedBytes)
+      if (entries.length === 0) return
+      from += entries.length
+      yield entries.reduce((sum, { data }) => sum + data.length, 0)
+    }
   }
 
   /** The database stays open. */

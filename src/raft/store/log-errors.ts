@@ -1,6 +1,7 @@
 /** Errors that say what to do about a log that cannot be used. */
 import { isOverQuota } from '../../base/files/disk-space.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
+import { systemShortage, withDamage, withShortage } from '../store-errors.ts'
 
 export function unusable(folder: string, reason: string, remedy: string): RegistryError {
   return failure('raft.log-unusable', { folder, reason, remedy })
@@ -10,7 +11,7 @@ export function damaged(folder: string, reason: string): RegistryError {
   const remedy =
     'if the other servers are healthy, delete the data directory of this server and let it join again; it then ' +
     'receives everything from them'
-  return unusable(folder, reason, remedy)
+  return withDamage(unusable(folder, reason, remedy), reason)
 }
 
 export function unknownEntryType(folder: string): RegistryError {
@@ -32,4 +33,16 @@ export function explained(folder: string, error: Error): RegistryError {
     return unusable(folder, message, 'free some disk space, then restart this server; no data was lost')
   }
   return unusable(folder, message, 'check that the folder is readable and writable, and that the disk works')
+}
+
+/** For a write that can be repeated if it only lacked disk space or a file descriptor. */
+export function explainedForRetry(folder: string, error: Error): RegistryError {
+  const shortage = systemShortage(error)
+  if (shortage === undefined) return explained(folder, error)
+  const reason = isOverQuota(error) ? 'the quota of the disk is used up' : error.message
+  const remedy =
+    shortage === 'disk-full'
+      ? 'free some disk space'
+      : 'raise the limit of open files (LimitNOFILE, ulimit -n)'
+  return withShortage(unusable(folder, reason, `${remedy}; this server resumes by itself`), shortage)
 }

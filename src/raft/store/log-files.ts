@@ -3,10 +3,14 @@ import { constants, write } from 'node:fs'
 import { mkdir, open, readFile, readdir, rm, type FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { syncFolder } from '../../base/files/replace-file.ts'
+import type { Place } from './log-outline.ts'
 
 const ending = '.log'
 /** Filling a file must not delay the writes to the current one for long. */
 const fillBytes = 262_144
+/** If each sync takes this long, the pieces grow, or the file would never be ready in time. */
+const slowSyncMs = 50
+const fillBytesMax = 2_097_152
 
 /**
  * Writes are durable when they return, which saves a second call. On macOS, only `fdatasync` also waits for the cache of
@@ -20,11 +24,20 @@ export interface LogFile {
   readonly handle: FileHandle
 }
 
+/** A file to create. Whoever waits for it may change these while it is being filled. */
+export interface Filling {
+  size: number
+  /** Set when a write of this size waits for the file. It then ends as soon as it is long enough, with one sync. */
+  neededBytes?: number
+}
+
 export class LogFiles {
+  readonly logFolder: string
   readonly #folder: string
 
-  constructor(folder: string) {
-    this.#folder = folder
+  constructor(logFolder: string) {
+    this.logFolder = logFolder
+    this.#folder = join(logFolder, 'entries')
   }
 
   /** Oldest first. Empty if there are none. */
@@ -43,13 +56,17 @@ export class LogFiles {
     return `${String(number).padStart(10, '0')}${ending}`
   }
 
-  content(number: number): Promise<Buffer> {
-    return readFile(this.#path(number))
+  /** Undefined if the disk cannot read it. */
+  content(number: number): Promise<Buffer | undefined> {
+    return readFile(this.pathOf(number)).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'EIO') return undefined
+      throw error
+    })
   }
 
-  /** Undefined if the file was removed. */
+  /** Undefined if the file was removed, or the disk cannot read it. */
   async part(number: number, at: number, end: number): Promise<Buffer | undefined> {
-    const file = await open(this.#path(number)).catch((error: NodeJS.ErrnoException) => {
+    const file = await open(this.pathOf(number)).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return undefined
       throw error
     })
@@ -58,47 +75,72 @@ export class LogFiles {
       const bytes = Buffer.allocUnsafe(end - at)
       const { bytesRead } = await file.read(bytes, 0, bytes.length, at)
       return bytes.subarray(0, bytesRead)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EIO') return undefined
+      throw error
     } finally {
       await file.close()
     }
   }
 
   /** Resolves once the file and its name are durable. Replaces one with the same number. */
-  async create(number: number, size: number): Promise<LogFile> {
-    await mkdir(this.#folder, { recursive: true })
+  async create(number: number, filling: Filling): Promise<LogFile> {
+    const isNewFolder = (await mkdir(this.#folder, { recursive: true })) !== undefined
     // The group may read the data directory for backups, so it may read this too. Others may not.
-    const file = await open(this.#path(number), 'w', 0o640)
+    const file = await open(this.pathOf(number), 'w', 0o640)
+    let size: number
     try {
-      const zeros = Buffer.alloc(Math.min(size, fillBytes))
-      for (let at = 0; at < size; at += zeros.length) {
-        await file.write(zeros, 0, Math.min(zeros.length, size - at), at)
-        await file.datasync()
-      }
+      size = await fill(file, filling)
+      const folders = isNewFolder ? [this.#folder, dirname(this.#folder)] : [this.#folder]
+      await Promise.all([file.datasync(), ...folders.map(syncFolder)])
     } catch (error) {
-      await rm(this.#path(number), { force: true })
+      await rm(this.pathOf(number), { force: true })
       throw error
     } finally {
       await file.close()
     }
-    await syncFolder(this.#folder)
-    await syncFolder(dirname(this.#folder))
     return this.open(number, size)
   }
 
   async open(number: number, size: number): Promise<LogFile> {
-    return { number, size, handle: await open(this.#path(number), constants.O_RDWR | durable) }
+    return { number, size, handle: await open(this.pathOf(number), constants.O_RDWR | durable) }
+  }
+
+  /** Removes what is left of an incomplete write, so that nothing follows the next one. */
+  async clear({ file, at, end }: Place): Promise<void> {
+    const opened = await this.open(file, end)
+    await writeDurably(opened, Buffer.alloc(end - at), at).finally(() => opened.handle.close())
   }
 
   async remove(number: number): Promise<void> {
-    await rm(this.#path(number), { force: true })
+    await rm(this.pathOf(number), { force: true })
   }
 
   async removeAll(): Promise<void> {
     await rm(this.#folder, { recursive: true, force: true })
   }
 
-  #path(number: number): string {
+  pathOf(number: number): string {
     return join(this.#folder, this.nameOf(number))
+  }
+}
+
+/** Returns the size that the file got. The last piece is not synced. */
+async function fill(file: FileHandle, filling: Filling): Promise<number> {
+  const zeros = Buffer.alloc(Math.min(filling.size, fillBytesMax))
+  let pieceBytes = fillBytes
+  for (let size = 0; ;) {
+    const { neededBytes } = filling
+    const target = Math.max(filling.size, neededBytes ?? 0)
+    const bytes = Math.min(neededBytes === undefined ? pieceBytes : Infinity, zeros.length, target - size)
+    size += (await file.write(zeros, 0, bytes, size)).bytesWritten
+    // Twice as much, so that the write after it finds room too.
+    if (neededBytes !== undefined && size >= Math.min(target, 2 * neededBytes)) return size
+    if (filling.neededBytes !== undefined) continue
+    if (size >= target) return size
+    const beganMs = performance.now()
+    await file.datasync()
+    if (performance.now() - beganMs > slowSyncMs) pieceBytes *= 2
   }
 }
 

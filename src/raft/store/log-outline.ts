@@ -66,10 +66,14 @@ export class LogOutline {
     return undefined
   }
 
+  /** The first entry in the files. It follows `start` unless older files are missing. */
+  get firstStored(): LogIndex {
+    return this.#blocks[0]?.first ?? this.lastIndex + 1
+  }
+
   /** Called after the last stored record was added. Returns what is wrong. */
   check(): string | undefined {
-    const { start, commit, lastIndex } = this
-    const first = this.#blocks[0]?.first ?? lastIndex + 1
+    const { start, commit, lastIndex, firstStored: first } = this
     if (first > start.index + 1)
       return `it begins at entry ${first}, but entry ${start.index + 1} was written`
     return commit > lastIndex ? `it ends at entry ${lastIndex}, but entry ${commit} was written` : undefined

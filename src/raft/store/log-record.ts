@@ -133,7 +133,20 @@ export function restAfter(bytes: Buffer, at: number, number: number): 'nothing' 
     if (frame && frame.number > number) return 'damaged'
   }
   const to = headAt(bytes, at)?.bodyEnd ?? at + headBytes
+  // A file has its size before it is used, so no crash makes it end within a record.
+  if (to > bytes.length) return 'damaged'
   return lacksSector(bytes, at, to) ? 'cut short' : 'damaged'
+}
+
+/** The record after which the file has only zeros, whatever lies before it. Undefined if that one is not intact. */
+export function lastFrame(bytes: Buffer): Frame | undefined {
+  const end = endOfContent(bytes, 0)
+  for (let at = 0; at < end;) {
+    const frame = frameAt(bytes, at)
+    if (frame && frame.end >= end) return frame
+    at = frame?.end ?? at + unitBytes
+  }
+  return undefined
 }
 
 /** Where the zeros begin with which the file was filled. */

@@ -32,6 +32,10 @@ export class MemorySnapshotStore implements SnapshotStore {
     return eachOf(kept.content)
   }
 
+  async makeRoom(): Promise<boolean> {
+    return false
+  }
+
   hasSpareSpace(): boolean {
     return false
   }

@@ -8,7 +8,7 @@ import {
   type LogIndex,
   type Term,
 } from '../core/types.ts'
-import type { LogStore, StoredLog } from '../ports.ts'
+import type { LogNotes, LogStore, StoredLog } from '../ports.ts'
 
 const noServers: Configuration = { servers: [] }
 
@@ -19,6 +19,7 @@ export class MemoryLogStore implements LogStore {
   #entries: Entry[] = []
   #hard: HardState = { term: 0, votedFor: undefined }
   #commit: LogIndex = 0
+  #notes: LogNotes | undefined
 
   async open(): Promise<StoredLog> {
     const configurations = this.#entries.filter(({ type }) => type === EntryType.configuration)
@@ -28,6 +29,7 @@ export class MemoryLogStore implements LogStore {
       .map(({ data }) => decodeConfiguration(data) ?? noServers)
     return {
       hard: this.#hard,
+      notes: this.#notes,
       commit: this.#commit,
       firstIndex: this.#before.index + 1,
       lastIndex: this.#lastIndex,
@@ -37,7 +39,8 @@ export class MemoryLogStore implements LogStore {
     }
   }
 
-  async persist({ hard, truncateFrom, entries, commit }: Parameters<LogStore['persist']>[0]): Promise<void> {
+  async persist(batch: Parameters<LogStore['persist']>[0]): Promise<void> {
+    const { hard, truncateFrom, entries, commit, notes } = batch
     if (truncateFrom !== undefined) this.#entries.length = truncateFrom - 1 - this.#before.index
     for (const entry of entries) {
       invariant(entry.index === this.#lastIndex + 1, 'the log has no gaps', { index: entry.index })
@@ -45,6 +48,7 @@ export class MemoryLogStore implements LogStore {
     }
     this.#hard = hard
     this.#commit = commit
+    this.#notes = notes ?? this.#notes
   }
 
   async read(from: LogIndex, bytesMax: number): Promise<readonly Entry[]> {
@@ -76,6 +80,8 @@ export class MemoryLogStore implements LogStore {
     this.#hard = hard
     this.#commit = index
   }
+
+  async *verify(): AsyncIterable<number> {}
 
   async close(): Promise<void> {}
 

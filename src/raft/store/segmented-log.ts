@@ -1,20 +1,12 @@
-import { join } from 'node:path'
-import { isOverQuota } from '../../base/files/disk-space.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { Entry, HardState, LogIndex, Term } from '../core/types.ts'
 import type { LogStore, StoredLog } from '../ports.ts'
-import { damaged, explained, unknownEntryType } from './log-errors.ts'
-import { LogFiles, writeDurably, type LogFile } from './log-files.ts'
-import { LogOutline } from './log-outline.ts'
-import {
-  decodeRecord,
-  encodeWrite,
-  endOfContent,
-  frameAt,
-  restAfter,
-  type LogRecord,
-  type Position,
-} from './log-record.ts'
+import { shortageOf, systemShortage } from '../store-errors.ts'
+import { damaged, explainedForRetry } from './log-errors.ts'
+import { LogFiles, writeDurably, type Filling, type LogFile } from './log-files.ts'
+import { LogOutline, type Place } from './log-outline.ts'
+import { decodeRecord, encodeWrite, frameAt, type LogRecord, type Position } from './log-record.ts'
+import { Replay, type Checkpoint, type UsedFile } from './log-replay.ts'
 import { blocksOf } from './record.ts'
 
 /** Each file has twice the size of the one before, so that small clusters need little space. */
@@ -23,28 +15,48 @@ const fileBytesMax = 16_777_216
 /** On a nearly full disk. */
 const fileBytesMin = 65_536
 
+/** More than the longest record. */
+const verifiedBytes = 1_048_576
+
 type Batch = Parameters<LogStore['persist']>[0]
+
+/** The file after the current one, created in advance. */
+interface Spare {
+  readonly filling: Filling
+  readonly file: Promise<LogFile>
+}
 
 /** Keeps the log in files of its own: format 2. */
 export class SegmentedLog implements LogStore {
   readonly #folder: string
   readonly #files: LogFiles
   readonly #firstFileBytes: number
-  readonly #outline = new LogOutline()
+  #outline = new LogOutline()
+  #used = new Map<number, UsedFile>()
   /** Receives the next write, at `#at`. */
   #current: LogFile | undefined
   #at = 0
-  /** The file after the current one, created in advance. */
-  #spare: Promise<LogFile> | undefined
+  #spare: Spare | undefined
   /** Of the last write. */
   #number = 0
-  /** Writes are made one after another. After a failed one, all others fail. */
+  /** What a write that ran out of space may have left. Only file systems that copy on write run out within a file. */
+  #leftover: Place | undefined
+  /** The file that was current when damage was found. It gets no more writes, so that compaction can remove it too. */
+  #damagedFile = 0
+  /** Writes are made one after another. After one that failed for good, all others fail. */
   #last: Promise<void> = Promise.resolve()
 
   constructor(folder: string, firstFileBytes = usualFileBytes) {
     this.#folder = folder
     this.#firstFileBytes = firstFileBytes
-    this.#files = new LogFiles(join(folder, 'entries'))
+    this.#files = new LogFiles(folder)
+  }
+
+  /** The last write. Undefined before the first. */
+  get checkpoint(): Checkpoint | undefined {
+    const current = this.#current
+    if (!current || this.#at === 0) return undefined
+    return { write: this.#number, file: current.number, size: current.size }
   }
 
   /** Begins an empty log. A crash may have left files of another attempt. */
@@ -63,9 +75,27 @@ export class SegmentedLog implements LogStore {
     return (await this.#files.numbers()).length > 0
   }
 
-  async open(): Promise<StoredLog> {
-    if (!this.#current) await this.#load()
+  /** False for the files of a log that was never used. */
+  async hasWrites(): Promise<boolean> {
+    const { used, damage } = await Replay.of(this.#files, await this.#files.numbers())
+    return used.size > 0 || damage !== undefined
+  }
+
+  async open(expected?: Checkpoint): Promise<StoredLog> {
+    if (this.#current) return this.#outline.stored()
+    const replay = await Replay.of(this.#files, await this.#files.numbers(), expected)
+    const wrong = replay.damage?.reason ?? replay.outline.check()
+    if (wrong) throw this.#damaged(wrong)
+    await this.#resume(replay)
     return this.#outline.stored()
+  }
+
+  /** Opens the files that a repair has left. The log then begins where they do. */
+  async openRemains(): Promise<void> {
+    const replay = await Replay.of(this.#files, await this.#files.numbers())
+    if (replay.damage) throw this.#damaged(replay.damage.reason)
+    await this.#resume(replay)
+    await this.compact(replay.outline.firstStored - 1)
   }
 
   persist({ hard, truncateFrom, entries, commit }: Batch): Promise<void> {
@@ -89,16 +119,32 @@ export class SegmentedLog implements LogStore {
     let bytes = 0
     for (let index = from; ;) {
       const place = this.#outline.blockOf(index)
-      const part = place && (await this.#files.part(place.block.file, place.block.at, place.block.end))
-      if (!part) return found
-      for (const entry of this.#entriesIn(part, place.block.file)) {
+      if (!place) return found
+      const { file, at, end } = place.block
+      const part = await this.#part(file, at, end)
+      // The entries were compacted meanwhile.
+      if (!part && !this.#outline.blockOf(index)) return found
+      for (const entry of entriesIn(part)) {
         if (entry.index !== index || index >= place.next) continue
         bytes += entry.data.length
         if (found.length > 0 && bytes > bytesMax) return found
         found.push(entry)
         index += 1
       }
-      if (index < place.next) throw this.#damaged(`entry ${index} cannot be read`)
+      if (index < place.next) throw this.#found(file, `entry ${index} cannot be read`)
+    }
+  }
+
+  async *verify(): AsyncIterable<number> {
+    for (const [file, { size, end }] of new Map(this.#used)) {
+      for (let at = 0; at < end && this.#used.has(file);) {
+        const intact = intactBytes(await this.#part(file, at, Math.min(end, at + verifiedBytes)))
+        if (intact === 0 && this.#used.has(file)) throw this.#found(file, `it is damaged at byte ${at}`)
+        at += intact
+        yield intact
+      }
+      const isWhole = (await this.#part(file, size - 1, size))?.length === 1
+      if (!isWhole && this.#used.has(file)) throw this.#found(file, `it has less than its ${size} bytes`)
     }
   }
 
@@ -109,9 +155,9 @@ export class SegmentedLog implements LogStore {
   compact(upTo: LogIndex): Promise<void> {
     return this.#inTurn(async () => {
       const { hard, commit, start, lastIndex } = this.#outline
-      if (upTo <= start.index) return
-      const previous = this.#position(lastIndex)
-      await this.#write([{ hard, commit, start: this.#position(upTo), previous, entries: [] }])
+      if (upTo <= start.index && !this.#used.has(this.#damagedFile)) return
+      const [newStart, previous] = [this.#position(Math.max(upTo, start.index)), this.#position(lastIndex)]
+      await this.#write([{ hard, commit, start: newStart, previous, entries: [] }])
       await this.#removeOld()
     })
   }
@@ -126,12 +172,24 @@ export class SegmentedLog implements LogStore {
 
   async close(): Promise<void> {
     await Promise.allSettled([this.#last])
-    const spare = await this.#spare?.catch(() => undefined)
+    const spare = await this.#spare?.file.catch(() => undefined)
     await Promise.all([this.#current?.handle.close(), spare?.handle.close()])
   }
 
   #inTurn(run: () => Promise<void>): Promise<void> {
-    return (this.#last = this.#last.then(run))
+    const done = this.#last.then(() =>
+      run().catch((error: NodeJS.ErrnoException) => {
+        throw error.errno === undefined && error.code === undefined
+          ? error
+          : explainedForRetry(this.#folder, error)
+      }),
+    )
+    this.#last = done.catch((error: unknown) => {
+      if (shortageOf(error) === undefined) throw error
+    })
+    // The caller gets the error.
+    this.#last.catch(() => {})
+    return done
   }
 
   #position(index: LogIndex): Position {
@@ -140,134 +198,120 @@ export class SegmentedLog implements LogStore {
 
   async #write(records: readonly LogRecord[]): Promise<void> {
     const { bytes, ends } = encodeWrite(records, this.#number + 1)
-    try {
-      const file = await this.#fileFor(bytes.length)
-      const from = this.#at
-      await writeDurably(file, bytes, from)
-      this.#number += 1
-      this.#at += bytes.length
-      for (const [place, record] of records.entries()) {
-        const at = from + (ends[place - 1] ?? 0)
-        const wrong = this.#outline.add(record, {
-          file: file.number,
-          at,
-          end: from + (ends[place] as number),
-        })
-        invariant(wrong === undefined, 'the log continues where it ended', { wrong })
-      }
-      if (this.#at > file.size / 2) this.#spare ??= this.#next(file, 0)
-      // It is awaited when it is needed.
-      this.#spare?.catch(() => {})
-    } catch (error) {
-      throw explained(this.#folder, error as Error)
+    if (this.#leftover) await this.#files.clear(this.#leftover)
+    this.#leftover = undefined
+    const file = await this.#fileFor(bytes.length)
+    const from = this.#at
+    this.#leftover = { file: file.number, at: from, end: from + bytes.length }
+    await writeDurably(file, bytes, from)
+    this.#leftover = undefined
+    this.#number += 1
+    this.#at += bytes.length
+    this.#used.set(file.number, { size: file.size, end: this.#at })
+    for (const [place, record] of records.entries()) {
+      const at = from + (ends[place - 1] ?? 0)
+      const wrong = this.#outline.add(record, { file: file.number, at, end: from + (ends[place] as number) })
+      invariant(wrong === undefined, 'the log continues where it ended', { wrong })
     }
+    if (this.#at > file.size / 2) this.#spare ??= this.#prepare(file)
   }
 
   /** The current file, or the next one if the bytes do not fit. */
   async #fileFor(bytes: number): Promise<LogFile> {
     const current = this.#current
     invariant(current, 'a log is opened before it is used')
-    if (this.#at + bytes <= current.size) return current
-    let next = await this.#spare?.catch(() => undefined)
+    if (this.#at + bytes <= current.size && current.number !== this.#damagedFile) return current
+    const spare = this.#spare
+    this.#spare = undefined
+    if (spare) spare.filling.neededBytes = bytes
+    let next = await spare?.file.catch((error: unknown) => {
+      if (systemShortage(error) === undefined) throw error
+      return undefined
+    })
     if (!next || next.size < bytes) {
       await next?.handle.close()
-      next = await this.#next(current, bytes)
+      next = await this.#create(current.number + 1, { size: sizeAfter(current), neededBytes: bytes })
     }
-    await current.handle.close()
     this.#current = next
-    this.#spare = undefined
     this.#at = 0
+    await current.handle.close()
     return next
   }
 
+  #prepare(current: LogFile): Spare {
+    const filling = { size: sizeAfter(current) }
+    const file = this.#create(current.number + 1, filling)
+    // It is awaited when it is needed.
+    file.catch(() => {})
+    return { filling, file }
+  }
+
   /** If the disk has no room for the usual size, a smaller file still uses what is left. */
-  async #next({ number, size }: LogFile, bytesMin: number): Promise<LogFile> {
-    const smallest = Math.max(bytesMin, fileBytesMin)
-    for (let bytes = Math.max(bytesMin, Math.min(2 * size, fileBytesMax)); ; bytes >>= 1) {
+  async #create(number: number, filling: Filling): Promise<LogFile> {
+    for (; ; filling.size >>= 1) {
       try {
-        return await this.#files.create(number + 1, Math.max(bytesMin, bytes))
+        return await this.#files.create(number, filling)
       } catch (error) {
-        const reason = error as NodeJS.ErrnoException
-        const isFull = reason.code === 'ENOSPC' || isOverQuota(reason)
-        if (!isFull || bytes <= smallest) throw error
+        const smallest = Math.max(filling.neededBytes ?? 0, fileBytesMin)
+        if (systemShortage(error) !== 'disk-full' || filling.size <= smallest) throw error
       }
     }
   }
 
-  async #load(): Promise<void> {
-    const numbers = await this.#files.numbers()
-    let last = { number: 1, size: this.#firstFileBytes, end: 0 }
-    let torn: string | undefined
-    for (const number of numbers) {
-      const name = this.#files.nameOf(number)
-      const bytes = await this.#files.content(number)
-      const { end, intactTo } = this.#replay(number, bytes)
-      if (end > 0 && torn !== undefined)
-        throw this.#damaged(`${torn} is damaged, because ${name} continues it`)
-      const rest = restAfter(bytes, intactTo, this.#number + 1)
-      if (rest === 'damaged') throw this.#damaged(`${name} is damaged at byte ${intactTo}`)
-      // A file without writes is the spare one.
-      if (end > 0 || number === numbers[0]) last = { number, size: bytes.length, end }
-      const isCutShort = rest === 'cut short' || intactTo > end
-      if (!isCutShort) continue
-      torn = name
-      await this.#clear(number, bytes, end)
-    }
-    const wrong = this.#outline.check()
-    if (wrong) throw this.#damaged(wrong)
-    const { number, size, end } = last
-    this.#current =
-      numbers.length > 0 ? await this.#files.open(number, size) : await this.#files.create(number, size)
-    this.#at = end
+  async #resume({ outline, used, rests, write }: Replay): Promise<void> {
+    this.#outline = outline
+    this.#used = used
+    this.#number = write
+    for (const rest of rests) await this.#files.clear(rest)
+    const [number, last] = [...used].at(-1) ?? [(await this.#files.numbers())[0] ?? 1, undefined]
+    this.#current = last
+      ? await this.#files.open(number, last.size)
+      : await this.#create(number, {
+          size: this.#firstFileBytes,
+          neededBytes: Math.min(this.#firstFileBytes, fileBytesMin),
+        })
+    this.#at = last?.end ?? 0
     // A killed process may have left its last write only in the cache of the system.
     await this.#current.handle.datasync()
-  }
-
-  /** Adds the writes in a file to the outline. Returns where the last complete one ends, and the last intact record. */
-  #replay(file: number, bytes: Buffer): { readonly end: number; readonly intactTo: number } {
-    let end = 0
-    let at = 0
-    const parts: { readonly record: LogRecord; readonly at: number; readonly end: number }[] = []
-    for (let frame = frameAt(bytes, at); frame; at = frame.end, frame = frameAt(bytes, at)) {
-      const isNext = this.#number === 0 || frame.number === this.#number + 1
-      const name = this.#files.nameOf(file)
-      if (!isNext) throw this.#damaged(`write ${frame.number} follows write ${this.#number} in ${name}`)
-      const record = decodeRecord(frame.body)
-      if (!record) throw unknownEntryType(this.#folder)
-      parts.push({ record, at, end: frame.end })
-      if (!frame.isLast) continue
-      for (const part of parts.splice(0)) {
-        const wrong = this.#outline.add(part.record, { file, at: part.at, end: part.end })
-        if (wrong) throw this.#damaged(wrong)
-      }
-      this.#number = frame.number
-      end = frame.end
-    }
-    return { end, intactTo: at }
-  }
-
-  /** Removes what a crash left of an incomplete write, so that nothing follows the next one. */
-  async #clear(number: number, bytes: Buffer, from: number): Promise<void> {
-    const file = await this.#files.open(number, bytes.length)
-    await writeDurably(file, Buffer.alloc(endOfContent(bytes, from) - from), from)
-    await file.handle.close()
   }
 
   async #removeOld(): Promise<void> {
     const { start } = this.#outline
     const needed = this.#outline.blockOf(start.index + 1)?.block.file ?? this.#current?.number ?? 0
+    for (const number of this.#used.keys()) if (number < needed) this.#used.delete(number)
     for (const number of await this.#files.numbers()) if (number < needed) await this.#files.remove(number)
   }
 
-  *#entriesIn(bytes: Buffer, file: number): Generator<Entry> {
-    for (let frame = frameAt(bytes, 0); frame; frame = frameAt(bytes, frame.end)) {
-      const record = decodeRecord(frame.body)
-      if (!record) throw this.#damaged(`${this.#files.nameOf(file)} changed while it was open`)
-      yield* record.entries
-    }
+  #part(file: number, at: number, end: number): Promise<Buffer | undefined> {
+    return this.#files.part(file, at, end).catch((error: Error) => {
+      throw explainedForRetry(this.#folder, error)
+    })
+  }
+
+  /** For damage in a log that is open. */
+  #found(file: number, what: string): Error {
+    this.#damagedFile = this.#current?.number ?? file
+    return this.#damaged(`${this.#files.pathOf(file)}: ${what}`)
   }
 
   #damaged(reason: string): Error {
     return damaged(this.#folder, reason)
   }
+}
+
+function sizeAfter({ size }: LogFile): number {
+  return Math.min(2 * size, fileBytesMax)
+}
+
+/** Up to the first record that is not intact. */
+function* entriesIn(bytes: Buffer = Buffer.alloc(0)): Generator<Entry> {
+  for (let frame = frameAt(bytes, 0); frame; frame = frameAt(bytes, frame.end)) {
+    yield* decodeRecord(frame.body)?.entries ?? []
+  }
+}
+
+function intactBytes(bytes: Buffer = Buffer.alloc(0)): number {
+  let end = 0
+  for (let frame = frameAt(bytes, 0); frame; frame = frameAt(bytes, end)) end = frame.end
+  return end
 }

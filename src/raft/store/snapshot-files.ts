@@ -92,6 +92,16 @@ export class FileSnapshotStore implements SnapshotStore {
     return this.#hasSpareSpace
   }
 
+  async makeRoom(): Promise<boolean> {
+    try {
+      if (reservedForLog(await statfs(this.#folder)) === undefined) return false
+      if (await this.newest()) await this.#removeOld(1)
+      return true
+    } catch {
+      return false // the next call tries again
+    }
+  }
+
   #prepare(): Promise<void> {
     return (this.#prepared ??= this.#begin())
   }
@@ -129,12 +139,15 @@ export class FileSnapshotStore implements SnapshotStore {
     }
   }
 
+  /** A small snapshot may use half of what is left of the reserve, because it lets the log shrink. */
   async *#whileThereIsSpace(blocks: Chunks): Chunks {
+    let bytes = 0
     for await (const block of blocks) {
       const stats = await statfs(this.#folder)
       this.#hasSpareSpace = hasSpareSpace(stats)
       const reservedBytes = reservedForLog(stats)
-      if (reservedBytes !== undefined) {
+      bytes += block.length
+      if (reservedBytes !== undefined && bytes > spaceOf(stats).freeBytes - block.length) {
         throw this.#notWritten(
           `the last ${Math.ceil(reservedBytes / 1_048_576)} MiB of disk space are reserved for the Raft log`,
         )
@@ -143,8 +156,8 @@ export class FileSnapshotStore implements SnapshotStore {
     }
   }
 
-  async #removeOld(): Promise<void> {
-    const old = (await this.#names()).slice(keptMax)
+  async #removeOld(kept = keptMax): Promise<void> {
+    const old = (await this.#names()).slice(kept)
     // A concurrent write may be removing the same files.
     for (const name of old) await rm(join(this.#folder, name), { force: true })
   }

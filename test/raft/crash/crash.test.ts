@@ -53,15 +53,17 @@ async function check(count: number, names: ReturnType<typeof afterKill>, format:
   expect(firstIndex - 1, 'the log starts where the snapshot ends, or earlier').toBeLessThanOrEqual(snapshot)
   expect([before.firstIndex, after.firstIndex]).toContain(firstIndex)
   const last = ({ firstIndex: first, terms }: Mark) => first + terms.length - 1
-  const isAfter = lastIndex === last(after) && hard.term === after.hard.term
-  const expected = isAfter ? after : before
-  expect({ hard, lastIndex }).toEqual({
-    hard: expected.hard,
-    lastIndex: last(expected),
-  })
-  const terms = expected.terms.slice(Math.max(0, firstIndex - expected.firstIndex))
-  const content = entriesFrom(lastIndex - terms.length + 1, terms, entryBytes)
-  expect(content.every((entry, place) => isSame(entry, entries.at(place - terms.length)))).toBe(true)
+  const hasEntriesOf = (mark: Mark): boolean => {
+    const terms = mark.terms.slice(Math.max(0, firstIndex - mark.firstIndex))
+    const content = entriesFrom(lastIndex - terms.length + 1, terms, entryBytes)
+    return (
+      lastIndex === last(mark) &&
+      content.every((entry, place) => isSame(entry, entries.at(place - terms.length)))
+    )
+  }
+  expect(hasEntriesOf(before) || hasEntriesOf(after), `the entries up to ${lastIndex}`).toBe(true)
+  // Term and vote have a file of their own, so they may be there without their entries, but not the other way round.
+  expect(hasEntriesOf(before) ? [before.hard, after.hard] : [after.hard]).toContainEqual(hard)
 }
 
 function isSame(one: Entry, other: Entry | undefined): boolean {

@@ -121,6 +121,13 @@ export class AServer {
     await this.until(() => this.heap.nowMs >= untilMs)
   }
 
+  /** Like `until`, but fails when this much simulated time has passed. */
+  async within(ms: number, isDone: () => boolean): Promise<void> {
+    const untilMs = this.heap.nowMs + ms
+    await this.until(() => isDone() || this.heap.nowMs >= untilMs)
+    if (!isDone()) throw new Error(`it did not happen within ${ms} ms`)
+  }
+
   async until(isDone: () => boolean): Promise<void> {
     while (!isDone()) {
       this.heap.step()

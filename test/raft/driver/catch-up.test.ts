@@ -43,13 +43,23 @@ test('a restarted server has caught up without a leader, once it has replayed it
   expect(second.applied).toEqual(['2/1'])
 })
 
-test('a restart in the middle of the first catch-up does not end it', async () => {
+test.each([
+  ['a new server', 'b c'],
+  ['one that was emptied but kept its ID', 'a b c'],
+])('a restart does not end the first catch-up of %s', async (_, members) => {
   const first = await AServer.start()
-  first.receive('b', append(1, { entries: [configurationEntry(1, 1, 'b c'), entry(2, 1)], commit: 9 }))
+  first.receive('b', append(1, { entries: [configurationEntry(1, 1, members), entry(2, 1)], commit: 9 }))
   await confirm(first, 9)
   const second = await AServer.start({ store: first.store })
   await second.pass(2_000)
   expect([second.applied, second.raft.isCaughtUp()]).toEqual([['2/1'], false])
+})
+
+test('the last commit index is stored although no entry follows it', async () => {
+  const server = await AServer.alone()
+  const written = server.raft.propose(Buffer.from('x'))
+  await server.pass(1_000)
+  expect(await server.store.open()).toMatchObject({ commit: (await written).index })
 })
 
 test('the state ages while the server hears a leader whose entries it lacks', async () => {

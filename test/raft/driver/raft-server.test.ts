@@ -310,23 +310,12 @@ describe('a fatal error', () => {
   test('of the disk stops the server once: nothing is acknowledged, and everything that waits fails', async () => {
     const store = new BrokenStore()
     const server = await AServer.alone({ store })
-    store.broken = Promise.reject(new Error('no space left on device'))
+    store.broken = Promise.reject(new Error('input/output error'))
     const waiting = [server.raft.propose(Buffer.from('x')), server.raft.waitApplied(9, 1_000)].map(watch)
     await server.until(() => server.fatal.length > 0)
-    expect(server.fatal.map(({ message }) => message)).toEqual(['no space left on device'])
+    expect(server.fatal.map(({ message }) => message)).toEqual(['input/output error'])
     expect(waiting.map(({ code }) => code)).toEqual(['raft.outcome-unknown', 'raft.no-leader'])
     await expect(server.raft.propose(Buffer.from('y'))).rejects.toMatchObject({ code: 'raft.not-leader' })
-  })
-
-  test('is also a write that never ends', async () => {
-    const store = new BrokenStore()
-    const server = await AServer.alone({ store })
-    store.broken = new Promise(() => {})
-    watch(server.raft.propose(Buffer.from('x')))
-    await server.pass(9_000)
-    expect(server.fatal).toEqual([])
-    await server.until(() => server.fatal.length > 0)
-    expect(server.fatal.map(({ message }) => message)).toEqual([expect.stringContaining('check the disk')])
   })
 
   test('is also a log without entries that were not applied, since this server could lead but never answer', async () => {
@@ -358,5 +347,5 @@ test('a stopped server schedules nothing more', async () => {
   const waiting = watch(server.raft.readBarrier(1_000))
   await server.raft.stop()
   expect(waiting.code).toBe('raft.no-leader')
-  await expect(server.pass(60_000)).rejects.toThrow('no event is scheduled')
+  await expect(server.pass(3_600_000)).rejects.toThrow('no event is scheduled')
 })

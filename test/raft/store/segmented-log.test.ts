@@ -4,6 +4,7 @@ import { constants } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { explained } from '../../../src/raft/store/log-errors.ts'
+import { LogFiles } from '../../../src/raft/store/log-files.ts'
 import { SegmentedLog } from '../../../src/raft/store/segmented-log.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { batchOf, entriesFrom } from './log-entries.ts'
@@ -161,19 +162,16 @@ test('a write that a killed process left in the cache is durable once the log is
 })
 
 test('after a burst, compaction removes the files that are no longer needed', async () => {
-  const bytes = () =>
-    readdirSync(join(home, 'log/entries')).reduce(
-      (sum, name) => sum + statSync(join(home, 'log/entries', name)).size,
-      0,
-    )
+  const count = (): number => readdirSync(join(home, 'log/entries')).length
   const log = logIn('log')
   await log.open()
   for (let index = 1; index <= 80; index += 4) {
     await log.persist(batchOf(entriesFrom(index, [1, 1, 1, 1], 250_000)))
   }
-  expect(bytes()).toBeGreaterThan(30e6)
+  expect(count()).toBeGreaterThan(4)
   await log.compact(79)
-  expect(bytes()).toBeLessThan(20e6)
+  // The current file, and perhaps the next one.
+  expect(count()).toBeLessThanOrEqual(2)
   expect((await log.read(80, Infinity)).length).toBe(1)
   await log.close()
 })
@@ -197,7 +195,9 @@ test.each([
     this: FileHandle,
     ...args: unknown[]
   ) {
-    return (args[3] as number) >= 262_144 ? Promise.reject(full) : Reflect.apply(write, this, args)
+    return (args[3] as number) + (args[2] as number) > 262_144
+      ? Promise.reject(full)
+      : Reflect.apply(write, this, args)
   } as typeof write)
   const entries = entriesFrom(
     1,
@@ -216,6 +216,47 @@ test.each([
   await next.open()
   expect(await next.read(1, Infinity)).toEqual(entries)
   await next.close()
+})
+
+test.each([
+  ['ENOSPC', 'disk-full'],
+  ['EMFILE', 'out-of-files'],
+])('a write that fails with %s can be repeated', async (code, shortage) => {
+  const log = logIn('log', 4_096)
+  await log.open()
+  const entries = entriesFrom(1, [1, 1], 5_000)
+  const failing = vi
+    .spyOn(LogFiles.prototype, 'create')
+    .mockRejectedValue(Object.assign(new Error(code), { code }))
+  await expect(log.persist(batchOf(entries))).rejects.toMatchObject({ shortage })
+  failing.mockRestore()
+  await log.persist(batchOf(entries))
+  expect(await log.read(1, Infinity)).toEqual(entries)
+  await log.close()
+})
+
+test('after a failed sync, nothing more is written', async () => {
+  const log = logIn('log', 4_096)
+  await log.open()
+  const error = Object.assign(new Error('EIO'), { code: 'EIO' })
+  const failing = vi.spyOn(LogFiles.prototype, 'create').mockRejectedValue(error)
+  await expect(log.persist(batchOf(entriesFrom(1, [1], 5_000)))).rejects.not.toHaveProperty('shortage')
+  failing.mockRestore()
+  await expect(log.persist(batchOf(entriesFrom(1, [1])))).rejects.toThrow('EIO')
+  await log.close()
+})
+
+test('a write waits for a few syncs at most, even if it needs a new file', async () => {
+  const log = logIn('log', 4 * 1_048_576)
+  await log.open()
+  const handle = await openFile(join(home, 'log/entries/0000000001.log'))
+  const synced = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'datasync')
+  await handle.close()
+  await log.persist(batchOf(entriesFrom(1, Array<number>(12).fill(1), 250_000)))
+  await log.persist(batchOf(entriesFrom(13, Array<number>(40).fill(1), 250_000)))
+  expect(synced.mock.calls.length).toBeLessThanOrEqual(3)
+  synced.mockRestore()
+  await log.close()
 })
 
 test('an exceeded quota is explained like a full disk', () => {

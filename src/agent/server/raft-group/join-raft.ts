@@ -42,13 +42,14 @@ export async function joinRaft(
   if (dataDir !== undefined) refuseConsulData(dataDir, log)
   const folder = dataDir === undefined ? undefined : join(dataDir, 'raft')
   const format = newLogFormat(config.formatLevel)
-  const disk = folder === undefined ? undefined : new DiskLog(folder, identity, { format })
   const snapshots =
     folder === undefined
       ? new MemorySnapshotStore()
       : new FileSnapshotStore(join(folder, 'snapshots'), raftLog)
   const tools = { metrics, clock }
   const recovered = dataDir === undefined ? undefined : readPeersFile(dataDir, nodeId)
+  const repair = { log: raftLog, snapshots, acceptsLoss: recovered !== undefined }
+  const disk = folder === undefined ? undefined : new DiskLog(folder, identity, { format, repair })
   const raft = await startRaft(
     {
       store: new MeasuredStore(disk ?? new MemoryLogStore(), { ...tools, timeline }),

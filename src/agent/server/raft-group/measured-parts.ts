@@ -70,6 +70,7 @@ export function measuredSnapshots(snapshots: SnapshotStore, { metrics, clock }: 
   return {
     newest: () => snapshots.newest(),
     read: (snapshot) => snapshots.read(snapshot),
+    makeRoom: () => snapshots.makeRoom(),
     hasSpareSpace: () => snapshots.hasSpareSpace(),
     write: (meta, content) => timed(writes, clock, () => snapshots.write(meta, content)),
   }

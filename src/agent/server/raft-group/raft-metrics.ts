@@ -17,6 +17,7 @@ export class MeasuredStore implements LogStore {
   readonly open: LogStore['open']
   readonly read: LogStore['read']
   readonly term: LogStore['term']
+  readonly verify: LogStore['verify']
   readonly close: LogStore['close']
   readonly #store: LogStore
   readonly #clock: Clock
@@ -30,6 +31,7 @@ export class MeasuredStore implements LogStore {
     this.open = () => store.open()
     this.read = (from, bytesMax) => store.read(from, bytesMax)
     this.term = (index) => store.term(index)
+    this.verify = () => store.verify()
     this.close = () => store.close()
     this.#store = store
     this.#clock = clock

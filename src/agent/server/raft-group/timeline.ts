@@ -72,6 +72,7 @@ export function watchedSnapshots(snapshots: SnapshotStore, timeline: Timeline): 
   return {
     newest: () => snapshots.newest(),
     read: (snapshot) => snapshots.read(snapshot),
+    makeRoom: () => snapshots.makeRoom(),
     hasSpareSpace: () => snapshots.hasSpareSpace(),
     async write(meta, content) {
       const stored = await snapshots.write(meta, content)

@@ -1,8 +1,10 @@
 /** The LevelDB folder of the log. Only one process can open it at a time. */
-import { chmod, mkdir, stat } from 'node:fs/promises'
+import { chmod, mkdir, readdir, stat } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { Level } from 'level'
-import { damaged } from './log-errors.ts'
+import { damaged } from '../log-errors.ts'
 import { findJournalDamage } from './journal.ts'
+import { refillReserve, releaseReserve } from './reserve.ts'
 import { findTableDamage } from './tables.ts'
 
 /** The types of `level` only cover what browsers support. */
@@ -18,7 +20,8 @@ export async function openDatabase(folder: string): Promise<Database> {
   await mkdir(folder, { recursive: true })
   await hideFromOthers(folder)
   // LevelDB itself would skip damage or crash because of it.
-  const damage = (await findJournalDamage(folder)) ?? (await findTableDamage(folder))
+  // It is not locked yet, so the first look may have met the changes of another process.
+  const damage = (await findDamage(folder)) && (await findDamage(folder))
   if (damage) throw damaged(folder, damage)
   const database = new Storage(folder, {
     keyEncoding: 'buffer',
@@ -29,8 +32,33 @@ export async function openDatabase(folder: string): Promise<Database> {
     // `tables.ts` only reads uncompressed blocks.
     compression: false,
   }) as Database
-  await database.open()
+  for (;;) {
+    try {
+      await database.open()
+      break
+    } catch (error) {
+      const isFull = /No space left|quota exceeded/i.test(String((error as Error).cause))
+      if (!isFull || !(await releaseReserve(folder))) throw error
+    }
+  }
+  await refillReserve(folder)
   return database
+}
+
+/** The paths of the files that hold the content. The lock is not among them. */
+export async function databaseFiles(folder: string): Promise<readonly string[]> {
+  const names = (await readdir(folder)).filter((name) => /^(CURRENT|MANIFEST-\d+|\d+\.(log|ldb))$/.test(name))
+  return names.map((name) => join(folder, name))
+}
+
+async function findDamage(folder: string): Promise<string | undefined> {
+  try {
+    return (await findJournalDamage(folder)) ?? (await findTableDamage(folder))
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    if (code === 'ENOENT' || code === 'EIO') return message
+    throw error
+  }
 }
 
 /** The log contains secrets, and LevelDB creates files that every user may read. The group may be there for backups. */

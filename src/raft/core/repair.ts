@@ -1,0 +1,53 @@
+import type { Log } from './log.ts'
+import type { LogIndex, Loss, Term } from './types.ts'
+
+/**
+ * Decides when a server that lost entries has them again. Its leader may still count the lost acknowledgements, so the
+ * steps have a fixed order:
+ *
+ * 1. The server accepts an append or a snapshot. The leader then counts no more than the server has.
+ * 2. It asks for a read index. That covers everything that was committed with the lost acknowledgements.
+ * 3. It stores the log up to there.
+ */
+export class Repair {
+  readonly #requestId: number
+  /** The log is known to equal that of this term's leader up to this index. */
+  #matched: { readonly index: LogIndex; readonly term: Term } | undefined
+  #target: LogIndex | undefined
+
+  /** `requestId`: of all its read requests. An answer to any of them will do. */
+  constructor(requestId: number) {
+    this.#requestId = requestId
+  }
+
+  get hasMatched(): boolean {
+    return this.#matched !== undefined
+  }
+
+  /** The id of the read request to send, while step 2 is open. */
+  get request(): number | undefined {
+    return this.hasMatched && this.#target === undefined ? this.#requestId : undefined
+  }
+
+  matchedIn(term: Term): LogIndex {
+    return this.#matched?.term === term ? this.#matched.index : 0
+  }
+
+  matched(index: LogIndex, term: Term): void {
+    this.#matched = { index: Math.max(index, this.matchedIn(term)), term }
+  }
+
+  answered(id: number, index: LogIndex | undefined): void {
+    if (id === this.request) this.#target = index
+  }
+
+  isComplete({ commit, durable }: Log): boolean {
+    return this.#target !== undefined && Math.min(commit, durable) >= this.#target
+  }
+}
+
+/** Damage during a repair must not make a server forget how long its log was before. */
+export function laterLoss(earlier: Loss | undefined, loss: Loss): Loss {
+  const isLonger = earlier && (earlier.term - loss.term || earlier.index - loss.index) >= 0
+  return isLonger ? earlier : loss
+}
