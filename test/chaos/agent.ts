@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { closeSync, mkdirSync, openSync } from 'node:fs'
-import { appendFile, rm } from 'node:fs/promises'
+import { appendFile, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { proconsul } from '../support/agent-process.ts'
@@ -90,9 +90,8 @@ export class Agent {
     this.start()
   }
 
-  /** Fills the disk completely. The agent may stop if it logs the reason. */
+  /** Fills the disk completely. */
   async fillDisk(): Promise<void> {
-    this.#mayEnd = true
     const megabyte = Buffer.alloc(1 << 20)
     for (let written = 0; written <= diskMegabytes; written++) {
       try {
@@ -103,11 +102,32 @@ export class Agent {
     }
   }
 
-  /** Restarts the agent even if it has not stopped yet, because it may be about to. */
   async clearDisk(): Promise<void> {
-    await this.stop('SIGKILL')
     await rm(this.#ballast)
+  }
+
+  /** Restarts the agent with a damaged log. `damage` gets what the newest file contains, without the zeros after it. */
+  async damageLog(damage: (used: Buffer) => Buffer): Promise<void> {
+    await this.stop('SIGKILL')
+    const folder = join(this.#disk, 'data/raft/entries')
+    for (const name of (await readdir(folder)).toSorted().reverse()) {
+      const bytes = await readFile(join(folder, name))
+      const usedBytes = bytes.findLastIndex((byte) => byte !== 0) + 1
+      if (usedBytes === 0) continue
+      const left = damage(bytes.subarray(0, usedBytes))
+      await writeFile(join(folder, name), left.length < usedBytes ? left : bytes)
+      break
+    }
     this.start()
+  }
+
+  async repaired(): Promise<void> {
+    const look = async (): Promise<boolean> => {
+      const signal = AbortSignal.timeout(5_000)
+      const { status, body } = await this.api.request('GET', '/v1/agent/self', { signal })
+      return status === 200 && !body.includes('repairing')
+    }
+    await eventually(`${this.host.name} is repaired`, look, recoveryMsMax)
   }
 
   get #ballast(): string {

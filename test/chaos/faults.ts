@@ -52,11 +52,25 @@ const pause: DrawFault = (targets) => {
 }
 
 const fullDisk: DrawFault = ({ servers, random }) => {
-  const victim = servers[random.below(servers.length)] as Agent
+  const victims = random.below(3) === 0 ? servers : [servers[random.below(servers.length)] as Agent]
   return {
-    what: `fill the disk of ${victim.host.name}`,
-    strike: () => victim.fillDisk(),
-    heal: () => victim.clearDisk(),
+    what: `fill the disk of ${namesOf(victims)}`,
+    strike: () => each(victims, (agent) => agent.fillDisk()),
+    heal: () => each(victims, (agent) => agent.clearDisk()),
+  }
+}
+
+const damagedLog: DrawFault = ({ servers, random }) => {
+  const victim = servers[random.below(servers.length)] as Agent
+  const isCut = random.below(2) === 0
+  const damage = (used: Buffer): Buffer => {
+    const at = random.below(used.length)
+    return isCut ? used.subarray(0, at) : used.fill(used.readUInt8(at) ^ 4, at, at + 1)
+  }
+  return {
+    what: `kill -9 ${victim.host.name} and ${isCut ? 'cut' : 'flip a bit in'} its log`,
+    strike: () => victim.damageLog(damage),
+    heal: () => victim.repaired(),
   }
 }
 
@@ -141,8 +155,8 @@ const ofNetwork = [partition, partition, oneWayCut, partialCut, loss, slowLink]
  */
 export async function drawFaults(targets: Targets): Promise<readonly Fault[]> {
   const { random, servers } = targets
-  if (random.below(4) === 0 && (await isWhole(servers))) return [wipe(targets)]
   const draw = (kinds: readonly DrawFault[]) => (kinds[random.below(kinds.length)] as DrawFault)(targets)
+  if (random.below(3) === 0 && (await isWhole(servers))) return [draw([wipe, damagedLog])]
   const dice = random.below(3)
   if (dice === 0) return [draw(ofProcesses)]
   return dice === 1 ? [draw(ofNetwork)] : [draw(ofNetwork), draw(ofProcesses)]
