@@ -93,7 +93,7 @@ export const metricTable = {
   'raft.applied_index': { kind: 'gauge', help: 'Index of the newest entry applied on this server' },
   'raft.disk_free_bytes': {
     kind: 'gauge',
-    help: 'Free space on the disk of the Raft log; a server ends when the log cannot grow',
+    help: 'Free space on the disk of the Raft log; a server cannot write when the log cannot grow',
   },
   'server.isLeader': { kind: 'gauge', help: '1 on the leader, 0 on other servers' },
 

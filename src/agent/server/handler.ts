@@ -44,12 +44,20 @@ export function serverHandler(parts: HandlerParts, settings: { readonly holdMs: 
       const { leader } = raft.status()
       // An unresponsive leader may have had the request for long, and there may be a new one by now.
       const isHopeless = leader === undefined || leader === asked
+      const reason = raft.whyNoLeader()
+      if (reason !== undefined) return noLeaderBecause(reason)
       if (clock.nowMs() >= deadlineMs && isHopeless) return replyOf(failure('raft.no-leader'))
       await statusChange({ raft, clock }, { limitMs: retryMs })
     }
   }
 
   return (request) => (needsLeader(request) ? write(request) : api(request))
+}
+
+/** Keeps the code, so that client agents still try other servers. */
+function noLeaderBecause(reason: string): ApiReply {
+  const reply = replyOf(failure('raft.no-leader'))
+  return { ...reply, body: Buffer.from(`${reply.body.toString()}: ${reason}`) }
 }
 
 /** So that the server that forwarded the write knows at once that it is committed. */

@@ -19,10 +19,18 @@ const done: ApiReply = { status: 200, headers: {}, body: Buffer.from('true') }
 
 /** A follower that cannot follow. The leader gives these replies, one after the other, or is lost. */
 function follower(...replies: (ApiReply | LinkLost)[]): { handler: ApiHandler; sent: ApiRequest[] } {
+  return followerWith(undefined, replies)
+}
+
+function followerWith(
+  whyNoLeader: string | undefined,
+  replies: readonly (ApiReply | LinkLost)[],
+): { handler: ApiHandler; sent: ApiRequest[] } {
   const sent: ApiRequest[] = []
   const handler = serverHandler(
     {
       raft: {
+        whyNoLeader: () => whyNoLeader,
         status: () => ({ role: 'follower', leader: 'a', leaderAddress: 'a:8300' }),
         waitApplied: () => Promise.reject(failure('raft.no-leader')),
         onStatus(listener: () => void) {
@@ -45,6 +53,12 @@ function follower(...replies: (ApiReply | LinkLost)[]): { handler: ApiHandler; s
   )
   return { handler: classified(handler), sent }
 }
+
+test('a write is not held if Raft knows why there is no leader', async () => {
+  const { handler } = followerWith('the disk is full', [replyOf(failure('raft.not-leader')), done])
+  const { body } = await handler(apiRequest('PUT', '/v1/kv/a'))
+  expect(body.toString()).toBe('No cluster leader: the disk is full')
+})
 
 test('a write that the leader has acknowledged is not sent again when this server cannot follow', async () => {
   const acknowledged = { ...done, appliedIndex: 7 }
@@ -98,6 +112,7 @@ test('a write that an unresponsive leader rejects late goes to its successor', a
   const handler = serverHandler(
     {
       raft: {
+        whyNoLeader: () => undefined,
         status: () => ({ role: 'follower', leader, leaderAddress: `${leader}:8300` }),
         onStatus(listener: () => void) {
           setImmediate(listener)
