@@ -68,6 +68,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/cli/migrate/': [
     'src/cli/',
     'src/api/archive/',
+    'src/api/acl/selector.ts',
     'src/api/prepared/template.ts',
     'src/access/',
     'src/agent/config/',
