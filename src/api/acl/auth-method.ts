@@ -1,7 +1,14 @@
 /** The common part of all auth methods: they turn a bearer token into a verified identity. */
+import type { Clock } from '../../base/clock.ts'
 import { failure, RegistryError } from '../../base/failure.ts'
+import type { Logger } from '../../base/logger.ts'
 import { decodeTrusted, type Reader } from '../../consul-json/decode.ts'
 import type { Fields } from '../filter/fields.ts'
+
+export interface Surroundings {
+  readonly clock: Clock
+  readonly log: Logger
+}
 
 export interface VerifiedIdentity {
   /** For the selectors of binding rules. */
@@ -13,6 +20,8 @@ export interface VerifiedIdentity {
 export interface AuthMethod {
   /** What selectors can refer to. */
   readonly fields: Fields
+  /** The fields that an identity can have, such as `list.groups`. */
+  readonly fieldNames: readonly string[]
   readonly variableNames: readonly string[]
   /** Checks settings that depend on another server, such as whether keys can be fetched. Rejects with `api.failed`. */
   check(): Promise<void>

@@ -1,13 +1,13 @@
 /** Auth methods by type. Cached, because they keep the keys that they have fetched. */
 import type { AuthMethodData, AuthMethodRecord } from '../../state/access.ts'
-import type { AuthMethod } from './auth-method.ts'
+import type { AuthMethod, Surroundings } from './auth-method.ts'
 import { refusal } from './context.ts'
 
 type Config = AuthMethodData['config']
 
 /** Loaded on demand, because the JWT library takes 10 MB. */
-const types = new Map<string, (config: Config) => Promise<AuthMethod>>([
-  ['jwt', async (config) => new (await import('./jwt.ts')).JwtAuth(config)],
+const types = new Map<string, (config: Config, surroundings: Surroundings) => Promise<AuthMethod>>([
+  ['jwt', async (config, surroundings) => new (await import('./jwt.ts')).JwtAuth(config, surroundings)],
   ['kubernetes', async (config) => new (await import('./kubernetes.ts')).KubernetesAuth(config)],
 ])
 
@@ -15,17 +15,17 @@ const types = new Map<string, (config: Config) => Promise<AuthMethod>>([
 const inUse = new WeakMap<AuthMethodRecord, Promise<AuthMethod>>()
 
 /** Rejects with `api.failed` for an unknown type or an invalid configuration. */
-export async function newAuthMethod({
-  type,
-  config,
-}: Pick<AuthMethodData, 'type' | 'config'>): Promise<AuthMethod> {
+export async function newAuthMethod(
+  { name, type, config }: Pick<AuthMethodData, 'name' | 'type' | 'config'>,
+  { clock, log }: Surroundings,
+): Promise<AuthMethod> {
   const create = types.get(type)
-  if (create) return create(config)
+  if (create) return create(config, { clock, log: log.child({ method: name }) })
   throw refusal(`Invalid Auth Method: Type should be one of: [${[...types.keys()].join(' ')}]`)
 }
 
-export function authMethodOf(record: AuthMethodRecord): Promise<AuthMethod> {
-  const known = inUse.get(record) ?? newAuthMethod(record)
+export function authMethodOf(record: AuthMethodRecord, surroundings: Surroundings): Promise<AuthMethod> {
+  const known = inUse.get(record) ?? newAuthMethod(record, surroundings)
   inUse.set(record, known)
   return known
 }

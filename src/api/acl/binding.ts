@@ -2,11 +2,9 @@
 import { isIdentityName, policyTemplate, unfitVariables } from '../../access/templates.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { BindingRuleData, Grants } from '../../state/access.ts'
-import { compile, Unfit, type Test } from '../filter/compile.ts'
-import type { Fields } from '../filter/fields.ts'
-import { parse, SyntaxFault } from '../filter/parse.ts'
-import type { AuthMethod, VerifiedIdentity } from './auth-method.ts'
+import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
 import { refusal } from './context.ts'
+import { compileSelector, type Selector } from './selector.ts'
 
 type Variables = VerifiedIdentity['variables']
 
@@ -14,14 +12,58 @@ export interface Bindings extends Grants {
   readonly roles: readonly string[]
 }
 
+/** A changed rule is a new record, and the type of its method never changes. */
+const selectors = new WeakMap<BindingRuleData, ReturnType<typeof compileSelector>>()
+
+/** When the log last named a problem of a rule. */
+const warnedAtMs = new WeakMap<BindingRuleData, number>()
+const warningIntervalMs = 60_000
+
+/** Stored rules may be invalid, because snapshots bring them unchecked. Those match nobody, and are logged. */
+export function matchingRules(
+  { fields }: VerifiedIdentity,
+  rules: readonly BindingRuleData[],
+  method: AuthMethod,
+  surroundings: Surroundings,
+): readonly BindingRuleData[] {
+  return rules.filter((rule) => {
+    const selector = selectors.get(rule) ?? compileSelector(rule.selector, method.fields)
+    selectors.set(rule, selector)
+    if ('fault' in selector) {
+      const sentence = 'a binding rule matches nobody, because its selector is invalid; correct or delete it'
+      warn(rule, sentence, { error: selector.fault }, surroundings)
+      return false
+    }
+    warnOfUnmapped(rule, selector, method, surroundings)
+    return selector.test(fields)
+  })
+}
+
+/** Consul accepts such a name. If it is misspelt, a comparison with `!=` selects everybody. */
+function warnOfUnmapped(
+  rule: BindingRuleData,
+  { names }: Selector,
+  { fieldNames }: AuthMethod,
+  surroundings: Surroundings,
+): void {
+  const unmapped = names.filter((name) => !fieldNames.includes(name))
+  if (unmapped.length === 0) return
+  const sentence = 'a binding rule compares a claim that its auth method does not map, so no token has it'
+  warn(rule, sentence, { claims: unmapped.join(', ') }, surroundings)
+}
+
+function warn(rule: BindingRuleData, sentence: string, details: object, { clock, log }: Surroundings): void {
+  if (clock.nowMs() < (warnedAtMs.get(rule) ?? -Infinity) + warningIntervalMs) return
+  warnedAtMs.set(rule, clock.nowMs())
+  log.warn(sentence, { rule: rule.id, method: rule.authMethod, selector: rule.selector, ...details })
+}
+
 /** Throws `api.failed` if a matching rule creates an invalid name. */
 export function bindingsFor(
-  { fields, variables }: VerifiedIdentity,
-  rules: readonly BindingRuleData[],
-  method: Pick<AuthMethod, 'fields'>,
+  { variables }: VerifiedIdentity,
+  matching: readonly BindingRuleData[],
   { datacenter, state: { access } }: Pick<Registry, 'datacenter' | 'state'>,
 ): Bindings {
-  const matching = rules.filter(({ selector }) => isSelected(selector, method.fields, fields))
   const named = (type: BindingRuleData['bindType']): string[] => {
     const names = matching
       .filter(({ bindType }) => bindType === type)
@@ -50,9 +92,10 @@ export const allowsNothing = (bindings: Bindings): boolean =>
   Object.values(bindings).every((list: readonly unknown[]) => list.length === 0)
 
 /** Throws `api.failed` for a rule that can never apply. */
-export function checkRule(rule: BindingRuleData, method: Pick<AuthMethod, 'fields' | 'variableNames'>): void {
-  const { selector, bindType, bindName, bindVariable } = rule
-  if (selector !== '') compileSelector(selector, method.fields)
+export function checkRule(rule: BindingRuleData, method: AuthMethod, surroundings: Surroundings): void {
+  const { bindType, bindName, bindVariable } = rule
+  const selector = compileSelector(rule.selector, method.fields)
+  if ('fault' in selector) throw refusal(`invalid Binding Rule: Selector is invalid: ${selector.fault}`)
   if (bindName === '') throw refusal('Invalid Binding Rule: no BindName is set')
   if (bindVariable !== undefined && bindType !== 'templated-policy') {
     throw refusal('invalid Binding Rule: BindVars cannot be set when bind type is not templated-policy.')
@@ -60,26 +103,7 @@ export function checkRule(rule: BindingRuleData, method: Pick<AuthMethod, 'field
   const example = new Map(method.variableNames.map((name) => [name, 'fake']))
   if (bindType === 'templated-policy') boundVariable(rule, example)
   else boundName(rule, example)
-}
-
-function compileSelector(selector: string, fields: Fields): Test {
-  try {
-    return compile(parse(selector), fields)
-  } catch (error) {
-    if (!(error instanceof SyntaxFault || error instanceof Unfit)) throw error
-    throw refusal(`invalid Binding Rule: Selector is invalid: ${error.message}`)
-  }
-}
-
-/** If the settings of a method changed after its rules were written, the rules may match nobody. */
-function isSelected(selector: string, fields: Fields, identity: object): boolean {
-  if (selector === '') return true
-  try {
-    return compile(parse(selector), fields)(identity)
-  } catch (error) {
-    if (error instanceof SyntaxFault || error instanceof Unfit) return false
-    throw error
-  }
+  warnOfUnmapped(rule, selector, method, surroundings)
 }
 
 const validNames: Readonly<

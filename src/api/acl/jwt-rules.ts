@@ -12,6 +12,8 @@ export interface Leeways {
   readonly clockSkewMs: number
 }
 
+const refuse = (reason: string): Error => authFailure(`error validating claims: ${reason}`)
+
 const chosen = (ms: number, usual: number): number => (ms === 0 ? usual : Math.max(0, ms))
 
 /** Throws `api.failed` if the token is not valid yet, or no longer valid. */
@@ -23,10 +25,20 @@ export function checkTimes(claims: Claims, leeways: Leeways, nowMs: number): voi
   const end = expires || Math.max(issued ?? 0, notBefore ?? 0) + chosen(leeways.expirationMs, 150_000)
   const start = notBefore || issued || end - chosen(leeways.notBeforeMs, 150_000)
   const skewMs = chosen(leeways.clockSkewMs, 60_000)
-  const refuse = (reason: string): Error => authFailure(`error validating claims: ${reason}`)
   if (nowMs + skewMs < start) throw refuse('the token is not valid yet (nbf)')
   if (nowMs - skewMs > end) throw refuse('the token is expired (exp)')
   if (issued && nowMs + skewMs < issued) throw refuse('the token was issued in the future (iat)')
+}
+
+/** Consul's tolerance for `nbf` with OIDC discovery. It has none for `exp`. */
+const oidcNotBeforeSkewMs = 300_000
+
+/** The same for an ID token of OIDC, which must have an expiration time. The leeways do not apply, as in Consul. */
+export function checkOidcTimes(claims: Claims, nowMs: number): void {
+  const expires = timeOf(claims, 'exp')
+  if (!expires) throw refuse('the token has no expiration time (exp), which OIDC requires')
+  if (nowMs > expires) throw refuse('the token is expired (exp)')
+  if (nowMs + oidcNotBeforeSkewMs < timeOf(claims, 'nbf')) throw refuse('the token is not valid yet (nbf)')
 }
 
 /** In milliseconds; 0 if the claim is absent. */

@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { each, object, text } from '../../consul-json/decode.ts'
 import { authFailure, readConfig, type AuthMethod, type VerifiedIdentity } from './auth-method.ts'
 import { fetchJson } from './fetch-json.ts'
+import { kubernetesFields } from './selector.ts'
 
 const readKubernetes = object(each(text, 'Host', 'CACert', 'ServiceAccountJWT'))
 
@@ -10,8 +11,6 @@ const readKubernetes = object(each(text, 'Host', 'CACert', 'ServiceAccountJWT'))
 const nameAnnotation = 'consul.hashicorp.com/service-name'
 
 const isJwt = (token: string): boolean => /^[\w-]+\.[\w-]+\.[\w-]*$/.test(token)
-
-const field = { kind: 'text' } as const
 
 interface Review {
   readonly status?: {
@@ -26,10 +25,9 @@ interface ServiceAccount {
 }
 
 export class KubernetesAuth implements AuthMethod {
-  readonly fields = {
-    serviceaccount: { kind: 'object', fields: { namespace: field, name: field, uid: field } },
-  } as const
-  readonly variableNames = ['serviceaccount.namespace', 'serviceaccount.name', 'serviceaccount.uid']
+  readonly fields = kubernetesFields
+  readonly fieldNames = ['serviceaccount.namespace', 'serviceaccount.name', 'serviceaccount.uid']
+  readonly variableNames = this.fieldNames
   readonly #address: string
   readonly #ca: string
   /** Token of a service account that may review tokens. */
@@ -40,7 +38,9 @@ export class KubernetesAuth implements AuthMethod {
     const settings = readConfig(config, readKubernetes)
     const missing = Object.entries(settings).find(([, value]) => value === '')
     if (missing) throw authFailure(`Config.${missing[0]} is required`)
-    const { Host: host, CACert: ca, ServiceAccountJWT: token } = settings
+    const { Host: host, CACert: ca } = settings
+    // Files with tokens often end in a newline.
+    const token = settings.ServiceAccountJWT.trim()
     if (!isCertificate(ca)) throw authFailure('Config.CACert is not a PEM-encoded certificate')
     if (!isJwt(token)) throw authFailure('Config.ServiceAccountJWT is not a valid JWT')
     this.#address = addressOf(host)
@@ -96,7 +96,7 @@ function addressOf(host: string): string {
 
 function isCertificate(pem: string): boolean {
   try {
-    return new X509Certificate(pem).subject !== undefined
+    return new X509Certificate(pem).raw.length > 0
   } catch {
     return false
   }

@@ -66,14 +66,14 @@ export async function writeAuthMethod(context: RegistryContext, { request, rest 
     tokenLocality: localityOf(context, body.TokenLocality),
     config: body.Config ?? {},
   }
-  await check(data)
+  await check(context, data)
   return save(context, { kind: 'authMethods', id: name, data }, authMethodJson)
 }
 
-async function check(data: AuthMethodData): Promise<void> {
+async function check(context: RegistryContext, data: AuthMethodData): Promise<void> {
   const prefix = 'Invalid Auth Method: '
   try {
-    await (await newAuthMethod(data)).check()
+    await (await newAuthMethod(data, context)).check()
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error
     throw refusal(error.message.startsWith(prefix) ? error.message : prefix + error.message)

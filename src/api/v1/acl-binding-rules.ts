@@ -64,7 +64,7 @@ export async function writeBindingRule(context: RegistryContext, { request, rest
     bindName: body.BindName,
     bindVariable: body.BindVars?.Name,
   }
-  checkRule(data, await authMethodOf(method))
+  checkRule(data, await authMethodOf(method, context), context)
   return save(context, { kind: 'bindingRules', id: data.id, data }, bindingRuleJson)
 }
 

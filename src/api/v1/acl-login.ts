@@ -4,9 +4,9 @@ import { readLoginBody } from '../../consul-json/acl-bodies.ts'
 import { tokenJson } from '../../consul-json/acl-records.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
-import type { AuthMethodRecord, TokenData } from '../../state/access.ts'
+import type { TokenData } from '../../state/access.ts'
 import { authMethodOf } from '../acl/auth-methods.ts'
-import { allowsNothing, bindingsFor } from '../acl/binding.ts'
+import { allowsNothing, bindingsFor, matchingRules } from '../acl/binding.ts'
 import { askPrimary, badRequest, change, hasLocalTokens, isPrimary, refusal, save } from '../acl/context.ts'
 import { nameOf } from '../acl/names.ts'
 import type { Call } from '../call.ts'
@@ -27,10 +27,8 @@ export async function login(context: RegistryContext, { request }: Call): Promis
     )
   }
   const { access } = context.registry.state
-  const method = access.one('authMethods', AuthMethod).run().value
-  if (!method) throw failure('access.unknown-token')
   const note = Meta && Object.keys(Meta).length > 0 ? `: ${JSON.stringify(Meta)}` : ''
-  const data = await tokenFor(context, method, { bearerToken: BearerToken, note })
+  const data = await tokenFor(context, AuthMethod, { bearerToken: BearerToken.trim(), note })
   return save(context, { kind: 'tokens', id: data.accessorId, data }, (token) =>
     tokenJson(token, nameOf(access)),
   )
@@ -44,20 +42,23 @@ interface Login {
 
 async function tokenFor(
   context: RegistryContext,
-  record: AuthMethodRecord,
+  methodName: string,
   { bearerToken, note }: Login,
 ): Promise<TokenData> {
   const { registry } = context
   const { access } = registry.state
-  const method = await authMethodOf(record)
+  const current = access.one('authMethods', methodName)
+  const record = current.run().value
+  if (!record) throw failure('access.unknown-token')
+  const method = await authMethodOf(record, context)
   const identity = await method.login(bearerToken)
-  const rules = access.all('bindingRules').run().value
-  const bindings = bindingsFor(
-    identity,
-    rules.filter(({ authMethod }) => authMethod === record.name),
-    method,
-    registry,
-  )
+  // An issuer can take seconds to answer, and the method may no longer trust it by then.
+  if (current.run().value !== record) return tokenFor(context, methodName, { bearerToken, note })
+  const rules = access
+    .all('bindingRules')
+    .run()
+    .value.filter(({ authMethod }) => authMethod === record.name)
+  const bindings = bindingsFor(identity, matchingRules(identity, rules, method, context), registry)
   if (allowsNothing(bindings)) throw failure('access.refused', { reason: 'no binding rule matches' })
   const createdAtMs = registry.nowMs()
   const { maxTokenTtlMs, tokenLocality } = record

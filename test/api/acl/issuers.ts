@@ -5,14 +5,18 @@ import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { SignJWT } from 'jose'
-import { createCertificate } from '../../../src/rpc/certificate.ts'
+import { createCertificate, type CertificateRequest } from '../../../src/rpc/certificate.ts'
 
 const host = '127.0.17.1'
 
-type Answer = (request: IncomingMessage, body: unknown) => [status: number, body: unknown]
+type Reply = readonly [status: number, body: unknown, headers?: Record<string, string>]
+
+type Answer = (request: IncomingMessage, body: unknown) => Reply
 
 abstract class MockServer {
   readonly asked: string[] = []
+  /** Answers in place of the server, unless it returns nothing. */
+  intercept: (request: IncomingMessage) => Reply | void | Promise<Reply | void> = () => {}
   protected abstract readonly server: Server
   protected abstract readonly scheme: string
 
@@ -33,23 +37,38 @@ abstract class MockServer {
     return async (request, response) => {
       const body = request.method === 'POST' ? await json(request) : undefined
       this.asked.push(`${request.method} ${request.url}`)
-      const [status, reply] = answer(request, body)
-      response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(reply))
+      const [status, reply, headers] = (await this.intercept(request)) ?? answer(request, body)
+      response
+        .writeHead(status, { 'Content-Type': 'application/json', ...headers })
+        .end(JSON.stringify(reply))
     }
   }
 }
 
 /** Issues JWTs, and says with which keys. */
 export class Issuer extends MockServer {
-  protected readonly scheme = 'http'
+  protected readonly scheme: string
+  protected readonly server: Server
   #keys = [newKey('k1')]
-  protected readonly server = createServer(
-    this.handler(({ url }) => {
-      if (url === '/keys') return [200, { keys: this.#keys.map(({ jwk }) => jwk) }]
+  #rotations = 0
+  /** The algorithms in its discovery document. */
+  announced: readonly string[] | undefined = ['ES256']
+
+  constructor(tls?: ServerIdentity) {
+    super()
+    const answer = this.handler(({ url }) => {
+      if (url === '/keys') return [200, this.keySet]
       if (url !== '/.well-known/openid-configuration') return [404, {}]
-      return [200, { issuer: this.url, jwks_uri: `${this.url}/keys` }]
-    }),
-  )
+      const algorithms = { id_token_signing_alg_values_supported: this.announced }
+      return [200, { issuer: this.url, jwks_uri: `${this.url}/keys`, ...algorithms }]
+    })
+    this.scheme = tls ? 'https' : 'http'
+    this.server = tls ? createSecureServer(tls, answer) : createServer(answer)
+  }
+
+  get keySet(): { readonly keys: readonly object[] } {
+    return { keys: this.#keys.map(({ jwk }) => jwk) }
+  }
 
   /** PEM. */
   get publicKey(): string {
@@ -61,8 +80,8 @@ export class Issuer extends MockServer {
   }
 
   /** From now on, another key signs. */
-  rotate(): void {
-    this.#keys = [newKey(`k${this.#keys.length + 1}`)]
+  rotate(kid = `k${++this.#rotations + 1}`): void {
+    this.#keys = [newKey(kid)]
   }
 
   /** `times`: seconds from now. */
@@ -82,6 +101,46 @@ function newKey(kid: string): { kid: string; publicKey: KeyObject; privateKey: K
   return { kid, publicKey, privateKey, jwk: { ...publicKey.export({ format: 'jwk' }), kid, alg: 'ES256' } }
 }
 
+interface ServerIdentity {
+  readonly key: string
+  /** With the certificates of all authorities above it. */
+  readonly cert: string
+}
+
+export class Authority {
+  /** PEM. */
+  readonly certificate: string
+  readonly #chain: string
+  readonly #issuer: CertificateRequest['issuer']
+
+  constructor(name: string, parent?: Authority) {
+    const { publicKey, privateKey } = newKey(name)
+    const subject = { CN: name }
+    this.#issuer = { name: subject, key: privateKey }
+    const issuer = (parent ?? this).#issuer
+    this.certificate = createCertificate({ ...validity(), issuer, subject, publicKey, isAuthority: true })
+    this.#chain = this.certificate + (parent ? parent.#chain : '')
+  }
+
+  issue(address = host): ServerIdentity {
+    const { publicKey, privateKey } = newKey('server')
+    const cert = createCertificate({
+      ...validity(),
+      issuer: this.#issuer,
+      subject: { CN: 'server' },
+      publicKey,
+      purposes: ['server'],
+      ipAddresses: [address],
+    })
+    return { key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(), cert: cert + this.#chain }
+  }
+}
+
+function validity(): Pick<CertificateRequest, 'notBefore' | 'notAfter'> {
+  const dayMs = 86_400_000
+  return { notBefore: new Date(Date.now() - dayMs), notAfter: new Date(Date.now() + dayMs) }
+}
+
 export const reviewer = 'cmV2aWV3.ZXI.c2ln'
 
 /** An API server of Kubernetes that knows these service accounts by their tokens. */
@@ -93,27 +152,13 @@ export class Kubernetes extends MockServer {
   readonly accounts = new Map<string, string>()
   readonly annotations = new Map<string, Record<string, string>>()
 
-  constructor() {
+  constructor(authority = new Authority('ca'), identity = authority.issue()) {
     super()
-    const [authority, own] = [newKey('ca'), newKey('server')]
-    const dayMs = 86_400_000
-    const common = {
-      issuer: { name: { CN: 'ca' }, key: authority.privateKey },
-      notBefore: new Date(Date.now() - dayMs),
-      notAfter: new Date(Date.now() + dayMs),
-    }
-    const { publicKey } = authority
-    this.ca = createCertificate({ ...common, subject: { CN: 'ca' }, publicKey, isAuthority: true })
-    const cert = createCertificate({
-      ...common,
-      subject: { CN: 'kubernetes' },
-      publicKey: own.publicKey,
-      purposes: ['server'],
-      ipAddresses: [host],
-    })
-    const key = own.privateKey.export({ type: 'pkcs8', format: 'pem' })
-    const answer = this.handler((request, body) => this.#answer(request, body))
-    this.server = createSecureServer({ key, cert }, answer)
+    this.ca = authority.certificate
+    this.server = createSecureServer(
+      identity,
+      this.handler((request, body) => this.#answer(request, body)),
+    )
   }
 
   #answer({ url = '', headers }: IncomingMessage, body: unknown): [number, unknown] {

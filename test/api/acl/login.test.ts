@@ -1,3 +1,4 @@
+import { SignJWT } from 'jose'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
 import { Issuer, Kubernetes, reviewer } from './issuers.ts'
@@ -10,6 +11,7 @@ afterAll(() => Promise.all([issuer.stop(), kubernetes.stop()]))
 let world: AclWorld
 beforeEach(() => {
   world = aclWorld()
+  issuer.intercept = kubernetes.intercept = () => {}
 })
 
 async function aMethod(fields: object, rule: object = {}): Promise<void> {
@@ -58,6 +60,69 @@ describe('with a JWT', () => {
     })
   })
 
+  test("Nomad's two rules tell services from tasks", async () => {
+    await world.ask('PUT /v1/acl/role', { Name: 'tasks' })
+    const Config = { ...keys, ClaimMappings: { nomad_service: 'nomad_service' } }
+    const service = { Selector: '"nomad_service" in value', BindName: '${value.nomad_service}' }
+    await aMethod({ Type: 'jwt', Config }, service)
+    const task = { Selector: '"nomad_service" not in value', BindType: 'role', BindName: 'tasks' }
+    await world.ask('PUT /v1/acl/binding-rule', { AuthMethod: 'm', ...task })
+    const ofService = await login(await issuer.issue({ nomad_service: 'web' }))
+    expect(ofService.json).toMatchObject({ ServiceIdentities: [{ ServiceName: 'web' }] })
+    expect(ofService.json).not.toHaveProperty('Roles')
+    const ofTask = await login(await issuer.issue({}))
+    expect(ofTask.json).toMatchObject({ Roles: [{ Name: 'tasks' }] })
+    expect(ofTask.json).not.toHaveProperty('ServiceIdentities')
+  })
+
+  test('a token may do nothing beyond its rules, and nothing after MaxTokenTTL', async () => {
+    await aMethod({ Type: 'jwt', Config: keys, MaxTokenTTL: '1h' })
+    const { SecretID } = (await login(await issuer.issue({ sub: 'web' }))).json as { SecretID: string }
+    const register = (Service: string) =>
+      world.ask(
+        'POST /v1/internal/acl/authorize',
+        [{ Resource: 'service', Access: 'write', Segment: Service }],
+        SecretID,
+      )
+    expect((await register('db')).json).toMatchObject([{ Allow: false }])
+    for (const line of ['PUT /v1/kv/a', 'PUT /v1/acl/auth-method', 'PUT /v1/acl/binding-rule']) {
+      expect((await world.ask(line, {}, SecretID)).status).toBe(403)
+    }
+    expect((await register('web')).json).toMatchObject([{ Allow: true }])
+    world.nowMs += 3_600_000
+    // Callers are cached until a write, or until the clock of timers advances.
+    await world.ask('PUT /v1/kv/a')
+    expect((await register('web')).status).toBe(403)
+  })
+
+  test('the rules of another auth method do not apply', async () => {
+    await aMethod({ Type: 'jwt', Config: keys })
+    await world.ask('PUT /v1/acl/auth-method', { Name: 'other', Type: 'jwt', Config: keys })
+    expect((await login(await issuer.issue({ sub: 'web' }), { AuthMethod: 'other' })).status).toBe(403)
+  })
+
+  test.each(['web" { policy = "write" } key_prefix "', '*', '', '${value.unit}'])(
+    'the claim %j does not become a name',
+    async (sub) => {
+      await aMethod({ Type: 'jwt', Config: keys })
+      expect((await login(await issuer.issue({ sub }))).text).toContain('invalid bind name')
+    },
+  )
+
+  test('a login fails if its method stops trusting the issuer while the keys are fetched', async () => {
+    await aMethod({ Type: 'jwt', Config: { JWKSURL: `${issuer.url}/keys`, ...mappings } })
+    const Config = { JWTValidationPubKeys: [new Issuer().publicKey], ...mappings }
+    issuer.intercept = async () => {
+      await world.ask('PUT /v1/acl/auth-method/m', { Config })
+    }
+    expect((await login(await issuer.issue({ sub: 'web' }))).text).toContain('signature verification failed')
+  })
+
+  test('a JWT may end in a newline', async () => {
+    await aMethod({ Type: 'jwt', Config: keys })
+    expect((await login(`${await issuer.issue({ sub: 'web' })}\r\n`)).status).toBe(200)
+  })
+
   test('a login without a matching rule fails', async () => {
     await aMethod({ Type: 'jwt', Config: keys }, { Selector: 'value.unit==eu' })
     expect(await login(await issuer.issue({ sub: 'web', org: { unit: 'us' } }))).toMatchObject({
@@ -66,7 +131,7 @@ describe('with a JWT', () => {
     })
   })
 
-  test('keys are found by discovery, and again after they have changed', async () => {
+  test('keys are found by discovery, and only tokens of that issuer count', async () => {
     await aMethod({ Type: 'jwt', Config: { OIDCDiscoveryURL: issuer.url, ...mappings } })
     const claims = { sub: 'web', iss: issuer.url }
     expect((await login(await issuer.issue(claims))).status).toBe(200)
@@ -112,7 +177,19 @@ describe('with a JWT', () => {
     const [head = '', , signature = ''] = jwt.split('.')
     const forged = Buffer.from('{"sub":"db","exp":9999999999}').toString('base64url')
     const unsigned = Buffer.from('{"alg":"none"}').toString('base64url')
-    for (const token of [`${head}.${forged}.${signature}`, `${unsigned}.${forged}.`, 'nonsense', '']) {
+    const withPublicKey = await new SignJWT({ sub: 'db' })
+      .setExpirationTime('1m')
+      .setProtectedHeader({ alg: 'HS256' })
+      .sign(Buffer.from(issuer.publicKey))
+    const foreign = await new Issuer().issue({ sub: 'db' })
+    for (const token of [
+      withPublicKey,
+      foreign,
+      `${head}.${forged}.${signature}`,
+      `${unsigned}.${forged}.`,
+      'nonsense',
+      '',
+    ]) {
       expect(await login(token)).toMatchObject({ status: 500 })
     }
     expect((await world.ask('GET /v1/acl/tokens')).text).not.toContain('token created via login')
@@ -151,6 +228,31 @@ describe('with an account of Kubernetes', () => {
     expect((await login('no jwt')).text).toBe('failed to parse and validate JWT')
   })
 
+  test('both tokens may end in a newline', async () => {
+    await aMethod({ Type: 'kubernetes', Config: { ...config(), ServiceAccountJWT: `${reviewer}\n` } }, name)
+    kubernetes.accounts.set('a.b.c', 'shop:web')
+    expect((await login('a.b.c\n')).status).toBe(200)
+  })
+
+  test('a request is repeated after status 429 with Retry-After', async () => {
+    await aMethod({ Type: 'kubernetes', Config: config() }, name)
+    kubernetes.accounts.set('a.b.c', 'shop:web')
+    let requests = 0
+    kubernetes.intercept = () => (requests++ % 2 === 0 ? [429, {}, { 'Retry-After': '0' }] : undefined)
+    expect((await login('a.b.c')).status).toBe(200)
+    expect(requests).toBe(4)
+  })
+
+  test.each([
+    [{}, 'service account jwt not valid'],
+    [{ user: { username: 'system:serviceaccount:shop:web' } }, 'service account jwt not valid'],
+    [{ authenticated: true, user: { username: 'shop:web' } }, 'username returned is not a service account'],
+  ])('the review %j admits nobody', async (status, text) => {
+    await aMethod({ Type: 'kubernetes', Config: config() }, name)
+    kubernetes.intercept = () => [201, { status }]
+    expect((await login('a.b.c')).text).toBe(`lookup failed: ${text}`)
+  })
+
   test('its service account is a secret', async () => {
     await aMethod({ Type: 'kubernetes', Config: config() }, name)
     await world.ask('PUT /v1/acl/policy', { Name: 'reader', Rules: 'acl = "read"' })
@@ -178,7 +280,7 @@ describe('with an account of Kubernetes', () => {
 test.each([
   [{ BindName: '${value.nope}' }, /unknown variable accessed: value\.nope; there are \$\{value\.service\}/],
   [{ BindName: 'A b' }, /invalid bind name: "A b"/],
-  [{ Selector: 'value.nope==a' }, /Selector is invalid: .*value\.nope/],
+  [{ Selector: 'nope.service==a' }, /Selector is invalid: Selector "nope" is not valid/],
   [{ BindType: 'host' }, /unknown BindType "host"/],
   [{ BindType: 'templated-policy', BindName: 'x' }, /there is no templated policy called "x"/],
   [{ AuthMethod: 'n' }, /cannot find auth method with name "n"/],

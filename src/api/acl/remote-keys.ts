@@ -1,0 +1,83 @@
+/** Caches the keys of an issuer, so that logins work while it is down, and a new key works at once. */
+import type { Surroundings } from './auth-method.ts'
+
+/** A key that the issuer has withdrawn is accepted for at most this long, while the issuer answers. */
+const freshMs = 600_000
+/** After a failed fetch, logins with a known key cause the next one this much later. */
+const retryMs = 30_000
+/** How long a login with a known key waits for a slow issuer. */
+const refreshWaitMs = 2_000
+/** Anybody can send a token with an unknown key. Such logins share one fetch in this time. */
+const fetchIntervalMs = 1_000
+
+export class RemoteKeys<Keys> {
+  readonly #load: () => Promise<Keys>
+  readonly #surroundings: Surroundings
+  #known: Keys | undefined
+  #refreshAtMs = -Infinity
+  #startedAtMs = -Infinity
+  #isFailing = false
+  #running: Promise<Keys> | undefined
+  #queued: Promise<Keys> | undefined
+
+  constructor(load: () => Promise<Keys>, surroundings: Surroundings) {
+    this.#load = load
+    this.#surroundings = surroundings
+  }
+
+  /** Rejects only if no fetch has ever succeeded. */
+  async current(): Promise<Keys> {
+    if (this.#known === undefined) return this.#running ?? this.newest()
+    const { clock } = this.#surroundings
+    if (clock.nowMs() >= this.#refreshAtMs) {
+      await new Promise<void>((resolve) => {
+        const cancel = clock.after(refreshWaitMs, resolve)
+        const done = (): void => {
+          cancel()
+          resolve()
+        }
+        void (this.#running ?? this.newest()).then(done, done)
+      })
+    }
+    return this.#known
+  }
+
+  /** The result of a fetch that starts after this call: one that is running may be older than the key. */
+  newest(): Promise<Keys> {
+    this.#queued ??= this.#nextTurn().then(() => {
+      this.#queued = undefined
+      this.#running = this.#fetch().finally(() => (this.#running = undefined))
+      return this.#running
+    })
+    return this.#queued
+  }
+
+  async #nextTurn(): Promise<void> {
+    const { clock } = this.#surroundings
+    // Those who asked for that fetch get its failure.
+    await this.#running?.catch(() => {})
+    const waitMs = this.#startedAtMs + fetchIntervalMs - clock.nowMs()
+    if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve))
+  }
+
+  async #fetch(): Promise<Keys> {
+    const { clock, log } = this.#surroundings
+    this.#startedAtMs = clock.nowMs()
+    try {
+      this.#known = await this.#load()
+      this.#refreshAtMs = clock.nowMs() + freshMs
+      if (this.#isFailing) log.info('fetched the keys of an auth method again')
+      this.#isFailing = false
+      return this.#known
+    } catch (error) {
+      this.#refreshAtMs = Math.max(this.#refreshAtMs, clock.nowMs() + retryMs)
+      if (!this.#isFailing) {
+        log.warn('cannot fetch the keys of an auth method; only known keys work until its issuer answers', {
+          error: (error as Error).message,
+        })
+      }
+      this.#isFailing = true
+      throw error
+    }
+  }
+}

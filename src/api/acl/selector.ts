@@ -1,0 +1,74 @@
+/** The selectors of binding rules. Pure. */
+import { compilePattern } from '../../base/pattern.ts'
+import { compile, Unfit, type Test } from '../filter/compile.ts'
+import type { Comparison, Expression } from '../filter/expression.ts'
+import type { Field, Fields } from '../filter/fields.ts'
+import { parse, SyntaxFault } from '../filter/parse.ts'
+
+const text: Field = { kind: 'text' }
+
+/** Both dictionaries have only the mapped claims that a token has. */
+export const jwtFields: Fields = {
+  value: { kind: 'dictionary', each: text },
+  list: { kind: 'dictionary', each: { kind: 'texts' } },
+}
+
+export const kubernetesFields: Fields = {
+  serviceaccount: { kind: 'object', fields: { namespace: text, name: text, uid: text } },
+}
+
+export interface Selector {
+  readonly test: Test
+  /** The fields that it compares, such as `value.team`. */
+  readonly names: readonly string[]
+  /** Whether it can refuse a token without a claim that Consul accepts. */
+  readonly isStricterThanConsul: boolean
+}
+
+/** Returns the reason if the selector is invalid. An empty one selects everybody. */
+export function compileSelector(source: string, fields: Fields): Selector | { readonly fault: string } {
+  if (source === '') return { test: () => true, names: [], isStricterThanConsul: false }
+  try {
+    const expression = parse(source)
+    // Reports invalid fields and patterns, which the guards need not expect then.
+    compile(expression, fields)
+    const names = new Set<string>()
+    let isStricterThanConsul = false
+    const guarded = mapComparisons(expression, false, (comparison, isNegated) => {
+      if (comparison.selector.length > 1) names.add(comparison.selector.join('.'))
+      const guard = isNegated ? undefined : presenceGuard(comparison, fields)
+      if (!guard) return comparison
+      isStricterThanConsul = true
+      return { kind: 'and', parts: [guard, comparison] }
+    })
+    return { test: compile(guarded, fields), names: [...names], isStricterThanConsul }
+  } catch (error) {
+    if (error instanceof SyntaxFault || error instanceof Unfit) return { fault: error.message }
+    throw error
+  }
+}
+
+/**
+ * In Consul, a missing claim matches every pattern, so `value.branch matches "^main$"` admits tokens without a branch.
+ * Returns the comparison that requires the claim, unless the pattern admits an empty one too.
+ */
+function presenceGuard(
+  { selector, operator, value = '' }: Comparison,
+  fields: Fields,
+): Comparison | undefined {
+  const [holder = '', name] = selector
+  if (operator !== 'Matches' || fields[holder]?.kind !== 'dictionary') return undefined
+  if (compilePattern(value).foundIn('')) return undefined
+  return { kind: 'comparison', selector: [holder], operator: 'In', value: name }
+}
+
+function mapComparisons(
+  expression: Expression,
+  isNegated: boolean,
+  map: (comparison: Comparison, isNegated: boolean) => Expression,
+): Expression {
+  if (expression.kind === 'comparison') return map(expression, isNegated)
+  if (expression.kind === 'not')
+    return { kind: 'not', part: mapComparisons(expression.part, !isNegated, map) }
+  return { ...expression, parts: expression.parts.map((part) => mapComparisons(part, isNegated, map)) }
+}
