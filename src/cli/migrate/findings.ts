@@ -93,6 +93,16 @@ const troubles: readonly (readonly [Trouble, Importance, string])[] = [
     'lost',
     'auth methods of types that are not supported, so nobody can log in with them',
   ],
+  [
+    'invalid selector',
+    'solve',
+    'These binding rules would match nobody, because their selectors are not valid here. Rewrite or delete them',
+  ],
+  [
+    'stricter selector',
+    'different',
+    'These binding rules use "matches", which no longer selects tokens that lack the claim',
+  ],
   ['refused service', 'different', 'Agents refuse these services when they register again'],
   [
     'refused query',

@@ -11,7 +11,7 @@ export async function inspect(consul: Consul, ours: AgentSelf | undefined): Prom
   const agent = consul.agentAt(address)
   const survey = new Survey(Date.now())
   const omissions = await readArchive(await fetchArchive(agent), (record) => survey.add(record))
-  survey.content.end()
+  survey.end()
   return {
     consul: self,
     datacenters: await agent.get<string[]>('/v1/catalog/datacenters'),

@@ -1,5 +1,6 @@
 /** Reads the records of a Consul cluster and notes what will not work here as it did there. Pure. */
 import { readPolicy } from '../../access/read-policy.ts'
+import { compileSelector, jwtFields, kubernetesFields } from '../../api/acl/selector.ts'
 import { rendered } from '../../api/prepared/template.ts'
 import { agentServiceJson } from '../../consul-json/service.ts'
 import { readServiceBody, serviceRegistration } from '../../consul-json/agent-service-body.ts'
@@ -14,14 +15,26 @@ export type Trouble =
   | 'refused policy'
   | 'refused query'
   | 'unsupported login'
+  | 'invalid selector'
+  | 'stricter selector'
   | 'alias check'
 
 /** How the default of `limits.kv_max_value_size` is called in both products. */
 const valueBytesMax = 512 * 1024
 
+type Listed<Type> = Extract<ListedRecord, { readonly type: Type }>['record']
+
+/** By the type of the auth method. Other types are not supported. */
+const selectorFields = new Map([
+  ['jwt', jwtFields],
+  ['kubernetes', kubernetesFields],
+])
+
 export class Survey {
   readonly content: Content
   readonly #troubles = new Map<Trouble, string[]>()
+  readonly #methodTypes = new Map<string, string>()
+  readonly #bindingRules: Listed<'bindingRules'>[] = []
 
   constructor(nowMs: number) {
     this.content = new Content(nowMs)
@@ -42,8 +55,25 @@ export class Survey {
         rendered(readPreparedQuery(body).query, record.name),
       )
     }
-    if (type === 'authMethods' && !/^(jwt|kubernetes)$/.test(record.type))
-      this.#note('unsupported login', `${record.name} (${record.type})`)
+    if (type === 'bindingRules') this.#bindingRules.push(record)
+    if (type === 'authMethods') {
+      this.#methodTypes.set(record.name, record.type)
+      if (!selectorFields.has(record.type)) this.#note('unsupported login', `${record.name} (${record.type})`)
+    }
+  }
+
+  /** To be called after the last record, because rules may come before their auth method. */
+  end(): this {
+    this.content.end()
+    for (const { id, authMethod, selector: source } of this.#bindingRules.splice(0)) {
+      const fields = selectorFields.get(this.#methodTypes.get(authMethod) ?? '')
+      if (!fields) continue
+      const selector = compileSelector(source, fields)
+      const name = `${id} of ${authMethod}`
+      if ('fault' in selector) this.#note('invalid selector', `${name}: ${selector.fault}`)
+      else if (selector.isStricterThanConsul) this.#note('stricter selector', name)
+    }
+    return this
   }
 
   /** What each trouble applies to, with the reason where it is not obvious. */

@@ -21,7 +21,7 @@ async function factsOf(release: string, more: Partial<Facts> = {}): Promise<Fact
   const survey = new Survey(0)
   const archive = readFileSync(join(samples, `${release}.snap`))
   const omissions = await readArchive(archive, (record) => survey.add(record))
-  survey.content.end()
+  survey.end()
   const members = [member('old-1', 'consul'), member('web-1', 'node')]
   const consul = selfOf(release)
   return {
@@ -116,5 +116,28 @@ test('records that would be refused here are named with the reason', () => {
     expect.stringMatching(/^refused policy: misspelt: .*kye/) as unknown,
     'long value: large',
     'unsupported login: sso (oidc)',
+  ])
+})
+
+test('binding rules that would select other logins are named before the move', async () => {
+  const survey = new Survey(0)
+  const add = (type: string, record: object): void =>
+    survey.add({ type, bytes: 0, record } as unknown as ListedRecord)
+  const rules = [
+    ['service', 'nomad', '"nomad_service" in value'],
+    ['task', 'nomad', '"nomad_service" not in value'],
+    ['all', 'nomad', ''],
+    ['pattern', 'nomad', 'value.job matches "^web"'],
+    ['pod', 'k8s', 'serviceaccount.name matches "^web"'],
+    ['wrong', 'k8s', 'value.job == web'],
+    ['lost', 'aws', 'entity_name == web'],
+  ]
+  for (const [id, authMethod, selector] of rules) add('bindingRules', { id, authMethod, selector })
+  const types = { nomad: 'jwt', k8s: 'kubernetes', aws: 'aws-iam' }
+  for (const [name, type] of Object.entries(types)) add('authMethods', { name, type })
+  const found = texts(findingsOf(await factsOf('1.21.4', { survey: survey.end() })))
+  expect(found.filter((text) => text.includes('binding rules'))).toEqual([
+    expect.stringMatching(/^solve: .*: wrong of k8s: Selector "value" is not valid$/),
+    expect.stringMatching(/^different: .*: pattern of nomad$/),
   ])
 })
