@@ -1,11 +1,17 @@
 /** Reads the text of policies: HCL or JSON. */
-import { parseHcl } from '../base/syntax/hcl.ts'
+import { exactText } from '../base/syntax/exact-json.ts'
+import { buildHcl } from '../base/syntax/hcl.ts'
+import {
+  buildJson,
+  keepMembers,
+  Members,
+  withoutTrailingCommas,
+  type Member,
+} from '../base/syntax/members.ts'
 import { nearest } from '../base/syntax/nearest.ts'
 import { parseJson } from '../base/text.ts'
 import type { Resource } from '../ports/access.ts'
-import { headOf, namedResources, plainResources, type Level, type Rule } from './rule.ts'
-
-type Block = Readonly<Record<string, unknown>>
+import { headOf, isPlain, namedResources, plainResources, type Level, type Rule } from './rule.ts'
 
 /**
  * Where a policy comes from. Consul accepts and ignores misspelt rules. In a `request` they are an error; in the `state`
@@ -16,42 +22,71 @@ export type PolicySource = 'request' | 'state'
 /** Throws a `SyntaxError` that names the rule at fault. */
 export function readPolicy(text: string, source: PolicySource): readonly Rule[] {
   const isStrict = source === 'request'
-  const isJson = text.trimStart().startsWith('{')
-  const policy = isJson ? parseJson(text) : parseHcl(text, { refusesRepeats: isStrict })
-  return Object.entries(policy as Block).flatMap(([key, value]) => {
-    const read = readers.get(key.toLowerCase())
-    if (read) return read(value, isStrict)
-    if (isStrict) throw unknownRule(key)
-    return []
-  })
+  const { all } = parse(text, isStrict)
+  const isArgument = ([key]: Member): boolean => isPlain(key.toLowerCase() as Resource)
+  const plain = [...argumentsOf(all.filter(isArgument), isStrict)].flatMap(([key, value]) =>
+    plainRule(key as Resource, value),
+  )
+  const named = all
+    .filter((member) => !isArgument(member))
+    .flatMap(([key, value]) => {
+      const kind = kinds.get(key.toLowerCase())
+      if (kind) return namedRules(kind, value, isStrict)
+      if (isStrict) refuseUnlessHarmless(key, value)
+      return []
+    })
+  return [...plain, ...named]
 }
 
-type RuleReader = (value: unknown, isStrict: boolean) => readonly Rule[]
+/** Keeps repeated names, because every block counts, in JSON as in HCL. */
+function parse(text: string, isStrict: boolean): Members {
+  if (!text.trimStart().startsWith('{')) {
+    return buildHcl(text, keepMembers, { refusesRepeats: isStrict }) as Members
+  }
+  const json = withoutTrailingCommas(text)
+  parseJson(json)
+  return buildJson(json, keepMembers) as Members
+}
 
-const readers: ReadonlyMap<string, RuleReader> = new Map([
-  ...plainResources.map(
-    (resource) => [resource, (value) => plainRule(resource, value)] as [string, RuleReader],
-  ),
-  ...namedResources.flatMap((resource) =>
-    [false, true].map((isPrefix): [string, RuleReader] => [
-      isPrefix ? `${resource}_prefix` : resource,
-      (value, isStrict) => namedRules({ resource, isPrefix }, value, isStrict),
-    ]),
-  ),
-])
+/** By name in lower case. The last value of a name counts, as in Consul, but a request cannot lose a `deny` this way. */
+function argumentsOf(
+  members: readonly Member[],
+  isStrict: boolean,
+  head = 'the policy',
+): ReadonlyMap<string, unknown> {
+  const values = new Map<string, unknown>()
+  for (const [key, value] of members) {
+    const name = key.toLowerCase()
+    if (isStrict && isDeny(values.get(name)) && !isDeny(value)) {
+      throw new SyntaxError(
+        `${head} sets ${JSON.stringify(name)} again after "deny", which would have no effect; keep only one`,
+      )
+    }
+    values.set(name, value)
+  }
+  return values
+}
+
+const isDeny = (value: unknown): boolean => typeof value === 'string' && value.toLowerCase() === 'deny'
+
+const kinds: ReadonlyMap<string, Kind> = new Map(
+  namedResources.flatMap((resource): [string, Kind][] => [
+    [resource, { resource, isPrefix: false }],
+    [`${resource}_prefix`, { resource, isPrefix: true }],
+  ]),
+)
 
 function plainRule(resource: Resource, value: unknown): readonly Rule[] {
-  if (value === '') return []
+  if (value === '' || value === null) return []
   const rule = { resource, name: '', isPrefix: false }
   return [{ ...rule, level: levelOf(headOf(rule), value, levels) }]
 }
 
 type Kind = Pick<Rule, 'resource' | 'isPrefix'>
 
-/** Repeated blocks are a list, in HCL and in JSON. */
 function namedRules(kind: Kind, value: unknown, isStrict: boolean): readonly Rule[] {
   return blocksIn(value, `${headOf({ ...kind, name: '…' })} { policy = "read" }`).flatMap((named) =>
-    Object.entries(named).flatMap(([name, body]) => {
+    named.all.flatMap(([name, body]) => {
       const head = headOf({ ...kind, name })
       return blocksIn(body, `${head} { policy = "read" }`).flatMap((block) =>
         rulesOf({ ...kind, name }, block, isStrict),
@@ -63,11 +98,11 @@ function namedRules(kind: Kind, value: unknown, isStrict: boolean): readonly Rul
 const levels: readonly Level[] = ['deny', 'read', 'write']
 const keyLevels: readonly Level[] = ['deny', 'read', 'list', 'write']
 
-function rulesOf(about: Omit<Rule, 'level'>, block: Block, isStrict: boolean): readonly Rule[] {
+function rulesOf(about: Omit<Rule, 'level'>, block: Members, isStrict: boolean): readonly Rule[] {
   const head = headOf(about)
   const { resource } = about
   const hasIntentions = resource === 'service' || resource === 'identity'
-  const fields = new Map(Object.entries(block).map(([key, value]) => [key.toLowerCase(), value]))
+  const fields = argumentsOf(block.all, isStrict, head)
   const known = hasIntentions ? ['policy', 'intentions'] : ['policy']
   const unknown = [...fields.keys()].find((key) => !known.includes(key))
   if (isStrict && unknown !== undefined) {
@@ -86,27 +121,49 @@ function rulesOf(about: Omit<Rule, 'level'>, block: Block, isStrict: boolean): r
   ]
 }
 
-function blocksIn(value: unknown, example: string): readonly Block[] {
-  const blocks = Array.isArray(value) ? value : [value]
-  if (blocks.every((block) => typeof block === 'object' && block !== null && !Array.isArray(block)))
-    return blocks
+function blocksIn(value: unknown, example: string): readonly Members[] {
+  const blocks: readonly unknown[] = Array.isArray(value) ? value : [value]
+  if (blocks.every((block) => block instanceof Members)) return blocks
   throw new SyntaxError(`a rule must be written like this: ${example}`)
 }
 
 function levelOf(head: string, value: unknown, allowed: readonly Level[]): Level {
   const level = allowed.find((each) => typeof value === 'string' && each === value.toLowerCase())
   if (level) return level
-  const found = value === undefined ? 'no policy' : `the invalid policy ${JSON.stringify(value)}`
+  const found = value === undefined ? 'no policy' : `the invalid policy ${shown(value)}`
   throw new SyntaxError(`${head} has ${found}; use ${allowed.slice(0, -1).join(', ')} or ${allowed.at(-1)}`)
+}
+
+function shown(value: unknown): string {
+  if (value instanceof Members) return '{…}'
+  return Array.isArray(value) ? '[…]' : exactText(value)
 }
 
 const enterpriseRules = ['namespace', 'namespace_prefix', 'partition', 'partition_prefix']
 
-function unknownRule(key: string): SyntaxError {
-  if (enterpriseRules.includes(key.toLowerCase())) {
-    return new SyntaxError(`${JSON.stringify(key)} rules exist in Consul Enterprise only; remove them`)
+/** Consul without Enterprise ignores these blocks, and policies for Nomad often have them. */
+function refuseUnlessHarmless(key: string, value: unknown): void {
+  const name = JSON.stringify(key)
+  if (!enterpriseRules.includes(key.toLowerCase())) {
+    throw new SyntaxError(
+      `there are no rules called ${name}${hint(key, [...plainResources, ...kinds.keys()])}`,
+    )
   }
-  return new SyntaxError(`there are no rules called ${JSON.stringify(key)}${hint(key, readers.keys())}`)
+  if (containsDeny(value)) {
+    throw new SyntaxError(
+      `${name} rules exist in Consul Enterprise only, so the "deny" in them would have no effect; move it out of the block`,
+    )
+  }
+}
+
+function containsDeny(value: unknown): boolean {
+  for (const pending = [value]; pending.length > 0;) {
+    const next = pending.pop()
+    if (isDeny(next)) return true
+    if (next instanceof Members) for (const [, inner] of next.all) pending.push(inner)
+    else if (Array.isArray(next)) for (const inner of next) pending.push(inner)
+  }
+  return false
 }
 
 function hint(word: string, candidates: Iterable<string>): string {

@@ -141,6 +141,41 @@ describe('policies allow and deny as in Consul:', () => {
       ['key:write:a', 'key:read:x', 'acl:write:'],
     ],
     [
+      'every block of a repeated name in JSON counts',
+      [
+        '{"key_prefix": {"vault/": {"policy": "deny"}}, "key_prefix": {"": {"policy": "read"}}}',
+        '{"node": {"a": {"policy": "deny"}, "a": {"policy": "read"}, "b": {"policy": "write"}, "b": {"policy": "read"}}}',
+        '{"service": [{"a": {"policy": "deny"}}], "SERVICE": {"a": {"policy": "read"}}, "service": {"b": {"policy": "read"}}}',
+      ],
+      ['key:read:a', 'node:write:b', 'service:read:b'],
+      ['key:read:vault/key', 'node:read:a', 'service:read:a'],
+    ],
+    [
+      'the last value of a repeated argument counts, in any case of letters',
+      [
+        '{"key": {"a": {"policy": "write", "policy": "read"}}, "acl": "read", "acl": "deny"}',
+        'operator = "write" Operator = "read"',
+      ],
+      ['key:read:a', 'operator:read:'],
+      ['key:write:a', 'acl:read:', 'operator:write:'],
+    ],
+    [
+      'JSON may have trailing commas, and null for a rule without a name',
+      [
+        String.raw`{"key": [{"a,}": [{"policy": "read",},], "\",]\\": {"policy": "read"}},], "operator": null, }`,
+      ],
+      ['key:read:a,}', 'key:read:",]\\'],
+      ['key:read:a }', 'operator:read:'],
+    ],
+    [
+      'blocks for Consul Enterprise are accepted and grant nothing',
+      [
+        'key "a" { policy = "read" } namespace "default" { acl = "write" } namespace_prefix "" { key "b" { policy = "read" } }',
+      ],
+      ['key:read:a'],
+      ['acl:read:', 'key:read:b'],
+    ],
+    [
       'an empty policy says nothing',
       ['', '\n# nothing\n', 'acl = ""', '{}'],
       [],
@@ -193,7 +228,24 @@ describe('an invalid policy is rejected:', () => {
       'there are no rules called "key_prefx"; did you mean "key_prefix"?',
     ],
     ['{"sevice": {"a": {"policy": "read"}}}', 'there are no rules called "sevice"; did you mean "service"?'],
-    ['namespace "a" { policy = "read" }', '"namespace" rules exist in Consul Enterprise only; remove them'],
+    [
+      'namespace "default" { key "a" { policy = "deny" } }',
+      '"namespace" rules exist in Consul Enterprise only, so the "deny" in them would have no effect; move it out of the block',
+    ],
+    [
+      '{"key": {"a": {"policy": "deny", "policy": "read"}}}',
+      'key "a" sets "policy" again after "deny", which would have no effect; keep only one',
+    ],
+    [
+      'operator = "deny" Operator = "read"',
+      'the policy sets "operator" again after "deny", which would have no effect; keep only one',
+    ],
+    [
+      '{"key": {"a": {"policy": "deny"}}, "key": null}',
+      'a rule must be written like this: key "…" { policy = "read" }',
+    ],
+    ['{"acl": "read",, "key": {}}', 'At 1:16: unexpected "," in JSON'],
+    ['{,}', 'At 1:2: unexpected "," in JSON'],
     ['key "a" { polcy = "read" }', 'key "a" has an unknown argument "polcy"; did you mean "policy"?'],
     ['key "a" { policy = "read" intentions = "read" }', 'key "a" has an unknown argument "intentions"'],
     ['key "a" { }', 'key "a" has no policy; use deny, read, list or write'],
@@ -203,10 +255,7 @@ describe('an invalid policy is rejected:', () => {
       'service "a": intentions has the invalid policy "x"; use deny, read or write',
     ],
     ['operator = "all"', 'operator has the invalid policy "all"; use deny, read or write'],
-    [
-      'operator { policy = "read" }',
-      'operator has the invalid policy {"policy":"read"}; use deny, read or write',
-    ],
+    ['operator { policy = "read" }', 'operator has the invalid policy {…}; use deny, read or write'],
     ['key = "read"', 'a rule must be written like this: key "…" { policy = "read" }'],
     ['{"key": {"a": "read"}}', 'a rule must be written like this: key "a" { policy = "read" }'],
     ['acl = "read"\nacl = "write"', 'At 2:1: the argument "acl" was set before; each can only be set once'],
@@ -214,6 +263,14 @@ describe('an invalid policy is rejected:', () => {
     ['{"key"', 'At 1:7: unexpected end of text in JSON'],
   ])('%s', (text, reason) => {
     expect(() => readPolicy(text, 'request')).toThrow(new SyntaxError(reason))
+  })
+
+  test('but a stored policy that overrides a deny has the effect that it had in Consul', () => {
+    const text =
+      '{"key": {"a": {"policy": "deny", "policy": "read"}}, "namespace": {"default": {"acl": "deny"}}}'
+    expect(readPolicy(text, 'state')).toEqual([
+      { resource: 'key', name: 'a', isPrefix: false, level: 'read' },
+    ])
   })
 
   test('fields that Consul ignores are ignored in a stored policy', () => {

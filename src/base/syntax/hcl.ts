@@ -4,6 +4,7 @@
  */
 
 import { placeAt } from '../text.ts'
+import type { Member, ObjectBuilder } from './members.ts'
 
 type HclObject = Readonly<Record<string, unknown>>
 
@@ -14,7 +15,12 @@ interface HclRules {
 
 /** Throws a `SyntaxError` for invalid HCL, which starts with the position, as in `At 3:7: …`. */
 export function parseHcl(text: string, rules: HclRules = {}): HclObject {
-  return new Parser(text.replaceAll('\r\n', '\n'), rules).parse()
+  return buildHcl(text, joinMembers, rules) as HclObject
+}
+
+/** The same, but `build` decides what becomes of each block. */
+export function buildHcl(text: string, build: ObjectBuilder, rules: HclRules = {}): unknown {
+  return new Parser(text.replaceAll('\r\n', '\n'), build, rules).parse()
 }
 
 /** More than any configuration needs, and few enough for the stack. */
@@ -39,38 +45,43 @@ const escaped: Readonly<Record<string, string>> = {
 
 class Parser {
   readonly #text: string
+  readonly #build: ObjectBuilder
   readonly #rules: HclRules
   #at = 0
   #depth = 0
 
-  constructor(text: string, rules: HclRules) {
+  constructor(text: string, build: ObjectBuilder, rules: HclRules) {
+    this.#build = build
     this.#text = text
     this.#rules = rules
   }
 
-  parse(): HclObject {
+  parse(): unknown {
     return this.#entries(undefined)
   }
 
   /** Parses entries up to `end`, or to the end of the text. */
-  #entries(end: '}' | undefined): HclObject {
-    const entries = new Map<string, unknown[]>()
+  #entries(end: '}' | undefined): unknown {
+    const members: Member[] = []
+    const names = new Set<string>()
     for (;;) {
       this.#skipBlanks()
       if (end === undefined ? this.#at === this.#text.length : this.#take('}')) {
-        return Object.fromEntries([...entries].map(([key, values]) => [key, join(values)]))
+        return this.#build(members)
       }
       const start = this.#at
       const [key, ...labels] = this.#keys() as [string, ...string[]]
       const isArgument = this.#text[this.#at - 1] === '='
-      const value = labels.reduceRight<unknown>((inner, label) => ({ [label]: inner }), this.#value())
-      const values = entries.get(key)
-      if (values && isArgument && this.#rules.refusesRepeats) {
+      const value = labels.reduceRight<unknown>(
+        (inner, label) => this.#build([[label, inner]]),
+        this.#value(),
+      )
+      if (names.has(key) && isArgument && this.#rules.refusesRepeats) {
         this.#at = start
         this.#fail(`the argument ${JSON.stringify(key)} was set before; each can only be set once`)
       }
-      if (values) values.push(value)
-      else entries.set(key, [value])
+      names.add(key)
+      members.push([key, value])
       this.#skipBlanks()
       this.#take(',')
     }
@@ -237,6 +248,11 @@ class Parser {
   #fail(reason: string): never {
     throw new SyntaxError(`${placeAt(this.#text, this.#at)}: ${reason}`)
   }
+}
+
+function joinMembers(members: readonly Member[]): HclObject {
+  const byName = Map.groupBy(members, ([key]) => key)
+  return Object.fromEntries([...byName].map(([key, same]) => [key, join(same.map(([, value]) => value))]))
 }
 
 /**
