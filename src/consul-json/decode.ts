@@ -6,8 +6,9 @@
  *   and unknown fields are ignored
  */
 import { parseDurationMs } from '../base/duration.ts'
-import { exactText, parseExact } from '../base/syntax/exact-json.ts'
+import { exactText } from '../base/syntax/exact-json.ts'
 import { jsonExcess } from '../base/syntax/json-limits.ts'
+import { mergeMembers, parseMerging, type Member } from '../base/syntax/members.ts'
 import { failure } from '../base/failure.ts'
 import { looksLikeUtf16 } from '../base/text.ts'
 
@@ -181,13 +182,14 @@ export function object<S extends Shape>(shape: S, rules: ObjectRules = {}): Read
   const fold = (key: string): string => (rules.snakeCase ? key.replaceAll('_', '') : key).toLowerCase()
   const namedAsHere = (members: Members): Members => {
     if (Object.keys(members).every((key) => names.get(key) === key)) return members
-    const given: Record<string, unknown> = {}
+    const known: Member[] = []
     for (const [key, entry] of Object.entries(members)) {
       const name = names.get(key) ?? names.get(fold(key))
-      if (name !== undefined) given[name] = entry
+      if (name !== undefined) known.push([name, entry])
       else if (rules.unknown !== 'ignored') throw new Refusal(`json: unknown field ${JSON.stringify(key)}`)
     }
-    return given
+    const given = Object.fromEntries(known)
+    return Object.keys(given).length === known.length ? given : mergeMembers(known)
   }
   return (value, at) => {
     const members = isObject(value) ? value : orAbsent(value, at, { zero: nothing, kind: 'an object' })
@@ -246,11 +248,11 @@ function shown(value: unknown): string {
 /** Parses the first value of the text and ignores the rest. */
 function parse(body: string): unknown {
   try {
-    return parseExact(body)
+    return parseMerging(body)
   } catch (error) {
     const end = firstValueEnd(body)
     if (end === body.length) throw error
-    return parseExact(body.slice(0, end))
+    return parseMerging(body.slice(0, end))
   }
 }
 

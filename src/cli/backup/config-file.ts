@@ -1,6 +1,7 @@
 /** Reads the configuration files of Consul's snapshot agent as flags. */
 import { readFileSync } from 'node:fs'
 import { isObject } from '../../agent/config/values.ts'
+import { parseMerging } from '../../base/syntax/members.ts'
 import { decodeText, parseJson } from '../../base/text.ts'
 import { Refusal } from '../refusal.ts'
 
@@ -66,7 +67,10 @@ export function flagsIn(file: string): readonly string[] {
 
 function read(file: string, complain: (reason: string) => never): unknown {
   try {
-    return parseJson(decodeText(readFileSync(file)))
+    const text = decodeText(readFileSync(file))
+    parseJson(text)
+    // A second `snapshot` block must not drop the encryption key of the first.
+    return parseMerging(text)
   } catch (error) {
     return complain((error as Error).message)
   }

@@ -1,6 +1,7 @@
 /** Exports and imports keys as JSON. */
 import { existsSync } from 'node:fs'
-import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
+import { exactText } from '../../base/syntax/exact-json.ts'
+import { parseMerging } from '../../base/syntax/members.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
 import { decodeText } from '../../base/text.ts'
 import { clusterFlags, type AgentApi, type ApiCall } from '../agent-api.ts'
@@ -140,7 +141,7 @@ async function sendFor(name: string, api: AgentApi, method: string, call: ApiCal
 function readEntries(data: Buffer, argument: string): readonly Entry[] {
   let found: unknown
   try {
-    found = parseExact(decodeText(data))
+    found = parseMerging(decodeText(data))
   } catch (error) {
     const remedy = existsSync(argument) ? `; to import the file, use @${argument}` : ''
     throw new Refusal(`Cannot unmarshal data: ${(error as Error).message}${remedy}`)

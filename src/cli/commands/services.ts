@@ -4,9 +4,12 @@ import { readConfigFiles } from '../../agent/config/config-files.ts'
 import { serviceBodies } from '../../agent/config/definitions.ts'
 import { isObject, spellingOf, type Block } from '../../agent/config/values.ts'
 import { parseAddress } from '../../base/net/address.ts'
-import { decodeText, parseJson } from '../../base/text.ts'
+import { exactText } from '../../base/syntax/exact-json.ts'
+import { parseMerging } from '../../base/syntax/members.ts'
+import { decodeText } from '../../base/text.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
+import type { World } from '../world.ts'
 
 const datacenter = {
   kind: 'text',
@@ -59,10 +62,10 @@ export const servicesRegister = agentCommand({
     }
     const services = flags.name
       ? [{ service: typed, from: '' }]
-      : args.flatMap((file) => readServices(file).map((service) => ({ service, from: `${file}: ` })))
+      : args.flatMap((file) => readServices(file, world).map((service) => ({ service, from: `${file}: ` })))
     for (const { service, from } of services) {
       await api
-        .send('PUT', '/v1/agent/service/register', { body: JSON.stringify(service) })
+        .send('PUT', '/v1/agent/service/register', { body: exactText(service) })
         .catch((error: unknown) => {
           throw error instanceof Refusal ? new Refusal(from + error.message) : error
         })
@@ -88,7 +91,9 @@ export const servicesDeregister = agentCommand({
       throw new Refusal('Service deregistration requires arguments or -id, not both.')
     const ids = flags.id
       ? [flags.id]
-      : args.flatMap(readServices).map((service) => fieldOf(service, 'id') || fieldOf(service, 'name'))
+      : args
+          .flatMap((file) => readServices(file, world))
+          .map((service) => fieldOf(service, 'id') || fieldOf(service, 'name'))
     for (const id of ids) {
       await api.send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(String(id))}`)
       world.print(`Deregistered service: ${String(id)}\n`)
@@ -118,12 +123,13 @@ function taggedAddress(pair: string): [string, { readonly Address: string; reado
  * Reads the same files as the agent: `{"service": {…}}` or `{"services": […]}`, in JSON or HCL. Also accepts the body
  * of a registration request.
  */
-function readServices(file: string): Block[] {
+function readServices(file: string, world: Pick<World, 'complain'>): Block[] {
   const body = requestBodyIn(file)
   if (body) return [body]
   const choices = new Choices()
   readConfigFiles([file], choices)
   if (choices.problems.length > 0) throw new Refusal(`Error: ${choices.problems.join('\n')}`)
+  for (const warning of choices.warnings) world.complain(`Warning: ${warning}`)
   const found = serviceBodies(choices)
   if (found.length === 0)
     throw new Refusal(`${file} defines no service; expected {"service": {"name": "web"}}`)
@@ -133,7 +139,7 @@ function readServices(file: string): Block[] {
 /** Undefined if the file is a configuration, where no setting is called `name`, and `service` is an object. */
 function requestBodyIn(file: string): Block | undefined {
   try {
-    const json = parseJson(decodeText(readFileSync(file)))
+    const json = parseMerging(decodeText(readFileSync(file)))
     const isBody =
       isObject(json) && ['name', 'service'].some((name) => typeof fieldOf(json, name) === 'string')
     return isBody ? json : undefined

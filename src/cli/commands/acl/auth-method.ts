@@ -1,3 +1,4 @@
+import { parseMerging } from '../../../base/syntax/members.ts'
 import type { FlagTable, FlagValues } from '../../../agent/config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { Refusal } from '../../refusal.ts'
@@ -132,7 +133,7 @@ async function configOf(
     )
   const text = String(await readValue(config, world))
   try {
-    return JSON.parse(text) as AuthMethod['Config']
+    return parseMerging(text) as AuthMethod['Config']
   } catch (error) {
     throw new Refusal(`Error parsing JSON for auth method config: ${(error as Error).message}`)
   }

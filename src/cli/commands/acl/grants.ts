@@ -1,7 +1,9 @@
 /** Flags for the permissions of a token or a role. */
 import { readFileSync } from 'node:fs'
 import type { FlagTable, FlagValues } from '../../../agent/config/flags.ts'
-import { parseHcl } from '../../../base/syntax/hcl.ts'
+import { buildHcl } from '../../../base/syntax/hcl.ts'
+import { buildJson, keepMembers, Members } from '../../../base/syntax/members.ts'
+import { parseJson } from '../../../base/text.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { Refusal } from '../../refusal.ts'
 import { wholeId } from './ids.ts'
@@ -157,20 +159,22 @@ function templatedPolicy(name: string, variables: Readonly<Record<string, unknow
 function readTemplates(file: string): readonly TemplatedPolicy[] {
   try {
     const text = readFileSync(file, 'utf8')
-    const content = text.trimStart().startsWith('{') ? (JSON.parse(text) as object) : parseHcl(text)
-    const groups = [
-      Object.entries(content).find(([key]) => key.toLowerCase() === 'templatedpolicy')?.[1],
-    ].flat()
-    return groups
-      .flatMap((group) => Object.entries((group ?? {}) as Record<string, unknown>))
+    const isJson = text.trimStart().startsWith('{')
+    if (isJson) parseJson(text)
+    const content = (isJson ? buildJson : buildHcl)(text, keepMembers) as Members
+    return content.all
+      .flatMap(([key, groups]) => (key.toLowerCase() === 'templatedpolicy' ? [groups].flat() : []))
+      .flatMap(membersOf)
       .flatMap(([name, blocks]) =>
-        [blocks].flat().map((block) => templatedPolicy(name, block as Record<string, unknown>)),
+        [blocks].flat().map((block) => templatedPolicy(name, Object.fromEntries(membersOf(block)))),
       )
   } catch (error) {
     if (error instanceof Refusal) throw error
     throw new Refusal(`cannot use ${file}: ${(error as Error).message}`)
   }
 }
+
+const membersOf = (block: unknown): Members['all'] => (block instanceof Members ? block.all : [])
 
 type TemplateChanges = FlagValues<typeof templateChangeFlags>
 
