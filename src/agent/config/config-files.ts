@@ -3,7 +3,10 @@ import { readFileSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { decodeText, parseJson } from '../../base/text.ts'
 import type { Choices } from './choices.ts'
-import { parseHcl } from '../../base/syntax/hcl.ts'
+import { buildHcl, parseHcl } from '../../base/syntax/hcl.ts'
+import { buildJson, keepMembers } from '../../base/syntax/members.ts'
+import { overriddenIn } from './overridden.ts'
+import { settings } from './settings.ts'
 import { isObject, type Block } from './values.ts'
 
 export type Format = 'json' | 'hcl'
@@ -69,6 +72,11 @@ export function takeText(content: string | Uint8Array, { choices, name, format }
   try {
     const text = typeof content === 'string' ? content : decodeText(content)
     choices.takeFile(name, parse(text, format))
+    for (const path of overriddenPaths(text, format)) {
+      choices.warnings.push(
+        `${name}: ${path} is set more than once, and only the last value counts; write it once`,
+      )
+    }
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     choices.problems.push(`failed to parse ${name}: ${error.message}`)
@@ -86,10 +94,26 @@ function isDeeper(value: unknown, levels: number): boolean {
 
 function parse(text: string, format: Format): Block {
   if (text.trim() === '') return {}
-  // An object in braces cannot be HCL; Consul reads it as JSON.
-  if (format === 'hcl' && !/^\s*\{/.test(text)) return parseHcl(text)
+  if (isHcl(text, format)) return parseHcl(text)
   const json = parseJson(text)
   if (isDeeper(json, depthMax)) throw new SyntaxError(`this is nested more than ${depthMax} levels deep`)
   if (isObject(json)) return json
   throw new SyntaxError('expected an object such as {"server": true}')
 }
+
+/** An object in braces cannot be HCL; Consul reads it as JSON. */
+function isHcl(text: string, format: Format): boolean {
+  return format === 'hcl' && !/^\s*\{/.test(text)
+}
+
+/** Consul drops such values silently. Merging them instead would change what existing files mean. */
+function overriddenPaths(text: string, format: Format): ReadonlySet<string> {
+  const joinsRepeats = isHcl(text, format)
+  const members = (joinsRepeats ? buildHcl : buildJson)(text, keepMembers)
+  return new Set(overriddenIn(members, { joinsRepeats, isSection }))
+}
+
+const sections = new Set(
+  Object.keys(settings).flatMap((key) => [...key.matchAll(/\./g)].map(({ index }) => key.slice(0, index))),
+)
+const isSection = (path: string): boolean => sections.has(path)
