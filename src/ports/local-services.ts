@@ -106,8 +106,8 @@ export interface LocalAgent {
    * `check web-up`: their tokens lack a permission.
    */
   denials(): ReadonlyMap<string, string>
-  /** Sets the status of a TTL check, for all services that registered one with this id. */
-  updateCheck(id: string, status: CheckStatus, output: string): UpdateOutcome
+  /** Sets the status of a TTL check, for all services that registered one with this id, or `only` for these of them. */
+  updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome
   /**
    * An undefined `reason` ends maintenance. An undefined `serviceId` means the whole node.
    * Resolves with false if the service does not exist.

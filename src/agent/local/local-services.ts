@@ -282,8 +282,8 @@ export class LocalServices implements LocalAgent {
     return [...this.#shared.of(id)].flatMap((each) => this.#checks.get(each) ?? [])
   }
 
-  updateCheck(id: string, status: CheckStatus, output: string): UpdateOutcome {
-    const outcomes = [...this.#shared.of(id)].map((each) => this.#updateOne(each, status, output))
+  updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome {
+    const outcomes = (only ?? [...this.#shared.of(id)]).map((each) => this.#updateOne(each, status, output))
     return updateOutcomes.find((outcome) => outcomes.includes(outcome)) ?? 'unknown'
   }
 

@@ -1,7 +1,6 @@
-import type { Access, Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
-import type { CheckData, CheckStatus } from '../../state/records.ts'
+import type { CheckStatus } from '../../state/records.ts'
 import type { AgentContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { checkFields } from '../filter/fields.ts'
@@ -11,6 +10,7 @@ import { checkDefinition, readCheckBody } from '../../consul-json/check-body.ts'
 import { decodeBody, object, text } from '../../consul-json/decode.ts'
 import { tokenOf, type Rights } from '../rights.ts'
 import { withSyncError } from './agent-services.ts'
+import { permissionFor, requireCheckRegistration, requireOwner } from './check-rights.ts'
 import { emptyReply, jsonReply } from '../replies.ts'
 
 const readUpdate = object({ Status: text, Output: text })
@@ -31,34 +31,20 @@ export function list(context: AgentContext, { query, rights }: Call): ApiReply {
   return jsonReply(Object.fromEntries(shown.filter(([, check]) => keep(check))), 200, headers)
 }
 
-/** A check belongs to a service, or to the node. */
-function permissionFor(
-  { self, local }: AgentContext,
-  { serviceId }: Pick<CheckData, 'serviceId'>,
-  access: Access,
-): Permission {
-  const service = serviceId === '' ? undefined : local.services().get(serviceId)
-  return service
-    ? { resource: 'service', access, name: service.name }
-    : { resource: 'node', access, name: self.nodeName }
-}
-
-/** Throws `access.denied`, or `api.not-found` if there is no such check. */
-function requireWrite(context: AgentContext, id: string, { rights }: Call): void {
+/**
+ * Returns the IDs of the checks that share this ID and that the caller may update, so that a service cannot block the
+ * reports of another by taking the same ID. Throws `access.denied` or `api.not-found` if there are none.
+ */
+function writableChecks(context: AgentContext, id: string, rights: Rights): readonly string[] {
   const checks = context.local.checksForUpdate(id)
-  if (checks.length === 0) throw unknownCheck(id)
-  requireAll(context, checks, rights)
-}
-
-function requireAll(
-  context: AgentContext,
-  checks: readonly Pick<CheckData, 'serviceId'>[],
-  rights: Rights,
-): void {
-  for (const check of checks) {
+  const [first] = checks
+  if (!first) throw unknownCheck(id)
+  const writable = checks.filter((check) => {
     const { resource, access, name } = permissionFor(context, check, 'write')
-    rights.require(resource, access, name)
-  }
+    return rights.allows(resource, access, name)
+  })
+  if (writable.length === 0) requireOwner(context, rights, first)
+  return writable.map((check) => check.id)
 }
 
 export async function register(context: AgentContext, { request, rights }: Call): Promise<ApiReply> {
@@ -66,7 +52,7 @@ export async function register(context: AgentContext, { request, rights }: Call)
   const body = decodeBody(request.body, readCheckBody)
   if (body.Name === '') throw failure('api.bad-request', { reason: 'Missing check name' })
   const definition = checkDefinition(body, 'Bad check status')
-  requireAll(context, [definition, ...local.checksForUpdate(definition.id || definition.name)], rights)
+  requireCheckRegistration(context, rights, definition)
   await local.registerCheck(definition, tokenOf(request))
   return emptyReply
 }
@@ -74,7 +60,8 @@ export async function register(context: AgentContext, { request, rights }: Call)
 export async function deregister(context: AgentContext, call: Call): Promise<ApiReply> {
   const { local } = context
   const { rest: id } = call
-  requireWrite(context, id, call)
+  const check = local.checks().get(id)
+  if (check) requireOwner(context, call.rights, check)
   if (await local.deregisterCheck(id)) return emptyReply
   throw unknownCheck(id)
 }
@@ -110,8 +97,8 @@ async function setStatus(
 ): Promise<ApiReply> {
   const { local } = context
   const { rest: id } = call
-  if (call.rights.authorizer) requireWrite(context, id, call)
-  const outcome = local.updateCheck(id, status, output)
+  const only = call.rights.authorizer && writableChecks(context, id, call.rights)
+  const outcome = local.updateCheck(id, status, output, only)
   if (outcome === 'unknown') throw unknownCheck(id)
   if (outcome === 'not-ttl') {
     throw failure('api.failed', { reason: `CheckID ${JSON.stringify(id)} does not have associated TTL` })

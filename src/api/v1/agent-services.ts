@@ -15,6 +15,7 @@ import type { QueryString } from '../query-string.ts'
 import { waitOf } from '../reading/read-options.ts'
 import { tokenOf, type Rights } from '../rights.ts'
 import { emptyReply, jsonReply } from '../replies.ts'
+import { requireServiceChecks } from './check-rights.ts'
 
 export function list({ self, local }: AgentContext, { query, rights }: Call): ApiReply {
   const { keep } = filterOf(query, agentServiceFields)
@@ -86,7 +87,8 @@ export async function read(
 /** Each check has a timer and a file of its own. */
 const serviceChecksMax = 1_024
 
-export async function register({ local }: AgentContext, { request, query, rights }: Call): Promise<ApiReply> {
+export async function register(context: AgentContext, { request, query, rights }: Call): Promise<ApiReply> {
+  const { local } = context
   const body = decodeBody(request.body, readServiceBody)
   if (body.Checks.length > serviceChecksMax) {
     const reason = `Checks has ${body.Checks.length} entries, but a service may have at most ${serviceChecksMax}`
@@ -96,6 +98,7 @@ export async function register({ local }: AgentContext, { request, query, rights
   rights.require('service', 'write', service.name)
   const before = local.services().get(service.id)
   if (before) rights.require('service', 'write', before.name)
+  requireServiceChecks(context, rights, { serviceId: service.id, checks })
   const replace = query.first('replace-existing-checks')
   await local.registerService(service, checks, replace === '' || replace === 'true', tokenOf(request))
   return emptyReply

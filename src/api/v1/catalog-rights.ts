@@ -1,5 +1,6 @@
 /** The permissions needed to change the catalog. All functions throw `access.denied`. */
 import { failure } from '../../base/failure.ts'
+import { reservedFor } from '../../base/rules/check-ids.ts'
 import type { CheckData, NodeData, ServiceData } from '../../state/records.ts'
 import type { StateReader } from '../../state/reader.ts'
 import { sameContent } from '../../state/tables/same-content.ts'
@@ -95,6 +96,11 @@ export function requireCheck(
     if (serviceId === '') rights.require('node', 'write', nodeNameIn(state, node))
     for (const { name } of owners) rights.require('service', 'write', name)
   }
+  const reserved = reservedFor(check.id)
+  if (reserved === undefined || before) return
+  const owners = reserved === '' ? [] : services(reserved)
+  if (owners.length === 0) rights.require('node', 'write', nodeNameIn(state, node))
+  for (const { name } of owners) rights.require('service', 'write', name)
 }
 
 interface Deregistration {

@@ -3,6 +3,7 @@
  * Pure.
  */
 import { formatDurationMs } from '../../../base/duration.ts'
+import { defaultCheckId, nodeMaintenanceId, serviceMaintenancePrefix } from '../../../base/rules/check-ids.ts'
 import type { CheckData, ServiceData } from '../../../state/records.ts'
 import type { CheckAction, CheckDefinition, CheckRules } from '../../../ports/local-services.ts'
 
@@ -21,8 +22,7 @@ export function holdServiceChecks(
   definitions: readonly CheckDefinition[],
 ): HeldCheck[] {
   return definitions.map((definition, at) => {
-    const ownId = definitions.length === 1 ? `service:${service.id}` : `service:${service.id}:${at + 1}`
-    const id = definition.id || ownId
+    const id = definition.id || defaultCheckId(service.id, at, definitions.length)
     const name = definition.name || `Service '${service.name}' check`
     return holdCheck({ ...definition, id, name, serviceId: service.id })
   })
@@ -94,7 +94,7 @@ export const noRules: CheckRules = {
 }
 
 export function maintenanceCheckId(serviceId: string | undefined): string {
-  return serviceId === undefined ? '_node_maintenance' : `_service_maintenance:${serviceId}`
+  return serviceId === undefined ? nodeMaintenanceId : serviceMaintenancePrefix + serviceId
 }
 
 export function holdMaintenance(serviceId: string | undefined, reason: string): HeldCheck {

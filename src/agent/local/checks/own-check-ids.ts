@@ -21,7 +21,9 @@ export function withOwnIds(
     const ownId = `${id}@${serviceId}`
     const isTaken = first || (holder ? serviceId && holder !== serviceId : held.has(ownId))
     let free = isTaken ? ownId : id
-    for (let count = 2; given.has(free); count++) free = `${ownId}:${count}`
+    const isForeign = (other: string): boolean =>
+      other !== id && (held.get(other)?.serviceId ?? serviceId) !== serviceId
+    for (let count = 2; given.has(free) || isForeign(free); count++) free = `${ownId}:${count}`
     given.set(free, free === id ? check : { ...check, data: { ...check.data, id: free } })
   }
   return [...given.values()]
@@ -47,7 +49,8 @@ export class SharedIds {
 
   /** The checks that were registered as `id`, and the check that has this ID. */
   of(id: string): ReadonlySet<string> {
-    return this.#sharers.get(id) ?? new Set([id])
+    const sharers = this.#sharers.get(id)
+    return sharers?.has(id) ? sharers : new Set([id, ...(sharers ?? [])])
   }
 }
 

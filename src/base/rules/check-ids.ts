@@ -1,0 +1,20 @@
+/** IDs of checks that agents and servers create themselves. */
+
+export const nodeMaintenanceId = '_node_maintenance'
+export const serviceMaintenancePrefix = '_service_maintenance:'
+
+/**
+ * Returns the ID of the service for which a check ID is reserved, an empty string for the node, or undefined. Another check
+ * with that ID would prevent maintenance mode, so it needs the permission of the owner even while the ID is free.
+ */
+export function reservedFor(checkId: string): string | undefined {
+  if (checkId === nodeMaintenanceId || checkId === 'serfHealth') return ''
+  return checkId.startsWith(serviceMaintenancePrefix)
+    ? checkId.slice(serviceMaintenancePrefix.length)
+    : undefined
+}
+
+/** For the check at this position, of `count` that a service is registered with, if it has no ID of its own. */
+export function defaultCheckId(serviceId: string, at: number, count: number): string {
+  return count === 1 ? `service:${serviceId}` : `service:${serviceId}:${at + 1}`
+}
