@@ -23,8 +23,10 @@ export async function bootstrap(context: RegistryContext, { request }: Call): Pr
   }
   const { BootstrapSecret } =
     request.body.length === 0 ? { BootstrapSecret: '' } : readBootstrapBody(request.body)
-  const secretId = BootstrapSecret === '' ? registry.newId() : checkedSecret(BootstrapSecret, registry)
+  // Tools repeat a bootstrap with the same secret, and take this refusal to mean that nothing changed.
   const resetIndex = await allowedReset(context)
+  const secretId = BootstrapSecret === '' ? registry.newId() : checkedSecret(BootstrapSecret, registry)
+  if (resetIndex > 0) await settingsOf(context).resetFile.remove()
   const token = tokenWithPolicies(
     {
       accessorId: registry.newId(),
@@ -47,7 +49,7 @@ export async function bootstrap(context: RegistryContext, { request }: Call): Pr
 const noLongerAllowed = (index: number): Error =>
   failure('access.refused', { reason: `ACL bootstrap no longer allowed (reset index: ${index})` })
 
-/** The index of the bootstrap that an operator wants to repeat; 0 for the first. Deletes the file after use. */
+/** The index of the bootstrap that an operator wants to repeat; 0 for the first. */
 async function allowedReset(context: RegistryContext): Promise<number> {
   const { bootstrappedAt } = context.registry.state.access
   if (bootstrappedAt === 0) return 0
@@ -57,7 +59,6 @@ async function allowedReset(context: RegistryContext): Promise<number> {
   if (index !== bootstrappedAt) {
     throw refusal(`Invalid bootstrap reset index (specified ${index}, reset index: ${bootstrappedAt})`)
   }
-  await resetFile.remove()
   return index
 }
 

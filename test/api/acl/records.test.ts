@@ -297,6 +297,13 @@ describe('the first token', () => {
     expect((await world.ask('PUT /v1/acl/bootstrap', { BootstrapSecret }, '')).json).toMatchObject({
       SecretID: BootstrapSecret,
     })
+    const again = await world.ask('PUT /v1/acl/bootstrap', { BootstrapSecret }, '')
+    expect(again.status).toBe(403)
+    expect(again.text).toContain('bootstrap no longer allowed')
+    // An unusable secret does not use up a reset.
+    world.resets.push(world.registry.index)
+    expect((await world.ask('PUT /v1/acl/bootstrap', { BootstrapSecret }, '')).status).toBe(500)
+    expect(world.resets).toHaveLength(1)
   })
 })
 
