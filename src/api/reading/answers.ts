@@ -119,7 +119,13 @@ export class Answers {
       // Not before, because a list with pages is never created at once.
       const { value } = answer
       const part = await question.visible.partFor(value, viewer)
-      if (part !== value) return { index, body: await question.encode(part), isPartial: true }
+      if (part !== value) {
+        return {
+          index,
+          body: await question.encode(part),
+          isPartial: visible.lacksRows?.(value, part) ?? true,
+        }
+      }
       const all = await this.#whole(question, key, answer)
       if (isKept(all) && all.wholeFor.size < viewersMax) all.wholeFor.add(viewer.id)
       return all

@@ -22,6 +22,8 @@ export interface Visibility<T> {
   isOpenTo(authorizer: Authorizer): boolean
   /** The part of a result that the caller may see; the same object if that is everything. */
   partFor(value: T, authorizer: Authorizer): T | Promise<T>
+  /** Whether a part lacks rows, and not only the secrets in them. If absent, every part does. */
+  lacksRows?(value: T, part: T): boolean
 }
 
 /** For lists in which each row is visible or hidden by itself. */
@@ -242,6 +244,7 @@ export function hasName({ name, template }: Pick<PreparedQueryRecord, 'name' | '
 
 export const visibleQueries: Visibility<readonly PreparedQueryRecord[]> = {
   isOpenTo: managesTokens,
+  lacksRows: (queries, part) => part.length < queries.filter(hasName).length,
   partFor(queries, authorizer) {
     const part = queries
       .filter((query) => hasName(query) && authorizer.allows('query', 'read', query.name))
@@ -252,5 +255,6 @@ export const visibleQueries: Visibility<readonly PreparedQueryRecord[]> = {
 
 export const visibleQuery: Visibility<PreparedQueryRecord | undefined> = {
   isOpenTo: managesTokens,
+  lacksRows: () => false,
   partFor: (query, authorizer) => query && withoutToken(query, authorizer),
 }
