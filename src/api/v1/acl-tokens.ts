@@ -1,4 +1,5 @@
 /** Tokens of access control. Global ones are written in the primary datacenter, local ones anywhere. */
+import { markDeleted } from '../../access/initial-token.ts'
 import { withHashes } from '../../access/new-token.ts'
 import { findToken } from '../../access/token-policies.ts'
 import { readTokenBody } from '../../consul-json/acl-bodies.ts'
@@ -40,11 +41,13 @@ const withoutSecret = (token: TokenRecord): TokenRecord => ({ ...token, secretId
 
 const visibleToken: Visibility<TokenRecord | undefined> = {
   isOpenTo: mayUseTokens,
+  lacksRows: () => false,
   partFor: (token) => token && withoutSecret(token),
 }
 
 const visibleTokens: Visibility<readonly TokenRecord[]> = {
   isOpenTo: mayUseTokens,
+  lacksRows: () => false,
   partFor: (tokens) => tokens.map(withoutSecret),
 }
 
@@ -88,11 +91,19 @@ function filterOf(query: QueryString): (token: TokenRecord) => boolean {
 
 /** The secret is sufficient to read the token. */
 export async function readOwnToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const secret = tokenOf(call.request)
+  // Programs ask this to find out whether they have a token.
+  if (secret === '') throw failure('access.unknown-token')
   if (!hasLocalTokens(context)) return askPrimary(context, call)
   const { registry } = context
-  const secret = tokenOf(call.request)
   const { access } = registry.state
   await registry.readBarrier('default')
+  // The copy of a new token may not have arrived yet.
+  if (!isPrimary(context) && !access.tokenBySecret(registry.hashOf(secret))) {
+    const reply = await askPrimary(context, call).catch(() => undefined)
+    if (reply?.status === 200 && !(JSON.parse(reply.body.toString()) as { readonly Local: boolean }).Local)
+      return reply
+  }
   const token = tokenBySecret(context, secret)
   const isFull = call.query.has('expanded')
   return read(context, call, {
@@ -189,5 +200,6 @@ export async function deleteToken(context: RegistryContext, call: Call): Promise
   if (token.secretId === tokenOf(request)) {
     throw refusal("Deletion of the request's authorization token is not permitted")
   }
+  await markDeleted(context.registry, [token])
   return doneReply(true, await change(context, { set: {}, remove: { tokens: [token.accessorId] } }))
 }

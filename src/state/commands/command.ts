@@ -71,7 +71,14 @@ export interface ReapTombstonesCommand {
 /** Sets a permanent property of the whole cluster. Only the first value takes effect. */
 export interface SetMetadataCommand {
   readonly type: 'set-metadata'
-  readonly key: 'cluster-id' | 'mesh-root' | 'all-use-tls' | 'client-authority' | 'quota-floor'
+  readonly key:
+    | 'cluster-id'
+    | 'mesh-root'
+    | 'all-use-tls'
+    | 'client-authority'
+    | 'quota-floor'
+    | `initial-token ${string}`
+    | `initial-token-deleted ${string}`
   readonly value: string
 }
 

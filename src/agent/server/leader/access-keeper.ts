@@ -3,6 +3,7 @@
  * `acl.tokens.initial_management`, and removes expired tokens.
  */
 import { anonymousSecret, builtInPolicies, managementPolicyId } from '../../../access/built-in.ts'
+import { configuredMark, initialDescription, markDeleted, wasDeleted } from '../../../access/initial-token.ts'
 import { tokenWithPolicies } from '../../../access/new-token.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { anonymousAccessorId } from '../../../base/failure.ts'
@@ -32,13 +33,15 @@ export function keepAccess(
   const { registry, log } = parts
   if (!config.acl.enabled) return () => {}
   const isPrimary = config.primaryDatacenter === registry.datacenter
+  const keepInitialToken = initialTokenKeeper(parts, config.acl.initialManagement?.reveal())
   let isLeading = true
   let endWait = (): void => {}
   const look = async (): Promise<void> => {
     let nextMs = lookAgainMs
     try {
       if (registry.state.formatLevel >= levelOf('change-access')) {
-        if (isPrimary) await writeMissing(parts, config.acl.initialManagement?.reveal())
+        if (isPrimary) await writeMissing(parts)
+        if (isPrimary) await keepInitialToken()
         await removeExpired(parts, isPrimary)
         nextMs = lookEveryMs
       }
@@ -76,10 +79,7 @@ function waitForChange(
   return end
 }
 
-async function writeMissing(
-  { registry, log }: KeeperParts,
-  initialSecret: string | undefined,
-): Promise<void> {
+async function writeMissing({ registry }: KeeperParts): Promise<void> {
   const { access } = registry.state
   const policies = builtInPolicies
     .filter(({ id, rules }) => access.one('policies', id).run().value?.rules !== rules)
@@ -98,12 +98,34 @@ async function writeMissing(
   if (policies.length + tokens.length > 0) {
     await registry.write({ type: 'change-access', set: { policies, tokens }, remove: {} })
   }
-  if (!initialSecret || access.tokenBySecret(registry.hashOf(initialSecret))) return
-  const fields = {
-    accessorId: registry.newId(),
-    secretId: initialSecret,
-    description: 'Initial Management Token',
+}
+
+/** The returned function creates the token unless it exists or was deleted. A restore may remove it at any time. */
+function initialTokenKeeper(parts: KeeperParts, secret: string | undefined): () => Promise<void> {
+  const { registry, log } = parts
+  let isWarned = false
+  return async () => {
+    if (!secret) return
+    const { state } = registry
+    const secretHash = registry.hashOf(secret)
+    const key = configuredMark(secretHash)
+    if (state.metadata(key) === undefined) await registry.write({ type: 'set-metadata', key, value: 'yes' })
+    const token = state.access.tokenBySecret(secretHash)
+    if (!wasDeleted(state, secretHash)) return token ? undefined : createInitialToken(parts, secret)
+    if (isWarned) return
+    isWarned = true
+    log.warn(
+      token
+        ? 'the token that acl.tokens.initial_management names was deleted and exists again; delete it if a restore or a leader of 0.3.0 brought it back'
+        : 'the token that acl.tokens.initial_management names was deleted and is not created again; remove the setting',
+      { ...(token && { token: token.accessorId }) },
+    )
   }
+}
+
+async function createInitialToken({ registry, log }: KeeperParts, secretId: string): Promise<void> {
+  const { access } = registry.state
+  const fields = { accessorId: registry.newId(), secretId, description: initialDescription }
   const token = tokenWithPolicies({ ...fields, policies: [managementPolicyId] }, registry)
   // If there was no bootstrap yet, this counts as one, because the cluster then needs no other first token.
   const { result } =
@@ -123,7 +145,9 @@ async function removeExpired({ registry, log }: KeeperParts, isPrimary: boolean)
     ({ expiresAtMs, isLocal }) => (expiresAtMs ?? Infinity) <= nowMs && (isPrimary || isLocal),
   )
   for (let at = 0; at < expired.length; at += expiredAtOnce) {
-    const tokens = expired.slice(at, at + expiredAtOnce).map(({ accessorId }) => accessorId)
+    const some = expired.slice(at, at + expiredAtOnce)
+    await markDeleted(registry, some)
+    const tokens = some.map(({ accessorId }) => accessorId)
     await registry.write({ type: 'change-access', set: {}, remove: { tokens } })
   }
   if (expired.length > 0) log.info('removed expired tokens', { tokens: expired.length })

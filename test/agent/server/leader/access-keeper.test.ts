@@ -1,10 +1,11 @@
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { keepAccess } from '../../../../src/agent/server/leader/access-keeper.ts'
 import { builtInPolicies } from '../../../../src/access/built-in.ts'
 import type { AclConfig } from '../../../../src/agent/config/acl.ts'
 import { anonymousAccessorId } from '../../../../src/base/failure.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { Secret } from '../../../../src/base/secret.ts'
+import { aclWorld } from '../../../support/acl-world.ts'
 import { aToken } from '../../../state/builders.ts'
 import { LocalRegistry } from '../../../support/local-registry.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
@@ -41,6 +42,7 @@ test('a new cluster gets the built-in policies and the anonymous token, once', a
   const { access } = registry.state
   expect(access.all('policies').run().value).toMatchObject(builtInPolicies)
   expect(access.tokenBySecret(registry.hashOf('anonymous'))?.accessorId).toBe(anonymousAccessorId)
+  expect(access.one('tokens', anonymousAccessorId).run().value).toMatchObject({ policies: [], roles: [] })
   const { index } = registry
   await lead()
   expect(registry.index).toBe(index)
@@ -81,6 +83,63 @@ test('the configured management token has all permissions, and replaces the boot
   expect(token).toMatchObject({ policies: [builtInPolicies[0]?.id], createIndex: access.bootstrappedAt })
   await lead(0, acl)
   expect(tokenIds()).toHaveLength(2)
+})
+
+describe('the configured management token', () => {
+  const acl = { initialManagement: new Secret('first') }
+  const find = (secret = 'first') => registry.state.access.tokenBySecret(registry.hashOf(secret))
+  const accessorId = '55555555-5555-4555-8555-555555555555'
+  let remove: () => Promise<void>
+  const exists = (fields: object): unknown => {
+    const tokens = [aToken({ accessorId, secretHash: registry.hashOf('first'), ...fields })]
+    return registry.apply({ type: 'change-access', set: { tokens }, remove: {} })
+  }
+
+  beforeEach(() => {
+    const world = aclWorld()
+    registry = Object.assign(world.registry, { nowMs: () => clock.nowMs() })
+    registry.apply({ type: 'raise-format-level', level: 2 })
+    remove = async () =>
+      expect((await world.ask(`DELETE /v1/acl/token/${find()?.accessorId}`)).text).toBe('true')
+  })
+
+  test('stays deleted under every later leader, and another secret gets a token', async () => {
+    await lead(0, acl)
+    await remove()
+    await lead(11_000, acl)
+    expect(find()).toBeUndefined()
+    await lead(0, { initialManagement: new Secret('second') })
+    await lead(0, acl)
+    expect([find(), find('second')?.policies]).toEqual([undefined, [builtInPolicies[0]?.id]])
+  })
+
+  test('stays deleted if a leader of 0.3.0 created it', async () => {
+    exists({ description: 'Initial Management Token' })
+    await remove()
+    await lead(0, acl)
+    expect(find()).toBeUndefined()
+  })
+
+  test('stays deleted if it came from Consul under another description', async () => {
+    exists({ description: 'Bootstrap Token' })
+    await lead(0, acl)
+    await remove()
+    await lead(0, acl)
+    expect(find()).toBeUndefined()
+  })
+
+  test('does not come back after it has expired', async () => {
+    exists({ expiresAtMs: clock.nowMs() + 1_000 })
+    await lead(25_000, acl)
+    expect(find()).toBeUndefined()
+  })
+
+  test('is created again if it disappears without a deletion, as in a restore', async () => {
+    await lead(0, acl)
+    registry.apply({ type: 'change-access', set: {}, remove: { tokens: [find()?.accessorId ?? ''] } })
+    await lead(0, acl)
+    expect(find()).toBeDefined()
+  })
 })
 
 test('a cluster with servers of 0.1.0 gets nothing of it until they are upgraded', async () => {

@@ -1,0 +1,42 @@
+/**
+ * What the cluster remembers about the token in `acl.tokens.initial_management`, so that no leader creates it again after
+ * it was deleted. Both marks are metadata: every release replicates that, and a restore keeps it.
+ */
+import type { TokenData } from '../state/access.ts'
+
+/** As in Consul. */
+export const initialDescription = 'Initial Management Token'
+
+/** Set when a leader has this secret in its configuration. */
+export const configuredMark = (secretHash: string) => `initial-token ${secretHash}` as const
+const deletedMark = (secretHash: string) => `initial-token-deleted ${secretHash}` as const
+
+type Mark = ReturnType<typeof configuredMark | typeof deletedMark>
+
+interface Marks {
+  metadata(key: Mark): string | undefined
+}
+
+interface Cluster {
+  readonly state: Marks
+  write(command: {
+    readonly type: 'set-metadata'
+    readonly key: Mark
+    readonly value: string
+  }): Promise<unknown>
+}
+
+export function wasDeleted(state: Marks, secretHash: string): boolean {
+  return state.metadata(deletedMark(secretHash)) !== undefined
+}
+
+/** To be called before tokens are removed. Marks none but initial tokens, because metadata is never removed. */
+export async function markDeleted(cluster: Cluster, tokens: readonly TokenData[]): Promise<void> {
+  for (const { secretHash, description, accessorId } of tokens) {
+    // Leaders of 0.3.0 and of Consul create the token without a mark.
+    const isInitial =
+      description === initialDescription || cluster.state.metadata(configuredMark(secretHash)) !== undefined
+    if (isInitial)
+      await cluster.write({ type: 'set-metadata', key: deletedMark(secretHash), value: accessorId })
+  }
+}
