@@ -60,3 +60,15 @@ function templated(templateName: string, name: string, what: string): readonly G
   if (!template) return []
   return [{ name: name === '' ? what : `${what} ${name}`, rules: fillIn(template, name), record: undefined }]
 }
+
+/** Longer than replication takes. Older tokens with missing links are no longer waiting for them. */
+const newTokenMs = 30_000
+
+/** Whether the copy of a new global token arrived before one of its policies or roles. */
+export function awaitsCopies(token: TokenRecord, access: AccessReader, nowMs: number): boolean {
+  if (token.isLocal || nowMs - token.createdAtMs > newTokenMs) return false
+  const roles = token.roles.map((id) => access.one('roles', id).run().value)
+  return [token, ...roles].some(
+    (grants) => !grants || grants.policies.some((id) => !access.one('policies', id).run().value),
+  )
+}

@@ -8,8 +8,9 @@ import { claimNet } from '../support/loopback-net.ts'
 const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
 
-function server(name: string, host: string, acl: string): AgentProcess {
-  const tokens = `initial_management = "${management}" replication = "${management}" default = "${management}"`
+const allTokens = `initial_management = "${management}" replication = "${management}" default = "${management}"`
+
+function server(name: string, host: string, acl: string, tokens = allTokens): AgentProcess {
   return new AgentProcess(host, name, [
     '-dev',
     `-retry-join-wan=${net}.1`,
@@ -19,7 +20,7 @@ function server(name: string, host: string, acl: string): AgentProcess {
   ])
 }
 const west = server('west', `${net}.1`, '')
-const copying = server('east', `${net}.2`, 'enable_token_replication = true')
+const copying = server('east', `${net}.2`, 'enable_token_replication = true', '')
 const asking = server('north', `${net}.3`, '')
 const all = [west, copying, asking]
 
@@ -34,6 +35,27 @@ async function statusFor(token: string, { host }: AgentProcess, request: string)
   const client = new ApiClient({ address: `${host}:8500`, token })
   return (await client.request(method, path, method === 'PUT' ? { body: '{}' } : {})).status
 }
+
+test('a new datacenter can be given its replication token, and new tokens work there at once', async () => {
+  onTestFailed(() => console.log(copying.output))
+  const admin = new ApiClient({ address: `${copying.host}:8500`, token: management })
+  const body = JSON.stringify({ Token: management })
+  await eventually('the primary datacenter confirms the token', async () => {
+    return (await admin.request('PUT', '/v1/agent/token/replication', { body })).status === 200
+  })
+  await admin.request('PUT', '/v1/agent/token/default', { body })
+  await eventually('tokens are copied', async () => {
+    const copies = await admin.request('GET', '/v1/acl/tokens')
+    return copies.body.includes('Initial Management Token')
+  })
+  for (const Name of ['one', 'two', 'three']) {
+    await west.put('/v1/acl/policy', { Name, Rules: `key "${Name}" { policy = "write" }` })
+    const created = await west.put('/v1/acl/token', { Policies: [{ Name }] })
+    const { SecretID } = JSON.parse(created) as { readonly SecretID: string }
+    expect(await statusFor(SecretID, copying, 'GET /v1/acl/token/self')).toBe(200)
+    expect(await statusFor(SecretID, copying, `PUT /v1/kv/${Name}`)).toBe(200)
+  }
+})
 
 test('a token of the primary datacenter works in others, with and without replication', async () => {
   onTestFailed(() => console.log(...all.map(({ name, output }) => `\n--- ${name}\n${output}`)))

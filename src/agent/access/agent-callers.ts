@@ -2,12 +2,13 @@
 import { denied } from '../../access/authorizers.ts'
 import { Usage } from '../../access/usage.ts'
 import type { Clock } from '../../base/clock.ts'
-import type { Logger } from '../../base/logger.ts'
+import { silentLogger, type Logger } from '../../base/logger.ts'
 import type { Caller, Callers } from '../../ports/access.ts'
 import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import type { AgentConfig } from '../config/config.ts'
+import { PrimaryFallback } from './primary-fallback.ts'
 import { withRecoveryToken } from './recovery.ts'
 import { isUnknownToken, RemoteCallers } from './remote-token-resolver.ts'
 import { UsageReporter } from './usage-reports.ts'
@@ -38,12 +39,18 @@ export function clientCallers(
 export function serverCallers(registry: Registry, parts: AgentCallersParts): Callers {
   const { acl, datacenter, primaryDatacenter } = parts.config
   const wallNowMs = (): number => registry.nowMs()
-  if (primaryDatacenter === datacenter || acl.replicatesTokens) {
-    return forAgent(new StateCallers({ ...parts, registry, wallNowMs }, acl), parts)
-  }
-  // Copies of tokens from before replication was disabled may be outdated, so the primary datacenter decides.
+  const copies = (): StateCallers => new StateCallers({ ...parts, registry, wallNowMs }, acl)
+  if (primaryDatacenter === datacenter) return forAgent(copies(), parts)
   const ask: ApiHandler = (request) => registry.inDatacenter(primaryDatacenter, request)
-  return forAgent(new RemoteCallers({ ...parts, ask, wallNowMs }, parts.config), parts)
+  const remote = { ...parts, ask, wallNowMs }
+  // Copies of tokens from before replication was disabled may be outdated, so the primary datacenter decides.
+  if (!acl.replicatesTokens) return forAgent(new RemoteCallers(remote, parts.config), parts)
+  // A server there that is behind may still have a token whose copy is deleted here. Replication logs outages.
+  const primary = new RemoteCallers(
+    { ...remote, log: silentLogger },
+    { datacenter, acl: { ...acl, cacheMs: 0, downPolicy: 'deny' }, needsCurrent: true },
+  )
+  return forAgent(new PrimaryFallback({ copies: copies(), primary, clock: parts.clock }), parts)
 }
 
 function forAgent(callers: Callers, { config, usage, tokens, log }: AgentCallersParts): Callers {

@@ -21,6 +21,8 @@ interface RemoteSettings {
   /** The datacenter in which the rights must be valid. */
   readonly datacenter: string
   readonly acl: Pick<AclConfig, 'defaultPolicy' | 'downPolicy' | 'cacheMs'>
+  /** Only a server that is up to date may answer. */
+  readonly needsCurrent?: boolean
 }
 
 interface Resolved {
@@ -125,7 +127,9 @@ export class RemoteCallers implements Callers {
   }
 
   async #fetch(secret: string): Promise<Resolved> {
-    const target = `/v1/internal/acl/rights?stale&datacenter=${encodeURIComponent(this.#settings.datacenter)}`
+    const { datacenter, needsCurrent } = this.#settings
+    const mode = needsCurrent ? 'consistent' : 'stale'
+    const target = `/v1/internal/acl/rights?${mode}&datacenter=${encodeURIComponent(datacenter)}`
     const headers = { 'x-consul-token': secret }
     const reply = await this.#parts.ask({ ...apiRequest('GET', target), headers })
     const code = unknownTokenCodes.find((each) => each === codeOf(reply))

@@ -98,9 +98,10 @@ export class Replicator {
   }
 
   async #follow(kind: Kind, end: Cancellation): Promise<void> {
-    const { clock, log, registry } = this.#parts
+    const { clock, log, registry, tokens } = this.#parts
     let retryMs = retryMsMin
     while (!end.cancelled) {
+      const secret = tokens.get('replication')
       try {
         await this.#copy(kind, end)
         this.#outcome = { ...this.#outcome, succeededAtMs: registry.nowMs() }
@@ -112,7 +113,9 @@ export class Replicator {
         if (isFailure(error, 'limits.state-quota')) retryMs = Math.min(retryMs, overQuotaRetryMsMax)
         this.#outcome = { ...this.#outcome, failedAtMs: registry.nowMs(), error: `${kind}: ${reason}` }
         log.warn(`${kind} are not copied from the primary datacenter, trying again`, { reason, retryMs })
-        await pause(clock, retryMs, end)
+        // A new token is tried without delay.
+        const isUnchanged = (): boolean => !end.cancelled && secret === tokens.get('replication')
+        for (let ms = 0; ms < retryMs && isUnchanged(); ms += retryMsMin) await pause(clock, retryMsMin, end)
         retryMs = Math.min(2 * retryMs, retryMsMax)
       }
     }

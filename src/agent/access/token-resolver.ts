@@ -1,4 +1,4 @@
-import { findToken, policiesOf } from '../../access/token-policies.ts'
+import { awaitsCopies, findToken, policiesOf } from '../../access/token-policies.ts'
 import { anonymousAccessorId, failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Caller, Callers } from '../../ports/access.ts'
@@ -56,6 +56,14 @@ export class StateCallers implements Callers {
     const caller = { accessorId: token.accessorId, authorizer: this.#compiler.compile(policies) }
     this.#callers.set(token, caller)
     return caller
+  }
+
+  /** Whether this server has the token, but not yet all its policies and roles. */
+  isIncomplete(secret: string): boolean {
+    const { access } = this.#parts.registry.state
+    const nowMs = this.#parts.wallNowMs()
+    const token = findToken(access, secret, { hashOf, nowMs })
+    return token !== undefined && awaitsCopies(token, access, nowMs)
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Returns the rights of a token to client agents and to the servers of other datacenters. */
-import { findToken, policiesOf } from '../../access/token-policies.ts'
+import { awaitsCopies, findToken, policiesOf } from '../../access/token-policies.ts'
 import { anonymousAccessorId, failure } from '../../base/failure.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { askPrimary, hasLocalTokens, isPrimary } from '../acl/context.ts'
@@ -9,9 +9,10 @@ import { jsonReply } from '../replies.ts'
 import { tokenOf } from '../rights.ts'
 
 /** The policies of the caller's own token that are valid in `?datacenter=`. */
-export function readTokenRights(context: RegistryContext, call: Call): ApiReply | Promise<ApiReply> {
+export async function readTokenRights(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { registry } = context
   const { request, query } = call
+  if (query.has('consistent')) await registry.readBarrier('default')
   const { access } = registry.state
   const secret = tokenOf(request)
   const hashOf = (text: string): string => registry.hashOf(text)
@@ -21,6 +22,10 @@ export function readTokenRights(context: RegistryContext, call: Call): ApiReply 
     : undefined
   // The token is valid, so another datacenter knows it.
   if (!token && !isPrimary(context)) return askPrimary(context, call)
+  if (token && !isPrimary(context) && awaitsCopies(token, access, registry.nowMs())) {
+    const reply = await askPrimary(context, call).catch(() => undefined)
+    if (reply?.status === 200) return reply
+  }
   const datacenter = query.first('datacenter') ?? registry.datacenter
   if (token ? token.isLocal && datacenter !== registry.datacenter : secret !== '') {
     throw failure('access.unknown-token')
