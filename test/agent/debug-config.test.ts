@@ -87,3 +87,21 @@ test('contains no secrets', () => {
   expect(text).not.toContain(key)
   expect(text).not.toContain('hush')
 })
+
+test('passwords in the URLs, bodies and commands of checks and watches are hidden', () => {
+  const http = 'https://admin:s3cret@example.com/s3cret?key=s3cret'
+  const file = write('secrets.json', {
+    enable_local_script_checks: true,
+    service: { name: 'db', check: { args: ['mysql', '-ps3cret'], interval: '1s' } },
+    check: { name: 'web', http, body: 's3cret', interval: '1s' },
+    watches: [
+      { type: 'nodes', handler_type: 'http', http_handler_config: { path: http } },
+      { type: 'nodes', handler: 'curl -u admin:s3cret' },
+      { type: 'nodes', args: ['notify', 's3cret'] },
+    ],
+  })
+  const text = JSON.stringify(shown(`-data-dir=/data -config-file=${file}`))
+  expect(text).not.toContain('s3cret')
+  expect(text).toContain('"https://example.com/hidden"')
+  expect(text).toContain('["mysql","hidden"]')
+})

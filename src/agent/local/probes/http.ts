@@ -27,8 +27,10 @@ export function httpProbe(action: HttpAction, bodyBytesMax: number): Probe {
   // Without a host it means this host, as in Consul.
   const url = URL.parse(action.url.replace(/^(https?:\/\/):/i, '$1localhost:'))
   if (!url || !/^https?:$/.test(url.protocol)) {
+    // In an invalid URL, the password may contain any character.
+    const shown = action.url.replace(/^((?:[^:/]*:\/\/)?[^:/]*:).*@/s, '$1***@')
     const scheme = JSON.stringify(url?.protocol.slice(0, -1) ?? '')
-    return foregone('critical', `Get ${JSON.stringify(action.url)}: unsupported protocol scheme ${scheme}`)
+    return foregone('critical', `Get ${JSON.stringify(shown)}: unsupported protocol scheme ${scheme}`)
   }
   const terms = { action, bodyBytesMax, url, headers: requestHeaders(action) }
   return (done) => new HttpRun(terms, done).begin()
@@ -150,7 +152,7 @@ class HttpRun {
       const { method, url } = this.#action
       const statusLine = `${response.statusCode} ${response.statusMessage}`
       const body = cutBytes(Buffer.concat(chunks), bodyBytesMax)
-      const output = `HTTP ${method} ${url}: ${statusLine} Output: ${body}`
+      const output = `HTTP ${method} ${withoutPassword(url)}: ${statusLine} Output: ${body}`
       this.#done({ status: statusOf(response.statusCode ?? 0), output })
     })
   }
@@ -159,8 +161,13 @@ class HttpRun {
     const verb = method.charAt(0) + method.slice(1).toLowerCase()
     const reason = dialErrorText(this.#timeout ?? error, this.#proxy?.address ?? url.hostname)
     const output = this.#proxy && reason.startsWith('dial ') ? `proxyconnect tcp: ${reason}` : reason
-    this.#done(failedWith(error, `${verb} "${url}": ${output}`))
+    this.#done(failedWith(error, `${verb} "${withoutPassword(url.href)}": ${output}`))
   }
+}
+
+/** Everybody who may read the service sees the output of its checks. */
+function withoutPassword(url: string): string {
+  return url.replace(/^([^:]*:[/\\]*[^:/?#]*:)[^/?#]*@/, '$1***@')
 }
 
 /** A proxy uses the host in the URL, so the `Host` header of a check must be applied there. */
