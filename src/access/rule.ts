@@ -1,4 +1,5 @@
 /** One line of a policy, such as `key_prefix "shop/" { policy = "read" }`. */
+import { printable } from '../base/syntax/printable.ts'
 import type { Access, Resource } from '../ports/access.ts'
 
 export type Level = 'deny' | 'read' | 'list' | 'write'
@@ -53,7 +54,7 @@ export function headOf({ resource, name, isPrefix }: Omit<Rule, 'level'>): strin
 
 /** For HCL, where `${` begins a template. */
 function quoted(name: string): string {
-  return JSON.stringify(name).replaceAll('${', String.raw`\u0024{`)
+  return printable(JSON.stringify(name)).replaceAll('${', String.raw`\u0024{`)
 }
 
 export function isPlain(resource: Resource): boolean {

@@ -1,12 +1,15 @@
+import { printable } from '../base/syntax/printable.ts'
+
 /** Aligns rows in columns, two spaces apart. Every line ends with a newline. */
-export function columns(rows: readonly (readonly (string | number | boolean)[])[], gap = 2): string {
+export function columns(table: readonly (readonly (string | number | boolean)[])[], gap = 2): string {
+  const rows = table.map((row) => row.map((cell) => printable(String(cell))))
   const widths: number[] = []
   for (const row of rows) {
-    for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, String(cell).length)
+    for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, cell.length)
   }
-  const line = (row: readonly (string | number | boolean)[]): string =>
+  const line = (row: readonly string[]): string =>
     row
-      .map((cell, at) => String(cell).padEnd((widths[at] as number) + gap))
+      .map((cell, at) => cell.padEnd((widths[at] as number) + gap))
       .join('')
       .trimEnd()
   return rows.map((row) => `${line(row)}\n`).join('')
@@ -18,5 +21,7 @@ export function pairLines(
   width: number,
   indent = '',
 ): string[] {
-  return pairs.map(([name, value]) => `${indent}${`${name}:`.padEnd(width)} ${value}`)
+  // Descriptions may have several lines.
+  const shown = (value: unknown): string => String(value).replaceAll(/[^\n\t]+/g, printable)
+  return pairs.map(([name, value]) => `${indent}${`${name}:`.padEnd(width)} ${shown(value)}`)
 }
