@@ -9,12 +9,14 @@ interface RightsParts {
   readonly secret: () => string
   /** False on a server whose state cannot tell the rights yet. */
   readonly canResolve?: (() => boolean) | undefined
+  /** On a server, where a new log entry may change the rights. */
+  readonly registry?: { readonly state: { readonly applied: number } } | undefined
   readonly clock: Clock
   readonly log: Logger
 }
 
 const nothing: Authorizer = { id: 'nothing', allows: () => false, allowsAllBelow: () => false }
-/** The token is not checked for every query, because that would take longer than answering it. */
+/** While the state stays the same, the token is not checked for every query, because that would take longer than answering it. */
 const recheckMs = 100
 
 export class NameRights {
@@ -26,6 +28,8 @@ export class NameRights {
   #known = Promise.withResolvers<void>()
   #isKnown = false
   #secret = ''
+  #applied: number | undefined
+  #isAsync = false
 
   constructor(parts: RightsParts) {
     this.#parts = parts
@@ -34,14 +38,25 @@ export class NameRights {
   /** Call this for every query. */
   refresh(nowMs = this.#parts.clock.nowMs()): void {
     const secret = this.#parts.secret()
-    if (nowMs < this.#nextCheckAtMs && secret === this.#secret) return
+    const applied = this.#parts.registry?.state.applied
+    const isNew = secret !== this.#secret
+    // A lookup that has to wait is not repeated for each log entry.
+    const isCurrent = applied === this.#applied || this.#isAsync
+    if (nowMs < this.#nextCheckAtMs && !isNew && isCurrent) return
     if (!this.#canResolve()) return
     this.#nextCheckAtMs = nowMs + recheckMs
     this.#secret = secret
+    this.#applied = applied
     try {
       const found = this.#parts.callers.of(secret)
-      if (found instanceof Promise) found.then(this.#take, this.#refuse)
-      else this.#take(found)
+      this.#isAsync = found instanceof Promise
+      if (!(found instanceof Promise)) return this.#take(found)
+      // Queries wait for the rights of a new token, instead of using those of the previous one.
+      if (isNew) this.#take({ authorizer: nothing, isUnresolved: true })
+      found.then(
+        (caller) => secret === this.#secret && this.#take(caller),
+        (error: unknown) => secret === this.#secret && this.#refuse(error),
+      )
     } catch (error) {
       this.#refuse(error)
     }

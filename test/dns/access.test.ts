@@ -141,3 +141,36 @@ test('while no server can tell the rights of the token, queries fail instead of 
   isResolved = true
   expect(addressesNow()).toEqual(['10.0.0.1'])
 })
+
+test('a log entry that changes the rights counts for the next query', () => {
+  const registry = { state: { applied: 1 } }
+  const parts = {
+    callers: control.access.callers,
+    secret: () => secret,
+    clock: world.clock,
+    log: silentLogger,
+  }
+  const rights = new NameRights({ ...parts, registry })
+  rights.refresh()
+  control.set('dns', root)
+  registry.state.applied++
+  rights.refresh()
+  expect(rights.authorizer.allows('service', 'read', 'db')).toBe(true)
+})
+
+test('after the token was changed, queries wait for its rights', async () => {
+  const of = async (name: string) => control.access.callers.of(name)
+  const rights = new NameRights({
+    callers: { of },
+    secret: () => secret,
+    clock: world.clock,
+    log: silentLogger,
+  })
+  for (const next of ['root', 'dns']) {
+    secret = next
+    rights.refresh()
+    expect(rights.isKnown).toBe(false)
+    await rights.pending
+    expect(rights.authorizer.allows('service', 'read', 'db')).toBe(next === 'root')
+  }
+})
