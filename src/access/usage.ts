@@ -8,6 +8,7 @@ import type {
   Caller,
   Denial,
   Permission,
+  ReadScope,
   Resource,
   UsageRecord,
   Use,
@@ -147,6 +148,10 @@ class ObservedAuthorizer implements Authorizer {
     if (resource !== 'key') return isAllowed && protectedResources.includes(resource)
     if (!isAllowed && access !== 'write') return false
     return this.#decide(isAllowed, { resource, access, name: prefix, isBelow: true })
+  }
+
+  noteRead(scope: ReadScope): void {
+    this.#usage.note(this.#accessorId, { ...scope, access: 'read' })
   }
 
   #decide(isAllowed: boolean, use: Use): boolean {

@@ -60,7 +60,14 @@ export interface Authorizer {
    * Whether the access is allowed for every name that starts with `prefix`. An empty prefix means all names.
    */
   allowsAllBelow(resource: Resource, access: Access, prefix: string): boolean
+  /**
+   * Only in trial mode: records what a read asks for. The rows of its answer do not show that, because keys, instances and
+   * nodes may be added later.
+   */
+  noteRead?(scope: ReadScope): void
 }
+
+export type ReadScope = Omit<Use, 'access'>
 
 export interface Caller {
   /** Identifies the token in logs and error messages, where its secret must never appear. */

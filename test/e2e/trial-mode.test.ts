@@ -86,6 +86,7 @@ test('trial mode collects from all servers what a token needs, and suggests a po
     return suggestion.Rules.includes('agent "web-1"') && suggestion.Rules
   })
   expect(Rules).toContain('key "shop/colour" {\n  policy = "write"\n}\n')
+  expect(Rules).toContain('node_prefix "" {\n  policy = "read"\n}\n')
   expect(Rules).toContain('service "consul" {\n  policy = "read"\n}\n')
 
   const policy = await ask(admin, 'PUT /v1/acl/policy', { Name: 'shop', Rules })

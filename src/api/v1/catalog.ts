@@ -1,3 +1,4 @@
+import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { NodeWithServices } from '../../state/reader.ts'
@@ -32,6 +33,7 @@ export function listDatacenters({ registry }: RegistryContext, { query, request 
 }
 
 export function listNodes(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteAllBelow(call.rights.authorizer, 'node')
   const { state, datacenter } = context.registry
   const { form, keep } = nodesWanted(call.query)
   const filter = filterOf(call.query, nodeFields)
@@ -46,6 +48,7 @@ export function listNodes(context: RegistryContext, call: Call): Promise<ApiRepl
 }
 
 export function listServices(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteInstances(call.rights.authorizer)
   const { state, datacenter } = context.registry
   const filter = filterOf(call.query, serviceNodeFields)
   const { form, keep } = nodesWanted(call.query)
@@ -77,6 +80,7 @@ function encodeTags(tags: ReadonlyMap<string, readonly string[]>): Buffer {
 }
 
 export function readService(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteInstances(call.rights.authorizer, nameOf(call, 'service name'))
   const { state, datacenter } = context.registry
   const { form, keep } = instancesWanted(call.query)
   const filter = filterOf(call.query, serviceNodeFields)
@@ -96,6 +100,7 @@ export function readService(context: RegistryContext, call: Call): Promise<ApiRe
 }
 
 export function readNode(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteName(call.rights.authorizer, 'node', nameOf(call, 'node name'))
   const { state, datacenter } = context.registry
   const filter = filterOf(call.query, serviceFields)
   const json = recordJson(call)
@@ -118,6 +123,7 @@ export function readNode(context: RegistryContext, call: Call): Promise<ApiReply
 }
 
 export function readNodeServices(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteName(call.rights.authorizer, 'node', nameOf(call, 'node name'))
   const { state, datacenter } = context.registry
   const filter = filterOf(call.query, serviceFields)
   const json = recordJson(call)

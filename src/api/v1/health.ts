@@ -1,3 +1,4 @@
+import { noteInstances, noteName } from '../../access/read-scopes.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Query } from '../../state/reader.ts'
 import type { CheckRecord } from '../../state/records.ts'
@@ -14,6 +15,7 @@ import { visibleChecks, visibleInstances } from '../reading/visibility.ts'
 import { nameOf } from './catalog.ts'
 
 export function readService(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteInstances(call.rights.authorizer, nameOf(call, 'service name'))
   const { state, datacenter } = context.registry
   const { form, keep } = healthyInstancesWanted(call.query)
   const filter = filterOf(call.query, instanceFields)
@@ -29,15 +31,18 @@ export function readService(context: RegistryContext, call: Call): Promise<ApiRe
 }
 
 export function readNodeChecks(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteName(call.rights.authorizer, 'node', nameOf(call, 'node name'))
   return readChecks(context, call, allOf(context.registry.state.nodeChecks(nameOf(call, 'node name'))))
 }
 
 export function readServiceChecks(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteInstances(call.rights.authorizer, nameOf(call, 'service name'))
   const checks = context.registry.state.serviceChecks(nameOf(call, 'service name'))
   return readChecks(context, call, checksWanted(context.registry.state, call.query, checks))
 }
 
 export function readChecksInState(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteInstances(call.rights.authorizer)
   const wanted = nameOf(call, 'check state')
   const { state } = context.registry
   // An unknown status matches no checks.

@@ -1,3 +1,4 @@
+import { noteAllBelow } from '../../access/read-scopes.ts'
 import type { Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
@@ -73,6 +74,7 @@ function listPermission({ rest: name, rights }: Call): { readonly permission?: (
 }
 
 function readKeys(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteAllBelow(call.rights.authorizer, 'key', call.rest)
   const { rest: prefix, query } = call
   const { state } = context.registry
   const separator = query.first('separator') ?? query.first('seperator') ?? ''
@@ -91,6 +93,7 @@ function readKeys(context: RegistryContext, call: Call): Promise<ApiReply> {
 }
 
 function readRecords(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteAllBelow(call.rights.authorizer, 'key', call.rest)
   const records = context.registry.state.kvList(call.rest)
   return read(context, call, {
     query: records,

@@ -1,4 +1,5 @@
 /** The permissions needed for the operations of a transaction. */
+import { noteAllBelow, noteName } from '../../access/read-scopes.ts'
 import { RegistryError } from '../../base/failure.ts'
 import type { Operation, OperationError, OperationRow } from '../../state/commands/operations.ts'
 import type { StateReader } from '../../state/reader.ts'
@@ -41,7 +42,8 @@ function requireOperation(rights: Rights, state: StateReader, { operation, earli
   const { verb } = operation
   if (operation.on === 'key') {
     const { key } = operation
-    if (keyReads.has(verb)) return
+    if (keyReads.has(verb))
+      return (verb === 'get-tree' ? noteAllBelow : noteName)(rights.authorizer, 'key', key)
     if (verb === 'delete-tree') return rights.requireAllBelow('key', 'write', key)
     return rights.require('key', keyComparisons.has(verb) ? 'read' : 'write', key)
   }

@@ -1,4 +1,5 @@
 /** Streams of changes to keys and services. Consul only offers blocking queries. */
+import { noteAllBelow, noteInstances } from '../../access/read-scopes.ts'
 import type { Authorizer, Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { InstanceChange, KeyChange, ServiceChange } from '../../state/reader.ts'
@@ -21,7 +22,8 @@ export async function watchKeys(context: RegistryContext, call: Call): Promise<A
   const { rest: key, query, rights } = call
   const recurse = query.has('recurse')
   refuseBadKey(context, key)
-  if (!recurse) requireKey(key)
+  if (recurse) noteAllBelow(rights.authorizer, 'key', key)
+  else requireKey(key)
   const { state } = context.registry
   const list = state.kvList(key)
   const steps = recurse ? list.prepare?.() : undefined
@@ -75,6 +77,7 @@ function putEvent(record: KvRecord, before?: KvRecord): StreamEvent {
 }
 
 export async function watchInstances(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteInstances(call.rights.authorizer, nameOf(call, 'service name'))
   const { state, datacenter } = context.registry
   const service = nameOf(call, 'service name')
   const wanted = healthyInstancesWanted(call.query)
@@ -100,6 +103,7 @@ export async function watchInstances(context: RegistryContext, call: Call): Prom
 }
 
 export function watchServices(context: RegistryContext, call: Call): Promise<ApiReply> {
+  noteInstances(call.rights.authorizer)
   const { state } = context.registry
   const put = (name: string, tags: readonly string[]): StreamEvent => {
     return { name: 'put', data: JSON.stringify({ Name: name, Tags: tags }) }

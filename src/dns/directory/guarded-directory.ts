@@ -14,6 +14,9 @@ export class GuardedDirectory implements LocalDirectory {
 
   instances(service: string): ReturnType<LocalDirectory['instances']> {
     return through(this.#all.instances(service), (found) => {
+      if (found !== pending && found.length === 0)
+        this.#viewer().noteRead?.({ resource: 'service', name: service })
+      this.#viewer().noteRead?.({ resource: 'node', name: '', isBelow: true })
       if (found === pending || this.#seesAll()) return found
       return found.filter(
         (instance) => this.#sees('node', instance.node.name) && this.#sees('service', instance.service.name),
