@@ -61,7 +61,9 @@ test('trial mode, the first token, tokens for agents and programs, then enforcem
   configure('acl { enabled = true trial = true default_policy = "deny" enable_token_persistence = true }')
   await restartAll()
   expect(await statusOf(client, '', 'GET', '/v1/kv/shop/colour')).toBe(200)
-  expect(await statusOf(client, '', 'GET', '/v1/acl/tokens')).toBe(403)
+  for (const path of ['/v1/acl/tokens', '/v1/snapshot', '/v1/operator/keyring']) {
+    expect(await statusOf(client, '', 'GET', path)).toBe(403)
+  }
 
   management = field(await proconsul('acl bootstrap'), 'SecretID')
   for (const { name, host } of agents) {
