@@ -23,7 +23,7 @@ export interface AclConfig {
   readonly replicatesTokens: boolean
   /** Tokens that are set over HTTP are saved to disk, and override those in `tokens`. */
   readonly persistsTokens: boolean
-  /** Secret of an initial token with all permissions, created when the cluster starts for the first time. */
+  /** Secret of an initial token with all permissions, which the leader creates unless it exists or was deleted. */
   readonly initialManagement: Secret | undefined
   readonly tokens: Readonly<Partial<Record<TokenPurpose, Secret>>>
 }
