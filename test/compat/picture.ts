@@ -1,5 +1,6 @@
 /** An answer without what differs between any two agents: ids, times, addresses, and how far their logs are. */
 import {
+  capacityTag,
   clusterTag,
   foundedTag,
   formatTag,
@@ -106,7 +107,7 @@ function plain(value: unknown, known: Known): unknown {
 const logPlaces = new Set(['Index', 'LastIndex', 'LastTerm', 'LTime'])
 
 /** By which our agents know each other. Nobody else looks at them. */
-const ownTags = new Set<string>([clusterTag, foundedTag, formatTag, releaseTag, versionsTag])
+const ownTags = new Set<string>([capacityTag, clusterTag, foundedTag, formatTag, releaseTag, versionsTag])
 
 function withoutOwnTags(tags: object): object {
   return Object.fromEntries(Object.entries(tags).filter(([name]) => !ownTags.has(name)))
