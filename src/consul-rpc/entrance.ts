@@ -4,10 +4,11 @@
  */
 import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls'
+import type { Server, TlsOptions, TLSSocket } from 'node:tls'
 import type { Logger } from '../base/logger.ts'
 import type { Credentials } from '../rpc/credentials.ts'
 import { causeOf, clientOf, Refusals } from '../rpc/refusals.ts'
+import { createTlsServer } from '../rpc/tls-options.ts'
 
 export interface EntranceParts {
   readonly credentials: Pick<Credentials, 'settings' | 'incomingOptions' | 'onChange'>
@@ -35,7 +36,7 @@ export class Entrance {
   constructor(parts: EntranceParts) {
     this.#parts = parts
     this.#refusals = new Refusals(parts.log, 'the server port')
-    this.#tls = createServer(
+    this.#tls = createTlsServer(
       {
         ...this.#options(),
         handshakeTimeout: parts.handshakeMs,

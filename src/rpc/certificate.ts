@@ -158,10 +158,14 @@ function alternativeNames({
 }: CertificateRequest): x509.GeneralName[] {
   return [
     ...dnsNames.map((dNSName) => new x509.GeneralName({ dNSName })),
-    ...ipAddresses.map((iPAddress) => new x509.GeneralName({ iPAddress })),
+    ...ipAddresses.map((ip) => new x509.GeneralName({ iPAddress: inHex(ip) })),
     ...uris.map((uniformResourceIdentifier) => new x509.GeneralName({ uniformResourceIdentifier })),
   ]
 }
+
+/** The library misreads IPv6 addresses that end in an IPv4 address. */
+const inHex = (ip: string): string =>
+  /:.*\./.test(ip) ? new URL(`http://[${ip}]`).hostname.slice(1, -1) : ip
 
 function extension(extnID: string, value: object, importance?: 'critical'): x509.Extension {
   const extnValue = new OctetString(AsnConvert.serialize(value))

@@ -9,8 +9,10 @@ import {
 import { ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js'
 import type { TlsSettings, TlsSource } from '../ports/tls.ts'
 import { Listeners } from '../base/listeners.ts'
-import { agentName, type PoolName } from './agent-name.ts'
+import { silentLogger, type Logger } from '../base/logger.ts'
+import { agentName, checkServer, serverName, type PoolName } from './agent-name.ts'
 import { acceptedModes, chooseSecurityMode, type SecurityMode } from './security-mode.ts'
+import { FailedHandshakes } from './failed-handshakes.ts'
 import { KeyedCalls } from './keyed-calls.ts'
 import type { RingIdentity } from './ring-identity.ts'
 import { contextOptions } from './tls-options.ts'
@@ -31,6 +33,8 @@ export interface ChannelSecurity {
   readonly options: ChannelOptions
   /** Call this when the connection is open. The returned function must be called when it has ended. */
   readonly follow?: (opened: OpenedCall) => () => void
+  /** Call this with the reason if the connection does not open. */
+  readonly onFailure?: (reason: string) => void
 }
 
 export interface OpenedCall {
@@ -71,6 +75,8 @@ export interface CredentialParts {
   readonly identities: Readonly<Record<PoolName, RingIdentity | undefined>>
   /** Whether gossip is encrypted in each direction. Both can differ while a cluster enables encryption. */
   readonly encrypts: { readonly incoming: boolean; readonly outgoing: boolean }
+  /** For handshakes with servers that fail. */
+  readonly log?: Logger
 }
 
 export class Credentials implements PeerCredentials {
@@ -80,11 +86,13 @@ export class Credentials implements PeerCredentials {
   #incoming: SecureContext | undefined
   #clientAuthority: string | undefined
   readonly #listeners = new Listeners()
+  readonly #failures: FailedHandshakes
   readonly #calls: Readonly<Record<PoolName, KeyedCalls | undefined>>
 
   constructor(parts: CredentialParts) {
     this.#parts = parts
-    const { tls, identities } = parts
+    const { tls, identities, log = silentLogger } = parts
+    this.#failures = new FailedHandshakes(log)
     this.#readCertificates()
     tls.onChange(() => {
       this.#readCertificates()
@@ -127,23 +135,23 @@ export class Credentials implements PeerCredentials {
       const name = agentName(target.id ?? known?.id ?? 'unknown', pool)
       const { address } = target
       return {
-        ...secured(context, name, checkServerIdentity),
+        ...this.#secured(target, { context, name, check: checkServerIdentity }),
         follow: (opened) => (this.#calls[pool] as KeyedCalls).follow({ ...opened, address, name }),
       }
     }
-    const check = this.settings?.verifyServerHostname ? checkServerIdentity : () => undefined
-    return secured(this.#configured as SecureContext, serverName(target.datacenter, domain), check)
+    const name = serverName(target.datacenter, domain)
+    const check: IdentityCheck = (_, certificate) => this.#checkServer(target.datacenter, certificate)
+    return this.#secured(target, { context: this.#configured as SecureContext, name, check })
   }
 
   /** For a client without a certificate, which can only request one. */
   readonly asNewcomer: OutgoingCredentials = {
-    to: ({ datacenter }) => {
-      const name = serverName(datacenter, this.#parts.domain)
-      const check = (_: string, certificate: PeerCertificate): Error | undefined =>
-        this.settings?.verifyServerHostname ? checkServerIdentity(name, certificate) : undefined
+    to: (target) => {
+      const { datacenter } = target
+      const check: IdentityCheck = (_, certificate) => this.#checkServer(datacenter, certificate)
       // Never without TLS: what such a client sends is secret.
       const context = this.#configured ?? createSecureContext({ ca: [] })
-      return secured(context, `${newcomer}${datacenter}`, check)
+      return this.#secured(target, { context, name: `${newcomer}${datacenter}`, check })
     },
   }
 
@@ -181,13 +189,32 @@ export class Credentials implements PeerCredentials {
   }
 
   mayReplicate(certificate: PeerCertificate | undefined): boolean {
-    const { datacenter, domain, identities } = this.#parts
+    const { datacenter, identities } = this.#parts
     if (!certificate) return true
     if (certificate.ext_key_usage?.includes(forServers) === false) return false
-    const issuer = `CN=${String(certificate.issuer.CN)}`
+    const issuer = `CN=${String(certificate.issuer?.CN)}`
     if (identities.wan?.trusts(issuer)) return false
-    if (identities.lan?.trusts(issuer) || !this.settings?.verifyServerHostname) return true
-    return checkServerIdentity(serverName(datacenter, domain), certificate) === undefined
+    if (identities.lan?.trusts(issuer)) return true
+    return this.#checkServer(datacenter, certificate) === undefined
+  }
+
+  #checkServer(datacenter: string, certificate: PeerCertificate): Error | undefined {
+    const name = this.settings?.verifyServerHostname ? serverName(datacenter, this.#parts.domain) : undefined
+    return checkServer(name, certificate)
+  }
+
+  #secured({ address }: CallTarget, { context, name, check }: Handshake): ChannelSecurity {
+    let wasAccepted = false
+    const checkIdentity: IdentityCheck = (host, certificate) => {
+      const error = check(host, certificate)
+      wasAccepted = error === undefined
+      return error
+    }
+    return {
+      channel: ChannelCredentials.createFromSecureContext(context, { checkServerIdentity: checkIdentity }),
+      options: { 'grpc.ssl_target_name_override': name },
+      onFailure: (reason) => this.#failures.add(address, reason, { wasAccepted }),
+    }
   }
 
   #callsWithKey(pool: PoolName): boolean {
@@ -207,16 +234,11 @@ export const newcomer = 'newcomer.'
 /** The purpose in certificates of servers. */
 const forServers = '1.3.6.1.5.5.7.3.1'
 
-const serverName = (datacenter: string, domain: string): string => `server.${datacenter}.${domain}`
+type IdentityCheck = (host: string, certificate: PeerCertificate) => Error | undefined
 
-/** The certificate is checked against this name, because agents connect by address. */
-function secured(
-  context: SecureContext,
-  name: string,
-  checkServerIdentity: (host: string, certificate: PeerCertificate) => Error | undefined,
-): ChannelSecurity {
-  return {
-    channel: ChannelCredentials.createFromSecureContext(context, { checkServerIdentity }),
-    options: { 'grpc.ssl_target_name_override': name },
-  }
+interface Handshake {
+  readonly context: SecureContext
+  /** The server name to request, because agents connect by address. */
+  readonly name: string
+  readonly check: IdentityCheck
 }

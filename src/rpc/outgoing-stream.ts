@@ -70,6 +70,8 @@ export class OutgoingStream<Sent, Received> {
   readonly #events: StreamEvents<Received>
   readonly #openTimer: NodeJS.Timeout
   readonly #follow: ChannelSecurity['follow']
+  /** Undefined once the stream is open. */
+  #onFailure: ChannelSecurity['onFailure']
   #forget = (): void => {}
   #ended = false
   #level = firstLevel
@@ -80,6 +82,7 @@ export class OutgoingStream<Sent, Received> {
     const { channel, options } = security
     this.#events = events
     this.#follow = security.follow
+    this.#onFailure = security.onFailure
     this.#client = new Client(target.address, channel, { ...clientOptions, ...options })
     this.#call = this.#client.makeBidiStreamRequest(
       method.path,
@@ -124,6 +127,7 @@ export class OutgoingStream<Sent, Received> {
   #opened(metadata: Metadata): void {
     if (this.#ended) return
     clearTimeout(this.#openTimer)
+    this.#onFailure = undefined
     this.#level = sharedLevel(metadata)
     const certificate = this.#call.getAuthContext()?.sslPeerCertificate?.raw
     if (this.#follow && certificate)
@@ -134,6 +138,7 @@ export class OutgoingStream<Sent, Received> {
   #end(reason: string): void {
     if (this.#ended) return
     this.close()
+    this.#onFailure?.(reason)
     this.#events.onEnd(reason)
   }
 }

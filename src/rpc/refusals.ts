@@ -8,20 +8,28 @@ const quietMs = 60_000
 /** Maximum number of different messages in that time. Further ones are only counted. */
 const linesMax = 20
 
-export class Refusals {
+interface WarningTexts {
+  /** Precedes the reason. */
+  readonly one: string
+  /** For those that are only counted. */
+  readonly more: string
+  /** The name of the field with the other end's address. */
+  readonly peer: string
+}
+
+export class ConnectionWarnings {
   readonly #log: Logger
-  readonly #port: string
+  readonly #texts: WarningTexts
   readonly #logged = new Set<string>()
   #omitted = 0
 
-  /** `port` is the name of the port in the log. */
-  constructor(log: Logger, port: string) {
+  constructor(log: Logger, texts: WarningTexts) {
     this.#log = log
-    this.#port = port
+    this.#texts = texts
   }
 
-  add(client: string, reason: string): void {
-    const line = `${client} ${reason}`
+  add(peer: string, reason: string): void {
+    const line = `${peer} ${reason}`
     if (this.#logged.has(line)) return
     if (this.#logged.size >= linesMax) {
       this.#omitted += 1
@@ -29,14 +37,24 @@ export class Refusals {
     }
     if (this.#logged.size === 0) setTimeout(() => this.#startAgain(), quietMs).unref()
     this.#logged.add(line)
-    this.#log.warn(`refused a connection to ${this.#port}: ${reason}`, { client })
+    this.#log.warn(`${this.#texts.one}: ${reason}`, { [this.#texts.peer]: peer })
   }
 
   #startAgain(): void {
-    if (this.#omitted > 0)
-      this.#log.warn(`refused more connections to ${this.#port}`, { count: this.#omitted })
+    if (this.#omitted > 0) this.#log.warn(this.#texts.more, { count: this.#omitted })
     this.#logged.clear()
     this.#omitted = 0
+  }
+}
+
+export class Refusals extends ConnectionWarnings {
+  /** `port` is the name of the port in the log. */
+  constructor(log: Logger, port: string) {
+    super(log, {
+      one: `refused a connection to ${port}`,
+      more: `refused more connections to ${port}`,
+      peer: 'client',
+    })
   }
 }
 
@@ -57,12 +75,12 @@ const causes: Readonly<Record<string, string>> = {
   ERR_SSL_WRONG_VERSION_NUMBER: 'it does not use TLS',
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate was issued by an unknown authority',
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate was issued by an unknown authority',
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is self-signed',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is self-signed, or has the same subject as its authority',
   SELF_SIGNED_CERT_IN_CHAIN: 'its certificate was issued by an unknown authority',
   CERT_SIGNATURE_FAILURE: 'its certificate has an invalid signature',
   CERT_HAS_EXPIRED: 'its certificate has expired',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet; compare the clocks of both hosts',
-  INVALID_PURPOSE: 'its certificate is not for clients',
+  INVALID_PURPOSE: 'its certificate is not for clients, which need clientAuth and digitalSignature',
   ERR_SSL_UNSUPPORTED_PROTOCOL: 'it offers only older versions of TLS; see tls_min_version',
   ERR_SSL_NO_SHARED_CIPHER: 'it supports none of our cipher suites; see tls_cipher_suites',
   ERR_SSL_NO_SUITABLE_SIGNATURE_ALGORITHM: 'it expects a configured certificate, and this agent has none',

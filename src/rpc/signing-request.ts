@@ -37,6 +37,8 @@ const extensionRequest = '1.2.840.113549.1.9.14'
 export interface SigningRequest {
   readonly publicKey: KeyObject
   readonly uris: readonly string[]
+  readonly dnsNames: readonly string[]
+  readonly ipAddresses: readonly string[]
 }
 
 /** Throws if the text is not such a request, or was not signed with its own key. */
@@ -49,14 +51,19 @@ export function readSigningRequest(pem: string): SigningRequest {
   const digest = publicKey.asymmetricKeyType === 'ed25519' ? null : 'sha256'
   if (!signed || !verify(digest, signed, publicKey, Buffer.from(signature)))
     throw new Error('the request is not signed with its own key')
-  return { publicKey, uris: urisIn(content) }
+  const names = namesIn(content)
+  return {
+    publicKey,
+    uris: names.flatMap(({ uniformResourceIdentifier }) => uniformResourceIdentifier ?? []),
+    dnsNames: names.flatMap(({ dNSName }) => dNSName ?? []),
+    ipAddresses: names.flatMap(({ iPAddress }) => iPAddress ?? []),
+  }
 }
 
-function urisIn({ attributes }: Content): readonly string[] {
+function namesIn({ attributes }: Content): readonly x509.GeneralName[] {
   const wanted = attributes.find(({ type }) => type === extensionRequest)?.values[0]
   const extensions = wanted ? AsnConvert.parse(wanted, x509.Extensions) : []
   const names = extensions.find(({ extnID }) => extnID === x509.id_ce_subjectAltName)
   if (!names) return []
-  const all = AsnConvert.parse(names.extnValue.buffer, x509.SubjectAlternativeName)
-  return all.flatMap(({ uniformResourceIdentifier }) => uniformResourceIdentifier ?? [])
+  return [...AsnConvert.parse(names.extnValue.buffer, x509.SubjectAlternativeName)]
 }

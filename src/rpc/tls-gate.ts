@@ -5,12 +5,13 @@
  */
 import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { createServer, type SecureContext, type Server, type TlsOptions, type TLSSocket } from 'node:tls'
+import type { SecureContext, Server, TlsOptions, TLSSocket } from 'node:tls'
 import type { Logger } from '../base/logger.ts'
 import { fingerprintOf, poolOf, type PoolName } from './agent-name.ts'
 import { newcomer, type Credentials } from './credentials.ts'
 import type { HandshakeQueue } from './handshake-queue.ts'
 import { causeOf, clientOf, Refusals } from './refusals.ts'
+import { createTlsServer } from './tls-options.ts'
 
 interface GateParts {
   readonly credentials: Credentials
@@ -66,7 +67,7 @@ export class TlsGate {
       rejectUnauthorized: false,
       ALPNProtocols: ['h2'],
     }
-    this.#tls = createServer(options, (socket) => this.#onHandshake(socket))
+    this.#tls = createTlsServer(options, (socket) => this.#onHandshake(socket))
     this.#tls.on('tlsClientError', (error, socket) => {
       // A timeout does not close the socket.
       socket.destroy()

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { createMeshRoot } from '../../src/agent/server/leader/mesh-root.ts'
+import { createClientAuthority } from '../../src/agent/tls/client-authority.ts'
 import { aclWorld } from '../support/acl-world.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 
@@ -26,6 +27,21 @@ test('a cluster shows the root of its trust domain on both paths, as soon as it 
       ],
     })
   }
+})
+
+test('with auto_encrypt, the root is the authority of clients, also as PEM, and never with its key', async () => {
+  const { api, registry } = registryWorld()
+  registry.apply({ type: 'set-metadata', key: 'mesh-root', value: await createMeshRoot('c1', 0) })
+  const before = await ask(api, 'GET /v1/connect/ca/roots?pem=true')
+  const value = await createClientAuthority(Date.UTC(2030, 0))
+  registry.apply({ type: 'set-metadata', key: 'client-authority', value })
+  const certificate = value.slice(0, value.indexOf('-----BEGIN PRIVATE'))
+  const { text, headers } = await ask(api, 'GET /v1/connect/ca/roots?pem=true')
+  expect([text, headers['Content-Type']]).toEqual([certificate, 'application/pem-certificate-chain'])
+  expect(before.text).not.toBe(text)
+  const { json } = await ask(api, 'GET /v1/connect/ca/roots?pem=false')
+  expect(json).toMatchObject({ Roots: [{ RootCert: certificate, Active: true }] })
+  expect((await ask(api, 'GET /v1/connect/ca/roots?pem=maybe')).status).toBe(400)
 })
 
 test('tools that only read find a mesh without members', async () => {

@@ -257,7 +257,8 @@ async function dialTls(tls?: TlsSettings): Promise<TLSSocket> {
 }
 
 test('with TLS, the type of the connection follows inside', async () => {
-  const authority = new TestAuthority('ca')
+  const root = new TestAuthority('root')
+  const authority = new TestAuthority('issuing', root)
   const tls = new TestCertificates(authority.settingsFor('server.dc1.consul'))
   await serve(answering(null), { tls })
   const certificate = authority.settingsFor('client.dc1.consul')
@@ -267,7 +268,7 @@ test('with TLS, the type of the connection follows inside', async () => {
   const session = connectHttp2(`http://${host}`, { createConnection: () => relay(socket) })
   endings.push(() => session.destroy())
   await once(session, 'remoteSettings')
-  const unknown = new Caller(await dialTls(new TestAuthority('other').settingsFor('client.dc1.consul')))
+  const unknown = new Caller(await dialTls(root.settingsFor('client.dc1.consul')))
   await unknown.closed()
   expect(lines.join()).toMatch(/its certificate was issued by an unknown authority/)
 })

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
+import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess, proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
@@ -35,7 +36,8 @@ const client = new ConsulProcess(`${net}.2`, 'web-1', [
   `-retry-join=${server.host}`,
   '-retry-interval=1s',
   `-hcl=ca_file = "${file('ca.pem')}" ${verify}`,
-  '-hcl=auto_encrypt { tls = true } ports { https = 8501 }',
+  '-hcl=ports { https = 8501 }',
+  `-hcl=auto_encrypt { tls = true dns_san = ["web.example.com", "server.dc1.consul"] ip_san = ["${net}.2"] }`,
 ])
 
 beforeAll(async () => {
@@ -63,6 +65,17 @@ test('it registers its services and writes keys', async () => {
     return found.some(({ Node }) => Node === 'web-1')
   })
   expect(await client.put('/v1/kv/colour', 'green')).toBe('true')
+})
+
+test('it serves HTTPS under its names, but not under that of a server', async () => {
+  const { body: ca } = await server.api.request('GET', '/v1/connect/ca/roots', { query: 'pem=true' })
+  const ask = (servername: string) =>
+    new ApiClient({ address: `https://${client.host}:8501`, tls: { ca, servername } }).request(
+      'GET',
+      '/v1/status/leader',
+    )
+  for (const name of ['', 'localhost', 'web.example.com']) expect((await ask(name)).status).toBe(200)
+  await expect(ask('server.dc1.consul')).rejects.toThrow(/altnames/)
 })
 
 /** The agent also uses it for HTTPS. */

@@ -1,5 +1,6 @@
 /** Credentials like those of agents, with keys and certificates that tests can change. */
 import { createSecretKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
+import { silentLogger, type Logger } from '../../src/base/logger.ts'
 import type { TlsSettings, TlsSource } from '../../src/ports/tls.ts'
 import {
   createCertificate,
@@ -66,6 +67,7 @@ interface Agent {
   readonly tls?: TestCertificates
   readonly encrypts?: CredentialParts['encrypts']
   readonly known?: Partial<KnownAgents>
+  readonly log?: Logger
 }
 
 export function credentialsOf(agent: Agent): Credentials {
@@ -76,12 +78,13 @@ export function credentialsOf(agent: Agent): Credentials {
     wan,
     tls = new TestCertificates(),
     encrypts = { incoming: true, outgoing: true },
+    log = silentLogger,
   } = agent
   const identities = {
     lan: lan && new RingIdentity(lan, 'lan', id),
     wan: wan && new RingIdentity(wan, 'wan', id),
   }
-  const credentials = new Credentials({ datacenter, domain: 'consul', tls, identities, encrypts })
+  const credentials = new Credentials({ datacenter, domain: 'consul', tls, identities, encrypts, log })
   credentials.follow({ serverAt: () => undefined, mayNeedPlainText: () => false, ...agent.known })
   return credentials
 }
@@ -92,16 +95,24 @@ export class TestAuthority {
   readonly #name: CertificateName
   readonly certificate: string
 
-  constructor(name: string) {
+  /** With `parent`, it is an intermediate authority. */
+  constructor(name: string, parent?: TestAuthority, more: Partial<CertificateRequest> = {}) {
     this.#name = { CN: name }
-    this.certificate = this.#sign(this.#name, this.#keys.publicKey, { isAuthority: true })
+    this.certificate = (parent ?? this).#sign(this.#name, this.#keys.publicKey, {
+      isAuthority: true,
+      ...more,
+    })
   }
 
   /** Verifies everything unless `rules` disable it. */
-  settingsFor(dnsName: string, rules: Partial<TlsSettings> = {}): TlsSettings {
+  settingsFor(
+    dnsName: string,
+    rules: Partial<TlsSettings> = {},
+    more: Partial<CertificateRequest> = {},
+  ): TlsSettings {
     const { publicKey, privateKey } = generateKeyPairSync('ed25519')
     return {
-      certificate: this.#sign({ CN: dnsName }, publicKey, { dnsNames: [dnsName] }),
+      certificate: this.#sign({ CN: dnsName }, publicKey, { dnsNames: [dnsName], ...more }),
       key: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
       authorities: [this.certificate],
       minVersion: 'TLSv1.2',

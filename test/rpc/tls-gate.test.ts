@@ -1,12 +1,16 @@
 /** Who gets through the port between agents, and who does not. */
+import { X509Certificate } from 'node:crypto'
 import { connect } from 'node:net'
+import type { PeerCertificate } from 'node:tls'
 import { Server } from '@grpc/grpc-js'
 import { afterEach, expect, test } from 'vitest'
 import { AgentLink, LinkService } from '../../src/agent/link/index.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import type { TlsSettings } from '../../src/ports/tls.ts'
 import { apiRequest } from '../../src/ports/request.ts'
+import { clientAuthorityName } from '../../src/rpc/agent-name.ts'
 import { openAgentPort } from '../../src/rpc/agent-port.ts'
+import type { CertificateRequest } from '../../src/rpc/certificate.ts'
 import { plainText, type Credentials, type OutgoingCredentials } from '../../src/rpc/credentials.ts'
 import { streamOptions } from '../../src/rpc/outgoing-stream.ts'
 import { eventually } from '../support/eventually.ts'
@@ -217,4 +221,78 @@ test('while encrypt_verify_incoming is false, everybody is served, with TLS or w
   expect(await eventually('plain text is answered', () => ask(linkWith(plainText)))).toBe('ok')
   expect(await served(caller(1))).toBe('ok')
   await expect(ask(linkWith(caller(2)))).rejects.toThrow()
+})
+
+const root = new TestAuthority('root')
+const issuing = new TestAuthority('issuing', root)
+const sibling = new TestAuthority('sibling', root)
+const authorities = [issuing.certificate]
+const withSettings = (settings: TlsSettings): Credentials =>
+  credentialsOf({ tls: new TestCertificates(settings), log })
+const logged = (text: string): Promise<unknown> =>
+  eventually(`the log says: ${text}`, () => lines.some((line) => line.includes(text)))
+
+/** Trusts our authority, and sends its whole chain. */
+function ofRelative(authority: TestAuthority, name: string): TlsSettings {
+  const settings = authority.settingsFor(name, { authorities })
+  return { ...settings, certificate: `${settings.certificate}${authority.certificate}${root.certificate}` }
+}
+
+test('an intermediate authority admits its own agents, and both sides log why it refuses others', async () => {
+  await serve(withSettings(issuing.settingsFor('server.dc1.consul')))
+  expect(await served(withSettings(issuing.settingsFor('client.dc1.consul')))).toBe('ok')
+  for (const relative of [root, sibling])
+    await expect(ask(linkWith(withSettings(ofRelative(relative, 'client.dc1.consul'))))).rejects.toThrow()
+  await logged('refused a connection to the server port: its certificate was issued by an unknown authority')
+  await logged(
+    'no TLS connection to a server: it closed the connection after the handshake; it may not accept',
+  )
+})
+
+const longAgo = { notBefore: new Date(0), notAfter: new Date(1_000) }
+const asServer = (more: Partial<CertificateRequest>): TlsSettings =>
+  issuing.settingsFor('server.dc1.consul', {}, more)
+test.each([
+  ['its certificate was issued by an unknown authority', ofRelative(sibling, 'server.dc1.consul')],
+  ['its certificate was issued by an unknown authority; compare', ofRelative(root, 'server.dc1.consul')],
+  ['its certificate or an authority has expired', asServer(longAgo)],
+  ['its certificate is not for server.dc1.consul', issuing.settingsFor('server.dc2.consul')],
+  ['its certificate is not for servers', asServer({ purposes: ['client'] })],
+  [
+    'its certificate is not for server.dc1.consul; its alternative names are DNS:db,',
+    asServer({ dnsNames: ['db'] }),
+  ],
+  [
+    'its certificate is not for server.dc1.consul; its alternative names are none',
+    asServer({ dnsNames: [] }),
+  ],
+])('a caller refuses a server and logs: %s', async (reason, settings) => {
+  await serve(withSettings(settings))
+  await expect(ask(linkWith(withSettings(issuing.settingsFor('client.dc1.consul'))))).rejects.toThrow()
+  await logged(`no TLS connection to a server: ${reason}`)
+})
+
+test('a server that is down is no failed handshake', async () => {
+  await expect(ask(linkWith(withSettings(issuing.settingsFor('client.dc1.consul'))))).rejects.toThrow()
+  expect(lines.filter((line) => line.startsWith('no TLS'))).toEqual([])
+})
+
+const peerOf = ({ certificate = '' }: TlsSettings): PeerCertificate =>
+  new X509Certificate(certificate).toLegacyObject()
+
+test('a common name does not permit replication', () => {
+  const server = withSettings(asServer({}))
+  expect(server.mayReplicate(peerOf(asServer({})))).toBe(true)
+  expect(server.mayReplicate(peerOf(asServer({ dnsNames: [] })))).toBe(false)
+})
+
+test('certificates of auto_encrypt are not for servers, even without verify_server_hostname', async () => {
+  const clients = new TestAuthority(clientAuthorityName)
+  const rules = { verifyServerHostname: false, authorities: [issuing.certificate, clients.certificate] }
+  const issued = clients.settingsFor('client.dc1.consul', rules, { purposes: ['client', 'server'] })
+  const server = withSettings(issuing.settingsFor('server.dc1.consul', rules))
+  expect(server.mayReplicate(peerOf(issued))).toBe(false)
+  await serve(withSettings(issued))
+  await expect(ask(linkWith(server))).rejects.toThrow()
+  await logged('auto_encrypt issued it to a client')
 })

@@ -15,6 +15,10 @@ interface Wishes {
   readonly uses?: string
   /** How many days from now it is valid; negative: expired so long ago. */
   readonly days?: number
+  /** In how many days it becomes valid. */
+  readonly startDays?: number
+  /** Further extensions, as OpenSSL writes them: `keyUsage=keyEncipherment`. */
+  readonly more?: readonly string[]
 }
 
 const configuration = `
@@ -69,11 +73,13 @@ export class OpensslAuthority {
     const { names = 'DNS:localhost,IP:127.0.0.1', uses = 'serverAuth,clientAuth', days = 30 } = wishes
     const pair = { cert: join(this.#folder, `${name}.pem`), key: join(this.#folder, `${name}-key.pem`) }
     const extensions = ['-addext', `subjectAltName=${names}`, '-addext', `extendedKeyUsage=${uses}`]
+    const { startDays = -400, more = [] } = wishes
+    for (const extension of more) extensions.push('-addext', extension)
     const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', pair.key]
     const request = ['-config', 'ca.cnf', '-subj', `/CN=${name}`, '-out', `${name}.csr`]
     openssl(this.#folder, 'req', ...key, ...request, ...extensions)
     const now = Date.now()
-    const dates = ['-startdate', moment(now - 400 * dayMs), '-enddate', moment(now + days * dayMs)]
+    const dates = ['-startdate', moment(now + startDays * dayMs), '-enddate', moment(now + days * dayMs)]
     const signer = ['-cert', 'ca.pem', '-keyfile', 'ca-key.pem']
     const files = ['-in', `${name}.csr`, '-out', pair.cert, '-notext']
     openssl(this.#folder, 'ca', '-batch', '-config', 'ca.cnf', ...signer, ...files, ...dates)

@@ -8,6 +8,9 @@ import { backoff, pause } from './pause.ts'
 import { queryText, type QueryParameters } from './query.ts'
 import { targetOf, tlsOf, tokenOf, type ClientSettings, type Target } from './settings.ts'
 
+/** Otherwise an intermediate authority in `ca` is only trusted together with its root. Needs Node.js 20.18 or 22.9. */
+const anyListedAuthority = { allowPartialTrustChain: true }
+
 export interface HttpRequest {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   readonly path: string
@@ -52,7 +55,11 @@ export class Http {
     this.#token = tokenOf(settings, process.env)
     const connections = { keepAlive: true, timeout: idleMsMax }
     this.#agent = this.target.secure
-      ? new https.Agent({ ...connections, ...(tlsOf(settings, process.env) as https.AgentOptions) })
+      ? new https.Agent({
+          ...connections,
+          ...anyListedAuthority,
+          ...(tlsOf(settings, process.env) as https.AgentOptions),
+        })
       : new http.Agent(connections)
   }
 

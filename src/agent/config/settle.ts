@@ -60,7 +60,7 @@ export function settle(choices: Choices, dev: boolean, host: Host): AgentConfig 
     clientHosts: httpPort > 0 ? hosts : [],
     http,
     httpsHosts: httpsPort > 0 ? settleAddresses(choices, 'addresses.https', host) : [],
-    tls: settleTls(choices, { server, servesHttps: httpsPort > 0 }),
+    tls: settleTls(choices, { server, servesHttps: httpsPort > 0, host }),
     queries: settleQueries(choices),
     checksKeyNames: choices.get('disable_kv_key_validation') === false,
     ports: {

@@ -13,10 +13,10 @@ export interface TlsFiles {
   readonly problems: readonly string[]
 }
 
-/** Reads the files in `rules`. */
-export function readTlsFiles(rules: TlsRules): TlsFiles {
+/** Reads the files in `rules`. `isIssued`: a certificate comes from elsewhere, so the rules apply without any file. */
+export function readTlsFiles(rules: TlsRules, { isIssued = false } = {}): TlsFiles {
   const { caFile, caPath, certFile, keyFile } = rules
-  if (!caFile && !caPath && !certFile) return { settings: undefined, problems: [] }
+  if (!caFile && !caPath && !certFile && !isIssued) return { settings: undefined, problems: [] }
   const problems: string[] = []
   const attempt = <T>(read: () => T): T | undefined => {
     try {
@@ -90,7 +90,9 @@ export function readPair(
   try {
     createSecureContext({ cert: pair.certificate, key: pair.key })
   } catch (error) {
-    throw new UnusableFile(`${names.cert} "${certFile}" cannot be used for TLS: ${(error as Error).message}`)
+    const { code, message } = error as NodeJS.ErrnoException
+    const reason = code?.endsWith('KEY_TOO_SMALL') ? 'a key is too short; RSA needs 2048 bits' : message
+    throw new UnusableFile(`${names.cert} "${certFile}" cannot be used for TLS: ${reason}`)
   }
   return pair
 }

@@ -4,8 +4,12 @@
 import { isIP } from 'node:net'
 import { DEFAULT_CIPHERS } from 'node:tls'
 import type { TlsVersion } from '../../ports/tls.ts'
+import { serverName } from '../../rpc/agent-name.ts'
+import { readAddresses } from './addresses.ts'
 import type { Choices } from './choices.ts'
+import type { Host } from './host.ts'
 import type { Setting } from './settings.ts'
+import { whyNotForClients } from './tls-names.ts'
 
 /** The settings for one type of connection, after inheriting from `tls.defaults`. */
 export interface TlsRules {
@@ -29,6 +33,8 @@ export interface TlsConfig {
   /** Whether HTTP and gRPC checks use the certificates for `internalRpc`. */
   readonly forChecks: boolean
   readonly autoEncrypt: AutoEncrypt
+  /** The name that `verify_server_hostname` requires of this agent; undefined on a client. */
+  readonly serverName: string | undefined
 }
 
 export interface AutoEncrypt {
@@ -36,6 +42,8 @@ export interface AutoEncrypt {
   readonly tls: boolean
   /** A server issues certificates to clients. */
   readonly allowTls: boolean
+  /** The client also uses its certificate for HTTPS, for which none is configured. */
+  readonly forHttps: boolean
   /** Further names and addresses in the certificate of a client. */
   readonly dnsSan: readonly string[]
   readonly ipSan: readonly string[]
@@ -126,13 +134,11 @@ export const tlsSettings = {
   'auto_encrypt.allow_tls': { kind: 'boolean', help: 'On a server: issue certificates to clients' },
   'auto_encrypt.dns_san': {
     kind: 'list',
-    help: 'Further host names in the certificate of this client',
-    idle: true,
+    help: 'Further host names in the certificate of this client, for HTTPS',
   },
   'auto_encrypt.ip_san': {
     kind: 'list',
-    help: 'Further IP addresses in the certificate of this client',
-    idle: true,
+    help: 'Further IP addresses or address templates in the certificate of this client, for HTTPS',
   },
 } as const satisfies Readonly<Record<string, Setting>>
 
@@ -154,15 +160,18 @@ export const olderTlsNames: Readonly<Record<string, string>> = {
 interface TlsRole {
   readonly server: boolean
   readonly servesHttps: boolean
+  readonly host: Host
 }
 
-export function settleTls(choices: Choices, { server, servesHttps }: TlsRole): TlsConfig {
-  const autoEncrypt = settleAutoEncrypt(choices, server)
+export function settleTls(choices: Choices, role: TlsRole): TlsConfig {
+  const { server, servesHttps } = role
+  const datacenter = choices.get('datacenter')?.toLowerCase() || 'dc1'
   const internalRpc = settleRules(choices, 'internal_rpc')
   const https = settleRules(choices, 'https')
+  const autoEncrypt = settleAutoEncrypt(choices, { ...role, servesHttps: servesHttps && !https.certFile })
   checkTrust(choices, 'internal_rpc', internalRpc, autoEncrypt)
   if (servesHttps) checkTrust(choices, 'https', https, autoEncrypt)
-  if (servesHttps && !https.certFile) {
+  if (servesHttps && !https.certFile && !autoEncrypt.tls) {
     choices.warnings.push(
       'ports.https is set, but there is no certificate: no client can connect there. Set cert_file and key_file ' +
         "in tls.https or tls.defaults; 'proconsul tls cert create -server' makes them",
@@ -181,8 +190,20 @@ export function settleTls(choices: Choices, { server, servesHttps }: TlsRole): T
     )
   }
   const forChecks = choices.get('enable_agent_tls_for_checks') ?? false
-  return { internalRpc, https, forChecks, autoEncrypt }
+  return {
+    internalRpc,
+    https,
+    forChecks,
+    autoEncrypt,
+    serverName: server ? serverName(datacenter, domainOf(choices)) : undefined,
+  }
 }
+
+const domainOf = (choices: Choices): string =>
+  choices
+    .get('domain')
+    ?.toLowerCase()
+    .replaceAll(/^\.+|\.+$/g, '') || 'consul'
 
 function settleRules(choices: Choices, section: 'internal_rpc' | 'https'): TlsRules {
   const file = (field: FileField): string | undefined =>
@@ -312,11 +333,10 @@ function checkTrust(
     )
 }
 
-function settleAutoEncrypt(choices: Choices, server: boolean): AutoEncrypt {
+function settleAutoEncrypt(choices: Choices, { server, servesHttps, host }: TlsRole): AutoEncrypt {
   const { problems } = choices
   const tls = choices.get('auto_encrypt.tls') ?? false
   const allowTls = choices.get('auto_encrypt.allow_tls') ?? false
-  const ipSan = choices.get('auto_encrypt.ip_san') ?? []
   if (server && tls)
     problems.push('auto_encrypt.tls can only be used on a client. Servers need cert_file and key_file')
   if (!server && allowTls) {
@@ -324,8 +344,26 @@ function settleAutoEncrypt(choices: Choices, server: boolean): AutoEncrypt {
       'auto_encrypt.allow_tls can only be used on a server. A client gets a certificate with auto_encrypt.tls',
     )
   }
-  for (const ip of ipSan)
-    if (isIP(ip) === 0)
-      problems.push(`auto_encrypt.ip_san: ${ip} is not an IP address; names go into dns_san`)
-  return { tls, allowTls, dnsSan: choices.get('auto_encrypt.dns_san') ?? [], ipSan }
+  const ipSan = (choices.get('auto_encrypt.ip_san') ?? []).flatMap((text) => readIpSan(text, choices, host))
+  const dnsSan = (choices.get('auto_encrypt.dns_san') ?? []).filter((name) => {
+    const reason = whyNotForClients(name, domainOf(choices))
+    if (reason)
+      choices.warnings.push(`auto_encrypt.dns_san: "${name}" is ignored, because ${reason}; remove it`)
+    return reason === undefined
+  })
+  return { tls, allowTls, forHttps: tls && servesHttps, dnsSan, ipSan }
+}
+
+/** A template without a result is only a warning, because Consul starts with it. */
+function readIpSan(text: string, { problems, warnings }: Choices, host: Host): readonly string[] {
+  if (isIP(text) !== 0) return [text]
+  if (!text.includes('{{')) {
+    problems.push(`auto_encrypt.ip_san: ${text} is not an IP address; names go into dns_san`)
+    return []
+  }
+  const found = readAddresses(text, host)
+  const ips = 'ips' in found ? found.ips.filter((ip) => isIP(ip) !== 0) : []
+  const problem = 'problem' in found ? found.problem : `${text} matches no address on this host`
+  if (ips.length === 0) warnings.push(`auto_encrypt.ip_san: ${problem}; it is ignored`)
+  return ips
 }

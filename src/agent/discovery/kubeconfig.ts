@@ -53,12 +53,14 @@ async function fromFile(file: string, content: string): Promise<Cluster> {
     pem(user, 'client-key'),
     pem(user, 'tokenFile'),
   ])
+  const servername = cluster['tls-server-name']
   const token = typeof user['token'] === 'string' ? user['token'] : tokenFile?.toString().trim()
   return {
     server: cluster['server'].replace(/\/$/, ''),
     headers: token ? { Authorization: `Bearer ${token}` } : {},
     tls: {
       ...trusting(ca),
+      ...(typeof servername === 'string' && { servername }),
       ...(cert && key && { cert, key }),
       ...(cluster['insecure-skip-tls-verify'] === true && { rejectUnauthorized: false }),
     },

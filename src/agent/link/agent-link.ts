@@ -66,6 +66,8 @@ export class AgentLink {
   renew(): void {
     for (const connection of this.#connections.values()) this.#retired.add(connection)
     this.#connections.clear()
+    // Servers that refused the old certificate may accept the new one.
+    this.#backoff.clear()
   }
 
   /** Closes the streams to a server that no longer responds. Its pending requests reject with `LinkLost`. */
@@ -101,7 +103,8 @@ export class AgentLink {
       limits: this.#limits,
       onEnd: (reason) => {
         if (connection.isOpen) this.#backoff.succeeded(keyOf(target))
-        else this.#backoff.failed(keyOf(target), { isRefused: reason.includes('ECONNREFUSED') })
+        else if (!this.#retired.has(connection))
+          this.#backoff.failed(keyOf(target), { isRefused: reason.includes('ECONNREFUSED') })
         this.#forget(connection, reason)
         this.#onLost(target.address)
       },

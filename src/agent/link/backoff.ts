@@ -38,6 +38,10 @@ export class Backoff {
     this.#failures.set(target, { count, retryAtMs: nowMs + pauseMs })
   }
 
+  clear(): void {
+    this.#failures.clear()
+  }
+
   succeeded(target: string): void {
     this.#failures.delete(target)
   }

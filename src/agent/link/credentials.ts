@@ -35,13 +35,21 @@ interface Owner {
   readonly nodeId: string
   readonly keyrings: Keyrings
   readonly tls: TlsSource
+  readonly log: Logger
 }
 
-export async function openCredentials({ config, nodeId, keyrings, tls }: Owner): Promise<Credentials> {
+export async function openCredentials({ config, nodeId, keyrings, tls, log }: Owner): Promise<Credentials> {
   const { datacenter, dns, gossip } = config
   const identities = { lan: await identityOf('lan'), wan: await identityOf('wan') }
   const encrypts = { incoming: gossip.encryptVerifyIncoming, outgoing: gossip.encryptVerifyOutgoing }
-  return new Credentials({ datacenter, domain: dns.domain, tls, identities, encrypts })
+  return new Credentials({
+    datacenter,
+    domain: dns.domain,
+    tls,
+    identities,
+    encrypts,
+    log: log.child({ area: 'tls' }),
+  })
 
   /** Only who needs certificates loads what makes them. */
   async function identityOf(pool: PoolName) {

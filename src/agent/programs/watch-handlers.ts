@@ -2,6 +2,7 @@
 import * as http from 'node:http'
 import * as https from 'node:https'
 import { proxyOf } from '../../base/net/proxy.ts'
+import { trusting } from '../../base/net/trust.ts'
 import type { WatchUpdate } from '../../watch/plan.ts'
 import type { WatchHandler } from '../config/watches.ts'
 import { runProgram } from './program.ts'
@@ -54,7 +55,7 @@ function post(handler: Extract<WatchHandler, { kind: 'http' }>, update: WatchUpd
       })
     }
     const target = new URL(url)
-    const agent = agentThrough(proxyOf(target, process.env), target.protocol)
+    const agent = agentThrough(proxyOf(target, process.env), target.protocol, trusting(undefined))
     const request =
       target.protocol === 'https:'
         ? https.request(url, { ...options, agent, rejectUnauthorized: !tlsSkipVerify }, receive)

@@ -37,7 +37,7 @@ export function consulIssuer(
     verifiesServerHostname: () => credentials.settings?.verifyServerHostname ?? false,
     async issue(request, token) {
       const { readSigningRequest } = await import('../../rpc/signing-request.ts')
-      const { publicKey, uris } = readSigningRequest(request)
+      const { publicKey, uris, ...https } = readSigningRequest(request)
       const [, place, name = ''] = agentUri.exec(uris[0] ?? '') ?? []
       if (place !== datacenter) {
         const reason = `the request is not for a client agent in datacenter ${datacenter}: ${uris.join(', ')}`
@@ -45,7 +45,7 @@ export function consulIssuer(
       }
       const node = decodeURIComponent(name)
       const key = publicKey.export({ type: 'spki', format: 'pem' }).toString()
-      const question: CertificateQuestion = { node, publicKey: key, proof: '' }
+      const question: CertificateQuestion = { node, publicKey: key, proof: '', https }
       const asked = apiRequest('PUT', '/v1/client-certificate', question)
       const { status, body } = await issue({ ...asked, headers: { 'x-consul-token': token } })
       if (status !== 200) throw new Error(body.toString())

@@ -7,6 +7,7 @@ import type { Metrics } from '../../base/metrics.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
 import { datedCertificates, dateWarning, stageOf, type DatedCertificate } from '../config/tls-dates.ts'
 import { readTlsFiles, type TlsFiles } from '../config/tls-files.ts'
+import { trustWarnings } from '../config/tls-trust.ts'
 import type { TlsConfig, TlsRules } from '../config/tls.ts'
 
 interface CertificateParts {
@@ -18,6 +19,8 @@ interface CertificateParts {
 
 interface Section extends TlsFiles {
   readonly dated: readonly DatedCertificate[]
+  /** When a certificate that was refused as too new becomes valid. */
+  readonly validAtMs?: number
 }
 
 /** Often enough for a warning one day before the end. */
@@ -30,12 +33,14 @@ export class Certificates {
   #dated: readonly DatedCertificate[] = []
   /** The last warning about each file, to log each only once. */
   #warned = new Map<string, string>()
-  #servesChecks = false
+  #config: TlsConfig
   #cancelLook = (): void => {}
+  #cancelRetry = (): void => {}
 
   /** Throws `agent.cannot-start` with a message for each unusable file. */
   constructor(config: TlsConfig, parts: CertificateParts) {
     this.#parts = parts
+    this.#config = config
     this.read(config)()
     parts.metrics.gauge('agent.tls.cert.expiry', () => {
       const { expiresMs } = this
@@ -54,7 +59,7 @@ export class Certificates {
 
   /** For HTTP and gRPC checks; undefined if the configuration does not let them use certificates of the agent. */
   readonly forChecks = (): TlsSettings | undefined =>
-    this.#servesChecks ? this.#internalRpc.current : undefined
+    this.#config.forChecks ? this.#internalRpc.current : undefined
 
   /** When the first certificate expires; undefined if there are none. */
   get expiresMs(): number | undefined {
@@ -71,11 +76,13 @@ export class Certificates {
    * Reads all files again and returns a function that applies them. If a file is unusable, throws `agent.cannot-start`
    * and changes nothing.
    */
-  read({ internalRpc, https, forChecks }: TlsConfig): () => void {
+  read(config: TlsConfig): () => void {
+    const { internalRpc, https, autoEncrypt } = config
     const found = [
       this.#readSection(internalRpc, this.#internalRpc.current),
-      this.#readSection(https, this.#https.current),
+      this.#readSection(https, this.#https.current, { isIssued: autoEncrypt.forHttps }),
     ] as const
+    this.#retryAt(found.flatMap(({ validAtMs }) => validAtMs ?? []))
     const problems = new Set(found.flatMap((each) => each.problems))
     if (problems.size > 0) throw failure('agent.cannot-start', { reason: [...problems].join('\n') })
     return () => {
@@ -83,8 +90,8 @@ export class Certificates {
       const before = new Set(this.#dated.map(keyOf))
       if (before.size > 0) for (const [key, each] of dated) if (!before.has(key)) this.#tellOfNew(each)
       this.#dated = [...dated.values()]
-      this.#servesChecks = forChecks
-      this.#internalRpc.set(found[0].settings)
+      this.#config = config
+      if (this.#internalRpc.set(found[0].settings)) void this.#checkTrust()
       this.#https.set(found[1].settings)
       this.#look()
     }
@@ -92,6 +99,26 @@ export class Certificates {
 
   stop(): void {
     this.#cancelLook()
+    this.#cancelRetry()
+  }
+
+  async #checkTrust(): Promise<void> {
+    for (const warning of await trustWarnings(this.#config, this.#internalRpc.current))
+      this.#parts.log.warn(warning)
+  }
+
+  /** Programs that renew certificates reload only once, and the clock of their authority may be ahead of ours. */
+  #retryAt(timesMs: readonly number[]): void {
+    const { clock, wallNowMs, log } = this.#parts
+    this.#cancelRetry()
+    if (timesMs.length === 0) return
+    this.#cancelRetry = clock.after(Math.min(Math.max(...timesMs) - wallNowMs(), lookEveryMs), () => {
+      try {
+        this.read(this.#config)()
+      } catch (error) {
+        log.warn('the new certificate cannot be used yet', { error: (error as Error).message })
+      }
+    })
   }
 
   #tellOfNew({ name, file, endMs }: DatedCertificate): void {
@@ -99,19 +126,27 @@ export class Certificates {
     this.#parts.log.info('a new certificate is in use', { name, file, expires })
   }
 
-  #readSection(rules: TlsRules, current: TlsSettings | undefined): Section {
-    const { settings, problems } = readTlsFiles(rules)
+  #readSection(rules: TlsRules, current: TlsSettings | undefined, { isIssued = false } = {}): Section {
+    const { settings, problems } = readTlsFiles(rules, { isIssued })
     if (!settings) return { settings, problems, dated: [] }
     const dated = datedCertificates(rules, settings)
-    const isNew = settings.certificate !== current?.certificate
-    const expired = this.#firstExpired(dated)
-    const isWorse = current && isNew && expired && !this.#firstExpired(datedCertificates(rules, current))
-    const refusal = `${expired && dateWarning(expired, this.#parts.wallNowMs())}; the current one stays in use until then`
-    return { settings, problems: isWorse ? [refusal] : [], dated }
+    const invalid = this.#firstInvalid(dated)
+    const isNew = current && settings.certificate !== current.certificate
+    if (!invalid || !isNew || this.#firstInvalid(datedCertificates(rules, current)))
+      return { settings, problems, dated }
+    const nowMs = this.#parts.wallNowMs()
+    const refusal = `${dateWarning(invalid, nowMs)}; the current one stays in use until then`
+    return {
+      settings,
+      problems: [refusal],
+      dated,
+      ...(nowMs < invalid.startMs && { validAtMs: invalid.startMs }),
+    }
   }
 
-  #firstExpired(certificates: readonly DatedCertificate[]): DatedCertificate | undefined {
-    return certificates.find((each) => stageOf(each, this.#parts.wallNowMs()) === 'expired')
+  #firstInvalid(certificates: readonly DatedCertificate[]): DatedCertificate | undefined {
+    const nowMs = this.#parts.wallNowMs()
+    return certificates.find(({ startMs, endMs }) => nowMs < startMs || nowMs >= endMs)
   }
 
   #look(): void {
@@ -142,10 +177,12 @@ class Source implements TlsSource {
     return this.#current
   }
 
-  set(settings: TlsSettings | undefined): void {
-    if (isDeepStrictEqual(settings, this.#current)) return
+  /** Returns whether they differ from the current ones. */
+  set(settings: TlsSettings | undefined): boolean {
+    if (isDeepStrictEqual(settings, this.#current)) return false
     this.#current = settings
     for (const run of this.#listeners) run()
+    return true
   }
 
   onChange(run: () => void): () => void {

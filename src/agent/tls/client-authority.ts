@@ -6,19 +6,26 @@ import {
   generateKeyPairSync,
   timingSafeEqual,
 } from 'node:crypto'
+import { isIP } from 'node:net'
 import { failure } from '../../base/failure.ts'
 import { jsonExcess } from '../../base/syntax/json-limits.ts'
 import type { KeyRing } from '../../rpc/ring-identity.ts'
+import { clientAuthorityName } from '../../rpc/agent-name.ts'
 import type { Caller } from '../../ports/access.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { type ApiHandler, replyOf } from '../../ports/request.ts'
+import { whyNotForClients } from '../config/tls-names.ts'
 
-const name = { CN: 'Proconsul clients' }
+const name = { CN: clientAuthorityName }
 const authorityYears = 10
 /** Like Consul's, so that clients keep working during a long outage of the servers. */
 const certificateMs = 72 * 3_600_000
 /** Tolerated clock difference. */
 const toleranceMs = 3_600_000
+/** Of each kind. The certificate must fit into a handshake. */
+const namesMax = 200
+/** From this format level on, every server knows that this authority issues no certificates to servers. */
+const httpsLevel = 4
 
 /** A certificate followed by its key, in PEM, for the state of the cluster. */
 export async function createClientAuthority(nowMs: number): Promise<string> {
@@ -39,6 +46,13 @@ export interface CertificateQuestion {
   readonly publicKey: string
   /** See `proofOf`; empty if the client has no gossip key. */
   readonly proof: string
+  /** Present if the client serves HTTPS with the certificate. Older servers ignore it. */
+  readonly https?: AlternativeNames
+}
+
+export interface AlternativeNames {
+  readonly dnsNames: readonly string[]
+  readonly ipAddresses: readonly string[]
 }
 
 /** Proves that the client has a gossip key. */
@@ -54,6 +68,7 @@ interface Parts {
   readonly ring: KeyRing | undefined
   readonly datacenter: string
   readonly domain: string
+  readonly verifiesServerHostname: () => boolean
 }
 
 /** Handles requests for certificates, the only ones that are accepted from clients without one. */
@@ -91,21 +106,37 @@ async function check(
 }
 
 async function issue(
-  { node, publicKey }: CertificateQuestion,
-  { registry, datacenter, domain }: Parts,
+  { node, publicKey, https }: CertificateQuestion,
+  { registry, datacenter, domain, verifiesServerHostname }: Parts,
 ): Promise<string> {
   const { createCertificate } = await import('../../rpc/certificate.ts')
   const key = registry.state.metadata('client-authority')
   if (key === undefined) throw failure('raft.no-leader')
   const nowMs = registry.nowMs()
+  // Without verify_server_hostname, older servers take every certificate with the purpose `server` for that of a server.
+  const mayServe = registry.state.formatLevel >= httpsLevel || verifiesServerHostname()
+  const names = https && mayServe ? permitted(https, domain) : undefined
   return createCertificate({
     subject: { CN: node },
     publicKey: createPublicKey(publicKey),
     issuer: { name, key: createPrivateKey(key.slice(key.indexOf('-----BEGIN PRIVATE'))) },
     notBefore: new Date(nowMs - toleranceMs),
     notAfter: new Date(nowMs + certificateMs),
-    // Only for clients: with the name of a server, any client could pose as a server.
-    purposes: ['client'],
-    dnsNames: [`client.${datacenter}.${domain}`],
+    purposes: names ? ['client', 'server'] : ['client'],
+    dnsNames: [...new Set([`client.${datacenter}.${domain}`, ...(names?.dnsNames ?? [])])],
+    ipAddresses: names?.ipAddresses ?? [],
   })
 }
+
+/** Other names are left out, because a host without a certificate would be cut off from the servers. */
+function permitted({ dnsNames, ipAddresses }: AlternativeNames, domain: string): AlternativeNames {
+  const hosts = textsIn(dnsNames).filter((each) => whyNotForClients(each, domain) === undefined)
+  const ips = textsIn(ipAddresses).filter((each) => isIP(each) !== 0 && !each.includes('%'))
+  return {
+    dnsNames: ['localhost', ...hosts.slice(0, namesMax)],
+    ipAddresses: [...new Set(['127.0.0.1', '::1', ...ips.slice(0, namesMax)])],
+  }
+}
+
+const textsIn = (list: unknown): string[] =>
+  Array.isArray(list) ? list.filter((each) => typeof each === 'string') : []

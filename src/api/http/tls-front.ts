@@ -1,14 +1,14 @@
 /** Accepts TLS connections for an HTTP server, with the current certificates. */
 import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
-import { createServer, type Server as TlsServer, type TlsOptions, type TLSSocket } from 'node:tls'
+import type { Server as TlsServer, TlsOptions, TLSSocket } from 'node:tls'
 import { descriptors } from '../../base/files/descriptors.ts'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
 import { HandshakeQueue } from '../../rpc/handshake-queue.ts'
 import { causeOf, clientOf, rawSocketOf, Refusals } from '../../rpc/refusals.ts'
-import { contextOptions } from '../../rpc/tls-options.ts'
+import { contextOptions, createTlsServer } from '../../rpc/tls-options.ts'
 import { admit, closeWith, type ConnectionRefusal } from './connections.ts'
 
 export interface TlsFrontParts {
@@ -72,12 +72,12 @@ export class TlsFront {
   #renew(): void {
     const { source, handshakeMs } = this.#parts
     if (source.current?.certificate === undefined) return void (this.#tls = undefined)
-    this.#tls = createServer({ ...optionsFor(source.current), handshakeTimeout: handshakeMs }, this.#admit)
+    this.#tls = createTlsServer({ ...optionsFor(source.current), handshakeTimeout: handshakeMs }, this.#admit)
     this.#tls.on('tlsClientError', (error, socket) => this.#refuse(error, socket))
   }
 
   #take(socket: Socket): void {
-    if (!this.#tls) return void socket.destroy()
+    if (!this.#tls) return this.#close(socket, 'this agent has no certificate for HTTPS yet')
     const refusal = admit(socket, this.#clients)
     if (refusal) {
       // A client beyond its own limit gets no handshake, or it could cause any number of them.

@@ -8,21 +8,33 @@ import { read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleToAll } from '../reading/visibility.ts'
 
 /**
- * The root certificate of a service mesh without members. It never changes, so blocking queries wait for their whole
- * time.
+ * The authority of `auto_encrypt`, with which programs verify the HTTPS ports of clients. Until there is one, it is the
+ * root certificate of a service mesh without members.
  */
-export function listRoots(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function listRoots(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { state } = context.registry
-  const query = {
-    key: 'mesh-root',
-    topics: [metadataTopic],
-    run: () => ({ index: 1, value: state.metadata('mesh-root') }),
+  const isPem = isPemWanted(call)
+  const run = () => {
+    const pair = state.metadata('client-authority')
+    if (pair === undefined) return { index: 1, value: state.metadata('mesh-root') }
+    // Its private key follows the certificate.
+    return { index: 2, value: new X509Certificate(pair).toString() }
   }
   const encode = (pem: string | undefined): Buffer => {
     if (pem === undefined) throw failure('api.failed', { reason: 'The cluster has no root certificate yet' })
-    return encodeJson(rootsJson(pem, state.metadata('cluster-id') ?? ''))
+    return isPem ? Buffer.from(pem) : encodeJson(rootsJson(pem, state.metadata('cluster-id') ?? ''))
   }
-  return read(context, call, { query, form: '', visible: visibleToAll, encode })
+  const query = { key: 'mesh-root', topics: [metadataTopic], run }
+  const reply = await read(context, call, { query, form: isPem ? 'pem' : '', visible: visibleToAll, encode })
+  return isPem
+    ? { ...reply, headers: { ...reply.headers, 'Content-Type': 'application/pem-certificate-chain' } }
+    : reply
+}
+
+function isPemWanted({ query }: Call): boolean {
+  const text = query.first('pem') || 'false'
+  if (/^(?:1|t|true|0|f|false)$/i.test(text)) return /^[1t]/i.test(text)
+  throw failure('api.bad-request', { reason: "The 'pem' query parameter must be a boolean value" })
 }
 
 function rootsJson(pem: string, clusterId: string): object {

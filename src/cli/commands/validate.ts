@@ -2,6 +2,8 @@ import { thisHost } from '../../agent/config/host.ts'
 import { parseFlags, type FlagTable } from '../../agent/config/flags.ts'
 import { loadConfig } from '../../agent/config/load.ts'
 import { tlsWarnings } from '../../agent/config/tls-dates.ts'
+import { readTlsFiles } from '../../agent/config/tls-files.ts'
+import { trustWarnings } from '../../agent/config/tls-trust.ts'
 import type { Command } from '../command.ts'
 import { Refusal } from '../refusal.ts'
 
@@ -38,7 +40,9 @@ export const validate: Command = {
     }
     if (values.quiet) return 0
     // Only warnings: the files may be on another host.
-    const certificates = tlsWarnings(loaded.config.tls, Date.now())
+    const { tls } = loaded.config
+    const trust = await trustWarnings(tls, readTlsFiles(tls.internalRpc).settings)
+    const certificates = [...tlsWarnings(tls, Date.now()), ...trust]
     for (const warning of [...loaded.warnings, ...certificates]) world.complain(warning)
     world.print('Configuration is valid!\n')
     return 0

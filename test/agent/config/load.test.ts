@@ -72,7 +72,7 @@ describe('defaults', () => {
           internalRpc: noTls,
           https: noTls,
           forChecks: false,
-          autoEncrypt: { tls: false, allowTls: false, dnsSan: [], ipSan: [] },
+          autoEncrypt: { tls: false, allowTls: false, forHttps: false, dnsSan: [], ipSan: [] },
         },
         ports: { http: 8500, https: -1, server: 8300, gossipLan: 8301 },
         retryJoin: [],

@@ -101,11 +101,6 @@ test('a port for HTTPS without a certificate is of no use, and the agent starts'
   ])
 })
 
-test('the certificate from auto_encrypt is not for HTTPS', () => {
-  const { warnings } = load(linesFor({ ca_file: '/ca', auto_encrypt: { tls: true }, ports: { https: 8501 } }))
-  expect(warnings).toEqual([expect.stringMatching(/^ports\.https is set, but there is no certificate/)])
-})
-
 test('servers with verify_incoming also need verify_outgoing to reach each other', () => {
   const files = { ca_file: '/ca', cert_file: '/cert', key_file: '/key', verify_incoming: true }
   const warningsWith = (more: object) => load(`${linesFor({ ...files, ...more })} -server`).warnings
@@ -177,5 +172,38 @@ describe('files', () => {
       expect(problems).toEqual([expect.stringMatching(problem)])
       expect(settings).toBeUndefined()
     }
+  })
+})
+
+describe('a client with auto_encrypt', () => {
+  const loadWith = (more: object) =>
+    load(linesFor({ ca_file: '/ca.pem', ports: { https: 8501 }, auto_encrypt: { tls: true, ...more } }))
+  const warningsOf = (more: object): readonly string[] =>
+    loadWith(more).warnings.filter((each) => /auto_encrypt|https/.test(each))
+
+  test('needs no certificate for HTTPS', () => {
+    expect(warningsOf({ dns_san: ['web.example.com'], ip_san: ['198.51.100.4'] })).toEqual([])
+    expect(loadWith({}).config?.tls.autoEncrypt.forHttps).toBe(true)
+    const own = {
+      ca_file: '/ca.pem',
+      ports: { https: 8501 },
+      tls: { https: pair },
+      auto_encrypt: { tls: true },
+    }
+    expect(tlsOf(own).autoEncrypt.forHttps).toBe(false)
+  })
+
+  test('evaluates templates in ip_san', () => {
+    const template = '{{ GetAllInterfaces | include "name" "^lo$" | include "type" "IPv4" | attr "address" }}'
+    expect(loadWith({ ip_san: [template] }).config?.tls.autoEncrypt.ipSan).toEqual(['127.0.0.1'])
+    expect(warningsOf({ ip_san: ['{{ Nonsense }}'] })).toEqual([
+      expect.stringMatching(/Nonsense.*it is ignored$/),
+    ])
+  })
+
+  test('is told that it cannot have the name of a server', () => {
+    expect(warningsOf({ dns_san: ['server.dc1.consul'] })).toEqual([
+      expect.stringContaining('pose as a server'),
+    ])
   })
 })

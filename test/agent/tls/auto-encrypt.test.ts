@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { AutoEncrypt } from '../../../src/agent/tls/auto-encrypt.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
-import type { ApiReply } from '../../../src/ports/request.ts'
+import { apiRequest, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
 import { TestAuthority, TestCertificates } from '../../rpc/secured.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
@@ -27,6 +27,7 @@ test('a client asks until a server issues a certificate, and again from time to 
     ring: undefined,
     node: 'web-1',
     token: () => '',
+    wanted: { forHttps: false, dnsSan: [], ipSan: [] },
     clock,
     log: silentLogger,
   })
@@ -45,4 +46,72 @@ test('a client asks until a server issues a certificate, and again from time to 
   expect(source.current?.verifyOutgoing).toBe(true)
   stop()
   expect(clock.pending).toBe(0)
+})
+
+const withoutPair = () =>
+  new TestCertificates({
+    ...new TestAuthority('one').settingsFor('ignored'),
+    certificate: undefined,
+    key: undefined,
+  })
+
+/** A client whose server issues a certificate for this name, if the token is `good`. */
+function startClient(name: string, token: string) {
+  const source = new AutoEncrypt(withoutPair())
+  const [clock, warnings, tokens] = [new ManualClock(), [] as string[], [] as unknown[]]
+  const { certificate = '' } = new TestAuthority('issuer').settingsFor(name)
+  const request = async (_: string, { headers }: ApiRequest): Promise<ApiReply> => {
+    tokens.push(headers['x-consul-token'])
+    const isAllowed = headers['x-consul-token'] === 'good'
+    return {
+      status: isAllowed ? 200 : 403,
+      headers: {},
+      body: Buffer.from(isAllowed ? certificate : 'denied'),
+    }
+  }
+  source.start({
+    link: { request },
+    servers: { alive: () => [{ address: 'a:8300', node: 'a' } as ServerMember] },
+    ring: undefined,
+    node: 'web-1',
+    token: () => token,
+    wanted: { forHttps: true, dnsSan: [], ipSan: [] },
+    clock,
+    log: { ...silentLogger, warn: (sentence) => void warnings.push(sentence) },
+  })
+  return { source, warnings, tokens, certificate }
+}
+
+test('HTTPS uses the issued certificate, unless it has its own', async () => {
+  const { source, certificate, warnings } = startClient('localhost', 'good')
+  const configured = withoutPair()
+  const https = source.forHttps(configured)
+  await new Promise<void>((changed) => https.onChange(changed))
+  expect([https.current?.certificate, warnings]).toEqual([certificate, []])
+  const own = new TestAuthority('public').settingsFor('web-1.example.com')
+  configured.set(own)
+  expect(https.current).toBe(own)
+})
+
+test('the log says when older servers issue a certificate that is not for HTTPS', async () => {
+  const { source, certificate, warnings } = startClient('client.dc1.consul', 'good')
+  await eventually('it warns', () => warnings.length > 0)
+  expect(warnings).toEqual([expect.stringMatching(/not valid for HTTPS; upgrade all servers/)])
+  expect(source.current?.certificate).toBe(certificate)
+})
+
+test('a client without a token asks for one, and gets its first certificate with that of a caller', async () => {
+  const { source, warnings, tokens, certificate } = startClient('localhost', '')
+  await eventually('it warns', () => warnings.length > 0)
+  expect(warnings).toEqual([
+    expect.stringMatching(/node:write on "web-1", with 'proconsul acl set-agent-token/),
+  ])
+  const resolve = source.beforeResolving(async () => ({ status: 200, headers: {}, body: Buffer.alloc(0) }))
+  const held: unknown[] = []
+  for (const token of ['', 'bad', 'good', 'later']) {
+    await resolve({ ...apiRequest('GET', '/'), headers: { 'x-consul-token': token } })
+    held.push(source.current?.certificate)
+  }
+  expect(held).toEqual([undefined, undefined, certificate, certificate])
+  expect(tokens).toEqual(['', 'bad', 'good'])
 })

@@ -8,6 +8,7 @@ import { tlsWarnings } from '../../../src/agent/config/tls-dates.ts'
 import { Certificates } from '../../../src/agent/tls/certificates.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
+import { eventually } from '../../support/eventually.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { OpensslAuthority, type Pair } from '../../support/openssl.ts'
 
@@ -41,7 +42,8 @@ const config: TlsConfig = {
   internalRpc: rules,
   https: rules,
   forChecks: false,
-  autoEncrypt: { tls: false, allowTls: false, dnsSan: [], ipSan: [] },
+  autoEncrypt: { tls: false, allowTls: false, forHttps: false, dnsSan: [], ipSan: [] },
+  serverName: undefined,
 }
 
 function open() {
@@ -111,6 +113,28 @@ test('an invalid or expired file is rejected, and the current certificate stays'
   install(expired)
   expect(() => certificates.read(config)).toThrow(/"CN=expired" .* expired on .*the current one stays in use/)
   expect(subject()).toBe('CN=months')
+})
+
+test('a certificate that is not valid yet replaces the current one only when it becomes valid', () => {
+  const { certificates, subject, clock } = open()
+  install(authority.issue('early', { startDays: 1 }))
+  expect(() => certificates.read(config)).toThrow(
+    /"CN=early" .* is not valid before .*the current one stays in use/,
+  )
+  for (let hour = 0; hour < 23; hour++) clock.advance(dayMs / 24)
+  expect(subject()).toBe('CN=months')
+  clock.advance(dayMs / 12)
+  expect(subject()).toBe('CN=early')
+  certificates.stop()
+  expect(clock.pending).toBe(0)
+})
+
+test('the log says when the authorities do not trust the own certificate', async () => {
+  const { certificates, logged } = open()
+  install(new OpensslAuthority(join(folder, 'other'), 'Other CA').issue('stranger', { days: 300 }))
+  certificates.read({ ...config, internalRpc: { ...rules, verifyOutgoing: true } })()
+  await eventually('it warns', () => logged.length > 0)
+  expect(logged).toEqual([expect.stringContaining('"CN=Other CA" leads to no certificate in ca_file')])
 })
 
 test('at the start an expired certificate is used anyway, with an error in the log', () => {

@@ -6,10 +6,12 @@ import {
   checkServerIdentity,
   connect as connectTls,
   createSecureContext,
+  getCACertificates,
   type ConnectionOptions,
   type SecureContext,
 } from 'node:tls'
 import { parseAddress, type Address } from '../../../base/net/address.ts'
+import { trusting } from '../../../base/net/trust.ts'
 import type { TlsTerms } from '../../../ports/local-services.ts'
 import type { TlsSettings } from '../../../ports/tls.ts'
 import { contextOptions } from '../../../rpc/tls-options.ts'
@@ -49,12 +51,14 @@ export function dial(target: Target, tls: TlsTerms | undefined, ready: () => voi
 const secureOptions = constants.SSL_OP_LEGACY_SERVER_CONNECT
 
 /** Reading the certificates takes longer than most checks. */
-const ownContexts = new WeakMap<TlsSettings, SecureContext>()
+const contexts = new WeakMap<TlsSettings | readonly string[], SecureContext>()
 
-function contextOf(own: TlsSettings): SecureContext {
-  const known = ownContexts.get(own)
-  const context = known ?? createSecureContext({ ...contextOptions(own), secureOptions })
-  if (!known) ownContexts.set(own, context)
+function contextOf(own: TlsSettings | undefined): SecureContext {
+  const source = own ?? getCACertificates('default')
+  const known = contexts.get(source)
+  if (known) return known
+  const context = createSecureContext({ ...(own ? contextOptions(own) : trusting(undefined)), secureOptions })
+  contexts.set(source, context)
   return context
 }
 
@@ -63,7 +67,7 @@ export function tlsOptions(host: string, { serverName, skipVerify, own }: TlsTer
   const name = serverName || host
   return {
     rejectUnauthorized: !skipVerify,
-    ...(own ? { secureContext: contextOf(own) } : { secureOptions }),
+    secureContext: contextOf(own),
     // SNI does not allow IP addresses, but a certificate may contain one.
     servername: isIP(name) ? '' : name,
     checkServerIdentity: (_host, certificate) => checkServerIdentity(name, certificate),

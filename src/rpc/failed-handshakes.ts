@@ -1,0 +1,50 @@
+/** Logs why the TLS handshake with a server failed, because only the caller knows why it refused a certificate. */
+import type { Logger } from '../base/logger.ts'
+import { ConnectionWarnings } from './refusals.ts'
+
+const mayRefuse = 'it may not accept the certificate of this agent, and its log says why'
+
+/** gRPC passes on only the text of an error. */
+const causes: readonly (readonly [said: RegExp, cause: string])[] = [
+  [/(its certificate is not for .*?)(?:\. Resolution note.*)?$/, '$1'],
+  [/altnames/, 'its certificate is for another agent'],
+  [
+    /unable to (?:get|verify)|self-signed certificate in/,
+    'its certificate was issued by an unknown authority; compare ca_file, or the gossip keys',
+  ],
+  [
+    /self-signed certificate/,
+    "its certificate is self-signed, or has the same subject as its authority; run 'proconsul validate' there",
+  ],
+  [/certificate has expired/, 'its certificate or an authority has expired'],
+  [/certificate is not yet valid/, 'its certificate is not valid yet; compare the clocks of both hosts'],
+  [/certificate purpose/, "its certificate is not for servers; run 'proconsul validate' there"],
+  [/certificate signature failure/, 'its certificate has an invalid signature'],
+  [/wrong version number|packet length too long/, 'it does not use TLS'],
+  [/alert protocol version/, 'it accepts none of our versions of TLS; see tls_min_version'],
+  [/:SSL routines:[^:]*:([^:]+):/, '$1'],
+  [/before secure TLS connection/, 'it closed the connection during the TLS handshake; its log may say why'],
+  [/Error: (.*(?:certificate|subtree|constraint).*?)(?:\. Resolution note.*)?$/, '$1'],
+]
+
+/** In TLS 1.3, a server checks the caller's certificate when the handshake is already over for the caller. */
+const closed = /Connection dropped|Failed to connect|ECONNRESET|EPIPE|Call cancelled/
+
+export class FailedHandshakes {
+  readonly #warnings: ConnectionWarnings
+
+  constructor(log: Logger) {
+    const texts = { one: 'no TLS connection to a server', more: 'more TLS connections to servers failed' }
+    this.#warnings = new ConnectionWarnings(log, { ...texts, peer: 'address' })
+  }
+
+  /** `reason` is what gRPC says about a stream that did not open. Reasons that are not about TLS are ignored. */
+  add(address: string, reason: string, { wasAccepted }: { readonly wasAccepted: boolean }): void {
+    for (const [said, cause] of causes) {
+      const [found] = said.exec(reason) ?? []
+      if (found) return this.#warnings.add(address, found.replace(said, cause))
+    }
+    if (wasAccepted && closed.test(reason))
+      this.#warnings.add(address, `it closed the connection after the handshake; ${mayRefuse}`)
+  }
+}
