@@ -43,6 +43,7 @@ export async function openServer(
       ring: provesKey ? shared.keyrings.lan : undefined,
       datacenter: config.datacenter,
       domain: config.dns.domain,
+      verifiesServerHostname: () => shared.credentials.settings?.verifyServerHostname ?? false,
     })
   const api = { classify, registryApi, certificateApi }
   const parts = { ...shared, ...api, elsewhere, onFatal: fail }

@@ -224,7 +224,7 @@ async function openLink(
   const keyrings = await openKeyrings(config, log)
   const autoEncrypt = config.tls.autoEncrypt.tls ? new AutoEncrypt(certificates.internalRpc) : undefined
   const tls = autoEncrypt ?? certificates.internalRpc
-  const credentials = await openCredentials({ config, nodeId, keyrings, tls })
+  const credentials = await openCredentials({ config, nodeId, keyrings, tls, log })
   const link = new AgentLink({ log: log.child({ area: 'link' }), datacenter, credentials })
   endings.push(() => link.close())
   tls.onChange(() => link.renew())
@@ -238,7 +238,14 @@ function getCertificate(shared: Foundation): () => void {
   const { datacenter, nodeName: node } = config
   const link = new AgentLink({ log, datacenter, credentials: credentials.asNewcomer })
   const token = (): string => tokens.get('agent')
-  const stop = autoEncrypt.start({ ...shared, link, ring: keyrings.lan, node, token })
+  const stop = autoEncrypt.start({
+    ...shared,
+    link,
+    ring: keyrings.lan,
+    node,
+    token,
+    wanted: config.tls.autoEncrypt,
+  })
   return () => {
     stop()
     link.close()
@@ -357,13 +364,12 @@ async function openRegistry(shared: Foundation, endings: Endings): Promise<OpenR
     const settings = { holdMs: config.holdMs, rebalanceMs, rate, answerMs: config.limits.rpcClientMs }
     const forwarder = new Forwarder({ ...shared, elsewhere: meantFor }, settings)
     endings.push(collectStartGarbage(clock))
+    const ask =
+      shared.autoEncrypt?.beforeResolving(classified(forwarder.handle)) ?? classified(forwarder.handle)
     return {
       server: undefined,
       registry: config.acl.enabled ? forwarder.handle : withoutAcl(forwarder.handle),
-      access: accessControl(
-        config,
-        clientCallers({ ask: classified(forwarder.handle), endings }, callersParts),
-      ),
+      access: accessControl(config, clientCallers({ ask, endings }, callersParts)),
     }
   }
   const { openServer } = await import('./boot-server.ts')
@@ -406,7 +412,7 @@ async function listen(api: ClassifiedHandler, shared: Foundation, endings: Endin
   const bodyBytesMax = Math.max(limits.kvValueBytesMax, usualBodyBytesMax)
   const clients = new ClientConnections(() => shared.limits().httpConnectionsPerClient)
   const tls = {
-    source: shared.certificates.https,
+    source: shared.autoEncrypt?.forHttps(shared.certificates.https) ?? shared.certificates.https,
     handshakeMs: limits.httpsHandshakeMs,
     log: shared.log.child({ area: 'tls' }),
   }

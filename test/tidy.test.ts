@@ -27,7 +27,14 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/state/': [],
   'src/watch/': ['src/agent/config/watches.ts'],
   // Services in files are written as in requests.
-  'src/agent/config/': ['src/agent/version.ts', 'src/consul-json/', 'src/ports/', 'src/state/records.ts'],
+  'src/agent/config/': [
+    'src/agent/version.ts',
+    'src/consul-json/',
+    'src/ports/',
+    'src/rpc/agent-name.ts',
+    'src/rpc/tls-options.ts',
+    'src/state/records.ts',
+  ],
   'src/agent/': [
     'src/access/',
     'src/consul-json/',
