@@ -34,22 +34,23 @@ export function matchingRules(
       warn(rule, sentence, { error: selector.fault }, surroundings)
       return false
     }
-    warnOfUnmapped(rule, selector, method, surroundings)
-    return selector.test(fields)
+    return checkMapped(rule, selector, method, surroundings) && selector.test(fields)
   })
 }
 
-/** Consul accepts such a name. If it is misspelt, a comparison with `!=` selects everybody. */
-function warnOfUnmapped(
+/** Whether the method maps every claim of the rule. Consul ignores that, so a misspelt claim with `!=` admits everybody. */
+function checkMapped(
   rule: BindingRuleData,
   { names }: Selector,
   { fieldNames }: AuthMethod,
   surroundings: Surroundings,
-): void {
+): boolean {
   const unmapped = names.filter((name) => !fieldNames.includes(name))
-  if (unmapped.length === 0) return
-  const sentence = 'a binding rule compares a claim that its auth method does not map, so no token has it'
+  if (unmapped.length === 0) return true
+  const sentence =
+    'a binding rule matches nobody, because it compares a claim that its auth method does not map'
   warn(rule, sentence, { claims: unmapped.join(', ') }, surroundings)
+  return false
 }
 
 function warn(rule: BindingRuleData, sentence: string, details: object, { clock, log }: Surroundings): void {
@@ -103,7 +104,7 @@ export function checkRule(rule: BindingRuleData, method: AuthMethod, surrounding
   const example = new Map(method.variableNames.map((name) => [name, 'fake']))
   if (bindType === 'templated-policy') boundVariable(rule, example)
   else boundName(rule, example)
-  warnOfUnmapped(rule, selector, method, surroundings)
+  checkMapped(rule, selector, method, surroundings)
 }
 
 const validNames: Readonly<

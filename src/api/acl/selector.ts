@@ -1,5 +1,4 @@
 /** The selectors of binding rules. Pure. */
-import { compilePattern } from '../../base/pattern.ts'
 import { compile, Unfit, type Test } from '../filter/compile.ts'
 import type { Comparison, Expression } from '../filter/expression.ts'
 import type { Field, Fields } from '../filter/fields.ts'
@@ -36,10 +35,9 @@ export function compileSelector(source: string, fields: Fields): Selector | { re
     let isStricterThanConsul = false
     const guarded = mapComparisons(expression, false, (comparison, isNegated) => {
       if (comparison.selector.length > 1) names.add(comparison.selector.join('.'))
-      const guard = isNegated ? undefined : presenceGuard(comparison, fields)
-      if (!guard) return comparison
-      isStricterThanConsul = true
-      return { kind: 'and', parts: [guard, comparison] }
+      const stricter = guardedComparison(comparison, isNegated, fields)
+      isStricterThanConsul ||= stricter !== undefined
+      return stricter ?? comparison
     })
     return { test: compile(guarded, fields), names: [...names], isStricterThanConsul }
   } catch (error) {
@@ -49,17 +47,23 @@ export function compileSelector(source: string, fields: Fields): Selector | { re
 }
 
 /**
- * In Consul, a missing claim matches every pattern, so `value.branch matches "^main$"` admits tokens without a branch.
- * Returns the comparison that requires the claim, unless the pattern admits an empty one too.
+ * A token must gain nothing by leaving a claim out instead of empty. In Consul it does: `value.team != ""` and
+ * `value.branch matches "^main$"` both admit it. Undefined if the comparison needs no guard.
  */
-function presenceGuard(
-  { selector, operator, value = '' }: Comparison,
+function guardedComparison(
+  comparison: Comparison,
+  isNegated: boolean,
   fields: Fields,
-): Comparison | undefined {
-  const [holder = '', name] = selector
-  if (operator !== 'Matches' || fields[holder]?.kind !== 'dictionary') return undefined
-  if (compilePattern(value).foundIn('')) return undefined
-  return { kind: 'comparison', selector: [holder], operator: 'In', value: name }
+): Expression | undefined {
+  const [holder = '', name] = comparison.selector
+  const field = fields[holder]
+  if (name === undefined || field?.kind !== 'dictionary') return undefined
+  const test = compile(comparison, fields)
+  const admits = (claims: object): boolean => test({ [holder]: claims }) !== isNegated
+  if (!admits({}) || admits({ [name]: field.each.kind === 'text' ? '' : [] })) return undefined
+  const isPresent: Comparison = { kind: 'comparison', selector: [holder], operator: 'In', value: name }
+  if (isNegated) return { kind: 'or', parts: [{ kind: 'not', part: isPresent }, comparison] }
+  return { kind: 'and', parts: [isPresent, comparison] }
 }
 
 function mapComparisons(

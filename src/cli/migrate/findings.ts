@@ -101,7 +101,7 @@ const troubles: readonly (readonly [Trouble, Importance, string])[] = [
   [
     'stricter selector',
     'different',
-    'These binding rules use "matches", which no longer selects tokens that lack the claim',
+    'These binding rules no longer select tokens that lack a claim, because they refuse an empty one',
   ],
   ['refused service', 'different', 'Agents refuse these services when they register again'],
   [

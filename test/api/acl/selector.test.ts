@@ -51,7 +51,6 @@ test.each([
   ['value is empty', 'none null'],
   ['value is not empty', 'full empty'],
   ['value.team == ""', 'empty'],
-  ['value.team != ""', 'full none null'],
   ['value.team == a', 'full'],
   ['value.team != a', 'empty none null'],
   ['a in value.team', 'full'],
@@ -60,8 +59,6 @@ test.each([
   ['value.team matches "^$"', 'empty none null'],
   ['value.team not matches "a"', 'empty none null'],
   ['value.nope == ""', ''],
-  ['value.nope != a', 'full empty none null'],
-  ['value.team == a or value.nope == b', 'full'],
   ['groups in list', 'full empty'],
   ['list is empty', 'none null'],
   ['x in list.groups', 'full'],
@@ -75,6 +72,9 @@ test.each([
 })
 
 test.each([
+  ['value.team != ""', 'full'],
+  ['not value.team == ""', 'full'],
+  ['value.team not matches "^$"', 'full'],
   ['value.team matches "a"', 'full'],
   ['not not value.team matches "a"', 'full'],
   ['not value.team matches "a"', 'empty'],
@@ -98,10 +98,10 @@ test.each(['value ==', 'not value == a', 'other != a', 'value.team not matches "
   },
 )
 
-test('a claim that the method does not map is logged when the rule is written, and when it is used', () => {
+test('a rule with a claim that the method does not map matches nobody, and is logged when written and used', () => {
   const surroundings = new TestSurroundings()
   const selector = 'value.taem != a and value.team != b and x in list.groups'
   checkRule(aRule(selector), method, surroundings)
-  selectedBy(aRule(selector), surroundings)
+  expect(selectedBy(aRule(selector), surroundings)).toBe('')
   expect(surroundings.warnings).toMatchObject([{ claims: 'value.taem' }, { claims: 'value.taem' }])
 })
