@@ -1,5 +1,5 @@
 export { lanTiming, localTiming, wanTiming } from './core/timing.ts'
-export { openKeyring, type Keyring } from './driver/keyring.ts'
+export { digestOf, openKeyring, type Keyring } from './driver/keyring.ts'
 export { startPool } from './driver/pool.ts'
 export type {
   QueryHandler,

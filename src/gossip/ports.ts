@@ -266,6 +266,8 @@ export interface GossipPool {
    * it is used. So `use` and `remove` change nothing if that would lock out any member.
    */
   manageKeys(task: KeyTask): Promise<KeyReport>
+  /** The keys that this member sends to nobody, in base64, each with the fingerprint that stands for it. */
+  withheldKeys(): ReadonlyMap<string, string>
   /** Our network coordinate. See `roundTripMs`. */
   coordinate(): Coordinate
   /** The last coordinate received from that member, if any. */

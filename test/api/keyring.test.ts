@@ -18,12 +18,17 @@ const done: KeyReport = {
 }
 
 /** A server whose pools say this, and what they were asked to do. */
-function world(reports: { readonly lan?: Partial<KeyReport>; readonly wan?: Partial<KeyReport> } = {}) {
+function world(
+  reports: { readonly lan?: Partial<KeyReport>; readonly wan?: Partial<KeyReport> } = {},
+  withheld = new Map<string, string>(),
+) {
   const { api, registry } = registryWorld()
   const tasks: KeyTask[] = []
   const pool = (wan: boolean, report: Partial<KeyReport> = {}): KeyedPool => ({
     wan,
     datacenter: 'dc1',
+    // One pool may have removed the old key already.
+    withheldKeys: () => (wan ? new Map() : withheld),
     async manageKeys(task) {
       tasks.push(task)
       return { ...done, ...report }
@@ -123,4 +128,73 @@ test('works without a leader', () => {
   for (const method of ['GET', 'POST', 'PUT', 'DELETE']) {
     expect(isForLeader(apiRequest(method, path))).toBe(false)
   }
+})
+
+describe('while a key from the configuration replaces others', () => {
+  const fingerprint = 'fingerprint:0a1b2c3d'
+  const withheld = new Map([[key, fingerprint]])
+  const other = Buffer.alloc(32, 2).toString('base64')
+
+  /** With another datacenter, which has only the new key. */
+  function replacing(reports: Parameters<typeof world>[0] = {}) {
+    const near = world(reports, withheld)
+    const far = world()
+    const sent: string[] = []
+    near.registry.others.set('dc2', (request) => {
+      sent.push(request.body.toString())
+      return far.api({ ...request, headers: { ...request.headers, [routedHeader]: '1' } })
+    })
+    return { ...near, sent }
+  }
+
+  test('lists show its fingerprint, also where members or other datacenters answer with the key', async () => {
+    const keys = new Map([
+      [key, 1],
+      [fingerprint, 2],
+    ])
+    const { json, text } = await ask(replacing({ lan: { keys } }).api, `GET ${path}`)
+    const shown = { Keys: { [fingerprint]: 3 }, PrimaryKeys: { [fingerprint]: 3 } }
+    expect(json).toMatchObject([shown, shown, shown])
+    expect(text).not.toContain(key)
+  })
+
+  test.each([
+    ['POST', ['list']],
+    ['PUT', ['list', 'use']],
+    ['DELETE', ['remove']],
+  ])('%s with that key works without sending it', async (method, kinds) => {
+    const { api, tasks, sent } = replacing()
+    const { status, text } = await ask(api, `${method} ${path}`, { body: { Key: key } })
+    expect(status).toBe(200)
+    expect([...new Set(tasks.map(({ kind }) => kind))]).toEqual(kinds)
+    expect(JSON.stringify([tasks, sent]) + text).not.toContain(key)
+  })
+
+  test.each(['POST', 'PUT'])('%s with that key changes nothing while a member lacks it', async (method) => {
+    const { api, tasks } = replacing({ lan: { keys: new Map([[fingerprint, 2]]) } })
+    const { status, text } = await ask(api, `${method} ${path}`, { body: { Key: key } })
+    expect([status, text]).toEqual([
+      500,
+      expect.stringMatching(/1\/3 nodes lack this key.*-use=fingerprint:0a1b2c3d/),
+    ])
+    expect(tasks.map(({ kind }) => kind)).toEqual(['list', 'list'])
+  })
+
+  test.each(['POST', 'PUT'])(
+    '%s with another key is refused, because it may come from the thief',
+    async (method) => {
+      const { api, tasks, sent } = replacing()
+      const { status, text } = await ask(api, `${method} ${path}`, { body: { Key: other } })
+      expect([status, text]).toEqual([500, expect.stringContaining('remove them with keyring -remove')])
+      expect([tasks, sent]).toEqual([[], []])
+    },
+  )
+
+  test('its fingerprint is used without the members that lack it, unless all do', async () => {
+    const remarks = new Map([['thief', 'Requested key is not in the keyring']])
+    const use = (failed: number) =>
+      ask(replacing({ lan: { failed, remarks } }).api, `PUT ${path}`, { body: { Key: fingerprint } })
+    expect((await use(1)).json).toMatchObject([{}, { Messages: Object.fromEntries(remarks) }, {}])
+    expect((await use(3)).status).toBe(500)
+  })
 })

@@ -12,6 +12,7 @@ const agent = new RecordedAgent({
   'GET /v1/operator/keyring?local-only=true': [200, pools.slice(1)],
   'POST /v1/operator/keyring': [200, pools],
   'PUT /v1/operator/keyring?relay-factor=2': [200, ''],
+  'PUT /v1/operator/keyring': [200, [{ ...pools[1], Messages: { thief: 'no answer' } }]],
   'DELETE /v1/operator/keyring': [500, '1 error occurred:\n\t* WAN error: 1/1 nodes reported failure\n\n'],
 })
 beforeAll(() => agent.start())
@@ -68,3 +69,10 @@ test.each(['keyring', 'keyring -list -use=newKey', 'keyring -install=a -remove=b
     expect(agent.asked).toEqual([])
   },
 )
+
+test('a change that went on without some agents names them', async () => {
+  expect(await run('keyring -use=fingerprint:0a1b2c3d')).toMatchObject({
+    code: 0,
+    stderr: 'dc1 (LAN): 2/3 nodes\n  thief: no answer\n',
+  })
+})

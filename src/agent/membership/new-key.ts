@@ -2,27 +2,19 @@
  * Replaces the gossip key through the configuration. `keyring -install` sends the new key through gossip, where a thief
  * who has the old key can read it.
  */
-import { createHmac } from 'node:crypto'
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Secret } from '../../base/secret.ts'
-import type { GossipPool, Keyring } from '../../gossip/index.ts'
+import { digestOf, type GossipPool, type Keyring } from '../../gossip/index.ts'
 import type { Keyrings } from '../link/credentials.ts'
 import type { Pools } from './pools.ts'
 
-/**
- * A tag that only Proconsul has. It identifies the configured key: long enough to compare keys, too short to find one.
- */
+/** A tag that only Proconsul has. It identifies the configured key. */
 export const keyTag = 'key'
 
-export function keyTagOf(key: Secret | undefined): Record<string, string> {
-  if (!key) return {}
-  const digest = createHmac('sha256', Buffer.from(key.reveal(), 'base64'))
-    .update('proconsul key tag')
-    .digest('hex')
-  return { [keyTag]: digest.slice(0, 8) }
-}
+export const keyTagOf = (key: Secret | undefined): Record<string, string> =>
+  key ? { [keyTag]: digestOf(key.reveal()) } : {}
 
 /** The tag of an agent that starts. Its keyring on disk takes precedence over `key`, and may lack it. */
 export function firstKeyTag(key: Secret | undefined, ring: Keyring | undefined): Record<string, string> {
@@ -47,22 +39,39 @@ export class ConfiguredKey {
   #key: string | undefined
   #stops: (() => void)[] = []
 
+  /** Continues a wait that a restart has interrupted. */
   constructor(key: Secret | undefined, parts: OwnerParts) {
     this.#parts = parts
     this.#key = key?.reveal()
+    for (const each of this.#encryptedPools()) {
+      if (key && each.ring.withheld().has(key.reveal()))
+        this.#stops.push(useWhenKnown(key, each, { isStarting: true }))
+    }
   }
 
-  /** Rejects with `api.failed`. */
+  /** Accepts messages with the new key immediately. Rejects with `api.failed`. */
   async change(key: Secret | undefined): Promise<void> {
     if (!key || key.reveal() === this.#key) return
-    const { pools, keyrings, clock, log } = this.#parts
+    const { keyrings, log } = this.#parts
     if (!keyrings.lan) return log.warn('encrypt takes effect after a restart: this agent has no keyring yet')
     this.stop()
-    for (const name of ['lan', 'wan'] as const) {
-      const [pool, ring] = [pools[name], keyrings[name]]
-      if (pool && ring) this.#stops.push(await introduceKey(key, { pool, ring, clock, log }))
+    for (const each of this.#encryptedPools()) {
+      const { pool, ring } = each
+      const refusal = await ring.configure(Buffer.from(key.reveal(), 'base64'))
+      if (refusal !== undefined)
+        throw failure('api.failed', { reason: `encrypt was not changed: ${refusal}` })
+      pool.setTags({ ...pool.self().tags, ...keyTagOf(key) })
+      this.#stops.push(useWhenKnown(key, each, { isStarting: false }))
     }
     this.#key = key.reveal()
+  }
+
+  #encryptedPools(): Parts[] {
+    const { pools, keyrings, clock, log } = this.#parts
+    return (['lan', 'wan'] as const).flatMap((name) => {
+      const [pool, ring] = [pools[name], keyrings[name]]
+      return pool && ring ? [{ pool, ring, clock, log }] : []
+    })
   }
 
   stop(): void {
@@ -78,41 +87,53 @@ interface Parts {
 }
 
 /**
- * Accepts messages with the new key immediately. Encrypts with it as soon as all members have it, because those without
- * it would consider this agent failed. The returned function cancels the wait. Rejects with `api.failed`.
+ * Encrypts with the key as soon as all members have it, because those without it would consider this agent failed. The
+ * returned function cancels the wait.
  */
-async function introduceKey(key: Secret, { pool, ring, clock, log }: Parts): Promise<() => void> {
+function useWhenKnown(
+  key: Secret,
+  { pool, ring, clock, log }: Parts,
+  { isStarting }: { readonly isStarting: boolean },
+): () => void {
   const raw = Buffer.from(key.reveal(), 'base64')
-  const refusal = await ring.install(raw)
-  if (refusal !== undefined) throw failure('api.failed', { reason: `encrypt was not changed: ${refusal}` })
-  const tag = keyTagOf(key)
-  pool.setTags({ ...pool.self().tags, ...tag })
+  const isInUse = (): boolean => ring.primary.export().equals(raw)
   // `keyring -use` was here first, and has told all members.
-  if (ring.primary.export().equals(raw)) return () => {}
-  const behind = (): string[] =>
-    pool
-      .members()
-      .filter(({ status, tags }) => status === 'alive' && tags[keyTag] !== tag[keyTag])
-      .map(({ name }) => name)
-  log.info('the new gossip key is installed, and used as soon as all members have it', { missing: behind() })
-  const use = (): void => {
-    stop()
-    void ring.use(raw).then((fault) => {
-      if (fault === undefined) log.info('the new gossip key is in use')
-      else log.error('the new gossip key cannot be used', { reason: fault })
-    })
+  if (isInUse()) return () => {}
+  const digest = digestOf(key.reveal())
+  const alive = () => pool.members().filter(({ status }) => status === 'alive')
+  const behind = (): string[] => alive().flatMap(({ name, tags }) => (tags[keyTag] === digest ? [] : [name]))
+  const fingerprint = ring.withheld().get(key.reveal())
+  log.info('the new gossip key is installed, and used as soon as all members have it', {
+    missing: behind(),
+    ...(fingerprint !== undefined && { fingerprint }),
+  })
+  const use = async (): Promise<void> => {
+    stopWaiting()
+    const reason = await ring.use(raw)
+    if (reason !== undefined) log.error('the new gossip key cannot be used', { reason })
   }
   const look = (): void => {
-    if (behind().length === 0) use()
+    // An agent that starts knows no other member yet.
+    if (behind().length === 0 && (!isStarting || alive().length > 1)) void use()
   }
-  const forget = pool.onEvent(look)
+  const forgetPool = pool.onEvent(look)
   const cancelTimer = clock.after(waitMsMax, () => {
     log.warn('these members did not get the new gossip key in time, and lose contact', { members: behind() })
-    use()
+    void use()
   })
-  const stop = (): void => {
-    forget()
+  // The operator can end the wait with `keyring -use`.
+  const forgetRing = ring.onChange(() => {
+    if (!isInUse()) return
+    stop()
+    log.info('the new gossip key is in use')
+  })
+  const stopWaiting = (): void => {
+    forgetPool()
     cancelTimer()
+  }
+  const stop = (): void => {
+    stopWaiting()
+    forgetRing()
   }
   look()
   return stop

@@ -3,7 +3,7 @@ import type { KeyedPool } from '../../ports/registry.ts'
 import { withoutCaller, type ApiReply } from '../../ports/request.ts'
 import { routedHeader } from '../../ports/route.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
-import { keyFault, type KeyReport, type KeyTask } from '../../base/rules/gossip-key.ts'
+import { isFingerprint, keyFault, type KeyReport, type KeyTask } from '../../base/rules/gossip-key.ts'
 import type { Call } from '../call.ts'
 import { decodeBody, object, text } from '../../consul-json/decode.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
@@ -34,13 +34,18 @@ export function keyring(kind: KeyTask['kind']): (context: RegistryContext, call:
     const task = { kind, key, relayFactor: relayFactorOf(query) }
     const localOnly = localOnlyOf(query, kind)
     const isRouted = request.headers[routedHeader] !== undefined
-    const pools = context.registry.keyedPools().filter(({ wan }) => !wan || !(localOnly || isRouted))
+    const all = context.registry.keyedPools()
+    const withheld = new Map(all.flatMap((pool) => [...pool.withheldKeys()]))
+    const pools = all.filter(({ wan }) => !wan || !(localOnly || isRouted))
     const others = localOnly || isRouted ? [] : context.registry.datacenters().slice(1)
-    const found = await Promise.all([
-      ...pools.map(async (pool) => [await askPool(pool, task)]),
-      ...others.map((datacenter) => askDatacenter(context, datacenter, { task, request })),
-    ])
-    const rows = found.flat()
+    const askAll: AskAll = async (task) => {
+      const found = await Promise.all([
+        ...pools.map(async (pool) => [await askPool(pool, task)]),
+        ...others.map((datacenter) => askDatacenter(context, datacenter, { task, request })),
+      ])
+      return found.flat().map((row) => concealed(row, withheld))
+    }
+    const rows = await (withheld.size > 0 ? whileReplacing(task, withheld, askAll) : askAll(task))
     const troubles = rows.flatMap(troublesOf)
     // For a request from another server, that server evaluates the errors.
     if (isRouted || troubles.length === 0) return jsonReply(rows)
@@ -48,12 +53,61 @@ export function keyring(kind: KeyTask['kind']): (context: RegistryContext, call:
   }
 }
 
+type AskAll = (task: KeyTask) => Promise<PoolJson[]>
+/** Keys and their fingerprints. */
+type Withheld = ReadonlyMap<string, string>
+
+/**
+ * While a key from the configuration replaces others, a thief may be the caller, a member, or a server of another
+ * datacenter. So only the fingerprint of that key is sent, and no other key is installed or used.
+ */
+async function whileReplacing(task: KeyTask, withheld: Withheld, askAll: AskAll): Promise<PoolJson[]> {
+  const { kind, key } = task
+  const fingerprint = withheld.get(key)
+  if (kind === 'list' || kind === 'remove' || isFingerprint(key))
+    return askAll({ ...task, key: fingerprint ?? key })
+  if (fingerprint === undefined) {
+    const reason =
+      `the key in encrypt (${[...withheld.values()].join(', ')}) is replacing the others; ` +
+      'remove them with keyring -remove before you install or use another key'
+    throw failure('api.failed', { reason })
+  }
+  const rows = (await askAll({ ...task, kind: 'list', key: '' })).map((row) => requireKey(row, fingerprint))
+  const isDone = kind === 'install' || rows.some((row) => row.Error !== undefined)
+  return isDone ? rows : askAll({ ...task, key: fingerprint })
+}
+
+function requireKey(row: PoolJson, fingerprint: string): PoolJson {
+  const missing = row.NumNodes - (row.Keys[fingerprint] ?? 0)
+  if (row.Error !== undefined || missing === 0) return row
+  const reason =
+    `${missing}/${row.NumNodes} nodes lack this key, and gossip does not send a key that came from encrypt; ` +
+    `set encrypt there and reload, or go on without them with keyring -use=${fingerprint}`
+  return { ...row, Error: reason }
+}
+
+/** Members that never had an older key answer with the key itself. */
+function concealed(row: PoolJson, withheld: Withheld): PoolJson {
+  const conceal = (counts: PoolJson['Keys']): PoolJson['Keys'] => {
+    const shown = new Map<string, number>()
+    for (const [key, count] of Object.entries(counts)) {
+      const name = withheld.get(key) ?? key
+      shown.set(name, (shown.get(name) ?? 0) + count)
+    }
+    return Object.fromEntries(shown)
+  }
+  return { ...row, Keys: conceal(row.Keys), PrimaryKeys: conceal(row.PrimaryKeys) }
+}
+
 async function askPool(pool: KeyedPool, task: KeyTask): Promise<PoolJson> {
-  const fault = task.kind === 'list' ? undefined : keyFault(task.key)
+  const namesWithheld = task.kind !== 'install' && isFingerprint(task.key)
+  const fault = task.kind === 'list' || namesWithheld ? undefined : keyFault(task.key)
   const about = { WAN: pool.wan, Datacenter: pool.datacenter, Segment: '' }
   if (fault !== undefined) return { ...about, Keys: {}, PrimaryKeys: {}, NumNodes: 0, Error: fault }
   const report = await pool.manageKeys(task)
-  const trouble = troubleOf(report)
+  // Its purpose is to go on without the members that lack the key.
+  const endsWait = task.kind === 'use' && namesWithheld && report.answered > report.failed
+  const trouble = endsWait ? undefined : troubleOf(report)
   return {
     ...about,
     ...(report.remarks.size > 0 && { Messages: Object.fromEntries(report.remarks) }),
@@ -79,6 +133,7 @@ async function askDatacenter(
     ...withoutCaller(request),
     method: methods[task.kind],
     query,
+    body: Buffer.from(task.kind === 'list' ? '' : JSON.stringify({ Key: task.key })),
   })
   if (status === 200) return JSON.parse(body.toString()) as PoolJson[]
   const about = { WAN: false, Datacenter: datacenter, Segment: '', Keys: {}, PrimaryKeys: {}, NumNodes: 0 }

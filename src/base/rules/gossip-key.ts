@@ -13,13 +13,18 @@ export function keyFault(text: string): string | undefined {
   return [16, 24, 32].includes(bytes.length) ? undefined : 'key size must be 16, 24 or 32 bytes'
 }
 
+/** Stands for a withheld key in lists and requests. Its length is not that of any key. */
+export const fingerprintPrefix = 'fingerprint:'
+
+export const isFingerprint = (text: string): boolean => /^fingerprint:[0-9a-f]{8}$/.test(text)
+
 /**
  * An operation for all members. `use` makes an installed key the
  * primary one, which encrypts outgoing messages.
  */
 export interface KeyTask {
   readonly kind: 'list' | 'install' | 'use' | 'remove'
-  /** In base64; empty for `list`. */
+  /** In base64, or the fingerprint of a withheld key; empty for `list`. */
   readonly key: string
   /** How many other members each answer is relayed through, in addition to the direct one. */
   readonly relayFactor: number

@@ -6,6 +6,8 @@ const path = '/v1/operator/keyring'
 interface Pool {
   readonly WAN: boolean
   readonly Datacenter: string
+  /** What single members said, by name. */
+  readonly Messages?: Readonly<Record<string, string>>
   readonly Keys: Readonly<Record<string, number>>
   readonly PrimaryKeys: Readonly<Record<string, number>>
   readonly NumNodes: number
@@ -25,6 +27,7 @@ export const keyring = agentCommand({
     ['Replace the key, step 1: install the new one', '-install=KEY'],
     ['Step 2: encrypt with the new key', '-use=KEY'],
     ['Step 3: remove the old key', '-remove=OLD_KEY'],
+    ['Use the key from a reload now, without the agents that lack it', '-use=fingerprint:1a2b3c4d'],
   ],
   flags: {
     list: { kind: 'boolean', help: 'List all keys, and how many agents have each' },
@@ -37,7 +40,7 @@ export const keyring = agentCommand({
     use: {
       kind: 'text',
       value: 'KEY',
-      help: 'Encrypt with this key on all agents; it must be installed on all',
+      help: 'Encrypt with this key on all agents; it must be installed on all, unless you give its fingerprint',
     },
     remove: { kind: 'text', value: 'KEY', help: 'Remove this key from all agents; none may encrypt with it' },
     'relay-factor': {
@@ -66,7 +69,11 @@ export const keyring = agentCommand({
     const { body } = await api.send(method, path, { query, body: JSON.stringify({ Key: flags[change] }) })
     // Consul's agents report success only.
     const pools = body.length === 0 ? [] : api.read<Pool[]>(body)
-    for (const pool of pools) world.complain(`${nameOf(pool)}: ${pool.NumNodes}/${pool.NumNodes} nodes`)
+    for (const pool of pools) {
+      const missed = Object.entries(pool.Messages ?? {})
+      world.complain(`${nameOf(pool)}: ${pool.NumNodes - missed.length}/${pool.NumNodes} nodes`)
+      for (const [node, message] of missed) world.complain(`  ${node}: ${message}`)
+    }
   },
 })
 

@@ -12,11 +12,11 @@ import { readCandidate } from './admission.ts'
 import { Warnings } from './warnings.ts'
 import { noEffects, type Context, type Effects } from './context.ts'
 import { packetBytesMax } from './packet-sender.ts'
-import { Serf } from './serf.ts'
+import { Serf, type SerfParts } from './serf.ts'
 import { Timers } from './timers.ts'
 import { lanTiming } from './timing.ts'
 
-export interface PoolCoreParts {
+export interface PoolCoreParts extends Pick<SerfParts, 'drops'> {
   readonly settings: Pick<PoolSettings, 'name' | 'tags' | 'refuse' | 'refuseUnion' | 'timing' | 'nameLost'>
   /** The address announced to others. Must be an IP address, not a name or a wildcard. */
   readonly address: Address
@@ -49,7 +49,7 @@ export class PoolCore {
       packetBytesMax: packetBytesMax - overheadBytes,
       effects: noEffects(),
     }
-    this.serf = new Serf({ context: this.#context, settings, address })
+    this.serf = new Serf({ context: this.#context, settings, address, drops: parts.drops })
   }
 
   /**

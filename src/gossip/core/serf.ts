@@ -33,6 +33,8 @@ export interface SerfParts {
   readonly context: Context
   readonly settings: Pick<PoolSettings, 'name' | 'tags' | 'refuse' | 'refuseUnion' | 'nameLost'>
   readonly address: Address
+  /** Selects messages of other members that are neither applied nor passed on. */
+  readonly drops?: ((message: SerfMessage) => boolean) | undefined
 }
 
 /** The newest Lamport times seen, to continue from after a restart. */
@@ -48,13 +50,15 @@ export class Serf implements SwimListener {
   readonly queries: Queries
   readonly coordinates: Coordinates
   readonly #context: Context
+  readonly #drops: SerfParts['drops']
   readonly #members: Members
   readonly #nameConflict: NameConflict
   readonly #queues: Readonly<Record<'intent' | 'query' | 'event', BroadcastQueue>>
   /** True until we have joined a pool. Until then, old events cannot be distinguished from new ones. */
   #fresh = true
 
-  constructor({ context, settings, address }: SerfParts) {
+  constructor({ context, settings, address, drops }: SerfParts) {
+    this.#drops = drops
     this.#context = context
     const queue = (): BroadcastQueue =>
       new BroadcastQueue({
@@ -269,6 +273,7 @@ export class Serf implements SwimListener {
 
   userMessage(payload: Buffer): void {
     const message = decodeSerf(payload)
+    if (message && this.#drops?.(message)) return
     if (message?.kind === 'response') return this.queries.receiveResponse(message.body)
     if (message?.kind === 'relay') return this.queries.relay(message.body)
     // A message that does not fit into a packet came over TCP and cannot be passed on.

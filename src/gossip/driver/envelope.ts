@@ -68,6 +68,12 @@ export class Envelope {
     return this.#plaintextAllowed ? body : 'a packet that is not encrypted with any of our keys'
   }
 
+  /** Whether a packet that `openPacket` accepted was encrypted with our primary key. */
+  hasPrimaryKey(packet: Buffer): boolean {
+    const body = packet.subarray(this.#labelHeader.length)
+    return this.#ring !== undefined && unseal(body, [this.#ring.primary], this.#label) !== undefined
+  }
+
   wrapRequest(frame: Buffer): Buffer {
     return Buffer.concat([this.#labelHeader, this.wrapAnswer(frame)])
   }

@@ -1,5 +1,5 @@
 /** serf's four queries about keyrings: sending and answering them. */
-import type { KeyReport, KeyTask } from '../../base/rules/gossip-key.ts'
+import { isFingerprint, type KeyReport, type KeyTask } from '../../base/rules/gossip-key.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { GossipPool } from '../ports.ts'
 import {
@@ -9,6 +9,7 @@ import {
   encodeKeyRequest,
   type KeyAnswer,
 } from '../wire/key-messages.ts'
+import type { SerfMessage } from '../wire/serf-messages.ts'
 import type { Keyring } from './keyring.ts'
 
 const queryNames = {
@@ -45,6 +46,20 @@ export function answerKeyQueries(pool: Pick<GossipPool, 'onQuery'>, { ring, log 
   }
 }
 
+/**
+ * Whether a message must be dropped while a key is withheld. Members that have only the new key trust whatever we pass
+ * on, and answer with that key. So we pass on nothing about keys between them and holders of an older key.
+ */
+export function endangersKey(
+  message: SerfMessage,
+  ring: Keyring | undefined,
+  cameWithPrimary: () => boolean,
+): boolean {
+  if (message.kind === 'relay') return ring !== undefined && ring.withheld().size > 0
+  if (message.kind !== 'query' || !ring?.isPrimaryWithheld) return false
+  return Object.values<string>(queryNames).includes(message.body.name) && !cameWithPrimary()
+}
+
 const noKeys = { keys: [], primaryKey: '' } as const
 
 /** Returns why the change was refused, or undefined. */
@@ -63,7 +78,8 @@ function listKeys(ring: Keyring | undefined, bytesMax: number): Buffer {
     const message = 'Keyring is empty (encryption not enabled)'
     return encodeKeyAnswer({ ...noKeys, result: false, message })
   }
-  const all = ring.texts()
+  const withheld = ring.withheld()
+  const all = ring.texts().map((key) => withheld.get(key) ?? key)
   for (let shown = all.length; ; shown--) {
     const message =
       shown === all.length ? '' : `truncated key list response, showing first ${shown} of ${all.length} keys`
@@ -78,14 +94,15 @@ type QueryPool = Pick<GossipPool, 'members' | 'query'>
 /**
  * Applies a change to all members. A member that lacks the key used by others is cut off.
  * So a key is used only once all members have it, and removed only if none uses it.
- * Otherwise, no member is asked to change anything.
+ * Otherwise, no member is asked to change anything. The exceptions lock out a thief: a fingerprint is used
+ * although members lack its key, and once that is in use, members that cannot read it do not prevent a removal.
  */
-export async function manageKeys(pool: QueryPool, task: KeyTask): Promise<KeyReport> {
-  if (task.kind === 'use' || task.kind === 'remove') {
+export async function manageKeys(pool: QueryPool, task: KeyTask, own?: Keyring): Promise<KeyReport> {
+  if (task.kind === 'remove' || (task.kind === 'use' && !isFingerprint(task.key))) {
     const rings = await askAll(pool, { ...task, kind: 'list', key: '' })
     const remarks = new Map<string, string>()
     for (const [name, ring] of rings) {
-      const refusal = refusalReason(task, ring)
+      const refusal = !ring && own?.isPrimaryWithheld ? undefined : refusalReason(task, ring)
       if (refusal !== undefined) remarks.set(name, `${refusal}; no member was changed`)
     }
     if (remarks.size > 0) return { ...report(rings), failed: remarks.size, remarks }
@@ -111,7 +128,7 @@ async function askAll(pool: QueryPool, { kind, key, relayFactor }: KeyTask): Pro
   const answers = new Map<string, KeyAnswer | undefined>(present.map(({ name }) => [name, undefined]))
   const query = {
     name: queryNames[kind],
-    payload: encodeKeyRequest(Buffer.from(key, 'base64')),
+    payload: encodeKeyRequest(Buffer.from(key, isFingerprint(key) ? 'latin1' : 'base64')),
     relayFactor,
   }
   const listener = {

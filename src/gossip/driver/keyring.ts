@@ -1,20 +1,44 @@
-/** The keys of a pool. Messages are encrypted with the first one, and decrypted with any. */
-import { createSecretKey, type KeyObject } from 'node:crypto'
-import { mkdir, readFile } from 'node:fs/promises'
+/**
+ * The keys of a pool. Messages are encrypted with the first one, and decrypted with any. A key that replaces others through
+ * the configuration is withheld until they are removed: whoever stole one of them must not learn it.
+ */
+import { createHmac, createSecretKey, type KeyObject } from 'node:crypto'
+import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { replaceFile, syncFolder } from '../../base/files/replace-file.ts'
 import { fileWrites } from '../../base/files/write-queue.ts'
 import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
-import { keyFault } from '../../base/rules/gossip-key.ts'
+import { fingerprintPrefix, keyFault } from '../../base/rules/gossip-key.ts'
 import type { Logger } from '../../base/logger.ts'
 import { decodeText, parseJson } from '../../base/text.ts'
 import type { PoolEncryption } from '../ports.ts'
 
 const textOf = (key: KeyObject): string => key.export().toString('base64')
 
+/** Long enough to compare keys, too short to find one. */
+export const digestOf = (key: string): string =>
+  createHmac('sha256', Buffer.from(key, 'base64')).update('proconsul key tag').digest('hex').slice(0, 8)
+
+const fingerprintOf = (key: KeyObject): string => `${fingerprintPrefix}${digestOf(textOf(key))}`
+
+/** Holds the fingerprints of withheld keys. The keyring itself keeps the format of Consul and of older releases. */
+const withheldFile = (keyringFile: string): string => `${keyringFile}.withheld`
+
+interface Origin {
+  /** The file already contains the keys. */
+  readonly isKept?: boolean
+  /** Fingerprints. */
+  readonly withheld?: readonly string[]
+  /** The key in the configuration, in base64. */
+  readonly configured?: string | undefined
+}
+
 export class Keyring {
   #keys: readonly KeyObject[]
+  #withheld: readonly KeyObject[]
+  #hasWithheldFile: boolean
+  #configured: string | undefined
   readonly #file: string | undefined
   readonly #listeners = new Listeners()
   #isProven = false
@@ -23,12 +47,13 @@ export class Keyring {
   #lastChange: Promise<unknown> = Promise.resolve()
   #keeping: Promise<void> | undefined
 
-  /**
-   * Takes at least one key in base64, the primary one first. `isKept`
-   * means that the file already contains them.
-   */
-  constructor(keys: readonly string[], file: string | undefined, isKept = false) {
+  /** Takes at least one key in base64, the primary one first. */
+  constructor(keys: readonly string[], file: string | undefined, origin: Origin = {}) {
+    const { isKept = false, withheld = [] } = origin
     this.#keys = keys.map((key) => createSecretKey(key, 'base64'))
+    this.#withheld = keys.length > 1 ? this.#keys.filter((key) => withheld.includes(fingerprintOf(key))) : []
+    this.#hasWithheldFile = withheld.length > 0
+    this.#configured = origin.configured
     this.#file = file
     this.#isKept = isKept
   }
@@ -51,6 +76,16 @@ export class Keyring {
     return this.#keys.map(textOf)
   }
 
+  /** The keys that must not be sent to anybody, in base64, each with its fingerprint. */
+  withheld(): Map<string, string> {
+    return new Map(this.#withheld.map((key) => [textOf(key), fingerprintOf(key)]))
+  }
+
+  /** Whether a withheld key is in use, while holders of older ones can still send messages. */
+  get isPrimaryWithheld(): boolean {
+    return this.#withheld.includes(this.primary)
+  }
+
   /** Call this when one of the keys has decrypted a message. */
   prove(): void {
     this.#isProven = true
@@ -62,7 +97,7 @@ export class Keyring {
    */
   async keep(): Promise<void> {
     if (!this.#isProven || this.#isKept || this.#keeping) return
-    this.#keeping = this.#inTurn(() => this.#save(this.#keys))
+    this.#keeping = this.#inTurn(() => this.#save(this.#keys, this.#withheld))
     await this.#keeping.finally(() => (this.#keeping = undefined))
   }
 
@@ -75,40 +110,61 @@ export class Keyring {
 
   /** Also accepts messages encrypted with this key from now on. */
   install(raw: Buffer): Promise<string | undefined> {
-    return this.#change(() => {
-      const fault = keyFault(raw.toString('base64'))
-      return fault ?? (this.#find(raw) ? undefined : [...this.#keys, createSecretKey(raw)])
-    })
+    return this.#change(() => this.#with(raw))
   }
 
-  /** Encrypts our messages with this key from now on. */
+  /** Installs the key of a changed configuration, and withholds it unless it is installed already. */
+  async configure(raw: Buffer): Promise<string | undefined> {
+    const refusal = await this.#change(() => this.#with(raw), { withholdsLast: true })
+    if (refusal === undefined) this.#configured = raw.toString('base64')
+    return refusal
+  }
+
+  /** Encrypts our messages with this key from now on. Also takes a fingerprint. */
   use(raw: Buffer): Promise<string | undefined> {
     return this.#change(() => {
-      const key = this.#find(raw)
+      const key = this.#find(raw) ?? this.#findWithheld(raw)
       return key
         ? [key, ...this.#keys.filter((other) => other !== key)]
         : 'Requested key is not in the keyring'
     })
   }
 
+  /** Also takes a fingerprint. */
   remove(raw: Buffer): Promise<string | undefined> {
     return this.#change(() => {
-      const key = this.#find(raw)
+      const withheld = this.#findWithheld(raw)
+      const key = this.#find(raw) ?? withheld
       if (key === this.primary) return 'Removing the primary key is not allowed'
+      // Every member knows the fingerprint, so a thief could stop the replacement.
+      if (withheld && textOf(withheld) === this.#configured)
+        return 'Removing the key in encrypt is not allowed'
       return key && this.#keys.filter((other) => other !== key)
     })
+  }
+
+  #with(raw: Buffer): readonly KeyObject[] | string | undefined {
+    const fault = keyFault(raw.toString('base64'))
+    return fault ?? (this.#find(raw) ? undefined : [...this.#keys, createSecretKey(raw)])
   }
 
   /**
    * A change takes effect only when it is saved. Otherwise the pool could not decrypt our messages after a restart.
    * `decide` returns the new keys, a refusal, or undefined if nothing changes.
    */
-  #change(decide: () => readonly KeyObject[] | string | undefined): Promise<string | undefined> {
+  #change(
+    decide: () => readonly KeyObject[] | string | undefined,
+    { withholdsLast = false } = {},
+  ): Promise<string | undefined> {
     const change = async (): Promise<string | undefined> => {
       const keys = decide()
       if (typeof keys !== 'object') return keys
-      await this.#save(keys)
+      const isWithheld = (key: KeyObject): boolean =>
+        this.#withheld.includes(key) || (withholdsLast && key === keys.at(-1))
+      const withheld = keys.length > 1 ? keys.filter(isWithheld) : []
+      await this.#save(keys, withheld)
       this.#keys = keys
+      this.#withheld = withheld
       this.#listeners.notify()
       return undefined
     }
@@ -124,17 +180,32 @@ export class Keyring {
     return this.#file === undefined ? enqueue() : fileWrites.unlessStalled(enqueue)
   }
 
-  async #save(keys: readonly KeyObject[]): Promise<void> {
+  async #save(keys: readonly KeyObject[], withheld: readonly KeyObject[]): Promise<void> {
     const file = this.#file
     if (file === undefined) return
     const folder = dirname(file)
     await fileWrites.run(file, async () => {
       await mkdir(folder, { recursive: true })
+      // After a crash at any point, the fingerprints cover every withheld key on disk.
+      if (withheld.length > 0) {
+        const fingerprints = new Set([...this.#withheld, ...withheld].map(fingerprintOf))
+        this.#hasWithheldFile = true
+        await replaceFile(withheldFile(file), [...fingerprints].join('\n'))
+        await syncFolder(folder)
+      }
       await replaceFile(file, JSON.stringify(keys.map(textOf), undefined, 2))
       // The new name is durable once the folder is synced. The same applies to a new folder.
       for (const each of [folder, dirname(folder)]) await syncFolder(each)
+      if (withheld.length === 0 && this.#hasWithheldFile) {
+        await rm(withheldFile(file), { force: true })
+        this.#hasWithheldFile = false
+      }
     })
     this.#isKept = true
+  }
+
+  #findWithheld(fingerprint: Buffer): KeyObject | undefined {
+    return this.#withheld.find((key) => fingerprintOf(key) === fingerprint.toString('latin1'))
   }
 
   #find(raw: Buffer): KeyObject | undefined {
@@ -149,16 +220,27 @@ export async function openKeyring(
 ): Promise<Keyring | undefined> {
   const given = key?.reveal()
   const kept = file === undefined ? undefined : await readTexts(file)
-  if (kept) {
+  if (file !== undefined && kept) {
     if (given !== undefined && !kept.includes(given)) {
       const remedy = 'to start again with the configured key, stop this agent and delete the file'
       log.warn(`the configured key is not in the keyring on disk, which takes precedence; ${remedy}`, {
         file,
       })
     }
-    return new Keyring(kept, file, true)
+    return new Keyring(kept, file, { isKept: true, withheld: await readWithheld(file), configured: given })
   }
   return given === undefined ? undefined : new Keyring([given], file)
+}
+
+async function readWithheld(keyringFile: string): Promise<string[]> {
+  const file = withheldFile(keyringFile)
+  try {
+    return (await readFile(file, 'utf8')).split('\n')
+  } catch (error) {
+    const { code, message: reason } = error as NodeJS.ErrnoException
+    if (code === 'ENOENT') return []
+    throw failure('gossip.bad-keyring', { file, reason })
+  }
 }
 
 /**

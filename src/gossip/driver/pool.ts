@@ -27,7 +27,7 @@ import { encodeTags, type Tags } from '../wire/serf-messages.ts'
 import { encodeSwim } from '../wire/swim-messages.ts'
 import { addressFilter } from './address-filter.ts'
 import { Envelope } from './envelope.ts'
-import { answerKeyQueries, manageKeys } from './key-queries.ts'
+import { answerKeyQueries, endangersKey, manageKeys } from './key-queries.ts'
 import { openKeyring, type Keyring } from './keyring.ts'
 import { KnownMembers } from './known-members.ts'
 import { NameCheck } from './name-check.ts'
@@ -87,6 +87,8 @@ class Pool implements GossipPool {
   readonly #eventListeners = new Set<(event: ReceivedEvent) => void>()
   /** Events not reported to a listener yet. */
   readonly #pendingEvents: ReceivedEvent[] = []
+  /** The packet that the core is handling, as it arrived. */
+  #received: Buffer | undefined
   #settling = false
   #wakeAtMs = Infinity
   #cancelWake = (): void => {}
@@ -116,6 +118,12 @@ class Pool implements GossipPool {
       settings: { ...settings, refuse: (member) => this.#refuse(member) },
       address: this.#address,
       overheadBytes: this.#envelope.overheadBytes,
+      drops: (message) =>
+        endangersKey(
+          message,
+          world.ring,
+          () => !!this.#received && this.#envelope.hasPrimaryKey(this.#received),
+        ),
       random: parts.random,
       log: parts.log,
     })
@@ -196,7 +204,11 @@ class Pool implements GossipPool {
   }
 
   manageKeys(task: KeyTask): Promise<KeyReport> {
-    return manageKeys(this, task)
+    return manageKeys(this, task, this.#ring)
+  }
+
+  withheldKeys(): ReadonlyMap<string, string> {
+    return this.#ring?.withheld() ?? new Map()
   }
 
   coordinate(): Coordinate {
@@ -271,8 +283,10 @@ class Pool implements GossipPool {
 
   #packet(from: Address, bytes: Buffer): void {
     const inside = this.#isAllowed(from.host) ? this.#envelope.openPacket(bytes) : outside
-    if (typeof inside === 'string') this.#core.warnRefused(from, inside)
-    else this.#core.packet(from, inside)
+    if (typeof inside === 'string') return this.#core.warnRefused(from, inside)
+    this.#received = bytes
+    this.#core.packet(from, inside)
+    this.#received = undefined
   }
 
   #refuse(member: PoolMember): string | undefined {

@@ -29,7 +29,7 @@ async function reloadedWith(key: string) {
   await configured.change(new Secret(key))
   const readBy = (key: string): void =>
     pool.tell('update', { ...other, tags: { ...other.tags, ...keyTagOf(new Secret(key)) } })
-  return { ring, clock, configured, readBy }
+  return { ring, clock, configured, readBy, parts, pool, other }
 }
 
 test('a new key in the configuration is used as soon as all members have it', async () => {
@@ -76,4 +76,25 @@ test('an agent whose keyring on disk lacks the configured key does not claim to 
   await rm(folder, { recursive: true })
   expect(firstKeyTag(new Secret(newKey), ring)).toEqual({})
   expect(firstKeyTag(new Secret(oldKey), ring)).toEqual(keyTagOf(new Secret(oldKey)))
+})
+
+test('an agent that restarts goes on waiting, and does not take an empty pool for agreement', async () => {
+  const { ring, configured, readBy, parts, pool, other } = await reloadedWith(newKey)
+  configured.stop()
+  pool.tell('reap', other)
+  const restarted = new ConfiguredKey(new Secret(newKey), parts)
+  pool.tell('join', other)
+  await ring.idle()
+  expect(ring.texts()).toEqual([oldKey, newKey])
+  readBy(newKey)
+  await ring.idle()
+  expect(ring.texts()).toEqual([newKey, oldKey])
+  restarted.stop()
+})
+
+test('the wait ends when the operator uses the fingerprint', async () => {
+  const { ring, clock } = await reloadedWith(newKey)
+  await ring.use(Buffer.from(ring.withheld().get(newKey) ?? ''))
+  expect(ring.texts()).toEqual([newKey, oldKey])
+  expect(clock.pending).toBe(0)
 })

@@ -8,10 +8,14 @@ import type { KeyReport, KeyTask } from '../../../src/base/rules/gossip-key.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { Secret } from '../../../src/base/secret.ts'
+import { endangersKey, manageKeys } from '../../../src/gossip/driver/key-queries.ts'
+import { encodeKeyRequest } from '../../../src/gossip/wire/key-messages.ts'
 import {
   localTiming,
+  openKeyring,
   startPool,
   type GossipPool,
+  type Keyring,
   type PoolEncryption,
   type PoolSettings,
 } from '../../../src/gossip/index.ts'
@@ -122,6 +126,65 @@ test('a key is not used until every member has it, nor removed while one uses it
     ]),
   )
   expect(primaryKeys).toEqual(new Map([[key(1), 2]]))
+})
+
+describe('while a stolen key is replaced', () => {
+  /** Members do not fail here, although some cannot read each other. */
+  const timing = { probeIntervalMs: 600_000 }
+
+  async function reloaded(host: string): Promise<{ pool: GossipPool; ring: Keyring }> {
+    const ring = (await openKeyring(encrypted(1), silentLogger)) as Keyring
+    await ring.configure(Buffer.alloc(32, 2))
+    return { ring, pool: await start(host, { encryption: { ...encrypted(1), ring }, timing }) }
+  }
+
+  test('a member with the old key sees a fingerprint, also under a key that it installs itself', async () => {
+    const { pool, ring } = await reloaded('127.0.54.21')
+    const thief = await start('127.0.54.22', { encryption: encrypted(1), timing })
+    await thief.join([pool.self().host])
+    await see(2)
+    await manage(thief, 'install', 3)
+    await manage(thief, 'use', 3)
+    await manage(thief, 'remove', 1)
+    const { keys } = await manage(thief, 'list')
+    expect([...keys.keys()].toSorted()).toEqual([key(3), ring.withheld().get(key(2))])
+  })
+
+  test('once the new key is in use, the old one changes no keyring, and its holder cannot prevent its removal', async () => {
+    const { pool, ring } = await reloaded('127.0.54.23')
+    const thief = await start('127.0.54.24', { encryption: encrypted(1), timing })
+    await thief.join([pool.self().host])
+    await see(2)
+    await ring.use(Buffer.alloc(32, 2))
+    const payload = encodeKeyRequest(Buffer.alloc(32, 3))
+    let isHeard = false
+    pool.onQuery('later', () => void (isHeard = true))
+    for (const name of ['_serf_install-key', 'later'])
+      await thief.query({ name, payload, timeoutMs: 300 }, { onAnswer: () => {} })
+    await eventually('the later query arrives', () => isHeard)
+    await ring.idle()
+    expect(ring.texts()).toEqual([key(2), key(1)])
+    const impatient: GossipPool['query'] = (query, listener) =>
+      pool.query({ ...query, timeoutMs: 100 }, listener)
+    await manageKeys(
+      { members: () => pool.members(), query: impatient },
+      { kind: 'remove', key: key(1), relayFactor: 0 },
+      ring,
+    )
+    expect(ring.texts()).toEqual([key(2)])
+  })
+
+  test('no answer is relayed, because it would be encrypted again with another key', async () => {
+    const { ring } = await reloaded('127.0.54.25')
+    const relay = {
+      kind: 'relay',
+      body: { to: { host: '127.0.54.26', port: 8301 }, message: Buffer.alloc(1) },
+    } as const
+    expect(endangersKey(relay, ring, () => true)).toBe(true)
+    await ring.use(Buffer.alloc(32, 2))
+    await ring.remove(Buffer.alloc(32, 1))
+    expect(endangersKey(relay, ring, () => true)).toBe(false)
+  })
 })
 
 describe('a join fails with the reason', () => {

@@ -138,3 +138,48 @@ describe('the file of a keyring', () => {
     expect(reason).not.toContain(text(7).slice(0, 5))
   })
 })
+
+describe('a key from a changed configuration', () => {
+  async function replacing(): Promise<{ ring: Keyring; fingerprint: Buffer }> {
+    const ring = await open(1)
+    await ring.configure(key(2))
+    return { ring, fingerprint: Buffer.from(ring.withheld().get(text(2)) ?? '') }
+  }
+
+  test('is withheld until all other keys are removed, also after restarts', async () => {
+    const { ring, fingerprint } = await replacing()
+    await ring.install(key(3))
+    expect(await ring.use(fingerprint)).toBeUndefined()
+    await ring.remove(key(1))
+    const restarted = await open(undefined)
+    expect([...restarted.withheld().keys()]).toEqual([text(2)])
+    expect(JSON.parse(await readFile(file, 'utf8'))).toEqual([text(2), text(3)])
+    await restarted.remove(key(3))
+    expect(restarted.withheld().size).toBe(0)
+    await restarted.install(key(4))
+    expect((await open(2)).withheld().size).toBe(0)
+  })
+
+  test('stays withheld when the configuration changes again', async () => {
+    const { ring } = await replacing()
+    await ring.configure(key(1))
+    await ring.configure(key(3))
+    expect([...(await open(3)).withheld().keys()]).toEqual([text(2), text(3)])
+  })
+
+  test('is not withheld if gossip has sent it before', async () => {
+    const ring = await open(1)
+    await ring.install(key(2))
+    await ring.configure(key(2))
+    expect(ring.withheld().size).toBe(0)
+  })
+
+  test('is removed by its fingerprint only after it has left the configuration', async () => {
+    const { ring, fingerprint } = await replacing()
+    for (const each of [ring, await open(2)])
+      expect(await each.remove(fingerprint)).toMatch(/in encrypt is not allowed/)
+    await ring.configure(key(1))
+    expect(await ring.remove(fingerprint)).toBeUndefined()
+    expect(ring.texts()).toEqual([text(1)])
+  })
+})
