@@ -7,7 +7,13 @@ import {
   type RouteFacts,
 } from '../ports/route.ts'
 import { RouteTable } from './route-table.ts'
-import { agentFolders, agentRoutes, pathsWithToken, registryRoutes } from './routes.ts'
+import {
+  agentFolders,
+  agentRoutes,
+  pathsBeforeSecret,
+  pathsBeforeTokenName,
+  registryRoutes,
+} from './routes.ts'
 
 export const routeTable = new RouteTable([...registryRoutes, ...agentRoutes])
 
@@ -48,8 +54,21 @@ export function isApiPath(path: string): boolean {
   return path.startsWith('/v1/')
 }
 
-/** The path without tokens, for logs. */
-export function pathWithoutToken(path: string): string {
-  const folder = pathsWithToken.find((prefix) => path.startsWith(prefix) && path !== prefix)
-  return folder === undefined ? path : `${folder}<hidden>`
+/** Whether an ID in this path may be a secret. Also for views of the web page. */
+export const isAboutAccess = (path: string): boolean =>
+  /^(?!\/v1\/kv\/).*\/(acls?|access|tokens?)\//i.test(path)
+
+/** These endpoints fail unless the name at the end of the path exists. */
+export const isAccessRecordPath = (path: string): boolean => /^\/v1\/(acl|agent\/token)\//.test(path)
+
+/** The part of the path before something that may be a secret and is no UUID: those in the configuration have any form. */
+export function secretStartIn(path: string): string | undefined {
+  const normal = path.replace(/\/{2,}/g, '/')
+  const isBefore = (prefix: string): boolean => normal.startsWith(prefix) && normal !== prefix
+  const beforeName = pathsBeforeTokenName.find(isBefore)
+  if (beforeName === undefined) return pathsBeforeSecret.find(isBefore)
+  const isUsual = /^(self|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(\/clone)?)$/i.test(
+    normal.slice(beforeName.length),
+  )
+  return isUsual ? undefined : beforeName
 }

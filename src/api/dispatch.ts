@@ -6,6 +6,7 @@ import type { Logger } from '../base/logger.ts'
 import { callOf } from './call.ts'
 import { routeTable } from './classify.ts'
 import { refuseEnterprise } from './enterprise.ts'
+import { loggableUrl } from './loggable-url.ts'
 import { emptyReply, errorReply, movedReply, notAllowed } from './replies.ts'
 import { rightsOf, type AccessControl } from './rights.ts'
 import type { Route, Run } from './route-table.ts'
@@ -37,7 +38,8 @@ export function dispatcher<Context>(
   }
 }
 
-function logFailure(log: Logger, { method, path }: ApiRequest, error: unknown): void {
+function logFailure(log: Logger, request: ApiRequest, error: unknown): void {
+  const [method, path] = [request.method, loggableUrl({ ...request, query: '' })]
   log.error('internal error while handling a request', { method, path, error })
 }
 

@@ -6,7 +6,7 @@ export { startListener, type Listener, type ListenerSettings } from './http/list
 export { createRegistryApi } from './registry-api.ts'
 export type { AccessControl } from './rights.ts'
 export { fromNode } from './v1/session.ts'
-export { audited } from './http/audit.ts'
+export { auditLog, type Audit } from './http/audit.ts'
 export { logged } from './http/request-log.ts'
 export { measured } from './http/request-metrics.ts'
 export { loadUiFiles, type UiFile, type UiFiles } from './http/ui-files.ts'

@@ -278,7 +278,20 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
 /** What is below these is never passed on to a server, whether there is such an endpoint or not. */
 export const agentFolders: readonly string[] = ['/v1/agent/']
 
-/** Old endpoints of access control that no release has any more. Callers still put secret tokens into their paths. */
-export const pathsWithToken: readonly string[] = ['create', 'update', 'destroy', 'info', 'clone', 'list'].map(
-  (name) => `/v1/acl/${name}/`,
-)
+/**
+ * Logs hide what follows these paths. Callers still put secrets into old endpoints of access control that no release has
+ * any more, and by mistake into those that take a secret in their body.
+ */
+export const pathsBeforeSecret: readonly string[] = [
+  ...['create', 'update', 'destroy', 'info', 'clone', 'list'].map((name) => `/v1/acl/${name}/`),
+  ...['tokens', 'bootstrap', 'login', 'logout'].map((name) => `/v1/acl/${name}/`),
+  '/v1/operator/keyring/',
+]
+
+/** An accessor ID or the purpose of a token follows these paths, or by mistake the secret. */
+export const pathsBeforeTokenName: readonly string[] = [
+  '/v1/acl/token/',
+  '/v1/internal/acl/usage/',
+  '/v1/internal/acl/suggest/',
+  '/v1/agent/token/',
+]

@@ -1,41 +1,45 @@
 /** Records each HTTP request as a line of JSON, in the format of Consul Enterprise. */
 import type { Callers } from '../../ports/access.ts'
-import type { ApiReply } from '../../ports/request.ts'
-import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
+import type { ApiRequest } from '../../ports/request.ts'
+import { loggableUrl } from '../loggable-url.ts'
 import { tokenOf } from '../rights.ts'
-import { addressOf, urlWithoutSecrets } from './request-log.ts'
+import { addressOf } from './request-log.ts'
 
 interface AuditParts {
   readonly write: (line: string) => void
   /** Undefined while access control is disabled: then requests have no token. */
   readonly callers: Callers | undefined
+  /** The token of requests that bring none. */
+  readonly defaultToken: () => string
   readonly wallNowMs: () => number
   readonly newId: () => string
 }
 
-/** Wraps a handler. Requests that this agent sends to itself are not recorded. */
-export function audited(handler: ClassifiedHandler, parts: AuditParts): ClassifiedHandler {
-  return async (request) => {
-    const { caller } = request
-    if (!caller) return handler(request)
+type Audited = Pick<ApiRequest, 'method' | 'path' | 'query' | 'headers' | 'caller'>
+
+/** Call this when a request arrives, and the result with the status of its response. */
+export type Audit = (request: Audited) => (status: number) => void
+
+/** The listener calls this itself, because it refuses some requests before any handler sees them. */
+export function auditLog(parts: AuditParts): Audit {
+  return (request) => {
     const beganMs = parts.wallNowMs()
     // Read now, because a closed connection has no address any more.
     const from = addressOf(request)
     // A logout deletes the token.
-    const accessor = accessorOf(request, parts.callers)
-    const reply = await handler(request)
-    void accessor.then((accessorId) => {
-      const event = eventOf(request, reply, { id: parts.newId(), accessorId, from, beganMs })
-      parts.write(`${JSON.stringify({ ...event, created_at: timeOf(parts.wallNowMs()) })}\n`)
-    })
-    return reply
+    const accessor = accessorOf(tokenOf(request) || parts.defaultToken(), parts.callers)
+    return (status) =>
+      void accessor.then((accessorId) => {
+        const event = eventOf(request, status, { id: parts.newId(), accessorId, from, beganMs })
+        parts.write(`${JSON.stringify({ ...event, created_at: timeOf(parts.wallNowMs()) })}\n`)
+      })
   }
 }
 
 /** The accessor id, never the secret; empty for unknown tokens. */
-async function accessorOf(request: ClassifiedRequest, callers: Callers | undefined): Promise<string> {
+async function accessorOf(secret: string, callers: Callers | undefined): Promise<string> {
   try {
-    return (await callers?.of(tokenOf(request)))?.accessorId ?? ''
+    return (await callers?.of(secret))?.accessorId ?? ''
   } catch {
     return ''
   }
@@ -49,7 +53,7 @@ interface Circumstances {
 }
 
 /** The names are those of Consul. */
-function eventOf(request: ClassifiedRequest, { status }: ApiReply, about: Circumstances): object {
+function eventOf(request: Audited, status: number, about: Circumstances): object {
   return {
     event_type: 'audit',
     payload: {
@@ -60,7 +64,7 @@ function eventOf(request: ClassifiedRequest, { status }: ApiReply, about: Circum
       auth: { accessor_id: about.accessorId },
       request: {
         operation: request.method,
-        endpoint: urlWithoutSecrets(request),
+        endpoint: loggableUrl(request, status),
         remote_addr: about.from,
       },
       response: { status: String(status) },

@@ -2,7 +2,6 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Server as SocketServer, type AddressInfo, type Socket } from 'node:net'
-import type { Duplex } from 'node:stream'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import type { ClassifiedHandler, RouteFacts } from '../../ports/route.ts'
 import { formatAddress, type Address } from '../../base/net/address.ts'
@@ -11,6 +10,7 @@ import { ClientConnections } from '../../base/net/client-connections.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import { isApiPath, routeOf } from '../classify.ts'
+import type { Audit } from './audit.ts'
 import { takeToken } from './caller-token.ts'
 import { closeWith, Connections, type UnderWay } from './connections.ts'
 import { guard, usualRules, type Guard, type HttpRules } from './http-rules.ts'
@@ -28,6 +28,7 @@ export interface ListenerParts {
   /** Handles everything under `/v1/`. */
   readonly handler: ClassifiedHandler
   readonly ui?: UiFiles
+  readonly audit?: Audit | undefined
 }
 
 /** An address, or a Unix domain socket for local clients. `port` 0: any free one. */
@@ -121,6 +122,8 @@ class HttpListener implements Listener {
         keepAlive: true,
         keepAliveInitialDelay: keepAliveMs,
         maxHeaderSize: rules.headerBytesMax,
+        // `#refusal` checks it, so that the audit log has these requests.
+        requireHostHeader: false,
       },
       (incoming, response) => void this.#answer(incoming, response),
     )
@@ -128,6 +131,8 @@ class HttpListener implements Listener {
     // option.
     Object.assign(this.#server, { httpAllowHalfOpen: true })
     this.#server.on('connection', (socket: Socket) => this.#connections.add(socket))
+    // As RFC 9110 allows, unknown expectations are ignored. Node would answer them itself.
+    this.#server.on('checkExpectation', (incoming, response) => void this.#answer(incoming, response))
     // Without a listener, a failed `accept` would end the process.
     this.#server.on('error', (error) => lacksDescriptor(error) && descriptors.noteRefusal())
     this.#server.on('clientError', (error, socket) => this.#refuse(error, socket as Socket))
@@ -182,7 +187,9 @@ class HttpListener implements Listener {
     const route = isApiPath(path) ? routeOf({ method: incoming.method ?? 'GET', path }) : undefined
     const asked = { response, path, route, query, underWay, cancellation }
     const turn = (this.#turn ??= this.#endOfTurn())
+    const record = this.#parts.audit?.(auditedOf(incoming, asked))
     const reply = this.#refusal(incoming, asked) ?? (await this.#reply(incoming, asked))
+    record?.(reply.status)
     // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
     const ends = route?.isFile || 'Content-Length' in reply.headers
     if (reply.stream) underWay.set(cancellation, ends ? 'read' : 'long')
@@ -210,7 +217,14 @@ class HttpListener implements Listener {
   #refuse(error: Error, socket: Socket): void {
     const underWay = this.#connections.requestsOn(socket)
     const answer = underWay?.lastAnswer
-    const refuse = (): void => refuseMalformed(error, socket, this.#rules)
+    const refuse = (): void => {
+      if (!socket.writable) return void socket.destroy()
+      const [status, text] = refusalOfMalformed(error, this.#rules)
+      this.#parts.audit?.({ method: '', path: '', query: '', headers: noHeaders, caller: socket })(
+        parseInt(status, 10),
+      )
+      closeWith(socket, status, text)
+    }
     if (!underWay || !answer?.req.complete || answer.writableFinished) return refuse()
     if (!underWay.isMalformed) answer.once('close', refuse)
     underWay.isMalformed = true
@@ -222,7 +236,9 @@ class HttpListener implements Listener {
   }
 
   /** Rejections that do not depend on the endpoint. */
-  #refusal({ method = 'GET', socket }: IncomingMessage, { path, route, query }: Asked): ApiReply | undefined {
+  #refusal(incoming: IncomingMessage, { path, route, query }: Asked): ApiReply | undefined {
+    const { method = 'GET', socket } = incoming
+    if (incoming.headers.host === undefined && incoming.httpVersion === '1.1') return missingHost
     try {
       const clean = cleanPath(path)
       // The page reads its own URLs, which contain names as they are. It may be at `/`, and `//v1/kv/a` is no view of it.
@@ -307,6 +323,15 @@ interface Asked {
   readonly cancellation: Cancellation
 }
 
+function auditedOf({ method = 'GET', headers, socket }: IncomingMessage, asked: Asked): Parameters<Audit>[0] {
+  const { token, query } = takeToken(asked.query, headers)
+  return { method, path: asked.path, query, headers: { [tokenHeader]: token }, caller: socket }
+}
+
+const missingHost = errorReply(
+  failure('api.bad-request', { reason: '400 Bad Request: missing required Host header' }),
+)
+
 const stoppingReply = errorReply(failure('agent.stopping'))
 
 const tooManyAtOnce = errorReply(
@@ -324,17 +349,18 @@ function originForm(url: string): string {
 
 type ClientError = NodeJS.ErrnoException & { readonly reason?: string }
 
-function refuseMalformed(error: ClientError, socket: Duplex, { headerBytesMax }: HttpRules): void {
-  if (!socket.writable) return void socket.destroy()
+function refusalOfMalformed(
+  error: ClientError,
+  { headerBytesMax }: HttpRules,
+): [status: string, text: string] {
   const { code, reason = error.message } = error
-  if (code === 'ERR_HTTP_REQUEST_TIMEOUT') {
-    return closeWith(socket, '408 Request Timeout', 'the request took too long to arrive')
-  }
+  if (code === 'ERR_HTTP_REQUEST_TIMEOUT')
+    return ['408 Request Timeout', 'the request took too long to arrive']
   if (code === 'HPE_HEADER_OVERFLOW') {
     const text = `the address and headers of a request are limited to ${headerBytesMax} bytes (http_config.max_header_bytes)`
-    return closeWith(socket, '431 Request Header Fields Too Large', text)
+    return ['431 Request Header Fields Too Large', text]
   }
-  closeWith(socket, '400 Bad Request', `400 Bad Request: ${reason}`)
+  return ['400 Bad Request', `400 Bad Request: ${reason}`]
 }
 
 const listenProblems: Readonly<Record<string, string>> = {

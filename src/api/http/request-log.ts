@@ -6,7 +6,7 @@ import { codeOf } from '../../base/error-code.ts'
 import type { Clock } from '../../base/clock.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import type { Logger } from '../../base/logger.ts'
-import { pathWithoutToken } from '../classify.ts'
+import { loggableUrl } from '../loggable-url.ts'
 
 /** Wraps a handler. Does nothing unless such lines are read. */
 export function logged(
@@ -17,8 +17,9 @@ export function logged(
   const answer = async (request: ClassifiedRequest): Promise<ApiReply> => {
     const beganMs = clock.nowMs()
     // After a disconnect, the client's address would no longer be available.
-    const fields = { method: request.method, url: urlWithoutSecrets(request), from: addressOf(request) }
+    const from = addressOf(request)
     const reply = await handler(request)
+    const fields = { method: request.method, url: loggableUrl(request, reply.status), from }
     const code = codeOf(reply)
     const logRequest = (): void => {
       const latency = formatDurationMs(clock.nowMs() - beganMs)
@@ -31,7 +32,7 @@ export function logged(
   return (request) => (own.isDebugEnabled ? answer(request) : handler(request))
 }
 
-export function addressOf({ caller }: ApiRequest): string {
+export function addressOf({ caller }: Pick<ApiRequest, 'caller'>): string {
   const { remoteAddress: host, remotePort: port = 0 } = caller ?? {}
   return host ? formatAddress({ host: host.replace(/^::ffff:/, ''), port }) : 'unix'
 }
@@ -41,27 +42,5 @@ async function* withEnd(stream: AsyncIterable<Buffer>, end: () => void): AsyncGe
     yield* stream
   } finally {
     end()
-  }
-}
-
-const hidden = '<hidden>'
-
-/** Hides tokens, in the query and in the old paths of access control. */
-export function urlWithoutSecrets({ path, query }: Pick<ApiRequest, 'path' | 'query'>): string {
-  const shownPath = pathWithoutToken(path)
-  if (query === '') return shownPath
-  const parts = query.split('&').map((part) => {
-    const [name = ''] = part.split('=', 1)
-    return isToken(name) ? `${name}=${hidden}` : part
-  })
-  return `${shownPath}?${parts.join('&')}`
-}
-
-/** Decodes the name. A name that cannot be decoded is treated as a token. */
-function isToken(name: string): boolean {
-  try {
-    return decodeURIComponent(name).toLowerCase() === 'token'
-  } catch {
-    return true
   }
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { ClassifiedRequest } from '../../../src/ports/route.ts'
 import { classify } from '../../../src/api/index.ts'
-import { logged, urlWithoutSecrets } from '../../../src/api/http/request-log.ts'
+import { logged } from '../../../src/api/http/request-log.ts'
 import { emptyReply } from '../../../src/api/replies.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { openLog } from '../../../src/cli/agent/log.ts'
@@ -67,12 +67,10 @@ test('if such lines are not read, a request goes directly to its handler', async
   expect(lines).toHaveLength(1)
 })
 
-test.each([
-  ['/v1/kv/a', '', '/v1/kv/a'],
-  ['/v1/kv/a', 'dc=x&token=hush&raw', '/v1/kv/a?dc=x&token=<hidden>&raw'],
-  ['/v1/kv/a', 't%6Fken=hush', '/v1/kv/a?t%6Fken=<hidden>'],
-  ['/v1/kv/a', 'to%ZZken=hush', '/v1/kv/a?to%ZZken=<hidden>'],
-  ['/v1/acl/info/hush', '', '/v1/acl/info/<hidden>'],
-])('the log contains no token of %s?%s', (path, query, url) => {
-  expect(urlWithoutSecrets({ path, query })).toBe(url)
+test('the line has neither a misplaced secret nor the text of an error, which may quote it', async () => {
+  const { log, lines } = logAt('debug')
+  const refuse = async () => ({ ...emptyReply, status: 500, body: Buffer.from('no path to dc1?token=hush') })
+  await logged(refuse, { clock, log })(request('/v1/acl/token/hush', 'dc=dc1?token=hush'))
+  expect(lines).toEqual([expect.stringContaining('/v1/acl/token/<hidden>?dc=dc1?token=<hidden>')])
+  expect(lines.join()).not.toContain('hush')
 })
