@@ -1,5 +1,7 @@
 /** Tries each cell of the table "Who can do what" in docs/encryption.md that concerns gossip or the server port. */
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { connect, createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
@@ -147,6 +149,26 @@ test('members without TLS do not open the port, also if they were there before t
   await expectClosed()
   await eventually('the leader tells older servers', () => server.output.includes('agents require TLS'))
   expect(server.output).not.toContain('release 0.1.0 and drop')
+})
+
+test('the network sees neither requests nor answers', async () => {
+  const seen: Buffer[] = []
+  const proxy = createServer((near) => {
+    const far = connect(8300, server.host)
+    for (const socket of [near, far])
+      socket.on('data', (bytes: Buffer) => seen.push(bytes)).on('error', () => {})
+    near.pipe(far).pipe(near)
+  }).listen(0, `${net}.6`)
+  await once(proxy, 'listening')
+  const link = new AgentLink({ log: silentLogger, datacenter: 'dc1', credentials: callers.key })
+  const request = { ...apiRequest('GET', '/v1/kv/secret'), headers: { 'x-consul-token': management } }
+  await eventually('it is answered through the proxy', async () => {
+    const { body } = await link.request(`${net}.6:${(proxy.address() as AddressInfo).port}`, request)
+    return body.includes('"Key":"secret"')
+  })
+  link.close()
+  proxy.close()
+  for (const text of [management, 'secret']) expect(Buffer.concat(seen).includes(text)).toBe(false)
 })
 
 test('only the gossip key admits to gossip', async () => {

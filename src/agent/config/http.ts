@@ -41,7 +41,7 @@ export const httpSettings = {
   },
   'http_config.block_endpoints': {
     kind: 'list',
-    help: 'Paths to reject with status 403, such as /v1/agent, with all paths below them',
+    help: 'Paths to reject with status 403, such as /v1/agent, with all paths below them, and the endpoints of Proconsul that serve the same data',
   },
   'http_config.allow_write_http_from': {
     flag: 'allow-write-http-from',
