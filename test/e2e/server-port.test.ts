@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { AgentLink } from '../../src/agent/link/index.ts'
 import { systemClock } from '../../src/agent/system-clock.ts'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -98,14 +98,17 @@ async function ask(
 const answers = (status: number, ...request: Parameters<typeof ask>): Promise<unknown> =>
   eventually(`${request[1]} gets ${status}`, async () => (await ask(...request)) === status)
 
-/** Raft refuses the wrong server ID, but only after the caller was admitted. */
-const reachesRaft = (credentials: OutgoingCredentials): Promise<boolean> =>
-  new Promise((resolve) => {
+/** Resolves with the reason why the stream ended. */
+const callRaft = (credentials: OutgoingCredentials, at = address): Promise<string> =>
+  new Promise((onEnd) => {
     const method = { method: raftService.Exchange, metadata: { from: 'a', to: 'b', cluster: 'dc1' } }
-    const onEnd = (reason: string): void => resolve(reason.includes('this is server'))
-    const place = { address, datacenter: 'dc1', credentials, openTimeoutMs: 60_000 }
+    const place = { address: at, datacenter: 'dc1', credentials, openTimeoutMs: 60_000 }
     return new OutgoingStream({ ...place, ...method }, { onOpen: () => {}, onMessage: () => {}, onEnd })
   })
+
+/** Raft refuses the wrong server ID, but only after the caller was admitted. */
+const reachesRaft = async (credentials: OutgoingCredentials): Promise<boolean> =>
+  (await callRaft(credentials)).includes('this is server')
 
 const statusOf = async (method: string, path: string, token: string, body?: object): Promise<number> =>
   (await server.api.request(method, path, { query: `token=${token}`, body: JSON.stringify(body ?? {}) }))
@@ -151,24 +154,39 @@ test('members without TLS do not open the port, also if they were there before t
   expect(server.output).not.toContain('release 0.1.0 and drop')
 })
 
-test('the network sees neither requests nor answers', async () => {
+/** Passes connections on from the host of a live member, after sending `prefix`. */
+async function proxy(
+  prefix = Buffer.alloc(0),
+): Promise<{ readonly address: string; readonly seen: Buffer[] }> {
   const seen: Buffer[] = []
-  const proxy = createServer((near) => {
-    const far = connect(8300, server.host)
+  const listener = createServer((near) => {
+    const far = connect({ host: server.host, port: 8300, localAddress: server.host })
+    far.write(prefix)
     for (const socket of [near, far])
       socket.on('data', (bytes: Buffer) => seen.push(bytes)).on('error', () => {})
     near.pipe(far).pipe(near)
   }).listen(0, `${net}.6`)
-  await once(proxy, 'listening')
+  await once(listener, 'listening')
+  onTestFinished(() => void listener.close())
+  return { address: `${net}.6:${(listener.address() as AddressInfo).port}`, seen }
+}
+
+test('the network sees neither requests nor answers', async () => {
+  const { address, seen } = await proxy()
   const link = new AgentLink({ log: silentLogger, datacenter: 'dc1', credentials: callers.key })
   const request = { ...apiRequest('GET', '/v1/kv/secret'), headers: { 'x-consul-token': management } }
-  await eventually('it is answered through the proxy', async () => {
-    const { body } = await link.request(`${net}.6:${(proxy.address() as AddressInfo).port}`, request)
-    return body.includes('"Key":"secret"')
-  })
+  await eventually('it is answered', async () =>
+    (await link.request(address, request)).body.includes('"Key":"secret"'),
+  )
   link.close()
-  proxy.close()
   for (const text of [management, 'secret']) expect(Buffer.concat(seen).includes(text)).toBe(false)
+})
+
+test("Consul's gRPC, which members may use without TLS, has no Raft", async () => {
+  const { address } = await proxy(Buffer.of(8))
+  await eventually('the method is unknown', async () =>
+    /not implement/i.test(await callRaft(plainText, address)),
+  )
 })
 
 test('only the gossip key admits to gossip', async () => {
