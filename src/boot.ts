@@ -2,7 +2,7 @@
 import type { RunningAgent, StartAgent } from './cli/world.ts'
 import { openAuditFiles } from './cli/agent/audit-files.ts'
 import {
-  audited,
+  auditLog,
   classified,
   createAgentApi,
   elsewhere,
@@ -16,6 +16,7 @@ import {
   withOwnNode,
   withWanAddresses,
   type AccessControl,
+  type Audit,
 } from './api/index.ts'
 import { clientCallers, observeTokens } from './agent/access/agent-callers.ts'
 import { OwnTokens } from './agent/access/own-tokens.ts'
@@ -188,9 +189,9 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
     access,
   })
   const cluster = fromNode(config.nodeName, withOwnNode(registry, config.nodeName))
-  const api = as('default', recorded(joinApis({ agent, registry: cluster }), shared, access))
+  const api = as('default', joinApis({ agent, registry: cluster }))
   const measuredApi = measured(withExplanation(api, shared.servers), { clock, metrics: telemetry })
-  await listen(logged(measuredApi, shared), shared, endings)
+  await listen(logged(measuredApi, shared), { ...shared, audit: openAudit(shared, access) }, endings)
   const watches = runWatches(classified(api), shared, endings)
   const names = { ...shared, registry: server?.registry, handler: classified(as('dns', cluster)) }
   const viewer = access && { callers: access.callers, secret: () => tokens.get('dns') }
@@ -252,16 +253,15 @@ function getCertificate(shared: Foundation): () => void {
   }
 }
 
-/** Wraps a handler to record all requests, if the configuration enables that. */
-function recorded(
-  handler: ClassifiedHandler,
-  { config, log }: Foundation,
+/** Undefined unless the configuration enables the audit log. */
+function openAudit(
+  { config, log, tokens }: Foundation,
   access: AccessControl | undefined,
-): ClassifiedHandler {
-  if (config.audit.length === 0) return handler
+): Audit | undefined {
+  if (config.audit.length === 0) return undefined
   const write = openAuditFiles(config.audit, log)
-  const newId = (): string => crypto.randomUUID()
-  return audited(handler, { write, newId, callers: access?.callers, wallNowMs: Date.now })
+  const [newId, defaultToken] = [(): string => crypto.randomUUID(), (): string => tokens.get('default')]
+  return auditLog({ write, newId, defaultToken, callers: access?.callers, wallNowMs: Date.now })
 }
 
 /** `ended` settles when the agent has stopped; `fail` stops it after a fatal error. */
@@ -404,8 +404,10 @@ async function openGossip(
   return pools
 }
 
-async function listen(api: ClassifiedHandler, shared: Foundation, endings: Endings): Promise<void> {
-  const { config } = shared
+type Listening = Foundation & { readonly audit: Audit | undefined }
+
+async function listen(api: ClassifiedHandler, shared: Listening, endings: Endings): Promise<void> {
+  const { config, audit } = shared
   const handler = config.translateWanAddrs ? withWanAddresses(api, config.datacenter) : api
   const { clientHosts, httpsHosts, ports, http, limits } = config
   const ui = config.ui && { ui: await loadUiFiles({ path: http.uiPath, folder: http.uiFolder }) }
@@ -424,7 +426,7 @@ async function listen(api: ClassifiedHandler, shared: Foundation, endings: Endin
   ]
   for (const place of places) {
     const settings = { ...place, bodyBytesMax, rules, clients }
-    const listener = await startListener({ handler, ...ui }, settings)
+    const listener = await startListener({ handler, audit, ...ui }, settings)
     endings.push(() => listener.stop())
   }
 }

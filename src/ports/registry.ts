@@ -82,6 +82,8 @@ export interface KeyedPool {
   readonly wan: boolean
   readonly datacenter: string
   manageKeys(task: KeyTask): Promise<KeyReport>
+  /** The keys that must not leave this server, each with the fingerprint that stands for it. */
+  withheldKeys(): ReadonlyMap<string, string>
 }
 
 export interface StateSnapshot {

@@ -166,6 +166,7 @@ export class ServerRegistry implements Registry {
       wan: each.wan,
       datacenter,
       manageKeys: (task) => each.pool.manageKeys(task),
+      withheldKeys: () => each.pool.withheldKeys(),
     }))
   }
 
