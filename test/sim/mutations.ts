@@ -76,7 +76,13 @@ export const mutations = {
     file: 'src/raft/driver/snapshots.ts',
     find: 'Math.min(commit, Math.max(durable, this.#newest?.index ?? 0))',
     replace: 'commit',
-    scenario: { ...elections, ...shortLogs, faults: ['slow-disk', 'reset', 'hung-sync'], diskMs: 30 },
+    scenario: {
+      ...elections,
+      ...shortLogs,
+      faults: ['slow-disk', 'reset', 'hung-sync'],
+      tasks: [],
+      diskMs: 30,
+    },
   },
   'a snapshot is taken in the middle of a large command': {
     file: 'src/raft/driver/interpreter.ts',

@@ -107,10 +107,7 @@ class Driver implements RaftServer {
     if (snapshot) this.#applier.resetTo(snapshot)
     const work = { ...parts, core, conditions, applier: this.#applier, settings: snapshotSettings(settings) }
     const snapshots: Snapshots = (this.#snapshots = new Snapshots(work, snapshot))
-    this.#scrubber = new Scrubber(
-      { store, clock, snapshots, onFatal: this.#fail },
-      work.settings.verifyEveryMs,
-    )
+    this.#scrubber = new Scrubber({ ...parts, snapshots }, work.settings.verifyEveryMs)
     this.#writer = new LogWriter({ store, clock, conditions, tickMs, notes: this.#notes }, stored)
     this.#commitWatch = new CommitWatch(conditions, tickMs)
     this.#announcer = new CommitAnnouncer(clock, () => {

@@ -41,7 +41,6 @@ const noServers: Configuration = { servers: [] }
 const emptyStart: Position = { index: 0, term: 0 }
 /** Number of blocks removed per write. Writes that wait behind it are delayed by a few milliseconds. */
 const removedBlocksMax = 4_096
-const verifiedBytes = 1_048_576
 
 /** The record of a log without entries. */
 export const emptyLevelLog: Operation = {
@@ -129,14 +128,8 @@ export class LevelLog implements LogStore {
     return this.#moveStart(() => this.#replace({ index, term }, hard))
   }
 
-  async *verify(): AsyncIterable<number> {
-    for (let from = this.#start.index + 1; ;) {
-      const entries = await this.read(from, verifiedBytes)
-      if (entries.length === 0) return
-      from += entries.length
-      yield entries.reduce((sum, { data }) => sum + data.length, 0)
-    }
-  }
+  /** LevelDB may end the process when it reads a damaged table, so its files are checked only at the start. */
+  async *verify(): AsyncIterable<number> {}
 
   /** The database stays open. */
   async close(): Promise<void> {

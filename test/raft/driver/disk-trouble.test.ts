@@ -198,6 +198,15 @@ describe('damage in a running server', () => {
     expect([server.fatal, server.transfers]).toEqual([[], []])
   })
 
+  test('a verification that cannot read the log does not stop the server', async () => {
+    const store = new TroubledStore()
+    const server = await AServer.alone({ store }, { snapshots: { verifyEveryMs: 1_000 } })
+    store.readError = new Error('permission denied')
+    await server.pass(3_000)
+    await write(server, 'a')
+    expect([server.fatal, codes(server)]).toEqual([[], []])
+  })
+
   test('the log and the snapshot are verified in the background, and replaced if they are damaged', async () => {
     const [store, snapshots] = [new TroubledStore(), new TroubledSnapshots()]
     const server = await AServer.alone({ store, snapshots }, { snapshots: { verifyEveryMs: 5_000 } })

@@ -312,7 +312,7 @@ describe('a fatal error', () => {
     const server = await AServer.alone({ store })
     store.broken = Promise.reject(new Error('input/output error'))
     const waiting = [server.raft.propose(Buffer.from('x')), server.raft.waitApplied(9, 1_000)].map(watch)
-    await server.until(() => server.fatal.length > 0)
+    await server.within(1_000, () => server.fatal.length > 0)
     expect(server.fatal.map(({ message }) => message)).toEqual(['input/output error'])
     expect(waiting.map(({ code }) => code)).toEqual(['raft.outcome-unknown', 'raft.no-leader'])
     await expect(server.raft.propose(Buffer.from('y'))).rejects.toMatchObject({ code: 'raft.not-leader' })

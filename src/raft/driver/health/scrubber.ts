@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
 import type { LogStore } from '../../ports.ts'
-import { damageOf, shortageOf } from '../../store-errors.ts'
+import { damageOf } from '../../store-errors.ts'
 import type { Snapshots } from '../snapshots.ts'
 
 /** 4 MiB per second. */
@@ -12,7 +13,7 @@ interface ScrubberParts {
   readonly store: LogStore
   readonly snapshots: Snapshots
   readonly clock: Clock
-  readonly onFatal: (error: unknown) => void
+  readonly log: Logger
 }
 
 /** Reads the log and the newest snapshot slowly, so that damage is found while the state in memory can replace it. */
@@ -35,10 +36,10 @@ export class Scrubber {
     this.#interrupt?.()
   }
 
-  readonly #begin = (): void => void this.#pass().catch(this.#parts.onFatal)
+  readonly #begin = (): void => void this.#pass()
 
   async #pass(): Promise<void> {
-    const { store, snapshots, clock } = this.#parts
+    const { store, snapshots, clock, log } = this.#parts
     const beganMs = clock.nowMs()
     try {
       await this.#slowly(snapshots.verify())
@@ -46,7 +47,8 @@ export class Scrubber {
     } catch (error) {
       const damage = damageOf(error)
       if (damage !== undefined) snapshots.replaceDamaged(damage)
-      else if (shortageOf(error) === undefined) throw error
+      else if (!this.#isStopped)
+        log.warn('could not verify the Raft log; trying again later', { error: String(error) })
     }
     const restMs = Math.max(this.#everyMs, restFactor * (clock.nowMs() - beganMs))
     if (!this.#isStopped) this.#cancelTimer = clock.after(restMs, this.#begin)
