@@ -1,5 +1,6 @@
 /** The first token of a cluster. */
 import { managementPolicyId } from '../../access/built-in.ts'
+import { writeMissingBuiltIns } from '../../access/missing-built-ins.ts'
 import { tokenWithPolicies } from '../../access/new-token.ts'
 import { readBootstrapBody } from '../../consul-json/acl-bodies.ts'
 import { tokenJson } from '../../consul-json/acl-records.ts'
@@ -26,6 +27,8 @@ export async function bootstrap(context: RegistryContext, { request }: Call): Pr
   // Tools repeat a bootstrap with the same secret, and take this refusal to mean that nothing changed.
   const resetIndex = await allowedReset(context)
   const secretId = BootstrapSecret === '' ? registry.newId() : checkedSecret(BootstrapSecret, registry)
+  // The leader of a new cluster may not have written them yet, and the token would have no rights meanwhile.
+  await writeMissingBuiltIns(registry)
   if (resetIndex > 0) await settingsOf(context).resetFile.remove()
   const token = tokenWithPolicies(
     {

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import { managementPolicyId } from '../../../src/access/built-in.ts'
 import { aclWorld, management, type AclWorld } from '../../support/acl-world.ts'
 
 let world: AclWorld
@@ -289,6 +290,12 @@ describe('the first token', () => {
     world.resets[0] = index
     expect((await world.ask('PUT /v1/acl/bootstrap', '', '')).status).toBe(200)
     expect(world.resets).toEqual([])
+  })
+
+  test('has its rights at once, also before the leader has written the built-in policies', async () => {
+    world.registry.apply({ type: 'change-access', set: {}, remove: { policies: [managementPolicyId] } })
+    const { SecretID } = (await world.ask('PUT /v1/acl/bootstrap', '', '')).json as { SecretID: string }
+    expect((await world.ask('PUT /v1/acl/token', {}, SecretID)).status).toBe(200)
   })
 
   test('can have a chosen secret', async () => {

@@ -2,14 +2,14 @@
  * The leader's tasks for access control: it writes the built-in policies, the anonymous token and the token in
  * `acl.tokens.initial_management`, and removes expired tokens.
  */
-import { anonymousSecret, builtInPolicies, managementPolicyId } from '../../../access/built-in.ts'
+import { managementPolicyId } from '../../../access/built-in.ts'
 import { configuredMark, initialDescription, markDeleted, wasDeleted } from '../../../access/initial-token.ts'
+import { writeMissingBuiltIns } from '../../../access/missing-built-ins.ts'
 import { tokenWithPolicies } from '../../../access/new-token.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { anonymousAccessorId } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Registry } from '../../../ports/registry.ts'
-import { levelOf, type PolicyData } from '../../../state/index.ts'
+import { levelOf } from '../../../state/index.ts'
 import type { AgentConfig } from '../../config/config.ts'
 
 interface KeeperParts {
@@ -40,7 +40,7 @@ export function keepAccess(
     let nextMs = lookAgainMs
     try {
       if (registry.state.formatLevel >= levelOf('change-access')) {
-        if (isPrimary) await writeMissing(parts)
+        if (isPrimary) await writeMissingBuiltIns(registry)
         if (isPrimary) await keepInitialToken()
         await removeExpired(parts, isPrimary)
         nextMs = lookEveryMs
@@ -77,27 +77,6 @@ function waitForChange(
   const cancelTimer = clock.after(limitMs, runOnce)
   const unwatch = state.watch(state.access.all('policies').topics, () => clock.soon(runOnce))
   return end
-}
-
-async function writeMissing({ registry }: KeeperParts): Promise<void> {
-  const { access } = registry.state
-  const policies = builtInPolicies
-    .filter(({ id, rules }) => access.one('policies', id).run().value?.rules !== rules)
-    .map((policy): PolicyData => ({
-      ...policy,
-      datacenters: [],
-      hash: registry.hashOf(JSON.stringify(policy)),
-    }))
-  const hasAnonymous = access.one('tokens', anonymousAccessorId).run().value !== undefined
-  const anonymous = {
-    accessorId: anonymousAccessorId,
-    secretId: anonymousSecret,
-    description: 'Anonymous Token',
-  }
-  const tokens = hasAnonymous ? [] : [tokenWithPolicies({ ...anonymous, policies: [] }, registry)]
-  if (policies.length + tokens.length > 0) {
-    await registry.write({ type: 'change-access', set: { policies, tokens }, remove: {} })
-  }
 }
 
 /** The returned function creates the token unless it exists or was deleted. A restore may remove it at any time. */
