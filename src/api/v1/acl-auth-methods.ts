@@ -26,6 +26,7 @@ const secretSetting = 'ServiceAccountJWT'
 
 const visibleMethod: Visibility<AuthMethodRecord | undefined> = {
   isOpenTo: (authorizer) => authorizer.allows('acl', 'write', ''),
+  lacksRows: () => false,
   partFor: (method) =>
     method && Object.hasOwn(method.config, secretSetting)
       ? { ...method, config: { ...method.config, [secretSetting]: '<hidden>' } }
