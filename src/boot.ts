@@ -396,8 +396,7 @@ async function openGossip(
   servers.follow(lan)
   leaveFailedServers({ pool: lan, link, datacenter: config.datacenter })
   if (wan) datacenters.follow({ pool: wan, clock, log: log.child({ area: 'wan' }) })
-  const allUsedTls = (): boolean => server?.registry.state.metadata('all-use-tls') !== undefined
-  credentials.follow(knownAgents({ pools, servers, datacenters, allUsedTls }))
+  credentials.follow(knownAgents({ servers, datacenters }))
   credentials.onChange(() => announceAcceptedModes(pools, credentials.accepts))
   endings.push(getCertificate(shared))
   server?.meet(pools)

@@ -62,8 +62,6 @@ export const plainText: PeerCredentials = { to: () => unprotected, mayReplicate:
 /** What gossip knows about the other agents. */
 export interface KnownAgents {
   serverAt(target: CallTarget): { readonly id: string; readonly accepts: readonly SecurityMode[] } | undefined
-  /** Whether an agent at this address may be too old for TLS. */
-  mayNeedPlainText(host: string): boolean
 }
 
 export interface CredentialParts {
@@ -103,7 +101,7 @@ export class Credentials implements PeerCredentials {
     this.#calls = { lan: lan && new KeyedCalls(lan), wan: wan && new KeyedCalls(wan) }
   }
 
-  /** Before this call no agents are known. With a gossip key, none can then connect without TLS. */
+  /** Before this call no agents are known. */
   follow(known: KnownAgents): void {
     this.#known = known
   }
@@ -180,12 +178,10 @@ export class Credentials implements PeerCredentials {
     return { ...contextOptions(settings), ca: [...settings.authorities, ...more] }
   }
 
-  /** Whether callers from this host need one of our gossip keys or a certificate. */
-  isClosed(host: string): boolean {
+  /** Whether callers need one of our gossip keys or a certificate. Members of gossip have no say in this. */
+  isClosed(): boolean {
     const { identities, encrypts } = this.#parts
-    if (this.settings?.verifyIncoming) return true
-    if (!identities.lan || !encrypts.incoming) return false
-    return !this.#known?.mayNeedPlainText(host)
+    return this.settings?.verifyIncoming === true || (identities.lan !== undefined && encrypts.incoming)
   }
 
   mayReplicate(certificate: PeerCertificate | undefined): boolean {

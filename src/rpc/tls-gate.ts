@@ -44,9 +44,6 @@ const handshakeByte = 0x16
  */
 const closingMs = 10_000
 
-/** How often to check whether callers still need plain text. */
-const recheckMs = 5_000
-
 export class TlsGate {
   readonly #parts: GateParts
   readonly #refusals: Refusals
@@ -77,23 +74,14 @@ export class TlsGate {
 
   /** The returned function stops it. */
   start(): () => void {
-    const { credentials } = this.#parts
-    const forget = credentials.onChange(() => this.#review())
-    // The members known to gossip may have changed.
-    const timer = setInterval(() => {
-      if (credentials.isClosed('')) this.#endPlainText()
-    }, recheckMs).unref()
-    return () => {
-      forget()
-      clearInterval(timer)
-    }
+    return this.#parts.credentials.onChange(() => this.#review())
   }
 
   /** `start`: the first bytes. The socket is paused. */
   take(socket: Socket, start: Buffer): void {
     socket.unshift(start)
     if (start[0] === handshakeByte) this.#tls.emit('connection', socket)
-    else if (this.#parts.credentials.isClosed(socket.remoteAddress ?? '')) this.#refuse(socket, noTls)
+    else if (this.#parts.credentials.isClosed()) this.#refuse(socket, noTls)
     else this.#admit(socket, { how: 'plain text' })
   }
 
@@ -116,7 +104,7 @@ export class TlsGate {
     const { credentials } = this.#parts
     for (const [socket, { how }] of this.#open) {
       const isUnauthenticated = how === 'plain text' || how === 'without certificate'
-      if (isUnauthenticated && credentials.isClosed(socket.remoteAddress ?? '')) this.#closeLater(socket)
+      if (isUnauthenticated && credentials.isClosed()) this.#closeLater(socket)
     }
   }
 
@@ -168,7 +156,7 @@ export class TlsGate {
     }
     if (!settings) return 'it expects a configured certificate, and this agent has none'
     if (cause === undefined) return { how: 'configured certificate' }
-    return credentials.isClosed(socket.remoteAddress ?? '') ? cause : { how: 'without certificate' }
+    return credentials.isClosed() ? cause : { how: 'without certificate' }
   }
 
   /**
@@ -211,4 +199,4 @@ function nameOf(socket: TLSSocket): string {
 }
 
 const noTls =
-  'it does not use TLS; it may be an agent of release 0.1.0, or have neither our gossip key nor a certificate'
+  'it does not use TLS; it may have neither our gossip key nor a certificate, or be an agent of release 0.1.0'

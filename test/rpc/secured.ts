@@ -85,7 +85,7 @@ export function credentialsOf(agent: Agent): Credentials {
     wan: wan && new RingIdentity(wan, 'wan', id),
   }
   const credentials = new Credentials({ datacenter, domain: 'consul', tls, identities, encrypts, log })
-  credentials.follow({ serverAt: () => undefined, mayNeedPlainText: () => false, ...agent.known })
+  credentials.follow({ serverAt: () => undefined, ...agent.known })
   return credentials
 }
 

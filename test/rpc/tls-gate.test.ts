@@ -113,16 +113,6 @@ test('a new key replaces the old one without closing connections, except those o
   expect(outcomes).toEqual(['thief lost', 'ours answered'])
 })
 
-test('agents of 0.1.0 are served until all others have TLS', async () => {
-  let isOld = true
-  await serve(credentialsOf({ lan: new TestRing(1), known: { mayNeedPlainText: () => isOld } }))
-  expect(await eventually('an old agent is answered', () => ask(linkWith(plainText)))).toBe('ok')
-  expect(await served(caller(1))).toBe('ok')
-  isOld = false
-  await expect(ask(linkWith(plainText))).rejects.toThrow()
-  expect(await served(caller(1))).toBe('ok')
-})
-
 test('servers of other datacenters have keys of their own', async () => {
   await serve(credentialsOf({ lan: new TestRing(1), wan: new TestRing(2) }))
   const west = (lan: number, wan: number): AgentLink => {

@@ -18,7 +18,7 @@ export async function noteAllUseTls({ registry, credentials, log }: Parts): Prom
   // Release 0.1.0 could not read the record.
   if (state.formatLevel === firstLevel) return
   // The configuration may keep the port open.
-  if (state.metadata('all-use-tls') !== undefined || !credentials.isClosed('')) return
+  if (state.metadata('all-use-tls') !== undefined || !credentials.isClosed()) return
   await registry.write({ type: 'set-metadata', key: 'all-use-tls', value: 'yes' })
   log.info('Raft and requests of Proconsul agents require TLS, also on servers of older releases')
 }
