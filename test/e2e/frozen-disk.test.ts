@@ -45,8 +45,12 @@ test.skipIf(!isMounted)(
     for (const server of servers) {
       await eventually('it says why', async () => server.output.includes('condition=disk-stalled'))
     }
-    await eventually('nobody leads', async () => (await first.get('/v1/status/leader')) === '')
-    await expect(first.put('/v1/kv/refused')).rejects.toThrow(/a write to the Raft log has not completed for/)
+    for (const server of servers) {
+      await eventually('nobody leads', async () => (await server.get('/v1/status/leader')) === '')
+      await expect(server.put('/v1/kv/refused')).rejects.toThrow(
+        /a write to the Raft log has not completed for/,
+      )
+    }
     for (const { host } of servers) {
       expect((await new DnsClient(host).ask({ name: 'web.service.consul', type: 'A' })).answers).toHaveLength(
         1,

@@ -331,7 +331,7 @@ export const mutations: readonly Mutation[] = [
     file: 'src/raft/core/election.ts',
     find: 'isDiskStuck || ',
     replace: '',
-    test: 'test/raft/core/election.test.ts',
+    test: 'test/raft/driver/disk-trouble.test.ts',
   },
   {
     rule: 'proposals are refused during a leadership transfer',

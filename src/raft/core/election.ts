@@ -48,9 +48,10 @@ export class Election {
 
   tick(isDiskStuck: boolean): void {
     this.#isDiskStuck = isDiskStuck
+    if (this.#role === 'leader' || this.#parts.time.awakeMs < this.#electionDueMs) return
     // On a slow disk, each new term would begin before the vote for the last one is written.
-    if (isDiskStuck || !this.ballot.isDurable) return
-    if (this.#role !== 'leader' && this.#parts.time.awakeMs >= this.#electionDueMs) this.#startPreVote()
+    if (isDiskStuck || !this.ballot.isDurable) this.#leader = undefined
+    else this.#startPreVote()
   }
 
   /** Another server is in a newer term. */
@@ -126,6 +127,7 @@ export class Election {
   /** Asks whether a majority would vote for this server. This changes no term, so it disturbs nobody. */
   #startPreVote(): void {
     this.#resetTimeout()
+    if (this.ballot.loss) this.#leader = undefined
     if (!this.#canCampaign) return
     this.#role = 'pre-candidate'
     this.#leader = undefined

@@ -40,6 +40,7 @@ test('a damaged server never campaigns, not even when its leader asks it to', ()
   expect(answers(core, { kind: 'timeout-now', term: 3 })).toEqual([])
   for (let nowMs = 25; nowMs < 5_000; nowMs += 25) core.tick(nowMs)
   expect(settle(core)).toEqual([])
+  expect(core.status().leader).toBeUndefined()
 })
 
 test('the loss is kept through new terms and votes', () => {

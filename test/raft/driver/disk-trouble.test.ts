@@ -135,6 +135,21 @@ describe('passing trouble', () => {
     await expect(server.install(meta, 'x')).rejects.toThrow('has not completed')
   })
 
+  test('a follower whose disk stands still forgets a silent leader, and requests no votes', async () => {
+    const store = new TroubledStore()
+    const server = await AServer.start({ store })
+    server.receive('b', append(1, { entries: [configurationEntry(1, 1, 'a b c')] }))
+    await server.pass(10)
+    store.before = delay(server, 60_000)
+    for (let beat = 0; beat < 40; beat++) {
+      server.receive('b', append(1, { prevIndex: 1, prevTerm: 1, entries: [entry(2, 1)] }))
+      await server.pass(100)
+    }
+    await server.pass(2_000)
+    expect(server.sent.filter(({ message }) => message.kind === 'vote')).toEqual([])
+    expect(server.raft.whyNoLeader()).toContain('has not completed')
+  })
+
   test('a leader whose followers answer but store nothing refuses writes until they do', async () => {
     const server = await AServer.alone()
     const { term } = server.raft.status()
