@@ -27,7 +27,7 @@ const slowMs = 3 * patienceMs
 /** What cannot run here, and why. */
 const elsewhere: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [
-    /…|(?<![."])\b(ID|NEW|OLD|NODE|NAME|DIRECTORY|REPOSITORY|VERSION|LEADER|CONSUL_SERVER)\b/,
+    /…|(?<![."])\b(ID|NEW|OLD|NODE|NAME|DIRECTORY|REPOSITORY|VERSION|LEADER|SERVER|CONSUL_SERVER)\b/,
     'the reader fills in a word',
   ],
   [/\b(10|172|192|198)(\.\d+){3}\b/, 'it names another host'],
