@@ -37,7 +37,7 @@ const hash: Codec<string> = {
 }
 
 /** Consul finds policies and roles by ID, and adds their current names to its answers. */
-const links = list(within('ID', text))
+const links = list(within('ID', text, ['Name']))
 
 /** The only variable of templates is called `Name`, or `name` by some releases. */
 const variable: Codec<string | undefined> = {
@@ -71,17 +71,20 @@ const grants: FieldCodecs<Grants> = {
   templatedPolicies: [
     'TemplatedPolicies',
     list(
-      record<Grants['templatedPolicies'][number]>({
-        templateName: ['TemplateName', text],
-        name: [
-          'TemplateVariables',
-          {
-            read: (value) => variable.read(value) ?? '',
-            write: (value) => variable.write(value || undefined),
-          },
-        ],
-        datacenters: ['Datacenters', texts],
-      }),
+      record<Grants['templatedPolicies'][number]>(
+        {
+          templateName: ['TemplateName', text],
+          name: [
+            'TemplateVariables',
+            {
+              read: (value) => variable.read(value) ?? '',
+              write: (value) => variable.write(value || undefined),
+            },
+          ],
+          datacenters: ['Datacenters', texts],
+        },
+        ['TemplateID'],
+      ),
     ),
   ],
 }
@@ -105,19 +108,23 @@ export const role = record<RoleRecord>({
   ...stamps,
 })
 
-export const token = record<Omit<TokenRecord, 'secretHash'>>({
-  accessorId: ['AccessorID', text],
-  secretId: ['SecretID', text],
-  description: ['Description', text],
-  ...grants,
-  roles: ['Roles', links],
-  isLocal: ['Local', flag],
-  authMethod: ['AuthMethod', text],
-  expiresAtMs: ['ExpirationTime', time],
-  createdAtMs: ['CreateTime', { read: (value) => time.read(value) ?? 0, write: time.write }],
-  hash: ['Hash', hash],
-  ...stamps,
-})
+export const token = record<Omit<TokenRecord, 'secretHash'>>(
+  {
+    accessorId: ['AccessorID', text],
+    secretId: ['SecretID', text],
+    description: ['Description', text],
+    ...grants,
+    roles: ['Roles', links],
+    isLocal: ['Local', flag],
+    authMethod: ['AuthMethod', text],
+    expiresAtMs: ['ExpirationTime', time],
+    createdAtMs: ['CreateTime', { read: (value) => time.read(value) ?? 0, write: time.write }],
+    hash: ['Hash', hash],
+    ...stamps,
+  },
+  // `tokenOf` reads the first two, and the third only serves to compute `ExpirationTime`.
+  ['Type', 'Rules', 'ExpirationTTL'],
+)
 
 /** Tokens of the kind that Consul had before 1.4 carry their rules themselves: these become a policy. */
 export function tokenOf(

@@ -30,7 +30,7 @@ import {
   type Codec,
   type FieldCodecs,
 } from './codec.ts'
-import { fieldsOf, plain, valueOf, type Value } from './value.ts'
+import { fieldsOf, foreignScopeOf, hasValue, listOf, plain, valueOf, type Value } from './value.ts'
 
 export const stamps: FieldCodecs<Stamped> = {
   createIndex: ['CreateIndex', number],
@@ -40,43 +40,64 @@ export const stamps: FieldCodecs<Stamped> = {
 /** Only agents of Consul need it, and snapshots do not have it. */
 type NotStored = 'asSent'
 
-export const node = record<Omit<NodeRecord, NotStored>>({
-  id: ['ID', text],
-  name: ['Node', text],
-  address: ['Address', text],
-  taggedAddresses: ['TaggedAddresses', labels],
-  meta: ['NodeMeta', labels],
-  ...stamps,
-})
+export const node = record<Omit<NodeRecord, NotStored>>(
+  {
+    id: ['ID', text],
+    name: ['Node', text],
+    address: ['Address', text],
+    taggedAddresses: ['TaggedAddresses', labels],
+    meta: ['NodeMeta', labels],
+    ...stamps,
+  },
+  // A registration also carries a service or a check, which are records of their own here.
+  ['Datacenter', 'Service', 'Check'],
+)
 
 /** Consul accepts negative ports, which some frameworks send for none. */
 const port: Codec<number> = { ...number, read: (value) => Math.max(0, number.read(value)) }
 
-export const service = record<Omit<ServiceRecord, NotStored | 'node'>>({
-  id: ['ID', text],
-  name: ['Service', text],
-  kind: ['Kind', text],
-  tags: ['Tags', texts],
-  address: ['Address', text],
-  port: ['Port', port],
-  taggedAddresses: [
-    'TaggedAddresses',
-    orNil(dictionary(record<ServiceAddress>({ address: ['Address', text], port: ['Port', port] }))),
-  ],
-  meta: ['Meta', labels],
-  weights: [
-    'Weights',
-    record<ServiceRecord['weights']>({ passing: ['Passing', number], warning: ['Warning', number] }),
-  ],
-  enableTagOverride: ['EnableTagOverride', flag],
-  socketPath: ['SocketPath', textOrNone, 'optional'],
-  locality: [
-    'Locality',
-    orNil(record<Locality>({ region: ['Region', text], zone: ['Zone', text] })),
-    'optional',
-  ],
-  ...stamps,
-})
+type Service = Omit<ServiceRecord, NotStored | 'node'>
+
+const serviceWithOnePort = record<Service>(
+  {
+    id: ['ID', text],
+    name: ['Service', text],
+    kind: ['Kind', text],
+    tags: ['Tags', texts],
+    address: ['Address', text],
+    port: ['Port', port],
+    taggedAddresses: [
+      'TaggedAddresses',
+      orNil(dictionary(record<ServiceAddress>({ address: ['Address', text], port: ['Port', port] }))),
+    ],
+    meta: ['Meta', labels],
+    weights: [
+      'Weights',
+      record<ServiceRecord['weights']>({ passing: ['Passing', number], warning: ['Warning', number] }),
+    ],
+    enableTagOverride: ['EnableTagOverride', flag],
+    socketPath: ['SocketPath', textOrNone, 'optional'],
+    locality: [
+      'Locality',
+      orNil(record<Locality>({ region: ['Region', text], zone: ['Zone', text] })),
+      'optional',
+    ],
+    ...stamps,
+  },
+  // Only proxies and gateways have these, and `migrate` reports them by their kind.
+  ['Proxy', 'LocallyRegisteredAsSidecar'],
+)
+
+/** Since Consul 1.22, a service may have named `Ports` instead of `Port`. It keeps the default one. */
+export const service: Codec<Service> = {
+  ...serviceWithOnePort,
+  read(value) {
+    const read = serviceWithOnePort.read(value)
+    const ports = listOf(fieldsOf(value)['Ports']).map(fieldsOf)
+    const usual = ports.find(({ Default }) => Default === true) ?? ports[0]
+    return read.port === 0 && usual ? { ...read, port: port.read(usual['Port']) } : read
+  },
+}
 
 const durations = ['Interval', 'Timeout', 'DeregisterCriticalServiceAfter', 'TTL']
 
@@ -103,22 +124,26 @@ function isEmpty(value: unknown): boolean {
   return value === null || value === '' || value === 0 || value === false
 }
 
-export const check = record<Omit<CheckRecord, NotStored | 'isFromConsul'>>({
-  node: ['Node', text],
-  id: ['CheckID', text],
-  name: ['Name', text],
-  status: ['Status', choice('critical', 'warning', 'passing')],
-  notes: ['Notes', text],
-  output: ['Output', text],
-  serviceId: ['ServiceID', text],
-  serviceName: ['ServiceName', text],
-  serviceTags: ['ServiceTags', texts],
-  type: ['Type', text],
-  interval: ['Interval', text],
-  timeout: ['Timeout', text],
-  definition: ['Definition', definition],
-  ...stamps,
-})
+export const check = record<Omit<CheckRecord, NotStored | 'isFromConsul'>>(
+  {
+    node: ['Node', text],
+    id: ['CheckID', text],
+    name: ['Name', text],
+    status: ['Status', choice('critical', 'warning', 'passing')],
+    notes: ['Notes', text],
+    output: ['Output', text],
+    serviceId: ['ServiceID', text],
+    serviceName: ['ServiceName', text],
+    serviceTags: ['ServiceTags', texts],
+    type: ['Type', text],
+    interval: ['Interval', text],
+    timeout: ['Timeout', text],
+    definition: ['Definition', definition],
+    ...stamps,
+  },
+  // The port of a proxy in the service mesh.
+  ['ExposedPort'],
+)
 
 export const coordinate = record<Coordinate>({
   vec: ['Vec', list(number)],
@@ -168,16 +193,18 @@ export const session = record<SessionRecord>({
   ...stamps,
 })
 
-/** Those in other clusters (peers) cannot be asked. */
+const datacenters = list(within('Datacenter', text))
+
+/** Those in peers, partitions and namespaces cannot be asked. */
 const targets: Codec<readonly string[]> = {
+  ...datacenters,
   read: (value) =>
-    list(within('Datacenter', text))
-      .read(value)
+    datacenters
+      .read(listOf(value).filter((target) => !foreignScopeOf(fieldsOf(target))))
       .filter((name) => name !== ''),
-  write: list(within('Datacenter', text)).write,
 }
 
-const search = record<Search>({
+const localSearch = record<Search>({
   service: ['Service', text],
   failover: [
     'Failover',
@@ -194,6 +221,25 @@ const search = record<Search>({
   nodeMeta: ['NodeMeta', labels],
   serviceMeta: ['ServiceMeta', labels],
 })
+
+/** The field by which a search asks for other instances than those in our catalog, if it does. */
+export function foreignFieldOf(search: Value): string | undefined {
+  const fields = fieldsOf(search)
+  return foreignScopeOf(fields)?.field ?? ['Peer', 'Connect'].find((name) => hasValue(fields[name]))
+}
+
+/**
+ * A search for other instances gets a condition that no node meets. Leaving the query out would not do: a template
+ * could then answer for its name, with local instances.
+ */
+const search: Codec<Search> = {
+  ...localSearch,
+  read(value) {
+    const read = localSearch.read(value)
+    const field = foreignFieldOf(value)
+    return field ? { ...read, nodeMeta: { ...read.nodeMeta, 'proconsul-not-supported': field } } : read
+  },
+}
 
 export const preparedQuery = record<PreparedQueryRecord>({
   id: ['ID', text],

@@ -1,10 +1,13 @@
 /** Converts the fields of our records from and to the form in Consul's snapshots. */
 import {
   fieldsOf,
+  foreignScopeOf,
+  hasValue,
   listOf,
   millisecondsOf,
   numberOf,
   plain,
+  scopeFields,
   textOf,
   unixMsOf,
   valueOf,
@@ -17,6 +20,8 @@ export interface Codec<T> {
   /** Accepts any value, because a field may be missing or have changed between releases. */
   read(value: Value): T
   write(value: T): Value
+  /** The paths of the fields that have a value, and that `read` neither keeps nor ignores on purpose. */
+  readonly unread?: (value: Value) => readonly string[]
 }
 
 /** The name in Consul and the codec of every field. Both directions use it, so a new field cannot be forgotten. */
@@ -24,9 +29,11 @@ export type FieldCodecs<T> = {
   readonly [K in keyof T]-?: readonly [name: string, codec: Codec<T[K]>, presence?: 'optional']
 }
 
-export function record<T extends object>(fields: FieldCodecs<T>): Codec<T> {
+/** `ignored`: fields of Consul whose loss changes nothing. */
+export function record<T extends object>(fields: FieldCodecs<T>, ignored: readonly string[] = []): Codec<T> {
   const rows = Object.entries(fields) as [string, FieldCodecs<Record<string, unknown>>[string]][]
   return {
+    unread: unreadBesides(new Map(rows.map(([, [name, codec]]) => [name, codec])), ignored),
     read(value) {
       const given = fieldsOf(value)
       const result: Record<string, unknown> = {}
@@ -44,6 +51,34 @@ export function record<T extends object>(fields: FieldCodecs<T>): Codec<T> {
       return result
     },
   }
+}
+
+function unreadBesides(
+  codecs: ReadonlyMap<string, Pick<Codec<unknown>, 'unread'>>,
+  ignored: readonly string[],
+): (value: Value) => readonly string[] {
+  return (value) => {
+    const fields = fieldsOf(value)
+    const paths: string[] = []
+    for (const name of Object.keys(fields)) {
+      const codec = codecs.get(name)
+      if (codec) for (const path of codec.unread?.(fields[name]) ?? []) paths.push(`${name}.${path}`)
+      else if (hasValue(fields[name]) && !ignored.includes(name) && !isLocalScope(name, fields))
+        paths.push(name)
+    }
+    return paths
+  }
+}
+
+function isLocalScope(name: string, fields: Fields): boolean {
+  return scopeFields.includes(name) && !foreignScopeOf({ [name]: fields[name] })
+}
+
+function unreadInEach(
+  { unread }: Pick<Codec<unknown>, 'unread'>,
+  items: readonly Value[],
+): readonly string[] {
+  return unread ? [...new Set(items.flatMap(unread))] : []
 }
 
 export const text: Codec<string> = { read: textOf, write: (value) => value }
@@ -73,7 +108,11 @@ export function choice<T extends string>(...known: readonly [T, ...T[]]): Codec<
 }
 
 export function list<T>(item: Codec<T>): Codec<readonly T[]> {
-  return { read: (value) => listOf(value).map(item.read), write: (items) => items.map(item.write) }
+  return {
+    read: (value) => listOf(value).map(item.read),
+    write: (items) => items.map(item.write),
+    unread: (value) => unreadInEach(item, listOf(value)),
+  }
 }
 
 export function dictionary<T>(item: Codec<T>): Codec<Readonly<Record<string, T>>> {
@@ -82,12 +121,14 @@ export function dictionary<T>(item: Codec<T>): Codec<Readonly<Record<string, T>>
   return {
     read: (value) => each(fieldsOf(value), item.read),
     write: (entries) => each(entries, item.write),
+    unread: (value) => unreadInEach(item, Object.values(fieldsOf(value))),
   }
 }
 
 /** Undefined for nil, which the API shows as null. */
 export function orNil<T>(codec: Codec<T>): Codec<T | undefined> {
   return {
+    ...codec,
     read: (value) => (value === undefined ? undefined : codec.read(value)),
     write: (value) => (value === undefined ? undefined : codec.write(value)),
   }
@@ -100,8 +141,9 @@ export const textOrNone: Codec<string | undefined> = {
 }
 
 /** For an object of which only one field has a counterpart here. */
-export function within<T>(name: string, codec: Codec<T>): Codec<T> {
+export function within<T>(name: string, codec: Codec<T>, ignored: readonly string[] = []): Codec<T> {
   return {
+    unread: unreadBesides(new Map([[name, codec]]), ignored),
     read: (value) => codec.read(fieldsOf(value)[name]),
     write: (value): Fields => ({ [name]: codec.write(value) }),
   }

@@ -27,17 +27,20 @@ import {
   service,
   session,
 } from './catalog-records.ts'
+import { asForeign, lostFields, type Omission } from './omissions.ts'
 import { RecordStream } from './record-stream.ts'
 import { bootstrapIndex, types } from './record-types.ts'
-import { fieldsOf, listOf, numberOf, plain, readValue, textOf, type Fields, type Value } from './value.ts'
-
-/** A record that has no counterpart here, such as the settings of a service mesh. */
-export interface Omission {
-  readonly type: string
-  readonly name: string
-  /** As JSON shows it. Undefined for what only Consul's own servers use. */
-  readonly data: unknown
-}
+import {
+  fieldsOf,
+  foreignScopeOf,
+  listOf,
+  numberOf,
+  plain,
+  readValue,
+  textOf,
+  type Fields,
+  type Value,
+} from './value.ts'
 
 /** Consul's servers keep these for themselves. Some contain private keys. */
 const internalTypes: Readonly<Record<number, string>> = {
@@ -118,6 +121,9 @@ export class Conversion {
   }
 
   #convert(type: number, fields: Fields, value: Value): void {
+    const foreign = asForeign(type, fields)
+    if (foreign) return this.#omit(foreign)
+    for (const omission of lostFields(type, fields)) this.#omit(omission)
     if (type === types.registration) return this.#addRegistration(fields)
     if (type === types.coordinates) return this.#addCoordinates(value)
     if (internalTypes[type] !== undefined) return this.#omitInternal(internalTypes[type])
@@ -203,6 +209,7 @@ export class Conversion {
 
   #addCoordinates(value: Value): void {
     for (const row of listOf(value).map(fieldsOf)) {
+      if (foreignScopeOf(row)) continue
       const host = this.#hosts.get(topics.foldCase(textOf(row['Node'])))
       host?.push([kinds.coordinate, coordinate.read(row['Coord'])])
     }

@@ -1,2 +1,3 @@
-export { Conversion, isConsulSnapshot, type Omission } from './conversion.ts'
+export { Conversion, isConsulSnapshot } from './conversion.ts'
+export type { Omission } from './omissions.ts'
 export { inConsulFormat } from './to-consul.ts'

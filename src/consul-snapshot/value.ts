@@ -142,6 +142,33 @@ export function fieldsOf(value: Value): Fields {
     : {}
 }
 
+/** False for Go's zero values, and for lists and structures that contain nothing else. */
+export function hasValue(value: Value): boolean {
+  if (Buffer.isBuffer(value)) return value.length > 0
+  return typeof value === 'object' ? Object.values(value).some(hasValue) : Boolean(value)
+}
+
+/** The fields that place a record or a request outside our one catalog, and their values that do not. */
+const scopes: readonly (readonly [field: string, local: readonly string[]])[] = [
+  ['PeerName', ['']],
+  ['SamenessGroup', ['']],
+  ['Partition', ['', 'default', '*']],
+  ['Namespace', ['', 'default', '*']],
+]
+
+export const scopeFields: readonly string[] = scopes.map(([field]) => field)
+
+export interface Scope {
+  readonly field: string
+  readonly name: string
+}
+
+/** The peer, sameness group, partition or namespace that these fields name. Undefined if they are local. */
+export function foreignScopeOf(fields: Fields): Scope | undefined {
+  const [field] = scopes.find(([name, local]) => !local.includes(textOf(fields[name]))) ?? []
+  return field === undefined ? undefined : { field, name: textOf(fields[field]) }
+}
+
 /** Durations are stored in nanoseconds. */
 export const millisecondsOf = (value: Value): number => Math.round(numberOf(value) / 1e6)
 

@@ -141,3 +141,17 @@ test('binding rules that would select other logins are named before the move', a
     expect.stringMatching(/^different: .*: pattern of nomad$/),
   ])
 })
+
+test('what a cluster imported from a peer stays behind, and is not counted', async () => {
+  const facts = await factsOf('1.21.4-peered', { consul: selfOf('1.21.4') })
+  const findings = findingsOf(facts)
+  expect(texts(findings)).toEqual(
+    expect.arrayContaining([
+      'lost: imported service: db on app-1 from stage, db on db-9 from stage',
+      'lost: field Service.Peer of prepared query (it finds nothing): staged',
+    ]),
+  )
+  expect(reportText({ address: '', facts, findings, next: '' })).toContain(
+    ' 2 services, 2 checks, 2 external nodes',
+  )
+})
