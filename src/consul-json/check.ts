@@ -14,6 +14,7 @@ import {
   onlyDefault,
   text,
   type Reader,
+  unsupported,
   type WholeJson,
 } from './decode.ts'
 
@@ -53,7 +54,8 @@ const checkFields = {
 
 /** The fields of a check in a request. */
 export const checkBodyFields = {
-  ...each(ignored, 'CreateIndex', 'ModifyIndex', 'PeerName'),
+  ...each(ignored, 'CreateIndex', 'ModifyIndex'),
+  PeerName: unsupported,
   ...each(onlyDefault, 'Namespace', 'Partition'),
   Node: text,
   ...checkFields,

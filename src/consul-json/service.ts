@@ -15,6 +15,7 @@ import {
   object,
   onlyDefault,
   optional,
+  type Reader,
   small,
   text,
   unsupported,
@@ -83,6 +84,14 @@ function addressesOf(
   for (const [name, { Address, Port }] of Object.entries(tagged))
     addresses[name] = { address: Address, port: Port }
   return addresses
+}
+
+const namedPorts = list(object({ Port: small, Default: flag }, { unknown: 'ignored' }))
+
+/** The default one of the `Ports` that a service of Consul may have instead of `Port`; 0 without any. */
+export const defaultPort: Reader<number> = (value, at) => {
+  const ports = namedPorts(value, at)
+  return (ports.find(({ Default }) => Default) ?? ports[0])?.Port ?? 0
 }
 
 /** Undefined if there is no service. */

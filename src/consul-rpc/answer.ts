@@ -4,8 +4,9 @@ import { failure } from '../base/failure.ts'
 import { InvariantViolation } from '../base/invariant.ts'
 import { Malformed } from '../base/msgpack/malformed.ts'
 import type { Logger } from '../base/logger.ts'
-import { textOf } from '../consul-snapshot/value.ts'
+import { textOf, type Scope } from '../consul-snapshot/value.ts'
 import type { ApiHandler, ApiReply } from '../ports/request.ts'
+import { foreignScopeIn, reportingUnread, scopeRefusal } from './arguments.ts'
 import type { Answer, Call, Outcome } from './calls.ts'
 import { methods } from './methods/index.ts'
 import { jsonOf, type Method } from './methods/method.ts'
@@ -14,13 +15,17 @@ const services = new Set(Object.keys(methods).map(serviceOf))
 const nothing = Buffer.alloc(0)
 
 export function answerWith(handler: ApiHandler, log: Logger): Answer {
+  const reportUnread = reportingUnread(log)
   return async (call, cancellation) => {
     const method = Object.hasOwn(methods, call.method) ? methods[call.method] : undefined
     if (!method) return { error: unknownMethod(call.method) }
+    const scope = foreignScopeIn(call.args)
+    if (scope && !readsFromPeer(call, scope)) return { error: scopeRefusal(scope) }
+    reportUnread(call)
     try {
       const reply = await request(method, call, { handler, cancellation })
       return isResult(method, reply)
-        ? { result: method.result(jsonOf(reply), reply, call.args) }
+        ? { result: method.result(scope ? null : jsonOf(reply), reply, call.args) }
         : errorOf(reply)
     } catch (error) {
       if (error instanceof InvariantViolation) throw error
@@ -30,6 +35,13 @@ export function answerWith(handler: ApiHandler, log: Logger): Answer {
       return { error: failure('api.internal').message }
     }
   }
+}
+
+const catalogReads = /^(Health\.|Catalog\.(?!Register|Deregister)|Internal\.(NodeInfo|NodeDump|ServiceDump)$)/
+
+/** These find nothing, as in Consul for an unknown peer. The local query still runs, so that blocking queries wait. */
+function readsFromPeer({ method }: Call, { field }: Scope): boolean {
+  return field === 'PeerName' && catalogReads.test(method)
 }
 
 const noReply: ApiReply = { status: 200, headers: {}, body: nothing }

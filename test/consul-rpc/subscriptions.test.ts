@@ -17,6 +17,7 @@ import { aCheck, aNode, aService } from '../state/builders.ts'
 import { aclWorld } from '../support/acl-world.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { eventually } from '../support/eventually.ts'
+import { peered } from './peered.ts'
 
 const contract = join(import.meta.dirname, '../../proto/consul/subscribe.proto')
 const loaded = loadPackageDefinition(loadSync(contract, { longs: Number })) as unknown as ProtoGrpcType
@@ -311,4 +312,30 @@ test('agents of a server that stops get an error that leaves their list alone', 
   await eventually('the snapshot', () => agent.index === 5)
   subscriptions.stop()
   await eventually('the end', () => agent.error?.code === status.UNAVAILABLE)
+})
+
+test('a subscription for a peer gets no local instance, and one for a partition is refused', async () => {
+  const { registry, api } = registryWorld()
+  const { subscribe } = await serve(api)
+  const recorded = (bytes: string): Agent =>
+    subscribe(StateChangeSubscription.service.Subscribe.requestDeserialize(Buffer.from(bytes, 'base64')))
+  const add = (name: string): unknown =>
+    registry.apply({
+      type: 'register',
+      node: aNode({ name }),
+      skipNodeUpdate: false,
+      service: aService({ name: 'db' }),
+      checks: [],
+    })
+  add('a')
+  const local = recorded(peered.subscriptions.local)
+  const peers = [recorded(peered.subscriptions.peer), subscribe({ Topic: 1, Key: 'db', PeerName: 'stage' })]
+  await eventually('the snapshots', () => [local, ...peers].every(({ index }) => index > 0))
+  add('b')
+  await eventually('the change', () => local.known.size === 2)
+  for (const { known, error } of peers) expect([known.size, error]).toEqual([0, undefined])
+
+  const other = subscribe({ Topic: 1, NamedSubject: { Key: 'db', Partition: 'team' } })
+  await eventually('the refusal', () => other.error?.code === status.INVALID_ARGUMENT)
+  expect(other.error?.details).toContain('Partition "team" is not supported')
 })

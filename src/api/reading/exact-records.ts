@@ -30,6 +30,11 @@ export const registrationAsSent: Reader<RegistrationAsSent> = (value) => {
     service: textOf({
       Tags: isEmptyList(service['Tags']) ? [] : undefined,
       ...setFields(service, 'Proxy', 'Connect'),
+      // The record has the default one of named ports as its `Port`.
+      ...(list(membersOf)(service['Ports']).length > 0 && {
+        Ports: service['Ports'],
+        Port: service['Port'] ?? 0,
+      }),
     }),
     checks: [...list(membersOf)(Checks), ...(Check ? [membersOf(Check)] : [])].map((check) =>
       textOf({ ServiceTags: tagsToKeep(check, service), ...setFields(check, 'Definition') }),

@@ -18,16 +18,18 @@ import {
   onlyDefault,
   optional,
   text,
+  unsupported,
   type Reader,
 } from '../../consul-json/decode.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
-import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
+import { defaultPort, refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
 import { uuidFault } from '../../consul-json/uuid.ts'
 import { write, type RegistryContext } from '../reading/registry-context.ts'
 import { requireDeregistration, requireRegistration } from './catalog-rights.ts'
 
 const ownFields = {
-  ...each(ignored, 'CreateIndex', 'ModifyIndex', 'PeerName'),
+  ...each(ignored, 'CreateIndex', 'ModifyIndex'),
+  PeerName: unsupported,
   ...each(onlyDefault, 'Namespace', 'Partition'),
 }
 
@@ -62,7 +64,7 @@ const readAgentRegistration = object(
   {
     ...registrationFields,
     Service: optional(
-      object({ ...catalogServiceFields, ...each(ignored, 'Ports', 'Proxy', 'Connect') }, lenient),
+      object({ ...catalogServiceFields, Ports: defaultPort, ...each(ignored, 'Proxy', 'Connect') }, lenient),
     ),
     Check: optional(readAgentCheck),
     Checks: list(readAgentCheck),
@@ -70,15 +72,20 @@ const readAgentRegistration = object(
   lenient,
 )
 
-/** A registration by an agent of Consul. */
-const readExactRegistration: Reader<Registration> = (value, at) => ({
-  ...readAgentRegistration(value, at),
-  asSent: registrationAsSent(value),
-})
+/** A registration by an agent of Consul. A service with named ports gets the default one. */
+const readExactRegistration: Reader<Registration> = (value, at) => {
+  const { Service: service, ...others } = readAgentRegistration(value, at)
+  return {
+    ...others,
+    Service: service && { ...service, Port: service.Port || service.Ports, Ports: undefined },
+    asSent: registrationAsSent(value),
+  }
+}
 
 const readDeregistration = object({
   ...each(text, 'Datacenter', 'Node', 'ServiceID', 'CheckID'),
-  ...each(ignored, 'Address', 'PeerName'),
+  Address: ignored,
+  PeerName: unsupported,
   ...each(onlyDefault, 'Namespace', 'Partition'),
 })
 

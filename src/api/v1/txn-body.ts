@@ -12,6 +12,7 @@ import {
   optional,
   text,
   type Reader,
+  unsupported,
 } from '../../consul-json/decode.ts'
 import { checkBodyFields } from '../../consul-json/check.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
@@ -21,7 +22,8 @@ import { checkOfNode } from './registration.ts'
 
 const trouble = 'Failed to parse body'
 const foreign = {
-  ...each(ignored, 'PeerName', 'Locality', 'CreateIndex'),
+  ...each(ignored, 'Locality', 'CreateIndex'),
+  PeerName: unsupported,
   ...each(onlyDefault, 'Namespace', 'Partition'),
 }
 

@@ -25,6 +25,10 @@ export const meshMethods: Methods = {
   'ConfigEntry.Delete': { request: () => put('/v1/config'), result: done },
   'Intention.Apply': { request: () => put('/v1/connect/intentions/exact'), result: done },
 
+  // Agents require the structure, even if it is empty.
+  'Internal.ServiceTopology': read('/v1/config/service-defaults', () => ({
+    ServiceTopology: { MetricsProtocol: 'tcp', TransparentProxy: false },
+  })),
   'Internal.GatewayIntentions': read('/v1/connect/intentions', (Intentions) => ({ Intentions })),
   'Intention.List': read('/v1/connect/intentions', (Intentions) => ({ Intentions })),
   'Intention.Get': { ...read('/v1/connect/intentions/{IntentionID}', () => ({})), expects: [] },

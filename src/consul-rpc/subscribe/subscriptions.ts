@@ -4,9 +4,11 @@ import { Cancellation } from '../../base/cancellation.ts'
 import { codeOf } from '../../base/error-code.ts'
 import { InvariantViolation } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
+import { foreignScopeOf, type Scope } from '../../consul-snapshot/value.ts'
 import type { Question__Output as Question } from '../../gen/subscribe/Question.ts'
 import { isBehind, type ApiHandler, type ApiReply } from '../../ports/request.ts'
 import { omissionsHeader } from '../../ports/route.ts'
+import { scopeRefusal } from '../arguments.ts'
 import { encodeEvent, subscriptionService } from './contract.ts'
 import { Feeds, type Feed } from './feeds.ts'
 import { topics } from './topics.ts'
@@ -77,11 +79,15 @@ export class Subscriptions {
     if (!topic)
       throw new Refusal(status.INVALID_ARGUMENT, `topic ${number} is not supported: there is no service mesh`)
     const target = `${topic.path(NamedSubject?.Key || Key)}?dc=${encodeURIComponent(Datacenter)}`
-    const feed = this.#feeds.join(target, topic)
+    const scope = scopeOf(call.request) ?? scopeOf(NamedSubject ?? {})
+    if (scope && scope.field !== 'PeerName') throw new Refusal(status.INVALID_ARGUMENT, scopeRefusal(scope))
+    // A peer has no rows, as an unknown one in Consul. The local query only provides the index.
+    const key = scope ? `peer ${target}` : target
+    const feed = this.#feeds.join(key, scope ? { ...topic, rows: () => [] } : topic)
     try {
       await this.#send(call, feed, (options) => this.#ask(call, target + options, cancellation))
     } finally {
-      this.#feeds.leave(target, feed)
+      this.#feeds.leave(key, feed)
     }
   }
 
@@ -125,6 +131,18 @@ export class Subscriptions {
       reply.body.toString(),
     )
   }
+}
+
+function scopeOf({
+  PeerName = '',
+  Partition = '',
+  Namespace = '',
+}: Pick<Question, 'PeerName' | 'Partition' | 'Namespace'>): Scope | undefined {
+  return foreignScopeOf({
+    PeerName: Buffer.from(PeerName),
+    Partition: Buffer.from(Partition),
+    Namespace: Buffer.from(Namespace),
+  })
 }
 
 function viewIn(feed: Feed, { headers, body }: ApiReply, own?: View): View {

@@ -9,6 +9,9 @@ export interface Question {
   'Token'?: (string);
   'Index'?: (number | string | Long);
   'Datacenter'?: (string);
+  'Namespace'?: (string);
+  'Partition'?: (string);
+  'PeerName'?: (string);
   'NamedSubject'?: (_subscribe_Subject | null);
 }
 
@@ -18,5 +21,8 @@ export interface Question__Output {
   'Token'?: (string);
   'Index'?: (number);
   'Datacenter'?: (string);
+  'Namespace'?: (string);
+  'Partition'?: (string);
+  'PeerName'?: (string);
   'NamedSubject'?: (_subscribe_Subject__Output);
 }

@@ -3,8 +3,14 @@
 
 export interface Subject {
   'Key'?: (string);
+  'Namespace'?: (string);
+  'Partition'?: (string);
+  'PeerName'?: (string);
 }
 
 export interface Subject__Output {
   'Key'?: (string);
+  'Namespace'?: (string);
+  'Partition'?: (string);
+  'PeerName'?: (string);
 }

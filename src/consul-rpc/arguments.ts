@@ -1,0 +1,117 @@
+/** Finds the arguments of a call that no method reads, because ignoring them could change what the call means. */
+import type { Logger } from '../base/logger.ts'
+import {
+  fieldsOf,
+  foreignScopeOf,
+  hasValue,
+  listOf,
+  scopeFields,
+  textOf,
+  type Fields,
+  type Scope,
+  type Value,
+} from '../consul-snapshot/value.ts'
+import type { Call } from './calls.ts'
+
+const names = (text: string): ReadonlySet<string> => new Set([...text.trim().split(/\s+/), ...scopeFields])
+
+/** What the tables in `methods/` read. */
+const used = `
+  Datacenter Token MinQueryIndex MaxQueryTime AllowStale RequireConsistent Filter NodeMetaFilters Source
+  ID Node Address TaggedAddresses NodeMeta Locality SkipNodeUpdate Service Check Checks ServiceID CheckID State
+  ServiceName ServiceTag ServiceTags TagFilter ServiceAddress ServiceKind UseServiceKind Connect Ingress HealthFilterType
+  Op Ops DirEnt Key Prefix Seperator Session SessionID Query QueryID QueryIDOrName Limit Agent Name Payload Segment Coord
+  Config CAS Global Operation RelayFactor LocalOnly Kind IntentionID Match
+  ACLToken Create TokenID TokenIDType Expanded Policy PolicyID PolicyIDs PolicyName Role RoleID RoleIDs RoleName
+  BindingRule BindingRuleID AuthMethod AuthMethodName BootstrapSecret Auth Requests`
+
+/** Agents apply these themselves, or they only save work, or are set by servers. */
+const withoutEffect = `
+  UseCache MaxAge MustRevalidate StaleIfError MaxStaleDuration AllowNotModifiedResponse NodesOnly
+  IncludeLocal IncludeGlobal CreateIndex ModifyIndex`
+
+/** These concern the service mesh, whose reads find nothing and whose writes are refused. */
+const ofMesh =
+  'MergeCentralConfig MeshGateway Mode UpstreamServiceNames UpstreamIDs Upstreams Legacy Exact Intention'
+
+const known = names(`${used} ${withoutEffect} ${ofMesh}`)
+
+const check =
+  names(`Node CheckID Name Status Notes Output ServiceID ServiceName ServiceTags Type Interval Timeout
+  ExposedPort Definition CreateIndex ModifyIndex`)
+
+/** The fields of records in arguments. The HTTP API refuses unknown fields of the records that are not listed. */
+const records: ReadonlyMap<string, Readonly<Record<string, ReadonlySet<string>>>> = new Map(
+  Object.entries({
+    'Catalog.Register': {
+      Service:
+        names(`Kind ID Service Tags Address TaggedAddresses Meta Port SocketPath Weights EnableTagOverride Locality
+      Proxy Connect LocallyRegisteredAsSidecar CreateIndex ModifyIndex`),
+      Check: check,
+      Checks: check,
+    },
+    'KVS.Apply': { DirEnt: names('Key Value Flags Session LockIndex CreateIndex ModifyIndex') },
+    'Session.Apply': {
+      Session: names(
+        'ID Name Node LockDelay Behavior TTL Checks NodeChecks ServiceChecks CreateIndex ModifyIndex',
+      ),
+    },
+  }),
+)
+
+/** The paths of the arguments that have a value, and are neither read nor ignored on purpose. */
+export function unreadArguments({ method, args }: Call): readonly string[] {
+  const inRecords = Object.entries(records.get(method) ?? {}).flatMap(([name, fields]) =>
+    [args[name], ...listOf(args[name])].flatMap((one) =>
+      unread(fieldsOf(one), fields).map((field) => `${name}.${field}`),
+    ),
+  )
+  return [...unread(args, known), ...inRecords]
+}
+
+function unread(fields: Fields, expected: ReadonlySet<string>): readonly string[] {
+  return Object.keys(fields).filter((name) => !expected.has(name) && hasValue(fields[name]))
+}
+
+/** Users choose the names in the first ones. The others refer to records elsewhere, without being there. */
+const opaque = new Set(
+  'Meta NodeMeta ServiceMeta NodeMetaFilters TaggedAddresses Config Header Proxy Match'.split(' '),
+)
+
+/** The first peer, sameness group, partition or namespace that the arguments or a record in them belong to. */
+export function foreignScopeIn(value: Value): Scope | undefined {
+  if (typeof value !== 'object' || Buffer.isBuffer(value)) return undefined
+  let scope = foreignScopeOf(fieldsOf(value))
+  for (const name of Object.keys(value)) {
+    if (!opaque.has(name)) scope ??= foreignScopeIn((value as Fields)[name])
+  }
+  return scope
+}
+
+export function scopeRefusal({ field, name }: Scope): string {
+  return `${field} ${JSON.stringify(name)} is not supported: there are no peers, sameness groups, partitions or namespaces; leave it out`
+}
+
+/** Callers choose the names, so the log and the memory for them are limited. */
+const reportsMax = 1_024
+const nameLengthMax = 128
+
+/** Logs each unread argument once, and once for each service. Refusing them would lock out newer agents. */
+export function reportingUnread(log: Logger): (call: Call) => void {
+  const reported = new Set<string>()
+  return (call) => {
+    for (const path of unreadArguments(call)) {
+      const { method, args } = call
+      const argument = path.slice(0, nameLengthMax)
+      const service = textOf(fieldsOf(args['Service'])['Service']).slice(0, nameLengthMax)
+      const key = `${method} ${argument} ${service}`
+      if (reported.has(key) || reported.size >= reportsMax) continue
+      reported.add(key)
+      const message =
+        path === 'Service.Ports'
+          ? 'named ports are not supported, so this service only has its default port; register a service for each port'
+          : 'a Consul agent sent an argument that this release does not support; it has no effect'
+      log.warn(message, { method, argument, ...(service !== '' && { service }) })
+    }
+  }
+}

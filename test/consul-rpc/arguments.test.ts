@@ -1,0 +1,128 @@
+/** Arguments that change the meaning of a call are never ignored. */
+import { beforeEach, expect, test } from 'vitest'
+import { exactly } from '../../src/agent/server/consul-requests.ts'
+import { Cancellation } from '../../src/base/cancellation.ts'
+import { newestLevel } from '../../src/base/format-level.ts'
+import { silentLogger } from '../../src/base/logger.ts'
+import { Reader } from '../../src/base/msgpack/reader.ts'
+import { answerWith } from '../../src/consul-rpc/answer.ts'
+import { unreadArguments } from '../../src/consul-rpc/arguments.ts'
+import { callOf, type Answer, type Call, type Outcome } from '../../src/consul-rpc/calls.ts'
+import { encodeValues } from '../../src/consul-rpc/encode.ts'
+import { readValue, textOf } from '../../src/consul-snapshot/value.ts'
+import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'
+import { peered } from './peered.ts'
+
+function decoded(bytes: Buffer): Call {
+  const reader = new Reader(bytes)
+  return callOf([readValue(reader), readValue(reader)])
+}
+
+const recorded = peered.calls.map(({ bytes }) => decoded(Buffer.from(bytes, 'base64')))
+const forPeer = recorded.filter(({ args }) => textOf(args['PeerName']) !== '')
+const isWrite = ({ method }: Call): boolean => /register$/i.test(method)
+
+let world: RegistryWorld
+let answer: Answer
+let warnings: unknown[]
+
+const send = (sent: Call): Promise<Outcome> => answer(sent, new Cancellation())
+const call = (ServiceMethod: string, args: object): Promise<Outcome> =>
+  send(decoded(encodeValues({ ServiceMethod }, args)))
+const local = { Node: 'app-1', Address: '10.1.0.5' }
+
+beforeEach(async () => {
+  world = registryWorld()
+  await world.registry.write({ type: 'raise-format-level', level: newestLevel })
+  warnings = []
+  answer = answerWith(exactly(world.api), {
+    ...silentLogger,
+    warn: (_, fields) => void warnings.push(fields),
+  })
+  await call('Catalog.Register', { ...local, Service: { ID: 'db', Service: 'db' } })
+})
+
+test('every argument of a current agent is known', () => {
+  expect(recorded.length).toBeGreaterThan(15)
+  expect(recorded.flatMap(unreadArguments)).toEqual([])
+})
+
+test('reads for a peer find nothing, although the local catalog has the name', async () => {
+  const reads = forPeer.filter((each) => !isWrite(each))
+  expect(reads).toHaveLength(5)
+  for (const read of reads) {
+    const { error, result } = await send(read)
+    expect([read.method, error, result]).toMatchObject([
+      read.method,
+      undefined,
+      { Index: expect.any(Number) },
+    ])
+    expect(JSON.stringify(result)).not.toContain('app-1')
+    const here = await send({ ...read, args: { ...read.args, PeerName: undefined } })
+    expect(JSON.stringify(here.result)).toContain('app-1')
+  }
+})
+
+test('writes for a peer are refused, and leave the local node of that name alone', async () => {
+  const writes = forPeer.filter(isWrite)
+  expect(writes).toHaveLength(2)
+  for (const write of writes) expect((await send(write)).error).toMatch(/^PeerName "stage" is not supported/)
+  const node = { ...local, Address: '10.9.0.5', PeerName: 'stage' }
+  expect((await call('Txn.Apply', { Ops: [{ Node: { Verb: 'set', Node: node } }] })).error).toMatch(
+    /^PeerName/,
+  )
+  for (const [path, body] of [
+    ['catalog/register', node],
+    ['catalog/register', { ...local, Check: { Name: 'up', PeerName: 'stage' } }],
+    ['catalog/deregister', node],
+    ['txn', [{ Node: { Verb: 'set', Node: node } }]],
+  ] as const) {
+    expect(await ask(world.api, `PUT /v1/${path}`, { body })).toMatchObject({
+      status: 400,
+      text: expect.stringContaining('PeerName is not supported'),
+    })
+  }
+  expect((await ask(world.api, 'GET /v1/health/service/db')).json).toMatchObject([
+    { Node: local, Checks: [] },
+  ])
+})
+
+test('sameness groups, partitions and namespaces are refused, except for the default', async () => {
+  const inGroup = recorded.find(({ args }) => textOf(args['SamenessGroup']) !== '') as Call
+  expect((await send(inGroup)).error).toMatch(/^SamenessGroup "g" is not supported/)
+  for (const field of ['Partition', 'Namespace']) {
+    const set = (name: string): Promise<Outcome> =>
+      call('KVS.Apply', { Op: 'set', DirEnt: { Key: 'a', [field]: name } })
+    expect((await set('team')).error).toContain(`${field} "team" is not supported`)
+    expect(await set('default')).toEqual({ result: true })
+  }
+  expect(await call('Catalog.Register', { ...local, NodeMeta: { Namespace: 'mine' } })).toEqual({
+    result: {},
+  })
+  expect(warnings).toEqual([])
+})
+
+test('an unknown argument with a value is logged once', async () => {
+  for (const Newer of [false, true, true]) await call('Catalog.ListNodes', { Newer, Unset: { Inner: '' } })
+  expect(warnings).toEqual([{ method: 'Catalog.ListNodes', argument: 'Newer' }])
+})
+
+test('a service with named ports gets the default one, and its agent reads back what it sent', async () => {
+  const Ports = [
+    { Name: 'admin', Port: 9090, Default: false },
+    { Name: 'http', Port: 8080, Default: true },
+  ]
+  await call('Catalog.Register', { ...local, Service: { ID: 'api', Service: 'api', Port: 0, Ports } })
+  expect((await call('Health.ServiceNodes', { ServiceName: 'api' })).result).toMatchObject({
+    Nodes: [{ Service: { Port: 8080 } }],
+  })
+  expect((await call('Catalog.NodeServices', { Node: 'app-1' })).result).toMatchObject({
+    NodeServices: { Services: { api: { Port: 0, Ports } } },
+  })
+  expect(warnings).toEqual([{ method: 'Catalog.Register', argument: 'Service.Ports', service: 'api' }])
+})
+
+test('the topology of a service is empty', async () => {
+  const asked = recorded.find(({ method }) => method === 'Internal.ServiceTopology') as Call
+  expect((await send(asked)).result).toMatchObject({ ServiceTopology: { MetricsProtocol: 'tcp' } })
+})
