@@ -5,6 +5,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isolatedDeclarationSync } from 'rolldown/experimental'
+import { addons } from './package/addon-names.ts'
 import { bundle } from './package/bundle.ts'
 import { notices } from './package/notices.ts'
 
@@ -12,14 +13,6 @@ const root = join(import.meta.dirname, '..')
 /** Other scripts import this one, and have arguments of their own. */
 const built = (import.meta.main && process.argv[2]) || join(root, 'dist')
 const storage = join(root, 'node_modules/classic-level')
-
-/** The file that `scripts/package/addon.ts` loads, and its name in `classic-level`. */
-const addons: Readonly<Record<string, string>> = {
-  'linux-x64': 'linux-x64/classic-level.node',
-  'linux-x64-musl': 'linux-x64/classic-level.musl.node',
-  'linux-arm64': 'linux-arm64/classic-level.armv8.node',
-  darwin: 'darwin-x64+arm64/classic-level.node',
-}
 
 const { files, libraries } = await bundle()
 rmSync(built, { recursive: true, force: true })

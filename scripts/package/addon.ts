@@ -6,6 +6,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
+import { addonFor } from './addon-names.ts'
 
 const name = 'classic-level.node'
 
@@ -37,11 +38,8 @@ function loadFromExecutable(): unknown {
 }
 
 function loadFromPackage(): unknown {
-  const { platform, arch } = process
-  const musl = existsSync('/etc/alpine-release') ? '-musl' : ''
-  return load(
-    join(import.meta.dirname, platform === 'darwin' ? 'darwin.node' : `${platform}-${arch}${musl}.node`),
-  )
+  const file = addonFor(process.platform, process.arch, existsSync('/etc/alpine-release'))
+  return load(join(import.meta.dirname, file))
 }
 
 export default isSea() ? loadFromExecutable() : loadFromPackage()
