@@ -90,14 +90,21 @@ spec:
             - { name: gossip-udp, containerPort: 8301, protocol: UDP }
             - { name: dns, containerPort: 8600 }
             - { name: dns-udp, containerPort: 8600, protocol: UDP }
-          # Ready: it knows a leader. Alive: its API answers at all, with a leader or without.
+          # Ready: it has known a leader since it started. It stays ready without one, to answer DNS and stale reads.
+          # Alive: its API answers at all. Neither probe needs a token.
           readinessProbe:
             exec:
-              command: [sh, -c, 'curl -fs http://127.0.0.1:8500/v1/status/leader | grep -q :']
+              command:
+                - sh
+                - -c
+                - |
+                  leader=$(curl -fs http://127.0.0.1:8500/v1/status/leader) || exit 1
+                  case $leader in *:*) : > /tmp/had-leader ;; esac
+                  test -e /tmp/had-leader
             periodSeconds: 5
             timeoutSeconds: 3
           livenessProbe:
-            httpGet: { path: /v1/agent/self, port: http }
+            httpGet: { path: /v1/status/leader, port: http }
             initialDelaySeconds: 30
             periodSeconds: 10
             timeoutSeconds: 5

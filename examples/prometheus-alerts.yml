@@ -9,6 +9,16 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The servers of {{ $labels.job }} have no leader: writes and default reads fail'
+      # Without any server there is no series to compare. The second line covers targets that discovery has removed.
+      - alert: ProconsulServersDown
+        expr: >-
+          (count by (job) (up{job=~"proconsul.*", job!="proconsul-backups"})
+          or count by (job) (max_over_time(consul_server_isLeader[1d])))
+          unless count by (job) (consul_server_isLeader)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No server of {{ $labels.job }} answers'
       - alert: ProconsulAgentDown
         expr: up{job=~"proconsul.*"} == 0
         for: 5m

@@ -45,6 +45,8 @@ const cases = [
       { series: `consul_server_isLeader{job="proconsul", instance="b"}`, values: '0x300' },
       { series: `consul_autopilot_failure_tolerance{${labels}}`, values: '1x300' },
       { series: `consul_members_servers{${labels}}`, values: '3x300' },
+      { series: `up{${labels}}`, values: '1x300' },
+      { series: 'up{job="proconsul-backups", instance="a"}', values: '1x300' },
       ...backups('0+60x300'),
     ],
     fires: [],
@@ -66,6 +68,16 @@ const cases = [
       ...backups('0+60x300'),
     ],
     fires: ['ProconsulAgentInTrouble'],
+  },
+  {
+    name: 'servers that are all down',
+    series: [{ series: `up{${labels}}`, values: '0x300' }, ...backups('0+60x300')],
+    fires: ['ProconsulServersDown', 'ProconsulAgentDown'],
+  },
+  {
+    name: 'servers that are no targets any more',
+    series: [{ series: `consul_server_isLeader{${labels}}`, values: '1x200 stale' }, ...backups('0+60x300')],
+    fires: ['ProconsulServersDown'],
   },
   { name: 'no backup at all', series: [], fires: ['ProconsulBackupMissing'] },
 ]
