@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import * as http from 'node:http'
 import * as https from 'node:https'
+import { homedir } from 'node:os'
 import { proxyOf } from '../../base/net/proxy.ts'
 import type { Trust } from '../../base/net/trust.ts'
 import { agentThrough } from '../proxy-agent.ts'
@@ -14,6 +15,8 @@ export interface CloudRequest {
   readonly tls?: Trust & Pick<https.AgentOptions, 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>
   /** For metadata services, which only answer the host itself. */
   readonly isDirect?: boolean
+  /** Default: ten seconds. */
+  readonly timeoutMs?: number
 }
 
 export interface CloudReply {
@@ -30,46 +33,79 @@ export interface CloudWorld {
   ask(request: CloudRequest): Promise<CloudReply>
 }
 
-const timeoutMs = 10_000
 /** A page of a thousand instances has a few megabytes. */
 const bytesMax = 64 * 1_048_576
 
-/** Does not follow redirects, so credentials only reach the configured server. */
+export function realWorld(environment: CloudWorld['environment'] = process.env): CloudWorld {
+  return {
+    environment,
+    home: environment['HOME'] || homedir(),
+    podFolder: '/var/run/secrets/kubernetes.io/serviceaccount',
+    ask: (request) => askCloud(request, environment),
+  }
+}
+
 export async function askCloud(
   request: CloudRequest,
   environment: CloudWorld['environment'],
 ): Promise<CloudReply> {
-  const { url, method = 'GET', headers = {}, body, tls = {}, isDirect } = request
+  const outgoing = openRequest(request, environment, AbortSignal.timeout(request.timeoutMs ?? 10_000))
+  outgoing.end(request.body)
+  try {
+    const [response] = (await once(outgoing, 'response')) as [http.IncomingMessage]
+    return { status: response.statusCode ?? 0, text: await textOf(response) }
+  } catch (error) {
+    throw noAnswer(request.url, error)
+  }
+}
+
+/** The caller sends the body. Does not follow redirects, so credentials only reach the configured server. */
+export function openRequest(
+  { url, method = 'GET', headers = {}, tls = {}, isDirect }: Omit<CloudRequest, 'body' | 'timeoutMs'>,
+  environment: CloudWorld['environment'],
+  signal: AbortSignal,
+): http.ClientRequest {
   const target = new URL(url)
-  const outgoing = (target.protocol === 'https:' ? https : http).request(target, {
+  return (target.protocol === 'https:' ? https : http).request(target, {
     method,
     headers: { 'User-Agent': 'proconsul', ...headers },
     agent: agentThrough(isDirect ? undefined : proxyOf(target, environment), target.protocol, tls),
-    signal: AbortSignal.timeout(timeoutMs),
+    signal,
   })
-  outgoing.end(body)
-  try {
-    const [response] = (await once(outgoing, 'response')) as [http.IncomingMessage]
-    const chunks: Buffer[] = []
-    let bytes = 0
-    for await (const chunk of response as AsyncIterable<Buffer>) {
-      bytes += chunk.length
-      if (bytes > bytesMax) throw new Error(`more than ${bytesMax} bytes`)
-      chunks.push(chunk)
-    }
-    return { status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() }
-  } catch (error) {
-    const { message, code } = error as NodeJS.ErrnoException
-    throw new Error(`no answer from ${target.origin}: ${message || code}`, { cause: error })
+}
+
+export async function textOf(response: http.IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    bytes += chunk.length
+    if (bytes > bytesMax) throw new Error(`more than ${bytesMax} bytes`)
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks).toString()
+}
+
+export function noAnswer(url: string, error: unknown): Error {
+  const { message, code } = error as NodeJS.ErrnoException
+  return new Error(`no answer from ${new URL(url).origin}: ${message || code}`, { cause: error })
+}
+
+/** The provider answered, but not with success. */
+export class StatusError extends Error {
+  readonly status: number
+
+  constructor(url: string, { status, text }: CloudReply) {
+    const { origin, pathname } = new URL(url)
+    super(`${origin}${pathname} answered with status ${status}${explanationIn(text)}`)
+    this.status = status
   }
 }
 
 /** Returns the text of a successful response. Otherwise throws an error with the provider's explanation. */
 export async function textFrom(world: CloudWorld, request: CloudRequest): Promise<string> {
-  const { status, text } = await world.ask(request)
-  if (status >= 200 && status < 300) return text
-  const { origin, pathname } = new URL(request.url)
-  throw new Error(`${origin}${pathname} answered with status ${status}${explanationIn(text)}`)
+  const reply = await world.ask(request)
+  if (reply.status >= 200 && reply.status < 300) return reply.text
+  throw new StatusError(request.url, reply)
 }
 
 export async function jsonFrom<T>(world: CloudWorld, request: CloudRequest): Promise<T> {

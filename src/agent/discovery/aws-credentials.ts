@@ -1,14 +1,20 @@
-/** The credentials of the options, the environment, a file or the host, in this order, as in the tools of AWS. */
+/**
+ * The credentials for joining and for backups: those of the options, the environment, a profile or the host, in this
+ * order, as in the tools of AWS. A source that is configured but unusable is an error, because the next one would be
+ * another identity.
+ */
 import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { XMLParser } from 'fast-xml-parser'
 import type { CloudSearch } from '../config/clouds.ts'
-import { jsonFrom, textFrom, type CloudWorld } from './ask.ts'
+import { textFrom, type CloudWorld } from './ask.ts'
+import { fromContainer, fromInstance } from './aws-host.ts'
+import { readProfiles, type Profile, type Profiles } from './aws-profiles.ts'
+import { complete, endpointOf, signed, type AwsCredentials } from './aws-request.ts'
+import { jsonFromProgram } from './credential-program.ts'
 
-export interface AwsCredentials {
-  readonly accessKeyId: string
-  readonly secretAccessKey: string
-  readonly sessionToken?: string
+interface Context {
+  readonly region: string
+  readonly world: CloudWorld
 }
 
 /** Temporary credentials are requested each time, so expired ones are never used again. */
@@ -17,128 +23,141 @@ export async function credentialsFor(
   region: string,
   world: CloudWorld,
 ): Promise<AwsCredentials> {
-  const { environment } = world
+  const context = { region, world }
   return (
     complete(options['access_key_id'], options['secret_access_key'], options['session_token']) ??
-    complete(
-      environment['AWS_ACCESS_KEY_ID'],
-      environment['AWS_SECRET_ACCESS_KEY'],
-      environment['AWS_SESSION_TOKEN'],
-    ) ??
-    (await fromWebIdentity(region, world)) ??
-    (await fromFile(world)) ??
+    fromEnvironment(world) ??
+    (await fromWebIdentity(context)) ??
+    (await fromChosenProfile(context)) ??
     (await fromContainer(world)) ??
     (await fromInstance(world))
   )
 }
 
-function complete(id?: string, secret?: string, token?: string): AwsCredentials | undefined {
-  if (!id || !secret) return undefined
-  return { accessKeyId: id, secretAccessKey: secret, ...(token && { sessionToken: token }) }
+function fromEnvironment({ environment }: CloudWorld): AwsCredentials | undefined {
+  const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN } = environment
+  return complete(AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN)
 }
 
 /** For service accounts of Kubernetes with a role of AWS. */
-async function fromWebIdentity(region: string, world: CloudWorld): Promise<AwsCredentials | undefined> {
-  const {
-    AWS_WEB_IDENTITY_TOKEN_FILE: file,
-    AWS_ROLE_ARN: role,
-    AWS_ROLE_SESSION_NAME: name = 'proconsul',
-    AWS_ENDPOINT_URL_STS:
-      endpoint = `https://sts.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
-  } = world.environment
-  if (!file || !role) return undefined
-  const text = await textFrom(world, {
-    url: endpoint,
-    method: 'POST',
-    headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
-    body: new URLSearchParams({
-      Action: 'AssumeRoleWithWebIdentity',
-      Version: '2011-06-15',
-      RoleArn: role,
-      RoleSessionName: name,
-      WebIdentityToken: (await readFile(file, 'utf8')).trim(),
-    }).toString(),
-  })
-  const { AssumeRoleWithWebIdentityResponse: response } = new XMLParser({ parseTagValue: false }).parse(
-    text,
-  ) as {
-    readonly AssumeRoleWithWebIdentityResponse?: {
-      readonly AssumeRoleWithWebIdentityResult?: { readonly Credentials?: Readonly<Record<string, string>> }
-    }
+async function fromWebIdentity(context: Context): Promise<AwsCredentials | undefined> {
+  const { AWS_WEB_IDENTITY_TOKEN_FILE: file, AWS_ROLE_ARN, AWS_ROLE_SESSION_NAME } = context.world.environment
+  if (!file) return undefined
+  if (!AWS_ROLE_ARN) throw new Error('AWS_WEB_IDENTITY_TOKEN_FILE is set; set AWS_ROLE_ARN too')
+  return assumeRole({ role_arn: AWS_ROLE_ARN, role_session_name: AWS_ROLE_SESSION_NAME }, file, context)
+}
+
+/** Undefined if the profile says nothing about credentials, or if none was chosen and there is no default one. */
+async function fromChosenProfile(context: Context): Promise<AwsCredentials | undefined> {
+  const { AWS_PROFILE, AWS_DEFAULT_PROFILE } = context.world.environment
+  const name = AWS_PROFILE || AWS_DEFAULT_PROFILE || 'default'
+  const profiles = await readProfiles(context.world)
+  if (name === 'default' && !profiles.byName.has(name)) return undefined
+  return fromProfile(name, [], { ...context, profiles })
+}
+
+interface ProfileContext extends Context {
+  readonly profiles: Profiles
+}
+
+/** `dependents`: the profiles that need this one to assume their role. */
+async function fromProfile(
+  name: string,
+  dependents: readonly string[],
+  context: ProfileContext,
+): Promise<AwsCredentials | undefined> {
+  const complain = (reason: string): never => {
+    throw new Error(`the AWS profile "${name}" ${reason}`)
   }
-  const given = response?.AssumeRoleWithWebIdentityResult?.Credentials ?? {}
-  return complete(given['AccessKeyId'], given['SecretAccessKey'], given['SessionToken'])
+  const profile = context.profiles.byName.get(name) ?? complain(`is not in ${context.profiles.files}`)
+  const { aws_access_key_id: id, aws_secret_access_key: secret, role_arn: role, credential_process } = profile
+  const keys = complete(id, secret, profile['aws_session_token'])
+  if (!keys && (id || secret)) complain('needs both aws_access_key_id and aws_secret_access_key')
+  // The keys of a source end the chain, so a profile can be its own source.
+  if (keys && (dependents.length > 0 || !(profile['source_profile'] || profile['credential_source'])))
+    return keys
+  if (dependents.includes(name)) complain('is its own source_profile, and has no keys')
+  if (role) {
+    if (profile['mfa_serial']) complain('asks for an MFA code, which nobody can enter; use another profile')
+    const source =
+      profile['web_identity_token_file'] ||
+      (await sourceOf(profile, [...dependents, name], context)) ||
+      complain('has role_arn, but no credentials from source_profile or credential_source')
+    return assumeRole(profile, source, context)
+  }
+  if (credential_process) return fromProcess(name, credential_process, context.world)
+  if (profile['sso_session'] || profile['sso_start_url'] || profile['login_session']) {
+    complain(
+      'needs a login, which is not supported; use credential_process with "aws configure export-credentials"',
+    )
+  }
+  const orphan = ['source_profile', 'credential_source', 'web_identity_token_file'].find(
+    (key) => profile[key],
+  )
+  return orphan === undefined ? undefined : complain(`has ${orphan}, but no role_arn`)
 }
 
-async function fromFile({ environment, home }: CloudWorld): Promise<AwsCredentials | undefined> {
-  const { AWS_SHARED_CREDENTIALS_FILE, AWS_PROFILE: profile = 'default' } = environment
-  const file = AWS_SHARED_CREDENTIALS_FILE ?? join(home, '.aws/credentials')
-  const text = await readFile(file, 'utf8').catch(() => '')
-  const sections = text.split(/^\s*\[/m).map((section) => section.split(/\]\s*$/m))
-  const [, lines = ''] = sections.find(([name]) => name?.trim() === profile) ?? []
-  const value = (name: string): string | undefined =>
-    new RegExp(`^\\s*${name}\\s*=\\s*(\\S+)`, 'm').exec(lines)?.[1]
-  return complete(value('aws_access_key_id'), value('aws_secret_access_key'), value('aws_session_token'))
+async function sourceOf(
+  { source_profile: name, credential_source: source }: Profile,
+  dependents: readonly string[],
+  context: ProfileContext,
+): Promise<AwsCredentials | undefined> {
+  if (name) return fromProfile(name, dependents, context)
+  if (source === 'Environment') return fromEnvironment(context.world)
+  if (source === 'EcsContainer') return fromContainer(context.world)
+  return source === 'Ec2InstanceMetadata' ? fromInstance(context.world) : undefined
 }
 
-interface Temporary {
-  readonly AccessKeyId?: string
-  readonly SecretAccessKey?: string
-  readonly Token?: string
-}
+type Issued = Readonly<Record<string, string | undefined>>
 
-async function fromContainer(world: CloudWorld): Promise<AwsCredentials | undefined> {
-  const {
-    AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: path,
-    AWS_CONTAINER_CREDENTIALS_FULL_URI: url = path && `http://169.254.170.2${path}`,
-    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file,
-    AWS_CONTAINER_AUTHORIZATION_TOKEN: token = file && (await readFile(file, 'utf8')).trim(),
-  } = world.environment
-  if (!url) return undefined
-  const headers = token ? { Authorization: token } : {}
-  return ofRole(await jsonFrom<Temporary>(world, { url, headers, isDirect: true }))
-}
-
-async function fromInstance(world: CloudWorld): Promise<AwsCredentials> {
-  const path = '/latest/meta-data/iam/security-credentials/'
-  const [role = ''] = (await metadata(world, path)).split('\n')
-  return ofRole(JSON.parse(await metadata(world, path + role.trim())) as Temporary)
-}
-
-function ofRole({ AccessKeyId, SecretAccessKey, Token }: Temporary): AwsCredentials {
-  const found = complete(AccessKeyId, SecretAccessKey, Token)
-  if (!found) throw new Error('the role of this host has no credentials')
+function credentialsIn(
+  { AccessKeyId, SecretAccessKey, SessionToken }: Issued,
+  issuer: string,
+): AwsCredentials {
+  const found = complete(AccessKeyId, SecretAccessKey, SessionToken)
+  if (!found) throw new Error(`${issuer} returned no credentials`)
   return found
 }
 
-/** The region of this task or instance. */
-export async function regionFor(world: CloudWorld): Promise<string> {
-  const { ECS_CONTAINER_METADATA_URI_V4: task } = world.environment
-  if (task) {
-    const { TaskARN } = await jsonFrom<{ TaskARN?: string }>(world, { url: `${task}/task`, isDirect: true })
-    const region = TaskARN?.split(':')[3]
-    if (region) return region
-  }
-  const identity = await metadata(world, '/latest/dynamic/instance-identity/document')
-  const { region } = JSON.parse(identity) as { readonly region?: string }
-  if (!region) throw new Error('the region of this host is unknown; set the option region')
-  return region
+async function fromProcess(
+  profile: string,
+  line: string,
+  { environment }: CloudWorld,
+): Promise<AwsCredentials> {
+  const name = `credential_process of the AWS profile "${profile}"`
+  return credentialsIn(
+    await jsonFromProgram({ name, command: '/bin/sh', args: ['-c', line], environment }),
+    name,
+  )
 }
 
-async function metadata(world: CloudWorld, path: string): Promise<string> {
-  const { AWS_EC2_METADATA_DISABLED: disabled, AWS_EC2_METADATA_SERVICE_ENDPOINT: own } = world.environment
-  if (disabled?.toLowerCase() === 'true') {
-    throw new Error(
-      'set the options region, access_key_id and secret_access_key: AWS_EC2_METADATA_DISABLED is set',
-    )
+type StsResponse = Readonly<Record<string, Readonly<Record<string, { readonly Credentials?: Issued }>>>>
+
+/** `source`: the credentials that may assume the role, or the file with the token of a web identity. */
+async function assumeRole(
+  { role_arn = '', role_session_name, external_id, duration_seconds }: Profile,
+  source: AwsCredentials | string,
+  { region, world }: Context,
+): Promise<AwsCredentials> {
+  const isWeb = typeof source === 'string'
+  const action = isWeb ? 'AssumeRoleWithWebIdentity' : 'AssumeRole'
+  const request = {
+    url: endpointOf('sts', region, world),
+    method: 'POST',
+    headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
+    body: new URLSearchParams({
+      Action: action,
+      Version: '2011-06-15',
+      RoleArn: role_arn,
+      RoleSessionName: role_session_name || 'proconsul',
+      ...(duration_seconds && { DurationSeconds: duration_seconds }),
+      ...(isWeb
+        ? { WebIdentityToken: (await readFile(source, 'utf8')).trim() }
+        : external_id && { ExternalId: external_id }),
+    }).toString(),
   }
-  const endpoint = (own ?? 'http://169.254.169.254').replace(/\/$/, '')
-  const token = await textFrom(world, {
-    url: `${endpoint}/latest/api/token`,
-    method: 'PUT',
-    headers: { 'X-aws-ec2-metadata-token-ttl-seconds': '60' },
-    isDirect: true,
-  })
-  const headers = { 'X-aws-ec2-metadata-token': token }
-  return textFrom(world, { url: endpoint + path, headers, isDirect: true })
+  const sent = isWeb ? request : await signed(request, { service: 'sts', region, credentials: source })
+  const response = new XMLParser({ parseTagValue: false }).parse(await textFrom(world, sent)) as StsResponse
+  const issued = response[`${action}Response`]?.[`${action}Result`]?.Credentials
+  return credentialsIn(issued ?? {}, `STS, asked for the role ${role_arn},`)
 }

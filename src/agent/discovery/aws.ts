@@ -1,9 +1,10 @@
 /** Instances of Amazon EC2 with a tag, or tasks of Amazon ECS. */
-import { AwsV4Signer } from 'aws4fetch'
 import { XMLParser } from 'fast-xml-parser'
 import type { CloudSearch } from '../config/clouds.ts'
-import { jsonFrom, textFrom, type CloudWorld } from './ask.ts'
-import { credentialsFor, regionFor, type AwsCredentials } from './aws-credentials.ts'
+import { jsonFrom, textFrom, type CloudRequest, type CloudWorld } from './ask.ts'
+import { credentialsFor } from './aws-credentials.ts'
+import { regionFor } from './aws-host.ts'
+import { endpointOf, signed, type AwsCredentials } from './aws-request.ts'
 import type { FindAddresses } from './discover.ts'
 
 type Options = CloudSearch['options']
@@ -22,24 +23,13 @@ export const findAddresses: FindAddresses = async (options, world) => {
   return options['service'] === 'ecs' ? addressesOfTasks(caller) : addressesOfInstances(caller)
 }
 
-interface SignedRequest {
-  readonly url: string
-  readonly method: string
-  readonly headers: Readonly<Record<string, string>>
-  readonly body: string
-}
-
-async function signed(
+function requestTo(
   { world, region, credentials, options }: Caller,
   service: 'ec2' | 'ecs',
-  request: Pick<SignedRequest, 'headers' | 'body'>,
-): Promise<SignedRequest> {
-  const { AWS_ENDPOINT_URL: general, [`AWS_ENDPOINT_URL_${service.toUpperCase()}`]: own } = world.environment
-  const domain = region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'
-  const url = options['endpoint'] ?? own ?? general ?? `https://${service}.${region}.${domain}`
-  const signer = new AwsV4Signer({ ...request, ...credentials, url, method: 'POST', service, region })
-  const { headers, method, url: target } = await signer.sign()
-  return { url: target.href, method, headers: Object.fromEntries(headers), body: request.body }
+  request: { readonly headers: Readonly<Record<string, string>>; readonly body: string },
+): Promise<CloudRequest> {
+  const url = options['endpoint'] ?? endpointOf(service, region, world)
+  return signed({ ...request, url, method: 'POST' }, { service, region, credentials })
 }
 
 interface Interface {
@@ -81,7 +71,7 @@ async function addressesOfInstances(caller: Caller): Promise<readonly string[]> 
       ...(nextToken && { NextToken: nextToken }),
     }).toString()
     const headers = { 'Content-Type': 'application/x-www-form-urlencoded; charset=utf-8' }
-    const text = await textFrom(caller.world, await signed(caller, 'ec2', { headers, body }))
+    const text = await textFrom(caller.world, await requestTo(caller, 'ec2', { headers, body }))
     const { DescribeInstancesResponse: page } = parser.parse(text) as Instances
     if (!page) throw new Error('EC2 did not answer with a list of instances')
     const instances = itemsOf(page.reservationSet).flatMap(({ instancesSet }) => itemsOf(instancesSet))
@@ -162,5 +152,5 @@ async function askEcs<T>(caller: Caller, action: string, input: object): Promise
     'Content-Type': 'application/x-amz-json-1.1',
     'X-Amz-Target': `AmazonEC2ContainerServiceV20141113.${action}`,
   }
-  return jsonFrom(caller.world, await signed(caller, 'ecs', { headers, body: JSON.stringify(input) }))
+  return jsonFrom(caller.world, await requestTo(caller, 'ecs', { headers, body: JSON.stringify(input) }))
 }

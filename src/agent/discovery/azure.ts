@@ -1,17 +1,24 @@
 /** Network interfaces of Microsoft Azure with a tag, or those of a scale set. */
+import { createHash, createPrivateKey, randomUUID, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
+import { SignJWT } from 'jose'
 import type { CloudSearch } from '../config/clouds.ts'
 import { jsonFrom, type CloudWorld } from './ask.ts'
 import type { FindAddresses } from './discover.ts'
 
+/** Azure omits an empty field, or sends null. */
 interface Page {
-  readonly value?: readonly {
-    readonly tags?: Readonly<Record<string, string>>
-    readonly properties?: {
-      readonly ipConfigurations?: readonly { readonly properties?: { readonly privateIPAddress?: string } }[]
-    }
-  }[]
-  readonly nextLink?: string
+  readonly value?: readonly NetworkInterface[] | null
+  readonly nextLink?: string | null
+}
+
+interface NetworkInterface {
+  readonly tags?: Readonly<Record<string, string>> | null
+  readonly properties?: { readonly ipConfigurations?: readonly IpConfiguration[] | null } | null
+}
+
+interface IpConfiguration {
+  readonly properties?: { readonly privateIPAddress?: string | null } | null
 }
 
 type Options = CloudSearch['options']
@@ -26,13 +33,13 @@ export const findAddresses: FindAddresses = async (options, world) => {
   while (url !== '') {
     // The token must not reach another server.
     if (new URL(url).origin !== new URL(endpoint).origin) throw new Error(`the next page is at ${url}`)
-    const { value = [], nextLink = '' } = await jsonFrom<Page>(world, { url, headers })
-    for (const { tags = {}, properties = {} } of value) {
-      if (tag_name && tags[tag_name] !== tag_value) continue
-      const { ipConfigurations = [] } = properties
-      found.push(...ipConfigurations.flatMap((each) => each.properties?.privateIPAddress || []))
+    const { value, nextLink } = await jsonFrom<Page>(world, { url, headers })
+    for (const { tags, properties } of value ?? []) {
+      if (tag_name && tags?.[tag_name] !== tag_value) continue
+      const configurations = properties?.ipConfigurations ?? []
+      found.push(...configurations.flatMap((each) => each.properties?.privateIPAddress || []))
     }
-    url = nextLink
+    url = nextLink ?? ''
   }
   return found
 }
@@ -48,11 +55,13 @@ async function accessToken(options: Options, endpoint: string, world: CloudWorld
   const { environment } = world
   const tenant = options['tenant_id'] ?? environment['ARM_TENANT_ID'] ?? environment['AZURE_TENANT_ID']
   const client = options['client_id'] ?? environment['ARM_CLIENT_ID'] ?? environment['AZURE_CLIENT_ID']
-  const proof = await proofOf(options, world)
+  const authority = environment['AZURE_AUTHORITY_HOST'] ?? 'https://login.microsoftonline.com'
+  const url = `${authority.replace(/\/$/, '')}/${encodeURIComponent(tenant ?? '')}/oauth2/v2.0/token`
+  const proof = tenant && client ? await proofOf(options, { client, url }, world) : undefined
   const { access_token: token } =
-    tenant && client && proof
+    client && proof
       ? await jsonFrom<Grant>(world, {
-          url: `${(environment['AZURE_AUTHORITY_HOST'] ?? 'https://login.microsoftonline.com').replace(/\/$/, '')}/${encodeURIComponent(tenant)}/oauth2/v2.0/token`,
+          url,
           method: 'POST',
           headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
           body: new URLSearchParams({
@@ -71,28 +80,60 @@ interface Grant {
   readonly access_token?: string
 }
 
+interface Application {
+  readonly client: string
+  /** Where it asks for a token. */
+  readonly url: string
+}
+
 async function proofOf(
   options: Options,
+  application: Application,
   { environment }: CloudWorld,
 ): Promise<Readonly<Record<string, string>> | undefined> {
   const secret =
     options['secret_access_key'] ?? environment['ARM_CLIENT_SECRET'] ?? environment['AZURE_CLIENT_SECRET']
   if (secret) return { client_secret: secret }
-  const { AZURE_FEDERATED_TOKEN_FILE: file } = environment
-  if (!file) return undefined
+  const { AZURE_CLIENT_CERTIFICATE_PATH: certificate, AZURE_FEDERATED_TOKEN_FILE: file } = environment
+  const assertion = certificate
+    ? await assertionOf(application, certificate)
+    : file && (await readFile(file, 'utf8')).trim()
+  if (!assertion) return undefined
   return {
     client_assertion_type: 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer',
-    client_assertion: (await readFile(file, 'utf8')).trim(),
+    client_assertion: assertion,
   }
 }
 
+/** A JWT that is signed with the key of the application's certificate. */
+async function assertionOf({ client, url }: Application, file: string): Promise<string> {
+  const pem = await readFile(file, 'utf8')
+  if (!pem.includes('BEGIN CERTIFICATE') || !/BEGIN (?:RSA )?PRIVATE KEY/.test(pem)) {
+    throw new Error(`${file}: expected a certificate and its unencrypted key, in the PEM format`)
+  }
+  const key = createPrivateKey(pem)
+  const certificate = (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [])
+    .map((each) => new X509Certificate(each))
+    .find((each) => each.checkPrivateKey(key))
+  if (!certificate) throw new Error(`${file}: the key belongs to none of its certificates`)
+  const x5t = createHash('sha1').update(certificate.raw).digest('base64url')
+  return new SignJWT({ iss: client, sub: client, aud: url, jti: randomUUID() })
+    .setProtectedHeader({ alg: 'RS256', typ: 'JWT', x5t })
+    .setNotBefore('0s')
+    .setExpirationTime('10m')
+    .sign(key)
+}
+
 function ofHost(client: string | undefined, endpoint: string, world: CloudWorld): Promise<Grant> {
+  const wanted = { resource: `${endpoint}/`, ...(client && { client_id: client }) }
+  // Container Apps and App Service have no metadata service.
+  const { IDENTITY_ENDPOINT: own, IDENTITY_HEADER: secret } = world.environment
+  if (own && secret) {
+    const url = `${own}?${new URLSearchParams({ 'api-version': '2019-08-01', ...wanted })}`
+    return jsonFrom<Grant>(world, { url, headers: { 'X-IDENTITY-HEADER': secret }, isDirect: true })
+  }
   const host = world.environment['AZURE_POD_IDENTITY_AUTHORITY_HOST'] ?? 'http://169.254.169.254'
-  const query = new URLSearchParams({
-    'api-version': '2018-02-01',
-    resource: `${endpoint}/`,
-    ...(client && { client_id: client }),
-  })
+  const query = new URLSearchParams({ 'api-version': '2018-02-01', ...wanted })
   const url = `${host.replace(/\/$/, '')}/metadata/identity/oauth2/token?${query}`
   return jsonFrom<Grant>(world, { url, headers: { Metadata: 'true' }, isDirect: true })
 }

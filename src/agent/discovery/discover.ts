@@ -1,8 +1,7 @@
 /** Finds agents to join through a cloud provider. Each provider's code is loaded when it is first needed. */
 import { isIPv6 } from 'node:net'
-import { homedir } from 'node:os'
 import { isCloudSearch, readCloudSearch, type CloudName, type CloudSearch } from '../config/clouds.ts'
-import { askCloud, type CloudWorld } from './ask.ts'
+import { realWorld, type CloudWorld } from './ask.ts'
 
 /** Returns `HOST` or `HOST:PORT` of each agent. Throws an error with the reason if the provider refuses to answer. */
 export type FindAddresses = (options: CloudSearch['options'], world: CloudWorld) => Promise<readonly string[]>
@@ -12,16 +11,6 @@ const providers: Readonly<Record<CloudName, () => Promise<{ readonly findAddress
   azure: () => import('./azure.ts'),
   gce: () => import('./gce.ts'),
   k8s: () => import('./k8s.ts'),
-}
-
-function realWorld(): CloudWorld {
-  const { env: environment } = process
-  return {
-    environment,
-    home: homedir(),
-    podFolder: '/var/run/secrets/kubernetes.io/serviceaccount',
-    ask: (request) => askCloud(request, environment),
-  }
 }
 
 /** Replaces each search by what it finds. A search that fails does not affect the other addresses. */

@@ -26,7 +26,12 @@ export const findAddresses: FindAddresses = async (options, world) => {
   const found: string[] = []
   let pageToken = ''
   do {
-    const query = new URLSearchParams({ filter: filterOf(options), ...(pageToken && { pageToken }) })
+    const query = new URLSearchParams({
+      filter: filterOf(options),
+      // Otherwise one zone in trouble fails the whole list.
+      returnPartialSuccess: 'true',
+      ...(pageToken && { pageToken }),
+    })
     const path = `/compute/v1/projects/${encodeURIComponent(project)}/aggregated/instances`
     const page = await jsonFrom<Page>(world, { url: `${endpoint}${path}?${query}`, headers })
     for (const [zone, { instances = [] }] of Object.entries(page.items ?? {})) {

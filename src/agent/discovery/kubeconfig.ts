@@ -1,9 +1,10 @@
 /** Where the API server of Kubernetes is, and who asks it: from a kubeconfig file, or from inside a pod. */
 import { readFile } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { delimiter, dirname, join, resolve } from 'node:path'
 import { parse } from 'yaml'
 import { trusting } from '../../base/net/trust.ts'
 import type { CloudRequest, CloudWorld } from './ask.ts'
+import { jsonFromProgram } from './credential-program.ts'
 
 interface Cluster extends Pick<CloudRequest, 'headers' | 'tls'> {
   readonly server: string
@@ -21,50 +22,139 @@ interface Kubeconfig {
 
 type Fields = Readonly<Record<string, unknown>>
 
-export async function readCluster(chosen: string | undefined, world: CloudWorld): Promise<Cluster> {
-  const { environment, home } = world
-  const file = chosen ?? environment['KUBECONFIG']
-  if (file) return fromFile(file, await readFile(file, 'utf8'))
-  const usual = join(home, '.kube/config')
-  const text = await readFile(usual, 'utf8').catch(() => '')
-  return text === '' ? fromPod(world) : fromFile(usual, text)
+interface Source {
+  readonly file: string
+  readonly config: Kubeconfig
 }
 
-async function fromFile(file: string, content: string): Promise<Cluster> {
-  const config = (parse(content) ?? {}) as Kubeconfig
-  const { contexts = [], clusters = [], users = [] } = config
-  const { context } = contexts.find(({ name }) => name === config['current-context']) ?? {}
-  const cluster = clusters.find(({ name }) => name === context?.cluster)?.cluster
-  const user = users.find(({ name }) => name === context?.user)?.user ?? {}
-  if (typeof cluster?.['server'] !== 'string')
-    throw new Error(`${file} has no current context with a cluster`)
-  if (user['exec'] || user['auth-provider']) {
-    throw new Error(`${file} needs another program to log in; use a service account with a token`)
+/** A cluster or a user. Its paths are relative to the file that defines it. */
+interface Entry {
+  readonly file: string
+  readonly fields: Fields
+}
+
+export async function readCluster(chosen: string | undefined, world: CloudWorld): Promise<Cluster> {
+  const { environment, home } = world
+  if (chosen) return fromFiles([sourceOf(chosen, await readFile(chosen, 'utf8'))], world)
+  const list = environment['KUBECONFIG']
+  if (list) return fromFiles(await readList(list), world)
+  const usual = join(home, '.kube/config')
+  const text = await readFile(usual, 'utf8').catch(() => '')
+  return text === '' ? fromPod(world) : fromFiles([sourceOf(usual, text)], world)
+}
+
+const sourceOf = (file: string, text: string): Source => ({ file, config: (parse(text) ?? {}) as Kubeconfig })
+
+/** Skips missing files, as `kubectl` does. */
+async function readList(list: string): Promise<readonly Source[]> {
+  const sources: Source[] = []
+  for (const file of list.split(delimiter).filter(Boolean)) {
+    try {
+      sources.push(sourceOf(file, await readFile(file, 'utf8')))
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
   }
-  /** Given as base64, or as the name of a file beside this one. */
-  const pem = async (fields: Fields, name: string): Promise<Buffer | undefined> => {
-    const { [`${name}-data`]: data, [name]: path } = fields
-    if (typeof data === 'string') return Buffer.from(data, 'base64')
-    return typeof path === 'string' ? readFile(resolve(dirname(file), path)) : undefined
+  if (sources.length === 0) throw new Error(`KUBECONFIG=${list} names no file that exists`)
+  return sources
+}
+
+/** The first file that defines a name wins. */
+async function fromFiles(sources: readonly Source[], world: CloudWorld): Promise<Cluster> {
+  const first = (pick: (config: Kubeconfig) => Fields | undefined): Entry | undefined =>
+    sources.flatMap(({ file, config }) => {
+      const fields = pick(config)
+      return fields ? [{ file, fields }] : []
+    })[0]
+  const current = sources.map(({ config }) => config['current-context']).find(Boolean)
+  const context = first(({ contexts }) => contexts?.find(({ name }) => name === current)?.context)?.fields
+  const cluster = first(
+    ({ clusters }) => clusters?.find(({ name }) => name === context?.['cluster'])?.cluster,
+  )
+  const user = first(({ users }) => users?.find(({ name }) => name === context?.['user'])?.user)
+  const {
+    server,
+    'tls-server-name': servername,
+    'insecure-skip-tls-verify': isInsecure,
+  } = cluster?.fields ?? {}
+  if (!cluster || typeof server !== 'string') {
+    throw new Error(
+      `${sources.map(({ file }) => file).join(delimiter)} has no current context with a cluster`,
+    )
   }
-  const [ca, cert, key, tokenFile] = await Promise.all([
-    pem(cluster, 'certificate-authority'),
-    pem(user, 'client-certificate'),
-    pem(user, 'client-key'),
-    pem(user, 'tokenFile'),
-  ])
-  const servername = cluster['tls-server-name']
-  const token = typeof user['token'] === 'string' ? user['token'] : tokenFile?.toString().trim()
+  const ca = await contentOf(cluster, 'certificate-authority')
+  const known = { ...cluster.fields, 'certificate-authority-data': ca?.toString('base64') }
+  const { token, cert, key } = user ? await loginOf(user, known, world) : {}
   return {
-    server: cluster['server'].replace(/\/$/, ''),
+    server: server.replace(/\/$/, ''),
     headers: token ? { Authorization: `Bearer ${token}` } : {},
     tls: {
       ...trusting(ca),
       ...(typeof servername === 'string' && { servername }),
       ...(cert && key && { cert, key }),
-      ...(cluster['insecure-skip-tls-verify'] === true && { rejectUnauthorized: false }),
+      ...(isInsecure === true && { rejectUnauthorized: false }),
     },
   }
+}
+
+/** Given as base64, or as the name of a file. */
+async function contentOf({ file, fields }: Entry, name: string): Promise<Buffer | undefined> {
+  const { [`${name}-data`]: data, [name]: path } = fields
+  if (typeof data === 'string') return Buffer.from(data, 'base64')
+  return typeof path === 'string' ? readFile(resolve(dirname(file), path)) : undefined
+}
+
+interface Login {
+  readonly token?: string | undefined
+  readonly cert?: string | Buffer | undefined
+  readonly key?: string | Buffer | undefined
+}
+
+async function loginOf(user: Entry, cluster: Fields, world: CloudWorld): Promise<Login> {
+  const { token, exec, 'auth-provider': provider } = user.fields
+  if (exec) return fromPlugin(user, cluster, world)
+  if (provider) throw new Error(`${user.file}: auth-provider is not supported; use exec or a token`)
+  return {
+    token: typeof token === 'string' ? token : (await contentOf(user, 'tokenFile'))?.toString().trim(),
+    cert: await contentOf(user, 'client-certificate'),
+    key: await contentOf(user, 'client-key'),
+  }
+}
+
+interface Plugin {
+  readonly apiVersion?: string
+  readonly command?: string
+  readonly args?: readonly string[] | null
+  readonly env?: readonly { readonly name: string; readonly value: string }[] | null
+  readonly provideClusterInfo?: boolean
+}
+
+interface ExecCredential {
+  readonly status?: {
+    readonly token?: string
+    readonly clientCertificateData?: string
+    readonly clientKeyData?: string
+  }
+}
+
+/** Runs a credential plugin, such as those of EKS and GKE. */
+async function fromPlugin({ file, fields }: Entry, cluster: Fields, world: CloudWorld): Promise<Login> {
+  const { apiVersion, command, args, env, provideClusterInfo } = fields['exec'] as Plugin
+  if (!command) throw new Error(`${file}: exec needs a command`)
+  const spec = { interactive: false, ...(provideClusterInfo && { cluster }) }
+  const { status } = await jsonFromProgram<ExecCredential>({
+    name: `the credential plugin ${command}`,
+    command: command.includes('/') ? resolve(dirname(file), command) : command,
+    args: args ?? [],
+    environment: {
+      ...world.environment,
+      ...Object.fromEntries((env ?? []).map(({ name, value }) => [name, value])),
+      KUBERNETES_EXEC_INFO: JSON.stringify({ apiVersion, kind: 'ExecCredential', spec }),
+    },
+  })
+  const { token, clientCertificateData: cert, clientKeyData: key } = status ?? {}
+  if (token || (cert && key)) return { token, cert, key }
+  throw new Error(`the credential plugin ${command} returned neither a token nor a certificate`)
 }
 
 async function fromPod({ environment, podFolder }: CloudWorld): Promise<Cluster> {

@@ -186,3 +186,119 @@ test('tasks of ECS are found in all clusters, a hundred at a time', async () => 
   expect(addresses).not.toContain('10.0.0.1')
   expect(cloud.asked.at(-1)?.headers.authorization).toContain('/us-west-2/ecs/')
 })
+
+const issued = (action: string, id: string): string =>
+  `<${action}Response><${action}Result><Credentials><AccessKeyId>${id}</AccessKeyId>
+  <SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken></Credentials></${action}Result></${action}Response>`
+
+/** EC2, STS and the metadata service. `use` resolves with the access key that signed the search, or with the failure. */
+async function account(token: () => string | object | undefined = () => 'session') {
+  const cloud = await MockCloud.start(host, ({ path, body, headers }) => {
+    if (path === '/latest/api/token') return token()
+    if (path.endsWith('/security-credentials/')) return 'role'
+    if (path.endsWith('/security-credentials/role')) return { AccessKeyId: 'host', SecretAccessKey: 's' }
+    if (path === '/role') return { AccessKeyId: `container-${headers.authorization}`, SecretAccessKey: 's' }
+    const { Action = '', RoleArn, WebIdentityToken } = Object.fromEntries(new URLSearchParams(body))
+    if (Action.startsWith('AssumeRole'))
+      return issued(Action, `${RoleArn}-of-${WebIdentityToken ?? signerOf(headers)}`)
+    return page([instance('<privateIpAddress>10.0.0.1</privateIpAddress>')])
+  })
+  const use = async (environment: Record<string, string> = {}): Promise<string | undefined> => {
+    const endpoints = { AWS_EC2_METADATA_SERVICE_ENDPOINT: cloud.origin, AWS_ENDPOINT_URL_STS: cloud.origin }
+    const { failures } = await cloud.find(`${search} region=r endpoint=${cloud.origin}`, {
+      ...endpoints,
+      ...environment,
+    })
+    return failures[0] ?? signerOf(cloud.asked.at(-1)?.headers ?? {})
+  }
+  return { cloud, use }
+}
+
+const signerOf = (headers: Asked['headers']): string | undefined =>
+  /Credential=([^/]+)/.exec(headers.authorization ?? '')?.[1]
+
+test.each([403, 404, 405, undefined])('a token request that ends with %s leads to IMDSv1', async (status) => {
+  const { cloud, use } = await account(() => (status === undefined ? undefined : { status, body: '' }))
+  expect(await use()).toBe('host')
+  expect(cloud.asked.filter(({ headers }) => 'x-aws-ec2-metadata-token' in headers)).toEqual([])
+})
+
+test('IMDSv1 can be forbidden, and an instance that refuses it is explained', async () => {
+  const { cloud, use } = await account(() => ({ status: 403, body: '' }))
+  expect(await use({ AWS_EC2_METADATA_V1_DISABLED: 'true' })).toContain('answered with status 403')
+  cloud.answer = ({ method }) => ({ status: method === 'PUT' ? 403 : 401, body: '' })
+  expect(await use()).toContain('raise the hop limit')
+})
+
+test("the file with a container's token has priority over the variable", async () => {
+  const { cloud, use } = await account()
+  const environment = {
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: `${cloud.origin}/role`,
+    AWS_CONTAINER_AUTHORIZATION_TOKEN: 'variable',
+    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: cloud.write('token', 'file'),
+  }
+  expect(await use(environment)).toBe('container-file')
+})
+
+const keysOf = (id: string): string => `aws_access_key_id = ${id} ; old\r\naws_secret_access_key = s\r\n`
+const config = (jwt: string): string => `
+[default] # prod
+${keysOf('usual')}
+[profile plain]
+s3 =
+  role_arn = nested
+${keysOf('plain')}
+[profile process]
+credential_process = echo '{"Version":1,"AccessKeyId":"printed","SecretAccessKey":"s"}'
+[profile role]
+role_arn = a
+source_profile = plain
+[profile chain]
+role_arn = b
+source_profile = role
+[profile itself]
+role_arn = c
+source_profile = itself
+${keysOf('own')}
+[profile on-host]
+role_arn = d
+credential_source = Ec2InstanceMetadata
+[profile web]
+role_arn = e
+web_identity_token_file = ${jwt}
+[profile region]
+region = r
+[profile half]
+aws_access_key_id = a
+[profile sso]
+sso_session = a
+[profile failing]
+credential_process = echo expired >&2; exit 3
+[profile loop]
+role_arn = a
+source_profile = loop
+[profile no-source]
+role_arn = a
+`
+
+test.each([
+  ['', /^usual$/],
+  ['plain', /^plain$/],
+  ['process', /^printed$/],
+  ['role', /^a-of-plain$/],
+  ['chain', /^b-of-a-of-plain$/],
+  ['itself', /^c-of-own$/],
+  ['on-host', /^d-of-host$/],
+  ['web', /^e-of-jwt$/],
+  ['region', /^host$/],
+  ['missing', /profile "missing" is not in /],
+  ['half', /needs both aws_access_key_id and/],
+  ['sso', /needs a login/],
+  ['failing', /"failing" failed \(3\) expired/],
+  ['loop', /is its own source_profile/],
+  ['no-source', /has role_arn, but no credentials/],
+])('the profile "%s" leads to %s', async (AWS_PROFILE, outcome) => {
+  const { cloud, use } = await account()
+  const AWS_CONFIG_FILE = cloud.write('config', config(cloud.write('jwt', 'jwt')))
+  expect(await use({ AWS_PROFILE, AWS_CONFIG_FILE })).toMatch(outcome)
+})

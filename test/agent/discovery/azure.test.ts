@@ -1,3 +1,6 @@
+import { execFileSync } from 'node:child_process'
+import { X509Certificate } from 'node:crypto'
+import { jwtVerify } from 'jose'
 import { expect, test } from 'vitest'
 import { MockCloud } from './mock-cloud.ts'
 
@@ -67,4 +70,44 @@ test('empty answers, throttling, expired secrets and foreign pages are reported 
   expect(await find()).toContain(
     'answered with status 401: invalid_client: AADSTS7000222: The secret is expired.',
   )
+})
+
+test('a container app uses its identity, and null means empty', async () => {
+  const cloud = await MockCloud.start(host, ({ path, headers }) => {
+    if (path === '/msi/token') return { access_token: headers['x-identity-header'] }
+    return {
+      value: [{ tags: null, properties: null }, networkInterface('10.0.0.1', { a: 'b' })],
+      nextLink: null,
+    }
+  })
+  const found = await cloud.find(
+    `provider=azure subscription_id=s tag_name=a tag_value=b endpoint=${cloud.origin}`,
+    {
+      IDENTITY_ENDPOINT: `${cloud.origin}/msi/token`,
+      IDENTITY_HEADER: 'of-app',
+      AZURE_POD_IDENTITY_AUTHORITY_HOST: cloud.origin,
+    },
+  )
+  expect(found).toEqual({ addresses: ['10.0.0.1'], failures: [] })
+  expect(cloud.asked.at(-1)?.headers.authorization).toBe('Bearer of-app')
+})
+
+test('an application proves its identity with its certificate', async () => {
+  const cloud = await MockCloud.start(host, () => ({ access_token: 'a', value: [] }))
+  const order = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=app -keyout -'.split(' ')
+  const pem = execFileSync('openssl', order, { encoding: 'utf8', stdio: 'pipe' })
+  const search = `provider=azure tenant_id=t client_id=c subscription_id=s tag_name=a tag_value=b endpoint=${cloud.origin}`
+  const find = (content: string) =>
+    cloud.find(search, {
+      AZURE_AUTHORITY_HOST: cloud.origin,
+      AZURE_POD_IDENTITY_AUTHORITY_HOST: cloud.origin,
+      AZURE_CLIENT_CERTIFICATE_PATH: cloud.write('app.pem', content),
+    })
+  await find(pem)
+  const { publicKey, fingerprint } = new X509Certificate(pem)
+  const assertion = new URLSearchParams(cloud.asked[0]?.body).get('client_assertion') ?? ''
+  const claims = { issuer: 'c', subject: 'c', audience: `${cloud.origin}/t/oauth2/v2.0/token` }
+  const { protectedHeader } = await jwtVerify(assertion, publicKey, claims)
+  expect(protectedHeader.x5t).toBe(Buffer.from(fingerprint.replaceAll(':', ''), 'hex').toString('base64url'))
+  expect((await find('binary')).failures[0]).toContain('in the PEM format')
 })

@@ -32,6 +32,7 @@ test('an instance finds those of its project on all pages, with the account of i
     path: '/compute/v1/projects/shop/aggregated/instances',
     headers: { authorization: 'Bearer of-host' },
   })
+  expect(cloud.asked.at(-1)?.query.get('returnPartialSuccess')).toBe('true')
   expect(cloud.asked.at(-1)?.query.get('filter')).toBe('(tags.items:"consul") AND (labels.env="prod")')
 })
 

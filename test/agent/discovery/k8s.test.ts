@@ -73,9 +73,9 @@ test('empty answers, throttling, expired tokens and unusable files are reported 
     },
   })
   expect(await find(usual)).toContain('answered with status 401: Unauthorized: token has expired')
-  expect(await find(cloud.write('exec', kubeconfig(cloud.origin, '{ exec: { command: login } }')))).toContain(
-    'needs another program to log in',
-  )
+  expect(
+    await find(cloud.write('exec', kubeconfig(cloud.origin, '{ exec: { command: ./absent } }'))),
+  ).toContain('the credential plugin ./absent failed (ENOENT)')
   expect(await find(cloud.write('empty', ''))).toContain('has no current context')
   expect((await cloud.find('provider=k8s')).failures[0]).toContain('set the option kubeconfig')
 })
@@ -96,4 +96,27 @@ test('an agent in a pod uses the account and authority that Kubernetes gives it'
   })
   expect(found).toEqual({ addresses: ['10.0.0.1'], failures: [] })
   expect(cloud.asked[0]?.headers.authorization).toBe('Bearer of-pod')
+})
+
+test('a credential plugin supplies the token', async () => {
+  const cloud = await MockCloud.start(host, () => ({ items: [pod('10.0.0.1')] }))
+  const script = `case $KUBERNETES_EXEC_INFO in *ExecCredential*) printf '{"status":{"token":"%s"}}' "$WHO" ;; esac`
+  const exec = { command: '/bin/sh', args: ['-c', script], env: [{ name: 'WHO', value: 'of-plugin' }] }
+  const file = cloud.write('config', kubeconfig(cloud.origin, JSON.stringify({ exec })))
+  expect(await cloud.find(`provider=k8s kubeconfig=${file}`)).toEqual({
+    addresses: ['10.0.0.1'],
+    failures: [],
+  })
+  expect(cloud.asked[0]?.headers.authorization).toBe('Bearer of-plugin')
+})
+
+test('the files in KUBECONFIG are merged, and the first definition wins', async () => {
+  const cloud = await MockCloud.start(host, () => ({ items: [pod('10.0.0.1')] }))
+  const files = [
+    join(cloud.folder, 'missing'),
+    cloud.write('users', 'users: [{ name: u, user: { token: first } }]'),
+    cloud.write('config', kubeconfig(cloud.origin)),
+  ]
+  expect((await cloud.find('provider=k8s', { KUBECONFIG: files.join(':') })).failures).toEqual([])
+  expect(cloud.asked[0]?.headers.authorization).toBe('Bearer first')
 })

@@ -19,7 +19,8 @@ export interface Asked {
 }
 
 type Reply = string | object | { readonly status: number; readonly body: string | object }
-type Answer = (asked: Asked) => Reply
+/** Undefined: the request is never answered. */
+type Answer = (asked: Asked) => Reply | undefined
 
 export interface Found {
   readonly addresses: readonly string[]
@@ -46,6 +47,7 @@ export class MockCloud {
       const asked = { method, path: url.pathname, query: url.searchParams, headers, body }
       cloud.asked.push(asked)
       const reply = cloud.answer(asked)
+      if (reply === undefined) return
       const { status, body: content } =
         typeof reply === 'object' && 'status' in reply && 'body' in reply
           ? (reply as { readonly status: number; readonly body: string | object })

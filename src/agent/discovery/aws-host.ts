@@ -1,0 +1,86 @@
+/** The role and the region of this instance or container. */
+import { readFile } from 'node:fs/promises'
+import { jsonFrom, StatusError, textFrom, type CloudWorld } from './ask.ts'
+import { complete, type AwsCredentials } from './aws-request.ts'
+
+interface Temporary {
+  readonly AccessKeyId?: string
+  readonly SecretAccessKey?: string
+  readonly Token?: string
+}
+
+export async function fromContainer(world: CloudWorld): Promise<AwsCredentials | undefined> {
+  const {
+    AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: path,
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: url = path && `http://169.254.170.2${path}`,
+    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file,
+    AWS_CONTAINER_AUTHORIZATION_TOKEN: fixed,
+  } = world.environment
+  if (!url) return undefined
+  const token = file ? (await readFile(file, 'utf8')).trim() : fixed
+  const headers = token ? { Authorization: token } : {}
+  return ofRole(await jsonFrom<Temporary>(world, { url, headers, isDirect: true }))
+}
+
+export async function fromInstance(world: CloudWorld): Promise<AwsCredentials> {
+  const read = await openMetadata(world, 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE')
+  const path = '/latest/meta-data/iam/security-credentials/'
+  const [role = ''] = (await read(path)).split('\n')
+  return ofRole(JSON.parse(await read(path + role.trim())) as Temporary)
+}
+
+function ofRole({ AccessKeyId, SecretAccessKey, Token }: Temporary): AwsCredentials {
+  const found = complete(AccessKeyId, SecretAccessKey, Token)
+  if (!found) throw new Error('the role of this host has no credentials')
+  return found
+}
+
+export async function regionFor(world: CloudWorld): Promise<string> {
+  const { ECS_CONTAINER_METADATA_URI_V4: task } = world.environment
+  if (task) {
+    const { TaskARN } = await jsonFrom<{ TaskARN?: string }>(world, { url: `${task}/task`, isDirect: true })
+    const region = TaskARN?.split(':')[3]
+    if (region) return region
+  }
+  const read = await openMetadata(world, 'set the option region')
+  const identity = await read('/latest/dynamic/instance-identity/document')
+  const { region } = JSON.parse(identity) as { readonly region?: string }
+  if (!region) throw new Error('the region of this host is unknown; set the option region')
+  return region
+}
+
+/** The service is on this host, so an answer that takes longer was dropped. */
+const tokenTimeoutMs = 2_000
+
+/** Returns a function that reads a path of the metadata service. `remedy`: how to do without that service. */
+async function openMetadata(world: CloudWorld, remedy: string): Promise<(path: string) => Promise<string>> {
+  const { AWS_EC2_METADATA_DISABLED: disabled, AWS_EC2_METADATA_SERVICE_ENDPOINT: own } = world.environment
+  if (disabled?.toLowerCase() === 'true') throw new Error(`${remedy}: AWS_EC2_METADATA_DISABLED is set`)
+  const endpoint = (own ?? 'http://169.254.169.254').replace(/\/$/, '')
+  const token = await tokenFrom(endpoint, world)
+  const headers = token === undefined ? {} : { 'X-aws-ec2-metadata-token': token }
+  return (path) =>
+    textFrom(world, { url: endpoint + path, headers, isDirect: true }).catch((error: Error) => {
+      const needsToken = token === undefined && error instanceof StatusError && error.status === 401
+      const advice = needsToken ? 'for a container, raise the hop limit of the instance to 2' : remedy
+      error.message = `the metadata service of AWS: ${error.message}; ${advice}`
+      throw error
+    })
+}
+
+/** Undefined: go on with IMDSv1. With a hop limit of 1, the token never reaches a container on a bridge network. */
+async function tokenFrom(endpoint: string, world: CloudWorld): Promise<string | undefined> {
+  try {
+    return await textFrom(world, {
+      url: `${endpoint}/latest/api/token`,
+      method: 'PUT',
+      headers: { 'X-aws-ec2-metadata-token-ttl-seconds': '60' },
+      isDirect: true,
+      timeoutMs: tokenTimeoutMs,
+    })
+  } catch (error) {
+    const isForbidden = world.environment['AWS_EC2_METADATA_V1_DISABLED']?.toLowerCase() === 'true'
+    if (isForbidden || (error instanceof StatusError && ![403, 404, 405].includes(error.status))) throw error
+    return undefined
+  }
+}

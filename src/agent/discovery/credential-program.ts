@@ -1,0 +1,33 @@
+/** Programs that print credentials as JSON. The files of AWS and of Kubernetes can name one. */
+import { execFile } from 'node:child_process'
+import type { CloudWorld } from './ask.ts'
+
+interface CredentialProgram {
+  /** For messages. Arguments and output may contain secrets. */
+  readonly name: string
+  readonly command: string
+  readonly args: readonly string[]
+  readonly environment: CloudWorld['environment']
+}
+
+const timeoutMs = 60_000
+
+export function jsonFromProgram<T>({ name, command, args, environment }: CredentialProgram): Promise<T> {
+  const options = { env: environment, timeout: timeoutMs, killSignal: 'SIGKILL' } as const
+  return new Promise((resolve, reject) => {
+    const child = execFile(command, args, options, (error, stdout, stderr) => {
+      if (error) {
+        const reason = error.killed ? `no result after ${timeoutMs / 1_000}s` : (error.code ?? error.signal)
+        reject(new Error(`${name} failed (${reason}) ${stderr.trim().slice(-500)}`.trim()))
+        return
+      }
+      try {
+        resolve((JSON.parse(stdout) ?? {}) as T)
+      } catch {
+        reject(new Error(`${name} did not print JSON`))
+      }
+    })
+    // Nobody is there to answer a prompt.
+    child.stdin?.end()
+  })
+}
