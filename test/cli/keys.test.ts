@@ -142,3 +142,12 @@ test('an import that fails on its way names the key', async () => {
   expect([code, stdout]).toEqual([1, 'Imported: a\n'])
   expect(stderr).toMatch(/^Error! Failed writing data for key b: Unexpected response code: 413/)
 })
+
+test.each([
+  ['[\n{"key": "a"},\n{"key": x}\n]', 'Unexpected token "x" in JSON (line 3 column 9)'],
+  ['[{"key": "a"}, {"key": "b", "flags": "0"}]', 'entry 2 (key b): "flags" must be a number without quotes'],
+])('kv import names the place of a mistake: %j', async (data, reason) => {
+  const { code, stderr } = await runWith(['kv', 'import', data])
+  expect(code).toBe(1)
+  expect(stderr).toContain(reason)
+})

@@ -6,6 +6,7 @@ import { keyPath } from '../../base/rules/key-path.ts'
 import { decodeText } from '../../base/text.ts'
 import { clusterFlags, type AgentApi, type ApiCall } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
+import { describeJsonError } from '../json-error.ts'
 import { findKeys } from '../keys.ts'
 import { Refusal } from '../refusal.ts'
 import { decodeBase64, readValue } from './kv-put.ts'
@@ -140,28 +141,34 @@ async function sendFor(name: string, api: AgentApi, method: string, call: ApiCal
 /** `argument`: the command-line argument that the data came from. */
 function readEntries(data: Buffer, argument: string): readonly Entry[] {
   let found: unknown
+  let text = ''
   try {
-    found = parseMerging(decodeText(data))
+    text = decodeText(data)
+    found = parseMerging(text)
   } catch (error) {
     const remedy = existsSync(argument) ? `; to import the file, use @${argument}` : ''
-    throw new Refusal(`Cannot unmarshal data: ${(error as Error).message}${remedy}`)
+    throw new Refusal(`Cannot unmarshal data: ${describeJsonError(text, error as Error)}${remedy}`)
   }
-  const entries = Array.isArray(found) ? found.map(readEntry) : []
-  if (Array.isArray(found) && entries.every((entry) => entry !== undefined)) return entries
+  if (Array.isArray(found)) return found.map(readEntry)
   throw new Refusal(
     'Cannot unmarshal data: expected a list such as [{"key": "a", "flags": 0, "value": "aGk="}]',
   )
 }
 
-/** Case does not matter, so output of `/v1/kv` can be imported too. Undefined if it is not an entry. */
-function readEntry(json: unknown): Entry | undefined {
+/** Case does not matter, so output of `/v1/kv` can be imported too. */
+function readEntry(json: unknown, at: number): Entry {
   const fields = Object.entries(json ?? {}).map(([name, field]) => [name.toLowerCase(), field] as const)
   const { key, flags, value } = Object.fromEntries(fields) as { [Name in keyof Entry]?: unknown }
   const [number, text] = [flags ?? 0, value ?? '']
-  const isNumber = typeof number === 'number' || typeof number === 'bigint'
-  return typeof key === 'string' && isNumber && typeof text === 'string'
-    ? { key, flags: number, value: text }
-    : undefined
+  const wrong = (problem: string): Refusal => {
+    const entry = `entry ${at + 1}${typeof key === 'string' ? ` (key ${key})` : ''}`
+    return new Refusal(`Cannot unmarshal data: ${entry}: ${problem}; nothing was written`)
+  }
+  if (typeof key !== 'string') throw wrong('expected an object whose "key" is a string')
+  if (typeof number !== 'number' && typeof number !== 'bigint')
+    throw wrong('"flags" must be a number without quotes')
+  if (typeof text !== 'string') throw wrong('"value" must be a string in base 64')
+  return { key, flags: number, value: text }
 }
 
 function decode({ key, value }: Entry): Buffer {
