@@ -75,7 +75,11 @@ export function readJson(kind: Kind, json: unknown): Value | undefined {
       return isTexts(json) ? json : typeof json === 'string' ? [json] : undefined
     case 'pairs': {
       const pairs = blocksOf(json)?.reduce((all, block) => ({ ...all, ...block }), {})
-      return pairs && isTexts(Object.values(pairs)) ? (pairs as Record<string, string>) : undefined
+      // Consul reads null as an empty string.
+      const entries = pairs && Object.entries(pairs).map(([name, value]) => [name, value ?? ''] as const)
+      return entries?.every(([, value]) => typeof value === 'string')
+        ? (Object.fromEntries(entries) as Record<string, string>)
+        : undefined
     }
     case 'blocks':
       return blocksOf(json)
