@@ -67,9 +67,11 @@ function releaseMac({ node }: Platform, folder: string): void {
 
 rmSync(output, { recursive: true, force: true })
 mkdirSync(output)
+console.error('Packing the npm packages')
 makeNpmPackage(output)
 pack(join(root, 'sdk'), output)
-for (const platform of chosen) {
+for (const [at, platform] of chosen.entries()) {
+  console.error(`Building ${platform.name} (${at + 1} of ${chosen.length}), which can take minutes`)
   const folder = join(output, platform.name)
   mkdirSync(folder, { recursive: true })
   if (platform.name.startsWith('linux')) await releaseLinux(platform, folder)
