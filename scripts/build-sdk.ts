@@ -13,6 +13,9 @@ const built = join(sdk, 'dist')
 const entries = ['index', 'http/index', 'grpc/index', 'fastify']
 const formats = { esm: 'module', cjs: 'commonjs' } as const
 
+/** TypeScript only loads the types of Node.js if the project or a declaration asks for them. */
+const nodeTypes = '/// <reference types="node" />\n'
+
 /** The declarations of all modules. They name each other by the names of the sources. */
 function writeDeclarations(folder: string): void {
   const compiler = join(root, 'node_modules/.bin/tsc')
@@ -21,7 +24,7 @@ function writeDeclarations(folder: string): void {
     const text = readFileSync(join(folder, file), 'utf8')
     writeFileSync(
       join(folder, file),
-      text.replaceAll(/((?:from|import) ?\(?['"]\.[^'"]*)\.ts(['"])/g, '$1.js$2'),
+      nodeTypes + text.replaceAll(/((?:from|import) ?\(?['"]\.[^'"]*)\.ts(['"])/g, '$1.js$2'),
     )
   }
 }

@@ -6,6 +6,7 @@ import { ClusterStatus, Operator, Snapshots } from './api/cluster.ts'
 import { Events, Keys, Sessions, Transactions } from './api/keys.ts'
 import { ConfigEntries, Connect, Peerings } from './api/mesh.ts'
 import type { ReadOptions } from './api/options.ts'
+import { isPassing } from './api/read.ts'
 import type { Instance } from './discovery/instance.ts'
 import { ServicePool } from './discovery/pool.ts'
 import { findService, watchService, type FindOptions } from './discovery/watch.ts'
@@ -125,8 +126,8 @@ export class Client {
     try {
       return (await this.agent.self({ unref: true })).Meta?.['zone'] ?? ''
     } catch (error) {
-      // Without this permission, all zones are alike. Without an agent, the next caller asks again.
-      if (!(error instanceof ApiError)) this.#zone = undefined
+      // Without this permission, all zones are alike. After other errors, the next caller asks again.
+      if (!(error instanceof ApiError) || isPassing(error)) this.#zone = undefined
       return ''
     }
   }

@@ -113,7 +113,7 @@ test.each(['module', 'commonjs'])('it compiles strictly and runs in a project of
     skipLibCheck: false,
     module: 'nodenext',
     target: 'es2022',
-    types: ['node'],
+    types: [],
     outDir: 'out',
   }
   writeFileSync(join(home, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }))

@@ -18,7 +18,7 @@ import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
 import type { Read } from './read.ts'
-import { linesIn } from './streams.ts'
+import { endlessLinesIn } from './streams.ts'
 
 /** Registrations with an agent can be repeated: they describe the result. */
 const repeatable = { isRepeatable: true }
@@ -47,8 +47,11 @@ export class Agent extends Endpoints {
 
   /** The metrics of each interval, without end. */
   async *metricsStream(options?: RequestOptions): AsyncGenerator<AgentMetrics, void, void> {
-    for await (const line of linesIn(this.http, path`/v1/agent/metrics/stream`, options)) {
-      yield JSON.parse(line) as AgentMetrics
+    let text = ''
+    for await (const line of endlessLinesIn(this.http, path`/v1/agent/metrics/stream`, options)) {
+      // Agents indent this JSON, so only the outermost braces begin a line.
+      text = line.startsWith('{') ? line : text + line
+      if (/^(\{.*)?\}$/.test(line)) yield JSON.parse(text) as AgentMetrics
     }
   }
 
@@ -56,7 +59,7 @@ export class Agent extends Endpoints {
   monitor(
     options: RequestOptions & { readonly level?: 'trace' | 'debug' | 'info' | 'warn' | 'error' } = {},
   ): AsyncGenerator<string, void, void> {
-    return linesIn(this.http, path`/v1/agent/monitor`, {
+    return endlessLinesIn(this.http, path`/v1/agent/monitor`, {
       ...options,
       query: { loglevel: options.level, ...options.query },
     })

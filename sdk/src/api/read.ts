@@ -12,6 +12,8 @@ export interface Reply<T> {
   /** How long ago the server that answered heard from the leader. */
   readonly lastContactMs: number | undefined
   readonly hasLeader: boolean
+  /** The agent left out data that the token may not read. It does not say so to callers without a token. */
+  readonly isFiltered: boolean
 }
 
 export interface ReadRequest<T> {
@@ -69,6 +71,12 @@ export class Read<T> implements Promise<T>, AsyncIterable<T> {
    * again. Ends with an error if the request is invalid or denied, or if its signal is aborted.
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<T, never, void> {
+    const replies = this.replies()
+    for (;;) yield (await replies.next()).value.data
+  }
+
+  /** @internal Like iterating, with the whole reply. */
+  async *replies(): AsyncGenerator<Reply<T>, never, void> {
     const { signal, unref } = this.#request.options ?? {}
     let index: number | undefined
     let known: Buffer | undefined
@@ -82,7 +90,7 @@ export class Read<T> implements Promise<T>, AsyncIterable<T> {
         failures = 0
         const isNews = known === undefined || !known.equals(body)
         known = body
-        if (isNews) yield reply.data
+        if (isNews) yield reply
         // Some changes do not concern the data, and there may be many of them.
         else if (reply.index !== index) await pause(backoff(0), signal, unref)
         if (reply.index === undefined) await pause(pollMs, signal, unref)
@@ -129,12 +137,13 @@ export class Read<T> implements Promise<T>, AsyncIterable<T> {
       index: numberIn('x-consul-index'),
       lastContactMs: numberIn('x-consul-lastcontact'),
       hasLeader: headers['x-consul-knownleader'] !== 'false',
+      isFiltered: headers['x-consul-results-filtered-by-acls'] === 'true',
     }
     return { reply, status, body }
   }
 }
 
-function proxyError({ target }: Http): ConnectionError {
+export function proxyError({ target }: Http): ConnectionError {
   return new ConnectionError(
     target.address,
     new Error('status 404 without X-Consul-Index, probably from a proxy'),

@@ -2,18 +2,21 @@
 import type { IncomingMessage } from 'node:http'
 import { ApiError, ConnectionError } from '../transport/errors.ts'
 import type { Http } from '../transport/http.ts'
+import { backoff, pause } from '../transport/pause.ts'
 import { parametersOf, type RequestOptions } from './options.ts'
+import { isPassing } from './read.ts'
 
 interface StreamOptions extends RequestOptions {
   readonly headers?: Readonly<Record<string, string>>
   /** The stream counts as broken after this time without data. */
   readonly silenceMs?: number
+  readonly onOpen?: () => void
 }
 
 export async function* linesIn(
   http: Http,
   path: string,
-  { headers, silenceMs, ...options }: StreamOptions = {},
+  { headers, silenceMs, onOpen, ...options }: StreamOptions = {},
 ): AsyncGenerator<string, void, void> {
   const { signal, token } = options
   const silent = new AbortController()
@@ -26,6 +29,7 @@ export async function* linesIn(
   let response: IncomingMessage | undefined
   try {
     response = await http.open({ ...request, signal: AbortSignal.any(signals) })
+    onOpen?.()
     for await (const chunk of response) {
       if (watchdog) watchdog.refresh()
       const lines = (rest + decoder.decode(chunk as Buffer, { stream: true })).split('\n')
@@ -36,10 +40,41 @@ export async function* linesIn(
   } catch (error) {
     signal?.throwIfAborted()
     if (error instanceof ApiError || error instanceof ConnectionError) throw error
-    throw new ConnectionError(http.target.address, silent.signal.aborted ? reason : (error as Error))
+    throw new ConnectionError(http.target.address, silent.signal.aborted ? reason : interrupted(error))
   } finally {
     if (watchdog) clearTimeout(watchdog)
     response?.destroy()
+  }
+}
+
+/** Node.js only says "aborted". An agent also cuts a stream when it loses the server that sends it. */
+function interrupted(cause: unknown): Error {
+  const error = new Error('the stream was interrupted, because the agent or its server went away', { cause })
+  return Object.assign(error, { code: (cause as { readonly code?: string }).code })
+}
+
+/** Connects again when the agent restarts. Lines in between are lost, which is reported as a problem. */
+export async function* endlessLinesIn(
+  http: Http,
+  path: string,
+  options: RequestOptions = {},
+): AsyncGenerator<string, never, void> {
+  let wasOpen = false
+  let failures = 0
+  const onOpen = (): void => {
+    wasOpen = true
+    failures = 0
+  }
+  for (;;) {
+    try {
+      yield* linesIn(http, path, { ...options, onOpen })
+      http.problem(new Error(`the agent at ${http.target.address} ended ${path}; connecting again`))
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      if (!wasOpen || !isPassing(error)) throw error
+      http.problem(error)
+    }
+    await pause(backoff(failures++), options.signal, options.unref)
   }
 }
 

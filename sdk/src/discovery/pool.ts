@@ -8,6 +8,11 @@ import type { FindOptions } from './watch.ts'
 /** After an error that does not pass by itself, such as a missing permission. */
 const retryMs = 5_000
 
+interface PoolOptions extends FindOptions {
+  /** Narrows the instances that the agent names. */
+  readonly select?: (instance: Instance) => boolean
+}
+
 export class ServicePool {
   readonly name: string
   readonly #choice = new Choice()
@@ -17,9 +22,10 @@ export class ServicePool {
   readonly #known: Promise<void>
   readonly #patienceMs: number
   #isKnown = false
+  #exists = false
   #failure: unknown
 
-  constructor(client: Client, name: string, options: FindOptions = {}) {
+  constructor(client: Client, name: string, options: PoolOptions = {}) {
     this.name = name
     this.#patienceMs = client.http.settings.timeoutMs ?? 30_000
     this.#known = new Promise((resolve) => void this.#follow(client, options, resolve))
@@ -28,6 +34,11 @@ export class ServicePool {
   /** The healthy instances; empty until they are known. */
   get instances(): readonly Instance[] {
     return this.#choice.instances
+  }
+
+  /** @internal Whether the agent named any instance, selected or not. */
+  get exists(): boolean {
+    return this.#exists
   }
 
   /** Why the instances are unknown. */
@@ -77,7 +88,7 @@ export class ServicePool {
     this.#end.abort(new Error(`the pool of service ${this.name} was closed`))
   }
 
-  async #follow(client: Client, options: FindOptions, known: () => void): Promise<void> {
+  async #follow(client: Client, { select, ...options }: PoolOptions, known: () => void): Promise<void> {
     const { signal } = this.#end
     const tell = (failure?: unknown): void => {
       this.#failure = failure
@@ -87,9 +98,9 @@ export class ServicePool {
     }
     while (!signal.aborted) {
       try {
-        const zone = await client.zone()
         for await (const instances of client.watchService(this.name, { unref: true, ...options, signal })) {
-          this.#choice.update(instances, zone)
+          this.#choice.update(select ? instances.filter(select) : instances, await client.zone())
+          this.#exists = instances.length > 0
           tell()
         }
       } catch (error) {

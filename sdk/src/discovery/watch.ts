@@ -1,6 +1,8 @@
 import type { Client } from '../client.ts'
 import type { HealthOptions } from '../api/catalog.ts'
+import type { Reply } from '../api/read.ts'
 import type { HealthEntry } from '../records/catalog.ts'
+import { ApiError } from '../transport/errors.ts'
 import { instanceOf, type Instance } from './instance.ts'
 
 export interface FindOptions extends Omit<HealthOptions, 'index' | 'waitMs'> {
@@ -8,15 +10,24 @@ export interface FindOptions extends Omit<HealthOptions, 'index' | 'waitMs'> {
   readonly critical?: boolean | undefined
 }
 
-const usable = (entries: readonly HealthEntry[], { critical = false }: FindOptions): readonly Instance[] =>
-  entries.map(instanceOf).filter(({ status }) => critical || status !== 'critical')
+function usable(
+  name: string,
+  { data, isFiltered }: Reply<readonly HealthEntry[]>,
+  { critical = false }: FindOptions,
+): readonly Instance[] {
+  if (isFiltered && data.length === 0) {
+    const reason = `the token may see no instance of service ${name}; it needs service:read, and node:read for their nodes`
+    throw new ApiError(`Permission denied: ${reason}`, { status: 403, code: 'access.denied' })
+  }
+  return data.map(instanceOf).filter(({ status }) => critical || status !== 'critical')
+}
 
 export async function findService(
   client: Client,
   name: string,
   options: FindOptions,
 ): Promise<readonly Instance[]> {
-  return usable(await client.health.service(name, options), options)
+  return usable(name, await client.health.service(name, options).reply(), options)
 }
 
 export async function* watchService(
@@ -25,8 +36,8 @@ export async function* watchService(
   options: FindOptions,
 ): AsyncGenerator<readonly Instance[], never, void> {
   let known: string | undefined
-  for await (const entries of client.health.service(name, options)) {
-    const instances = usable(entries, options)
+  for await (const reply of client.health.service(name, options).replies()) {
+    const instances = usable(name, reply, options)
     // The output of checks changes all the time.
     const text = JSON.stringify(instances)
     if (text !== known) yield instances

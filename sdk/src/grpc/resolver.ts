@@ -28,7 +28,12 @@ const clientOption = 'proconsul.client'
 export function consulChannel({ client, repeatable = [] }: ChannelSettings = {}): ChannelOptions {
   register()
   const config = { loadBalancingConfig: [], methodConfig: repeatable.length > 0 ? [retried(repeatable)] : [] }
-  return { ...(client && { [clientOption]: client }), 'grpc.service_config': JSON.stringify(config) }
+  return {
+    ...(client && { [clientOption]: client }),
+    'grpc.service_config': JSON.stringify(config),
+    // Otherwise grpc-js sends the name of the service to the proxy in `https_proxy`, and never asks our resolver.
+    'grpc.enable_http_proxy': 0,
+  }
 }
 
 function retried(repeatable: readonly string[]): ServiceConfig['methodConfig'][number] {
@@ -103,7 +108,8 @@ class Resolver implements experimental.Resolver {
     const pool = this.#pool
     if (!pool) return
     const { name } = this.#target
-    if (pool.failure !== undefined) {
+    // Known instances stay in use.
+    if (pool.failure !== undefined && pool.instances.length === 0) {
       const details = `cannot find the instances of ${name}: ${(pool.failure as Error).message}`
       const error = { code: codes.UNAVAILABLE, details, metadata: new Metadata() }
       this.#listener(experimental.statusOrFromError(error), {}, null, details)

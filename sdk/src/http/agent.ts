@@ -3,7 +3,7 @@ import { Agent as HttpAgent, type AgentOptions, type ClientRequestArgs } from 'n
 import { Agent as HttpsAgent, type AgentOptions as HttpsAgentOptions } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { Client } from '../client.ts'
-import type { ServicePool } from '../discovery/pool.ts'
+import type { NamedService } from './named-service.ts'
 import { noInstance, ServicePools } from './pools.ts'
 
 type Done = (error: Error | null, stream: Duplex) => void
@@ -15,7 +15,7 @@ const connectMs = 10_000
 const reuseMs = 10_000
 
 interface Place {
-  readonly pool: ServicePool
+  readonly pool: NamedService
   readonly host: string
   readonly untilMs: number
 }
@@ -45,7 +45,7 @@ class Connections {
   }
 
   /** Tries one instance after the other. Nothing was sent yet, so no request can be carried out twice. */
-  async #connect(pool: ServicePool, connect: Connect, options: ClientRequestArgs): Promise<Duplex> {
+  async #connect(pool: NamedService, connect: Connect, options: ClientRequestArgs): Promise<Duplex> {
     const tried = new Set<string>()
     let reason: unknown
     for (;;) {

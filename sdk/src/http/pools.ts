@@ -1,28 +1,27 @@
 /** Finds services by the names that they have in DNS, such as `cart.service.consul`. */
 import type { Client } from '../client.ts'
-import type { ServicePool } from '../discovery/pool.ts'
+import { NamedService } from './named-service.ts'
 
 /** `[TAG.]NAME.service[.DATACENTER].consul` */
-const serviceName = /^(?:([^.]+)\.)?([^.]+)\.service(?:\.([^.]+))?\.consul\.?$/i
+const serviceName = /^((?:[^.]+\.)*[^.]+)\.service(?:\.([^.]+))?\.consul\.?$/i
 
 export class ServicePools {
   readonly #client: Client
-  readonly #pools = new Map<string, ServicePool>()
-  readonly #onChange: (pool: ServicePool) => void
+  readonly #pools = new Map<string, NamedService>()
+  readonly #onChange: () => void
 
-  constructor(client: Client, onChange: (pool: ServicePool) => void = () => {}) {
+  constructor(client: Client, onChange: () => void = () => {}) {
     this.#client = client
     this.#onChange = onChange
   }
 
   /** Undefined for the names of hosts. */
-  find(host: string): ServicePool | undefined {
+  find(host: string): NamedService | undefined {
     const known = this.#pools.get(host)
     if (known) return known
-    const [isService, tag, name = '', datacenter] = serviceName.exec(host) ?? []
-    if (isService === undefined) return undefined
-    const pool = this.#client.pool(name, { tags: tag === undefined ? [] : [tag], datacenter })
-    pool.onChange(() => this.#onChange(pool))
+    const [, name, datacenter] = serviceName.exec(host) ?? []
+    if (name === undefined) return undefined
+    const pool = new NamedService(name, { client: this.#client, datacenter, onChange: this.#onChange })
     this.#pools.set(host, pool)
     return pool
   }
@@ -33,7 +32,7 @@ export class ServicePools {
   }
 }
 
-export function noInstance({ name }: ServicePool, tried: ReadonlySet<string>, cause: unknown): Error {
+export function noInstance({ name }: NamedService, tried: ReadonlySet<string>, cause: unknown): Error {
   const reason =
     tried.size === 0
       ? `service ${name} has no healthy instance`

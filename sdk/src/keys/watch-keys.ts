@@ -1,7 +1,7 @@
 /** Follows keys: every change once, in order, and from where an earlier process stopped. */
 import type { Client } from '../client.ts'
 import type { ReadOptions } from '../api/options.ts'
-import { isPassing } from '../api/read.ts'
+import { isPassing, proxyError } from '../api/read.ts'
 import { KeyValue } from '../records/keys.ts'
 import { ApiError } from '../transport/errors.ts'
 import { backoff, pause } from '../transport/pause.ts'
@@ -33,6 +33,9 @@ interface Place {
   cursor: number
   /** The `ModifyIndex` of each key; undefined if the caller continues a watch that another process began. */
   known: Map<string, number> | undefined
+  /** Attempts that failed since the last answer. */
+  failures: number
+  hadAnswer: boolean
 }
 
 export async function* watchKeys(
@@ -40,25 +43,30 @@ export async function* watchKeys(
   prefix: string,
   { after = 0, ...options }: WatchKeysOptions,
 ): Batches {
-  const place: Place = { cursor: after, known: after === 0 ? new Map() : undefined }
+  const place: Place = {
+    cursor: after,
+    known: after === 0 ? new Map() : undefined,
+    failures: 0,
+    hadAnswer: false,
+  }
   let follow = fromStream
-  for (let failures = 0; ;) {
+  for (;;) {
     try {
-      for await (const batch of follow(client, { prefix, place, options })) {
-        failures = 0
-        yield batch
-      }
+      yield* follow(client, { prefix, place, options })
     } catch (error) {
       options.signal?.throwIfAborted()
       if (error instanceof ApiError && error.status === 404 && follow === fromStream) {
         follow = fromQueries
         continue
       }
-      if (!isPassing(error)) throw error
-      client.problem(error)
+      // A request that was answered before is valid, so later errors of the servers pass.
+      const isServerError = place.hadAnswer && error instanceof ApiError && error.status >= 500
+      if (!isPassing(error) && !isServerError) throw error
+      // A stream breaks with every change of the leader. That is only worth a word if it lasts.
+      if (place.failures > 0) client.problem(error)
     }
     // Servers end streams when they stop, or lose their leader.
-    await pause(backoff(failures++), options.signal)
+    await pause(backoff(place.failures++), options.signal, options.unref)
   }
 }
 
@@ -68,7 +76,8 @@ interface Subject {
   readonly options: ReadOptions
 }
 
-async function* fromStream(client: Client, { prefix, place, options }: Subject): Batches {
+async function* fromStream(client: Client, subject: Subject): Batches {
+  const { prefix, place, options } = subject
   /** Collected until everything that belongs together has arrived. */
   let changes: KeyChange[] = []
   let present: KeyValue[] | undefined
@@ -80,6 +89,9 @@ async function* fromStream(client: Client, { prefix, place, options }: Subject):
     else if (type === 'put') changes.push({ key: change.data.Key, value: new KeyValue(change.data) })
     else if (type === 'delete') changes.push({ key: change.data.Key, value: undefined })
     if (!id) continue
+    place.failures = 0
+    place.hadAnswer = true
+    if (present) await requireDeleted(client, subject, present)
     if (present) yield* compared(place, present, id)
     else yield* noted(place, changes, id)
     present = undefined
@@ -88,9 +100,28 @@ async function* fromStream(client: Client, { prefix, place, options }: Subject):
 }
 
 /** For Consul, which has no such streams. Several quick changes of a key may appear as one. */
-async function* fromQueries(client: Client, { prefix, place, options }: Subject): Batches {
+async function* fromQueries(client: Client, subject: Subject): Batches {
+  const { prefix, place, options } = subject
   const read = client.kv.list(prefix, options)
-  for await (const present of read) yield* compared(place, present, latestOf(present, place.cursor))
+  for await (const { data: present, index, isFiltered } of read.replies()) {
+    // The 404 of a proxy has no index, and does not mean that the keys are gone.
+    if (index === undefined) throw proxyError(client.http)
+    place.failures = 0
+    if (isFiltered) await requireDeleted(client, subject, present)
+    yield* compared(place, present, latestOf(present, place.cursor))
+  }
+}
+
+/** Keys also vanish from a list when the token loses its permission. Reading one of those fails with status 403. */
+async function requireDeleted(
+  client: Client,
+  { prefix, place, options }: Subject,
+  present: readonly KeyValue[],
+): Promise<void> {
+  const names = new Set(present.map(({ Key }) => Key))
+  const gone = [...(place.known?.keys() ?? [])].filter((key) => !names.has(key))
+  if (gone.length === 0 || !(await client.kv.names(prefix, options).reply()).isFiltered) return
+  for (const key of gone) await client.kv.get(key, options)
 }
 
 /** Changes of other keys do not matter: deletions are found by comparing. */

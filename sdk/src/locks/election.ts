@@ -1,5 +1,5 @@
 import type { Client } from '../client.ts'
-import { acquire, type Lock, type LockOptions } from './lock.ts'
+import { acquire, reacquire, type Lock, type LockOptions } from './lock.ts'
 
 /**
  * Runs `lead` while this process is the leader, and returns its result. If the leadership is lost, `lead` should end; then
@@ -11,8 +11,8 @@ export async function lead<T>(
   run: (leadership: Lock) => Promise<T> | T,
   options: LockOptions,
 ): Promise<T> {
-  for (;;) {
-    const leadership = await acquire(client, key, options)
+  for (let obtain = acquire; ; obtain = reacquire) {
+    const leadership = await obtain(client, key, options)
     try {
       const result = await run(leadership)
       if (!leadership.signal.aborted) return result

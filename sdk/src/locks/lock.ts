@@ -1,12 +1,16 @@
 /** Locks that exclude each other with those of Consul's clients and of `proconsul lock`. */
 import type { Client } from '../client.ts'
 import { isPassing } from '../api/read.ts'
+import { ApiError } from '../transport/errors.ts'
 import { backoff, pause } from '../transport/pause.ts'
 import type { Operation, TransactionResult } from '../records/keys.ts'
 import { HeldSession, LockLostError, ownName } from './session.ts'
 
 export interface LockOptions {
-  /** How long the lock lasts if this process hangs or loses its connection: at least 10 s. Default: 15 s. */
+  /**
+   * How long the lock lasts if this process hangs or loses its connection: at least 10 s. Default: 15 s.
+   * Without a connection, `signal` is aborted after this time, and after 60 s at the latest.
+   */
   readonly ttlMs?: number | undefined
   /** Stored in the key while the lock is held. Default: the host and the process. */
   readonly value?: string | undefined
@@ -73,54 +77,96 @@ export class Lock {
   /** Others can take the lock away, for example by deleting the key. */
   async #watch(): Promise<void> {
     const signal = AbortSignal.any([this.#released.signal, this.signal])
-    try {
-      for await (const pair of this.#client.kv.get(this.key, { consistency: 'consistent', signal })) {
-        if (pair?.Session !== this.#session.id)
-          return this.#session.lose('another process released or deleted it')
+    for (let failures = 0; !signal.aborted; failures += 1) {
+      try {
+        for await (const pair of this.#client.kv.get(this.key, { consistency: 'consistent', signal })) {
+          if (pair?.Session !== this.#session.id)
+            return this.#session.lose('another process released or deleted it')
+        }
+      } catch (error) {
+        // The session outlives a token that is replaced, so the watch must too.
+        if (!signal.aborted) this.#client.problem(error)
+        await pause(backoff(failures), signal).catch(() => {})
       }
-    } catch (error) {
-      // Renewing the session shows whether the lock is still held.
-      if (!signal.aborted) this.#client.problem(error)
     }
   }
 }
 
-export async function acquire(client: Client, key: string, options: LockOptions): Promise<Lock> {
-  let isWaiting = false
+/** Rejects if no agent answers at first, because its address may be wrong. Later outages only prolong the wait. */
+export function acquire(client: Client, key: string, options: LockOptions): Promise<Lock> {
+  return waitFor(client, key, { ...options, hadSession: false })
+}
+
+/** For a process that held the lock before. It waits for its agent, however long that is away. */
+export function reacquire(client: Client, key: string, options: LockOptions): Promise<Lock> {
+  return waitFor(client, key, { ...options, hadSession: true })
+}
+
+async function waitFor(
+  client: Client,
+  key: string,
+  { hadSession, ...options }: LockOptions & { readonly hadSession: boolean },
+): Promise<Lock> {
+  let hasAgent = hadSession
   for (let failures = 0; ; failures += 1) {
     try {
-      const lock = await take(client, key, { ...options, waits: true })
+      const session = await sessionFor(client, key, options)
+      hadSession = hasAgent = true
+      const lock = await take(client, key, { ...options, session, waits: true })
       if (lock) return lock
     } catch (error) {
       options.signal?.throwIfAborted()
-      // The session can end, or the agent restart, while others hold the lock for long. Then the wait continues.
-      isWaiting ||= error instanceof LockLostError
-      if (!isWaiting || !(error instanceof LockLostError || isPassing(error))) throw error
+      hasAgent ||= error instanceof ApiError
+      // Once a session was granted, the options are valid, and errors of the servers pass.
+      const isServerError = hadSession && error instanceof ApiError && error.status >= 500
+      if (!hasAgent || !(isServerError || isTemporary(error))) throw error
       client.problem(error)
       await pause(backoff(failures), options.signal)
     }
   }
 }
 
+/** An agent that has just started is not in the catalog yet, or still counts as failed. These refusals have no code. */
+const nodeNotReady =
+  /Missing node registration|Missing check '.*' registration|Check '.*' is in critical state/
+
+function isTemporary(error: unknown): boolean {
+  if (error instanceof LockLostError || isPassing(error)) return true
+  return error instanceof ApiError && (error.status === 507 || nodeNotReady.test(error.message))
+}
+
 /** Undefined if another process holds the lock. */
-export function tryAcquire(client: Client, key: string, options: LockOptions): Promise<Lock | undefined> {
-  return take(client, key, { ...options, waits: false })
+export async function tryAcquire(
+  client: Client,
+  key: string,
+  options: LockOptions,
+): Promise<Lock | undefined> {
+  return take(client, key, { ...options, session: await sessionFor(client, key, options), waits: false })
+}
+
+function sessionFor(
+  client: Client,
+  key: string,
+  { ttlMs = 15_000, signal }: LockOptions,
+): Promise<HeldSession> {
+  return HeldSession.create(client, `lock ${key}`, ttlMs, signal)
 }
 
 interface Taking extends LockOptions {
+  readonly session: HeldSession
   readonly waits: boolean
 }
 
+/** Ends the session unless it gets the lock. */
 async function take(client: Client, key: string, options: Taking): Promise<Lock | undefined> {
-  const { ttlMs = 15_000, value = ownName(), signal, waits } = options
-  const session = await HeldSession.create(client, `lock ${key}`, ttlMs, signal)
+  const { value = ownName(), session, signal, waits } = options
   try {
     const ended = signal ? AbortSignal.any([signal, session.lost]) : session.lost
     const fencingToken = await contend(client, { key, value, session: session.id, signal: ended, waits })
     if (fencingToken !== undefined) return new Lock(client, { key, fencingToken, session, value })
   } catch (error) {
     await session.end()
-    throw waits && isPassing(error) ? new LockLostError((error as Error).message) : error
+    throw error
   }
   await session.end()
   return undefined

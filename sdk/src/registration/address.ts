@@ -3,32 +3,50 @@ import { createSocket } from 'node:dgram'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Client } from '../client.ts'
-import { ApiError } from '../transport/errors.ts'
+import { parseJson } from '../api/read.ts'
 
 const isLoopback = (address: string): boolean => /^127\.|^::1$/.test(address)
 const isAny = (address: string): boolean => address === '0.0.0.0' || address === '::' || address === ''
 
+interface AgentPlace {
+  /** The address of the agent's node; undefined if the token may not read it. */
+  readonly node: string | undefined
+  /** Our end of the connection, if it leaves this host or container. */
+  readonly outward: string | undefined
+}
+
 /** Empty: that of the agent's node, which is this host. */
 export async function ownAddress(client: Client, listensOn = ''): Promise<string> {
-  const node = await addressOfNode(client)
+  const { node, outward } = await locateAgent(client)
   if (!isAny(listensOn)) {
-    if (isLoopback(listensOn) && node !== undefined && !isLoopback(node)) {
-      client.problem(new Error(`the service listens on ${listensOn} only, so other hosts cannot reach it`))
+    const hasOtherHosts = outward !== undefined || (node !== undefined && !isLoopback(node))
+    if (isLoopback(listensOn) && hasOtherHosts) {
+      const remedy = 'listen on all addresses, or set the address of the service'
+      client.problem(
+        new Error(`the service listens on ${listensOn} only, so other hosts cannot reach it; ${remedy}`),
+      )
     }
     return listensOn
   }
-  if (node === undefined || isOfThisHost(node)) return node ?? ''
   // The agent runs on another host or in a container: it reaches us where we would send from.
-  return routeTo(node)
+  const address = node === undefined || isOfThisHost(node) ? (outward ?? node ?? '') : await routeTo(node)
+  if (listensOn === '0.0.0.0' && outward !== undefined && isIP(address) === 6) {
+    throw new Error(
+      `the service listens on IPv4 only, but the agent reaches it at ${address}; listen on ::, or set the address of the service`,
+    )
+  }
+  return address
 }
 
-async function addressOfNode(client: Client): Promise<string | undefined> {
-  try {
-    return (await client.agent.self()).Member.Addr
-  } catch (error) {
-    // The token may lack this permission.
-    if (error instanceof ApiError && error.status === 403) return undefined
-    throw error
+async function locateAgent({ http }: Client): Promise<AgentPlace> {
+  const reply = await http.request({ method: 'GET', path: '/v1/agent/self', accept: [403] })
+  const { status, body, localAddress, remoteAddress } = reply
+  return {
+    node:
+      status === 403
+        ? undefined
+        : parseJson<{ readonly Member: { readonly Addr: string } }>(body).Member.Addr,
+    outward: remoteAddress === undefined || isOfThisHost(remoteAddress) ? undefined : localAddress,
   }
 }
 

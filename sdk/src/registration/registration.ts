@@ -53,6 +53,8 @@ export class Registration {
   #kept: Promise<void> | undefined
   #retired: Promise<void> | undefined
   #closed: Promise<void> | undefined
+  /** The agent updates the catalog with the token that the service was registered with. */
+  #registeredWith: string | undefined
   #forget = (): void => {}
   readonly #endUnused: () => void
 
@@ -131,14 +133,16 @@ export class Registration {
 
   async #register(): Promise<void> {
     const { agent } = this.#client
+    const token = this.#client.http.token()
     await agent.registerService(this.#service, { replaceChecks: true })
+    this.#registeredWith = token
     // An earlier process with the same ID may have ended before it could deregister.
     const old = (await agent.checks())[`_service_maintenance:${this.id}`]
     if (old?.Notes === leaving && !this.#end.signal.aborted) await agent.setServiceMaintenance(this.id, false)
     await this.#reportHealth()
   }
 
-  /** Waits until the agent no longer has the service, because it restarted or lost its data, and registers again. */
+  /** Registers again when the agent has lost the service, and within a minute after the token was replaced. */
   async #keep(): Promise<void> {
     const { signal } = this.#end
     let hash: string | undefined
@@ -147,8 +151,8 @@ export class Registration {
         const reply = await this.#client.http.request({
           method: 'GET',
           path: path`/v1/agent/service/${this.id}`,
-          query: { hash, wait: '5m' },
-          waitMs: 300_000,
+          query: { hash, wait: '1m' },
+          waitMs: 60_000,
           retryMs: 0,
           accept: [404],
           unref: true,
@@ -156,7 +160,7 @@ export class Registration {
         })
         const seen = reply.headers['x-consul-contenthash']
         hash = typeof seen === 'string' ? seen : undefined
-        if (reply.status === 404) await this.#register()
+        if (reply.status === 404 || this.#client.http.token() !== this.#registeredWith) await this.#register()
         if (hash === undefined) await pause(1_000, signal, true)
         failures = 0
       } catch (error) {

@@ -64,6 +64,8 @@ const texts: readonly (readonly [RegExp, string])[] = [
   [/rpc error making call: .*(EOF|connection|timeout)|rpc error getting client/, 'link.lost'],
   [/No path to datacenter/, 'dc.unknown'],
   [/^rate limit exceeded/, 'api.busy'],
+  // Sent without a code, before the agent reads the request.
+  [/file descriptors and refuses new connections/, 'api.busy'],
 ]
 
 function codeOfText(message: string, status: number): string | undefined {
@@ -75,6 +77,8 @@ const unapplied = new Set([
   'raft.no-leader',
   'raft.not-leader',
   'raft.overloaded',
+  'raft.cannot-write',
+  'access.unresolved',
   'agent.no-servers',
   'agent.stopping',
   'api.busy',
@@ -88,5 +92,7 @@ export function mayRepeat(error: unknown, isRepeatable: boolean): boolean {
   if (error instanceof ConnectionError) return isRepeatable || error.isUnsent
   if (!(error instanceof ApiError)) return false
   const { status, code = '' } = error
+  // An exceeded quota lasts until somebody makes room.
+  if (status === 507) return false
   return status === 429 || unapplied.has(code) || (isRepeatable && (unclear.has(code) || status >= 502))
 }

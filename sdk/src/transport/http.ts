@@ -37,6 +37,9 @@ export interface HttpReply {
   /** Lower-case names. */
   readonly headers: http.IncomingHttpHeaders
   readonly body: Buffer
+  /** The two ends of the connection; undefined for a Unix socket. */
+  readonly localAddress: string | undefined
+  readonly remoteAddress: string | undefined
 }
 
 /** Less than any agent keeps an idle connection, so that no request meets a connection that is just being closed. */
@@ -45,14 +48,15 @@ const idleMsMax = 3_000
 export class Http {
   readonly target: Target
   readonly settings: ClientSettings
-  readonly #token: () => string
+  /** The current token, which its owner may replace at any time. */
+  readonly token: () => string
   readonly #agent: http.Agent
   #problemMs = -Infinity
 
   constructor(settings: ClientSettings) {
     this.settings = settings
     this.target = targetOf(settings.address, process.env)
-    this.#token = tokenOf(settings, process.env)
+    this.token = tokenOf(settings, process.env)
     const connections = { keepAlive: true, timeout: idleMsMax }
     this.#agent = this.target.secure
       ? new https.Agent({
@@ -99,7 +103,8 @@ export class Http {
     const response = await this.open({ ...request, signal }).catch((error: unknown) => {
       throw limit.aborted ? this.#tooSlow(timeoutMs) : error
     })
-    const reply = { status: response.statusCode ?? 0, headers: response.headers }
+    const { localAddress, remoteAddress } = response.socket
+    const reply = { status: response.statusCode ?? 0, headers: response.headers, localAddress, remoteAddress }
     try {
       return { ...reply, body: await wholeBody(response) }
     } catch (error) {
@@ -130,7 +135,7 @@ export class Http {
   #send(request: HttpRequest): Promise<http.IncomingMessage> {
     const { method, path, query, body, signal } = request
     const { place, prefix, secure } = this.target
-    const token = request.token ?? this.#token()
+    const token = request.token ?? this.token()
     const headers: http.OutgoingHttpHeaders = {
       ...(token && { 'X-Consul-Token': token }),
       ...request.headers,
