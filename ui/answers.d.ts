@@ -35,7 +35,7 @@ export interface Member {
 /** `/v1/agent/self` */
 export interface Self {
   Config: { Datacenter: string; NodeName: string; Revision: string; Version: string; Server: boolean }
-  DebugConfig?: { UIConfig?: { DashboardURLTemplates?: Record<string, string> } }
+  DebugConfig?: { ACLsEnabled?: boolean; UIConfig?: { DashboardURLTemplates?: Record<string, string> } }
   Stats: { raft?: Record<string, string>; tls?: Record<string, string>; conditions?: Record<string, string> }
 }
 
@@ -62,6 +62,8 @@ export interface ServiceSummary {
   ChecksPassing: number
   ChecksWarning: number
   ChecksCritical: number
+  /** Instances by their worst check. Servers of release 0.3.0 omit it. */
+  InstanceHealth?: Record<Status, number>
 }
 
 export interface Node {
@@ -110,7 +112,8 @@ export interface KeyValue {
   Key: string
   /** Base64. */
   Value: string | null
-  Flags: number
+  /** See `parts/exact-flags.js`. */
+  Flags: string
   Session?: string
   ModifyIndex: number
 }
@@ -121,7 +124,7 @@ export interface KeyVersion {
   /** Null if unknown. */
   Time: string | null
   Deleted: boolean
-  Flags: number
+  Flags: string
   /** Base64. */
   Value: string | null
   /** Of the current version, if a session holds the key. */
@@ -159,6 +162,9 @@ export interface AccessRecord {
   Rules?: string
   Policies?: Link[]
   Roles?: Link[]
+  ServiceIdentities?: { ServiceName: string }[]
+  NodeIdentities?: { NodeName: string }[]
+  TemplatedPolicies?: { TemplateName: string; TemplateVariables?: { Name?: string } }[]
   Local?: boolean
   ExpirationTime?: string
 }

@@ -14,8 +14,9 @@ import { language, languages, say, sentence, timeOf, useLanguage, verbatim } fro
 import { Live, agent } from './parts/live.js'
 import { nodeList } from './catalog/nodes.js'
 import { overview } from './overview/overview.js'
-import { meetSelf, self } from './parts/self.js'
-import { ask, secret } from './parts/session.js'
+import { hasAccessControl, meetSelf, self } from './parts/self.js'
+import { secret } from './parts/session.js'
+import { loginAddress, loginLink } from './parts/visibility.js'
 import { serviceList } from './catalog/services.js'
 
 /**
@@ -57,8 +58,6 @@ let page
 /** @type {View} */
 let view
 let section = ''
-/** Whether agents check what callers may do. */
-let hasAccessControl = false
 
 /** @param {AbortSignal} signal @returns {Page} */
 function pageUntil(signal, changed = redraw) {
@@ -244,7 +243,7 @@ function frame() {
     h(
       'nav',
       { 'aria-label': say('views') },
-      [...tabs, ...(hasAccessControl ? [accessTab] : [])].map((tab) =>
+      [...tabs, ...(hasAccessControl() ? [accessTab] : [])].map((tab) =>
         h('a', { href: viewLink(tab.section), 'aria-current': tab.section === section && 'page' }, tab.name),
       ),
     ),
@@ -296,7 +295,7 @@ function leadership() {
   if (cluster.isDenied)
     return h(
       'a.leadership',
-      { href: viewLink('access') },
+      { href: loginAddress() },
       say(secret() === '' ? 'logInToSeeMore' : 'limitedView'),
     )
   const bad = trouble()?.short
@@ -317,16 +316,7 @@ function banner() {
 /** The overview omits what the reader may not see; other views report it. */
 function denial() {
   const denied = section !== '' && page.questions.find(({ isDenied }) => isDenied)
-  return (
-    denied &&
-    h(
-      'p.notice',
-      { role: 'alert' },
-      verbatim(denied.refusal),
-      ' ',
-      h('a', { href: viewLink('access') }, say(secret() === '' ? 'logIn' : 'logInWithAnother')),
-    )
-  )
+  return denied && h('p.notice', { role: 'alert' }, verbatim(denied.refusal), ' ', loginLink())
 }
 
 function leader() {
@@ -344,7 +334,10 @@ function trouble() {
   if (agent.lostAt) {
     return {
       short: say('disconnected'),
-      about: sentence('disconnectedSince', { agent: here, time: [timeOf(agent.lostAt)] }),
+      about:
+        agent.foreignStatus > 0
+          ? sentence('apiNotPassed', { path: `${here}/v1/`, status: String(agent.foreignStatus) })
+          : sentence('disconnectedSince', { agent: here, time: [timeOf(agent.lostAt)] }),
     }
   }
   if (cluster.isDenied) return undefined
@@ -358,13 +351,6 @@ function trouble() {
   if (!leader()) return { short: say('noLeader'), about: say('writesFail') }
   const refused = page.questions.find(({ refusal, isDenied }) => refusal !== '' && !isDenied)
   return refused && { about: sentence('partMissing', { agent: here, reason: refused.refusal }) }
-}
-
-async function findAccessControl() {
-  const response = await ask('/v1/acl/token/self')
-  // 401: it is off. An unknown token is refused with 403.
-  hasAccessControl = response.status !== 401
-  redraw()
 }
 
 agent.changed = redraw
@@ -385,5 +371,4 @@ addEventListener('keydown', (event) => {
   search.focus()
 })
 open()
-findAccessControl().catch(() => {})
 meetSelf(redraw)

@@ -43,6 +43,10 @@ test('the list of services counts instances and their checks, and once those of 
       ChecksCritical: 1,
     },
   ])
+  expect(text).not.toContain('InstanceHealth')
+  expect((await ask(api, 'GET /v1/internal/ui/services?health')).json).toMatchObject([
+    { InstanceHealth: { passing: 1, warning: 0, critical: 1 } },
+  ])
 })
 
 test('a search finds services by addresses, IDs, tags and metadata of their instances', async () => {

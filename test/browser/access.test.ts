@@ -159,3 +159,33 @@ test('the overview names a service whose token lacks a permission', async () => 
     .getByText(`guarded: cannot update cart in the catalog: Permission denied`)
     .waitFor()
 })
+
+test('what the reader may not see is not called absent, and the login returns there, also in new tabs', async () => {
+  const api = new ApiClient({ address: `${agent.host}:8500`, token: management })
+  const write = (path: string, body: object) => api.request('PUT', path, { body: JSON.stringify(body) })
+  await write('/v1/catalog/register', { Node: 'app-17', Address: '10.0.0.17', Service: { Service: 'pay' } })
+  await write('/v1/kv/bank/rate', {})
+  const limited = '11111111-2222-3333-4444-666666666666'
+  await write('/v1/acl/token', { SecretID: limited, ServiceIdentities: [{ ServiceName: 'till' }] })
+  const context = await browser.newContext({ locale: 'en-US', viewport: { width: 360, height: 700 } })
+  const [first, second] = [await context.newPage(), await context.newPage()]
+  const address = (view: string) => `http://${agent.host}:8500/ui/${view}`
+  const logInThere = async (secret: string) => {
+    await first.locator('.unseen').getByRole('link', { name: 'Log in' }).click()
+    await first.getByLabel('Secret ID').fill(secret)
+    await first.keyboard.press('Enter')
+  }
+  for (const view of ['kv/', 'nodes/app-17', 'services/pay']) {
+    await first.goto(address(view))
+    await first.getByText('lack the permission').waitFor()
+  }
+  expect(await first.evaluate('document.documentElement.scrollWidth')).toBe(360)
+  await logInThere(limited)
+  await first.getByText('pay on app-17').waitFor()
+  await second.goto(address('access'), { waitUntil: 'commit' })
+  await second.locator('dl', { hasText: 'Service identity' }).getByText('till').waitFor()
+  await first.goto(address('kv/bank/'))
+  await logInThere(management)
+  await first.locator('.rows').getByRole('link', { name: 'rate' }).waitFor()
+  await context.close()
+})

@@ -153,3 +153,21 @@ test('an earlier version is one click away, also of a deleted key', async () => 
   await eventually('it is back', async () => (await stored('shop/fees')).startsWith('apple: 300'))
   await button('Edit').waitFor()
 })
+
+test('behind a proxy that does not pass the API, the page says so, and not that all is well', async () => {
+  await open()
+  await page.getByRole('heading', { name: 'All is well' }).waitFor()
+  await page.route('**/v1/**', (route) => route.fulfill({ status: 404, body: 'Not Found' }))
+  await page.getByRole('heading', { name: 'state of the cluster is unknown' }).waitFor()
+  await page.reload()
+  await page.getByRole('alert').getByText('cannot reach the API').waitFor()
+  await page.getByRole('heading', { name: 'state of the cluster is unknown' }).waitFor()
+})
+
+test('without access control the page causes no 401, after which browsers forget the password of a proxy', async () => {
+  const refused: string[] = []
+  page.on('response', (response) => response.status() === 401 && refused.push(response.url()))
+  await open('access')
+  await page.getByText('Access control is off').waitFor()
+  expect(refused).toEqual([])
+})

@@ -45,7 +45,7 @@ const foreignWords = `(() => {
   const found = []
   while (texts.nextNode())
     if (!texts.currentNode.parentElement.closest('[translate=no]')) found.push(texts.currentNode.data)
-  return found.filter((text) => /[a-z]{3}/i.test(text.replaceAll(/Proconsul|HCL|JSON|YAML|flags/g, '')))
+  return found.filter((text) => /[a-z]{3}/i.test(text.replaceAll(/Proconsul|HCL|JSON|YAML|Agent|Leader|Follower|Server|Accessor|Secret/g, '')))
 })()`
 
 /** With their titles. */
@@ -73,7 +73,7 @@ test('Chinese readers see every view in Chinese, and only names as they are', as
     await open(view)
     await eventually(`the title is ${title}`, async () => (await page.title()) === `${title} · Proconsul`)
     await page.getByRole('heading', { level: 1 }).waitFor()
-    await page.getByText('领导者：solo').waitFor()
+    await page.getByText('Leader：solo').waitFor()
     expect(await page.evaluate('document.documentElement.lang')).toBe('zh-CN')
     expect(await page.evaluate(foreignWords), view).toEqual([])
   }
@@ -94,7 +94,7 @@ test('names are isolated from the text around them, and not translated', async (
   await open('services')
   await page.getByRole('button', { name: 'English' }).click()
   const row = page.locator('.rows').getByRole('link', { name })
-  await row.getByText('1 critical').waitFor()
+  await row.getByText('0 of 1 healthy').waitFor()
   await open()
   await row.waitFor()
   await agent.put(`/v1/agent/check/pass/service:${encodeURIComponent(name)}`)

@@ -113,3 +113,24 @@ test('an instance is taken out of use with a reason, and a node without an agent
   await page.getByRole('dialog').getByRole('button', { name: 'Remove node' }).click()
   await page.getByText('There is no node host-7').waitFor()
 })
+
+test('a service without a healthy instance comes first and has no green, and Enter opens the only match', async () => {
+  const Checks = [
+    { Node: 'host-8', CheckID: 'disk', Status: 'passing' },
+    { Node: 'host-8', CheckID: 'pay', ServiceID: 'pay', Status: 'critical' },
+  ]
+  const node = { Node: 'host-8', Address: '10.0.0.8' }
+  await agent.put('/v1/catalog/register', { ...node, Service: { Service: 'pay' }, Checks })
+  await open()
+  await rows().first().getByText('1 of 1 instance').waitFor()
+  await open('services')
+  await rows().first().getByText('0 of 1 healthy').waitFor()
+  expect(await rows().first().locator('.passing').count()).toBe(0)
+  await page.getByRole('searchbox').fill('pay')
+  await page.keyboard.press('Enter')
+  await page.getByRole('heading', { name: 'pay' }).waitFor()
+  const failing = Checks.map((check) => ({ ...check, Status: check.ServiceID ? 'passing' : 'critical' }))
+  await agent.put('/v1/catalog/register', { ...node, Checks: failing })
+  await open('nodes/host-8')
+  await rows().getByText('1 critical').waitFor()
+})

@@ -47,15 +47,15 @@ test('a service appears, fails and recovers without a reload', async () => {
   await page.evaluate('window.loadedOnce = true')
   const check = { TTL: '24h', Status: 'passing' }
   await second.put('/v1/agent/service/register', { Name: 'shop', Port: 8080, Tags: ['v2'], Check: check })
-  await row('shop').getByText('all passing').waitFor()
+  await row('shop').getByText('1 of 1 healthy').waitFor()
   await row('shop').click()
   await page.getByText(`${second.host}:8080`).waitFor()
   await second.put('/v1/agent/check/fail/service:shop?note=no+goods+left')
   await page.getByText('no goods left').waitFor()
   await page.goBack()
-  await row('shop').getByText('1 critical').waitFor()
+  await row('shop').getByText('0 of 1 healthy').waitFor()
   await second.put('/v1/agent/check/pass/service:shop')
-  await row('shop').getByText('all passing').waitFor()
+  await row('shop').getByText('1 of 1 healthy').waitFor()
   expect(await page.evaluate('window.loadedOnce')).toBe(true)
 })
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 
 const module = join(import.meta.dirname, '../../ui/keys/formats.js')
 const { faultIn, tidied } = (await import(module)) as {
-  faultIn: (format: string, text: string) => Promise<{ line: number; reason: string } | undefined>
+  faultIn: (format: string, text: string) => Promise<{ line: number } | undefined>
   tidied: (format: string, text: string) => Promise<string>
 }
 const differenceModule = join(import.meta.dirname, '../../ui/keys/difference.js')
@@ -44,9 +44,10 @@ test('HCL is indented by its brackets, except for heredocs', async () => {
 })
 
 test('the first error has its line', async () => {
-  expect(await faultIn('hcl', 'a {\n  b = "x\n}')).toEqual({ line: 2, reason: '"' })
-  expect(await faultIn('hcl', 'a {\n  b {\n}')).toEqual({ line: 1, reason: '{' })
+  expect(await faultIn('hcl', 'a {\n  b = "x\n}')).toEqual({ line: 2, problem: 'unmatched', found: '"' })
+  expect(await faultIn('hcl', 'a {\n  b {\n}')).toEqual({ line: 1, problem: 'unmatched', found: '{' })
   expect(await faultIn('json', '{\n"a": 1,\n}')).toMatchObject({ line: 3 })
+  expect(await faultIn('json', '{\n"a": [],\n"b": x,\n"c": 1\n}')).toMatchObject({ line: 3, found: 'x' })
   expect(await faultIn('json', '')).toBeUndefined()
 })
 

@@ -32,7 +32,8 @@ test('Chinese texts are Chinese, with Chinese punctuation', () => {
     formsOf(text).map((form) => `${id}: ${form}`),
   )
   const bare = (text: string) => text.replace(/^\w+: /, '').replaceAll(/\{\w+\}/g, '')
-  const isJoint = (text: string) => /^(\{\w+\}| )*$/.test(text)
+  // Chinese articles and the commands use these terms in English.
+  const isJoint = (text: string) => /^(\{\w+\}| |Leader|Follower|(Accessor|Secret) ID)*$/.test(text)
   expect(
     texts.filter((text) => !isJoint(text.replace(/^\w+: /, '')) && !/[\p{Script=Han}，：]/u.test(bare(text))),
   ).toEqual([])

@@ -1,5 +1,5 @@
 /** Access control: the token of the reader, and lists of all others. */
-import { accessLink, viewLink } from '../parts/addresses.js'
+import { accessLink, parameter, root, viewLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { heading, wayUp } from '../parts/heading.js'
 import { list, say, sentence, verbatim } from '../parts/language.js'
@@ -79,7 +79,8 @@ export function accessHome(page) {
           say('access'),
           secret() !== '' && h('button', { onclick: () => logInWith('') }, say('logOut')),
         ),
-        secret() === '' ? login.draw() : token && h('div.card', identity(token)),
+        secret() !== '' && token && h('div.card.identity', identity(token)),
+        (secret() === '' || self.isDenied || parameter('next') !== '') && login.draw(),
         secret() !== '' &&
           h(
             'div.tiles',
@@ -96,15 +97,32 @@ export function accessHome(page) {
 /** @param {Token} token */
 function identity(token) {
   const links = [...(token.Policies ?? []), ...(token.Roles ?? [])]
+  const identities = identitiesOf(token)
   return [
     h('header', h('b', verbatim(titleOf(token))), h('span.mono', verbatim(token.AccessorID))),
-    h(
-      'p',
-      links.length === 0
-        ? say('noRights')
-        : sentence('rightsOfToken', { names: list(links.map(({ Name }) => verbatim(Name))) }),
-    ),
+    links.length + identities.length === 0 && h('p', say('noRights')),
+    links.length > 0 &&
+      h('p', sentence('rightsOfToken', { names: list(links.map(({ Name }) => verbatim(Name))) })),
+    identityList(token),
   ]
+}
+
+/** What grants permissions besides policies and roles. @param {Partial<AccessRecord>} record */
+function identitiesOf({ ServiceIdentities, NodeIdentities, TemplatedPolicies }) {
+  return [
+    ...(ServiceIdentities ?? []).map(({ ServiceName }) => [say('serviceIdentity'), ServiceName]),
+    ...(NodeIdentities ?? []).map(({ NodeName }) => [say('nodeIdentity'), NodeName]),
+    ...(TemplatedPolicies ?? []).map(({ TemplateName, TemplateVariables }) => [
+      say('templatedPolicy'),
+      `${TemplateName} ${TemplateVariables?.Name ?? ''}`,
+    ]),
+  ]
+}
+
+/** @param {Partial<AccessRecord>} record */
+export function identityList(record) {
+  const rows = identitiesOf(record).map(([kind, name]) => h('div', h('dt', kind), h('dd', verbatim(name))))
+  return rows.length > 0 && h('dl.labels', rows)
 }
 
 /** @param {readonly Denial[]} denials */
@@ -173,7 +191,11 @@ class Login {
     this.#problem = ''
     try {
       const response = await ask('/v1/acl/token/self', {}, token)
-      if (response.ok) return logInWith(token)
+      if (response.ok) {
+        const next = parameter('next')
+        if (next.startsWith(root)) history.replaceState(null, '', location.origin + next)
+        return logInWith(token)
+      }
       this.#problem =
         response.status === 403
           ? say('unknownSecret')
@@ -225,7 +247,8 @@ function recordRow(name, kind, record) {
       record.Name && record.Description && h('span.count', verbatim(record.Description)),
       h(
         'span.tags',
-        links.map(({ ID, Name }) => h('span', { key: ID }, verbatim(Name))),
+        links.map(({ Name }) => h('span', verbatim(Name))),
+        identitiesOf(record).map(([title, each]) => h('span', title, ' ', verbatim(each))),
       ),
     ),
   )

@@ -1,6 +1,6 @@
 /** One token, policy or role: shown, changed, created and deleted. */
 import { accessLink, viewLink } from '../parts/addresses.js'
-import { kinds, titleOf } from './access.js'
+import { identityList, kinds, titleOf } from './access.js'
 import { Actions } from '../parts/actions.js'
 import { h } from '../parts/dom.js'
 import { heading, wayUp } from '../parts/heading.js'
@@ -85,6 +85,7 @@ class RecordView {
       this.#name !== 'policies' &&
         this.#choice('Policies', this.#policies.value ?? [], record.Policies ?? []),
       isToken && this.#choice('Roles', this.#roles.value ?? [], record.Roles ?? []),
+      identityList(record),
       isToken && this.#id === '' && this.#locality(record),
       !isBuiltIn && h('span.actions', h('button.main', say(this.#id === '' ? 'create' : 'save'))),
     )

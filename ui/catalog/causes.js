@@ -63,8 +63,15 @@ export function causesOf(nodes, services, failing) {
     const instances = new Set(checks.map(({ Node, ServiceID }) => `${Node} ${ServiceID}`))
     return cause('service', name, { checks, isGone: false, affected: instances.size })
   })
+  const sizes = new Map(services.map(({ Name, InstanceCount }) => [Name, InstanceCount]))
+  // A service that has lost its only instance is worse off than one that has lost two of many.
+  const share = (/** @type {Cause} */ each) =>
+    each.kind === 'node' ? 1 : each.affected / (sizes.get(each.name) ?? each.affected)
   return [...ofNodes, ...ofServices].toSorted(
-    (a, b) => statuses.indexOf(a.status) - statuses.indexOf(b.status) || b.affected - a.affected,
+    (a, b) =>
+      statuses.indexOf(a.status) - statuses.indexOf(b.status) ||
+      share(b) - share(a) ||
+      b.affected - a.affected,
   )
 }
 

@@ -9,7 +9,7 @@ import { maintenanceButtons } from './maintenance.js'
 import { tagList } from './tags.js'
 
 /**
- * @import { Check, Instance } from '../answers.d.ts'
+ * @import { Instance } from '../answers.d.ts'
  * @import { Actions } from '../parts/actions.js'
  * @import { Child } from '../parts/dom.js'
  */
@@ -52,9 +52,9 @@ export class InstanceRows {
 
   /**
    * @param {Instance} instance
-   * @param {{ title: Child, tags: readonly string[], nodeChecks?: readonly Check[] }} about if they are not among its checks
+   * @param {{ title: Child, tags: readonly string[] }} about
    */
-  draw(instance, { title, tags, nodeChecks = [] }) {
+  draw(instance, { title, tags }) {
     const { Node: node, Service: service, Checks: checks } = instance
     const key = `${node.Node} ${service.ID}`
     const counts = countChecks(checks)
@@ -87,10 +87,7 @@ export class InstanceRows {
           h(
             'span.actions',
             copyButton(addressOf(instance), this.#redraw, say('copyAddress')),
-            maintenanceButtons(
-              { node: node.Node, service, checks: [...checks, ...nodeChecks] },
-              this.#actions,
-            ),
+            maintenanceButtons({ node: node.Node, service, checks }, this.#actions),
           ),
         ),
     )

@@ -9,7 +9,7 @@ import { alive, failed, left } from './causes.js'
  * @import { Resident } from './causes.js'
  */
 
-/** Its checks are those of the whole catalog that fail. @typedef {{ known: boolean, value: readonly Resident[], failing: readonly Check[] }} Residents */
+/** Its checks are those of the whole catalog that fail. @typedef {{ known: boolean, value: readonly Resident[], failing: readonly Check[], sources: readonly Live<unknown>[] }} Residents */
 
 /**
  * Combines the nodes in the catalog with their status in gossip, which is faster and needs no leader. An agent only
@@ -27,6 +27,7 @@ export function residentsOf(page) {
   /** @type {Live<Member[]> | undefined} */
   const gossip = otherDatacenter() === '' ? new Live('/v1/agent/members', page) : undefined
   return {
+    sources: [nodes, failing],
     get known() {
       return nodes.known && failing.known && (!gossip || gossip.known)
     },

@@ -7,6 +7,7 @@ import { heading, wayUp } from '../parts/heading.js'
 import { say, sentence, verbatim } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
+import { absence } from '../parts/visibility.js'
 import { InstanceRows, addressOf, labels, statusOfInstance, textOfInstance } from './instances.js'
 import { maintenanceButtons } from './maintenance.js'
 import { RoundTrips } from './round-trips.js'
@@ -40,7 +41,8 @@ export function nodeDetail(page, name) {
       const instances = Object.values(found?.Services ?? {}).map((Service) => ({
         Node: /** @type {NodeServices} */ (found).Node,
         Service,
-        Checks: ofService.get(Service.ID) ?? [],
+        // Discovery skips all instances of a node that fails.
+        Checks: [...own, ...(ofService.get(Service.ID) ?? [])],
       }))
       return [
         wayUp([say('nodes'), viewLink('nodes')]),
@@ -50,14 +52,23 @@ export function nodeDetail(page, name) {
           found && maintenanceButtons({ node: name, checks: own }, actions),
         ),
         actions.draw(),
-        node.known && checks.known && !found && h('p.empty', sentence('noSuchNode', { name })),
+        node.known &&
+          checks.known &&
+          !found &&
+          absence([node, checks], {
+            absent: h('p.empty', sentence('noSuchNode', { name })),
+            hidden: sentence('nodeHidden', { name }),
+          }),
         found && [
           labels(found.Node.Meta),
           h('h2', say('checksOfNode')),
           own.length > 0 ? h('div.card', checkList(own)) : h('p.empty', say('noChecksOfNode')),
           h('header.heading.minor', h('h2', say('services')), instances.length > 1 && listing.field()),
           instances.length === 0
-            ? h('p.empty', say('noServicesOnNode'))
+            ? absence([node], {
+                absent: h('p.empty', say('noServicesOnNode')),
+                hidden: say('servicesHidden'),
+              })
             : listing.rows(instances, {
                 nameOf: ({ Service }) => `${Service.Service} ${Service.ID}`,
                 textOf: textOfInstance,
@@ -66,7 +77,6 @@ export function nodeDetail(page, name) {
                   rows.draw(instance, {
                     title: titleOf(instance),
                     tags: instance.Service.Tags ?? [],
-                    nodeChecks: own,
                   }),
               }),
           sessionList(sessions.value ?? [], actions),

@@ -7,6 +7,7 @@ import { say, sentence, verbatim } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { dashboardOf } from '../parts/self.js'
+import { absence } from '../parts/visibility.js'
 import { InstanceRows, addressOf, statusOfInstance, textOfInstance } from './instances.js'
 import { registration } from './services.js'
 import { tagList } from './tags.js'
@@ -43,7 +44,9 @@ export function serviceDetail(page, name) {
           found.length > 1 && listing.field(),
         ),
         actions.draw(),
-        instances.known && found.length === 0 && absent(name),
+        instances.known &&
+          found.length === 0 &&
+          absence([instances], { absent: absent(name), hidden: sentence('instancesHidden', { name }) }),
         found.length > 0 &&
           listing.rows(found, {
             nameOf: ({ Service }) => Service.ID,

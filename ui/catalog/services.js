@@ -1,12 +1,13 @@
 /** The list of all services. */
 import { command, localCommand, otherDatacenter, serviceLink } from '../parts/addresses.js'
-import { countsOf, worst } from '../parts/counts.js'
+import { countsOf, shareDown, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
-import { health, mark } from '../parts/health.js'
+import { bar, inWords, mark } from '../parts/health.js'
 import { heading } from '../parts/heading.js'
 import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
+import { mayOmit } from '../parts/visibility.js'
 import { tagList, tagsAtOnce } from './tags.js'
 
 /**
@@ -21,7 +22,7 @@ const searchDelayMs = 250
 /** @param {Page} page */
 export function serviceList(page) {
   /** @type {Live<ServiceSummary[]>} */
-  const services = new Live('/v1/internal/ui/services', page)
+  const services = new Live('/v1/internal/ui/services?health', page)
   const listing = new Listing(say('searchServices'), page.redraw)
   const search = new InstanceSearch(page)
   return {
@@ -37,9 +38,10 @@ export function serviceList(page) {
             textOf: ({ Name, Tags, Nodes }) => [Name, ...(Tags ?? []), ...(Nodes ?? [])].join(' '),
             isFound: ({ Name }) => found.has(Name),
             statusOf: (service) => worst(countsOf(service)),
+            severityOf: shareDown,
             row: serviceRow,
           }),
-        isNew(all) && howToRegister(),
+        isNew(all) && !mayOmit(services) && howToRegister(),
       ]
     },
   }
@@ -113,7 +115,24 @@ function drawRow(service) {
       h('b', verbatim(name)),
       tagList(tags, tagsAtOnce),
       h('span.count', say('countInstances', { count })),
-      health(counts),
+      health(service),
+    ),
+  )
+}
+
+/** Counts instances, because the passing checks of their nodes do not help an instance that fails. @param {ServiceSummary} service */
+function health(service) {
+  const { InstanceHealth: instances, InstanceCount: count } = service
+  const checks = countsOf(service)
+  const status = worst(checks)
+  if (checks[status] === 0) return h('span.health', h('span.unknown', say('noChecks')))
+  return h(
+    'span.health',
+    bar(instances ?? { passing: 0, warning: 0, critical: 0, [status]: count }),
+    h(
+      'span',
+      { class: status },
+      instances ? say('healthyOf', { healthy: instances.passing, count }) : inWords(checks),
     ),
   )
 }

@@ -1,6 +1,6 @@
 /** Sessions of a node, which hold locks. */
 import { h } from '../parts/dom.js'
-import { say, sentence, verbatim } from '../parts/language.js'
+import { duration, say, sentence, verbatim } from '../parts/language.js'
 import { send } from '../parts/live.js'
 
 /**
@@ -23,7 +23,7 @@ export function sessionList(sessions, actions) {
             'div.row.plain',
             h('b', verbatim(session.Name || session.ID)),
             session.Name !== '' && h('span.mono', verbatim(session.ID)),
-            session.TTL !== '' && h('span.role', say('timeToLive', { time: session.TTL })),
+            session.TTL !== '' && h('span.role', say('timeToLive', { time: duration(session.TTL) })),
             h('button.end', { onclick: () => askToEnd(actions, session) }, say('endSession')),
           ),
         ),

@@ -1,6 +1,6 @@
 /** The text field for a value, with colours, validation and the changes so far. */
 import { h } from '../parts/dom.js'
-import { say, sentence, verbatim } from '../parts/language.js'
+import { say, sentence } from '../parts/language.js'
 import { codeLines } from './code.js'
 import { difference } from './difference.js'
 import { faultIn, formats } from './formats.js'
@@ -21,6 +21,7 @@ import { faultIn, formats } from './formats.js'
 export function codeField({ label, text, format, readonly, isFocused, change }) {
   return h(
     'div.code-field',
+    { class: format ? 'numbered' : '' },
     h('div.code', { 'aria-hidden': 'true', translate: 'no' }, codeLines(text, format), '\n'),
     h('textarea', {
       name: 'value',
@@ -29,10 +30,20 @@ export function codeField({ label, text, format, readonly, isFocused, change }) 
       rows: 12,
       readonly,
       value: text,
+      onkeydown: keepIndentation,
       oninput: (event) => change(event.target.value),
       created: (element) => isFocused && element.focus({ preventScroll: true }),
     }),
   )
+}
+
+/** A new line starts below the text of the current one. @param {KeyboardEvent & { target: HTMLTextAreaElement }} event */
+function keepIndentation(event) {
+  if (event.key !== 'Enter' || event.ctrlKey || event.metaKey || event.shiftKey || event.isComposing) return
+  const before = event.target.value.slice(0, event.target.selectionStart)
+  const indentation = /^[ \t]+/.exec(before.slice(before.lastIndexOf('\n') + 1))?.[0]
+  // Unlike a new value, this command can be undone.
+  if (indentation && document.execCommand('insertText', false, `\n${indentation}`)) event.preventDefault()
 }
 
 /** @param {Format | undefined} format @param {(format: Format | undefined) => void} choose */
@@ -85,14 +96,14 @@ export class SyntaxCheck {
 }
 
 /** @param {Format} format @param {Fault} fault */
-export function faultNotice(format, { line, reason }) {
+export function faultNotice(format, { line, problem, found }) {
   return h(
     'p.fault.critical',
     { role: 'status' },
-    sentence(reason.length === 1 ? 'unmatched' : 'invalid', {
+    sentence('invalid', {
       format: formats[format],
       line: String(line),
-      reason: verbatim(reason),
+      reason: sentence(problem, { found }),
     }),
   )
 }

@@ -5,9 +5,10 @@ import { heading, wayUp } from '../parts/heading.js'
 import { Listing } from '../parts/listing.js'
 import { say, sentence, verbatim } from '../parts/language.js'
 import { Live } from '../parts/live.js'
-
+import { absence } from '../parts/visibility.js'
 import { hasDraft } from './drafts.js'
-import { askToDeleteFolder, askToImport, exportFolder } from './transfer.js'
+import { askToImport } from './import.js'
+import { askToDeleteFolder, exportFolder } from './transfer.js'
 
 /** @import { Page } from '../parts/live.js' */
 
@@ -63,7 +64,12 @@ export function kvFolder(page, folder) {
         ),
         actions.draw(),
         creating && newKey(page, folder, close),
-        keys.known && entries.length === 0 && (isMarked ? markedFolder(folder) : emptyFolder(folder)),
+        keys.known &&
+          entries.length === 0 &&
+          absence([keys], {
+            absent: isMarked ? markedFolder(folder) : emptyFolder(folder),
+            hidden: say('keysHidden'),
+          }),
         entries.length > 0 &&
           listing.rows(foldersFirst(entries), {
             textOf: (key) => key.slice(folder.length),
@@ -116,7 +122,7 @@ function folderMenu(page, folder, actions) {
         onchange: ({ target }) => {
           const [file] = target.files
           target.value = ''
-          if (file) void actions.run(() => askToImport(actions, file))
+          if (file) void actions.run(() => askToImport(actions, folder, file))
         },
       }),
     ),

@@ -1,8 +1,12 @@
 /** The formats of configuration in keys: which one a text has, whether it is valid, and how to lay it out. */
+import { faultInJson } from './json-fault.js'
+import { tidyYaml } from './yaml-layout.js'
 
 /**
+ * @import { Texts } from '../parts/language.js'
+ *
  * @typedef {'json' | 'yaml' | 'hcl'} Format
- * @typedef {{ line: number, reason: string }} Fault in the words of the parser, or a bracket or quote without counterpart
+ * @typedef {{ line: number, problem: keyof Texts, found: string }} Fault with the text at that place
  */
 
 /** @type {Readonly<Record<Format, string>>} */
@@ -14,7 +18,25 @@ const endings = { json: 'json', yaml: 'yaml', yml: 'yaml', hcl: 'hcl', nomad: 'h
 /** By the name of the key, otherwise by how the text begins. @param {string} key @param {string} text */
 export function formatOf(key, text) {
   const ending = /\.(\w+)$/.exec(key)?.[1]?.toLowerCase() ?? ''
-  return endings[ending] ?? (/^\s*[{[]/.test(text) ? 'json' : undefined)
+  if (Object.hasOwn(endings, ending)) return endings[ending]
+  if (ending === 'ini' || ending === 'toml' || section.test(text)) return undefined
+  if (/^\s*[{[]/.test(text)) return 'json'
+  // Spring Cloud Consul keeps YAML or properties in `config/NAME/data`.
+  const firstLine = /^[^#\s].*/m.exec(text)?.[0] ?? ''
+  return key.endsWith('/data') && /^(?:---|[\w.-]+:)(?:\s|$)/.test(firstLine) ? 'yaml' : undefined
+}
+
+/** The first line of INI or TOML. */
+const section = /^\s*\[\[?(?!(?:true|false|null)\])[a-z_][^\n,[\]]*\]\]?[ \t]*(?:[#;\r\n]|$)/i
+
+/** By the codes of the library. @type {Readonly<Record<string, keyof Texts>>} */
+const yamlProblems = {
+  BAD_INDENT: 'badIndentation',
+  TAB_AS_INDENT: 'tabAsIndentation',
+  DUPLICATE_KEY: 'repeatedName',
+  MISSING_CHAR: 'missingCharacter',
+  BLOCK_AS_IMPLICIT_KEY: 'badNesting',
+  MULTILINE_IMPLICIT_KEY: 'badNesting',
 }
 
 /** Resolves with the first fault. @param {Format} format @param {string} text @returns {Promise<Fault | undefined>} */
@@ -23,21 +45,25 @@ export async function faultIn(format, text) {
   if (format === 'json') return faultInJson(text)
   if (format === 'hcl') return faultInHcl(text)
   const { parseAllDocuments } = await yaml()
-  const [error] = [parseAllDocuments(text)].flat().flatMap(({ errors }) => errors)
+  const [error] = [parseAllDocuments(text, { intAsBigInt: true })].flat().flatMap(({ errors }) => errors)
   if (!error) return undefined
   return {
     line: error.linePos?.[0].line ?? 1,
-    reason: error.message.split('\n')[0]?.replace(/ at line .*/, '') ?? '',
+    problem: yamlProblems[error.code] ?? 'unexpected',
+    found: /\S{1,40}/.exec(text.slice(error.pos[0]))?.[0] ?? '',
   }
 }
 
-/** The same content with regular indentation. @param {Format} format @param {string} text a valid one */
+/**
+ * The same content with regular indentation; undefined if the text is invalid, or its content would change.
+ *
+ * @param {Format} format
+ * @param {string} text
+ */
 export async function tidied(format, text) {
+  if (await faultIn(format, text)) return undefined
   if (format === 'json') return tidyJson(text)
-  if (format === 'hcl') return tidyHcl(text)
-  const { parseAllDocuments } = await yaml()
-  const documents = [parseAllDocuments(text)].flat()
-  return documents.map((document) => document.toString({ lineWidth: 0 })).join('')
+  return format === 'hcl' ? tidyHcl(text) : tidyYaml(await yaml(), text)
 }
 
 /** Loaded only for keys in this format. @returns {Promise<typeof import('yaml')>} */
@@ -45,21 +71,6 @@ function yaml() {
   // The agent serves it as `yaml/`; there is no such folder here.
   const library = '../yaml/index.js'
   return import(library)
-}
-
-/** @param {string} text @returns {Fault | undefined} */
-function faultInJson(text) {
-  try {
-    JSON.parse(text)
-    return undefined
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : ''
-    const place = Number(/position (\d+)/.exec(reason)?.[1] ?? text.length)
-    return {
-      line: text.slice(0, place).split('\n').length,
-      reason: reason.replace(/,? (?:in JSON )?at position.*/, ''),
-    }
-  }
 }
 
 /** Changes only the space between tokens, so numbers and the order of members stay as they are. @param {string} text */
@@ -85,7 +96,7 @@ function tidyJson(text) {
 const closing = /** @type {Readonly<Record<string, string>>} */ ({ '{': '}', '[': ']', '(': ')' })
 const isClosing = (/** @type {string} */ token) => /^[}\])]$/.test(token)
 const hclTokens =
-  /#.*|\/\/.*|\/\*[^]*?\*\/|<<-?(\w+)\n[^]*?\n[ \t]*\1(?=\n|$)|"(?:[^"\\\n]|\\.)*"|["{}[\]()]|\n/g
+  /#.*|\/\/.*|\/\*[^]*?\*\/|<<-?([\p{L}\d_-]+)\n(?:[^]*?\n)??[ \t]*\1(?=[ \t]*(?:\n|$))|<<|"(?:[^"\\\n]|\\.)*"|["{}[\]()]|\n/gu
 
 /** Only its structure, because programs accept different things. @param {string} text @returns {Fault | undefined} */
 function faultInHcl(text) {
@@ -93,14 +104,17 @@ function faultInHcl(text) {
   const open = []
   let line = 1
   for (const [token] of text.matchAll(hclTokens)) {
-    if (token === '"') return { line, reason: '"' }
+    if (token === '"' || token === '<<') return unmatched(line, token)
     if (token in closing) open.push({ open: token, line })
-    else if (isClosing(token) && closing[open.pop()?.open ?? ''] !== token) return { line, reason: token }
+    else if (isClosing(token) && closing[open.pop()?.open ?? ''] !== token) return unmatched(line, token)
     line += token.split('\n').length - 1
   }
   const last = open.pop()
-  return last && { line: last.line, reason: last.open }
+  return last && unmatched(last.line, last.open)
 }
+
+/** @param {number} line @param {string} found @returns {Fault} */
+const unmatched = (line, found) => ({ line, problem: 'unmatched', found })
 
 /** Indents lines by the brackets around them. @param {string} text */
 function tidyHcl(text) {

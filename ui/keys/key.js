@@ -199,7 +199,11 @@ class KeyView {
         h('button', { type: 'button', onclick: () => this.#cancel() }, say('cancel')),
         format &&
           !fault &&
-          h('button', { type: 'button', onclick: () => void this.#tidy(format, text) }, say('tidy')),
+          h(
+            'button',
+            { type: 'button', onclick: () => void this.#actions.run(() => this.#tidy(format, text)) },
+            say('tidy'),
+          ),
         this.#formatChoice(format),
       ),
       overtaken && this.#conflict(draft, record),
@@ -210,8 +214,9 @@ class KeyView {
   /** The first time takes a while. What the reader types in the meantime stays. @param {Format} format @param {string} text */
   async #tidy(format, text) {
     const tidy = await tidied(format, text)
+    if (tidy === undefined) throw new Error(say('notTidied'))
     const draft = this.#draft ?? blank
-    if (draft.text === text) this.#edit({ ...draft, text: tidy })
+    if (draft.text === text && draft.state === 'open') this.#edit({ ...draft, text: tidy })
   }
 
   /** Leaves a key that does not exist. */

@@ -16,7 +16,7 @@ import { codeLines } from './code.js'
  * @property {string} obstacle why it cannot be edited here; empty if it can
  */
 
-/** @typedef {Pick<KeyValue, 'Value' | 'Flags'>} Content */
+/** @typedef {Pick<KeyValue, 'Value'>} Content */
 
 /** Decoding a long value takes a while, and views render often. @type {WeakMap<Content, Contents>} */
 const decoded = new WeakMap()
@@ -28,12 +28,11 @@ export function contentsOf(record) {
   return contents
 }
 
-/** @param {Pick<Content, 'Value'>} record */
+/** @param {Content} record */
 export const bytesOf = ({ Value }) => Uint8Array.from(atob(Value ?? ''), (char) => char.charCodeAt(0))
 
 /** @param {Content} record @returns {Contents} */
 function decode(record) {
-  const { Flags } = record
   const bytes = bytesOf(record)
   const text = textOf(bytes)
   const lineEnd = text?.includes('\r\n') ? '\r\n' : '\n'
@@ -42,9 +41,7 @@ function decode(record) {
       ? say('valueIsNotText')
       : text.replaceAll(/\r\n?|\n/g, lineEnd) !== text
         ? say('mixedLineEnds')
-        : Number.isSafeInteger(Flags)
-          ? ''
-          : say('flagsTooLarge')
+        : ''
   return { size: bytes.length, text, lineEnd, obstacle }
 }
 
@@ -85,7 +82,7 @@ export function valueView(record, { format, choice, download }) {
 
 /** @param {KeyValue} record @param {{ obstacle: string, download: () => void }} about */
 function otherWays({ Key, Flags }, { obstacle, download }) {
-  const flags = Flags === 0 ? [] : [`-flags=${Number.isSafeInteger(Flags) ? Flags : 'NUMBER'}`]
+  const flags = Flags === '0' ? [] : [`-flags=${Flags}`]
   return h(
     'div.empty',
     h(

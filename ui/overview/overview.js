@@ -6,7 +6,8 @@ import { h } from '../parts/dom.js'
 import { SteadyRows } from '../parts/focus.js'
 import { bar, inWords, mark } from '../parts/health.js'
 import { list, say, sentence, verbatim, written } from '../parts/language.js'
-import { Live } from '../parts/live.js'
+import { Live, agent } from '../parts/live.js'
+import { loginAddress, mayOmit } from '../parts/visibility.js'
 import { Chronicle } from './chronicle.js'
 import { conditionsOf } from './conditions.js'
 import { outlook, serverCards, serversOf } from './servers.js'
@@ -37,7 +38,7 @@ export function overview(page, cluster) {
   const local = new Live('/v1/agent/services', page, 5_000)
   const everyone = residentsOf(page)
   /** @type {Live<ServiceSummary[]>} */
-  const summaries = new Live('/v1/internal/ui/services', page)
+  const summaries = new Live('/v1/internal/ui/services?health', page)
   /** @type {Live<Happening[]>} */
   const history = new Live('/v1/internal/raft/timeline', page, 2_000)
   /** @type {Live<ServerCondition[]>} */
@@ -48,23 +49,34 @@ export function overview(page, cluster) {
     title: say('overview'),
     draw() {
       const warnings = warningsOf(self.value, Object.values(local.value ?? {}), ofServers.value ?? [])
+      if (summaries.isDenied) return nothingToSee()
+      const isCurrent =
+        !agent.lostAt &&
+        [cluster, summaries, ...everyone.sources].every(({ refusal, isDenied }) => refusal === '' || isDenied)
       // They may tell why the rest is missing.
       if (!(cluster.known || cluster.isDenied) || !everyone.known || !summaries.known)
-        return [warnings, h('p.empty', say('loading'))]
+        return isCurrent ? [warnings, h('p.empty', say('loading'))] : [unknownState(), warnings]
       const nodes = everyone.value
-      if (nodes.length === 0 && cluster.isDenied) return nothingToSee
+      if (nodes.length === 0 && mayOmit(...everyone.sources)) return nothingToSee()
       const services = summaries.value ?? []
       const causes = causesOf(nodes, services, everyone.failing)
       const servers = serversOf(cluster.value, leadersView.value, nodes)
       chronicle.observe(conditionsOf(servers, nodes, causes))
       const term = otherDatacenter() === '' && self.value?.Stats.raft?.['term']
+      const troubled = new Set(ofServers.value?.map(({ Node }) => Node)).size
+      const isPartial = mayOmit(summaries, ...everyone.sources)
+      const calm = !isCurrent ? 'noTroubleKnown' : isPartial ? 'noTroubleVisible' : 'noTrouble'
       return [
-        headline(servers, causes, new Set(ofServers.value?.map(({ Node }) => Node)).size),
+        isCurrent ? headline(servers, causes, { troubled, isPartial }) : unknownState(),
         warnings,
         tiles({ nodes, services, causes }),
         h(
           'div.columns',
-          h('section', h('h2', say('needsAttention')), troubles(steady.of(causes), services)),
+          h(
+            'section',
+            h('h2', say('needsAttention')),
+            troubles(steady.of(causes), services) ?? h('p.empty', say(calm)),
+          ),
           h('section', h('h2', say('recentChanges')), chronicle.draw()),
         ),
         servers.length > 0 && [
@@ -102,23 +114,31 @@ function warningsOf(self, services, ofServers) {
   return warnings.map((warning) => warning && h('p.notice.warning', { role: 'alert' }, warning))
 }
 
-const nothingToSee = [
+const unknownState = () =>
+  h('header.headline', h('h1', { tabindex: -1 }, mark('warning'), h('span', say('stateUnknown'))))
+
+const nothingToSee = () => [
   h('h1', { tabindex: -1 }, say('cannotSeeCluster')),
-  h('p.empty', sentence('logInToSee', { link: h('a', { href: viewLink('access') }, say('logIn')) })),
+  h('p.empty', sentence('logInToSee', { link: h('a', { href: loginAddress() }, say('logIn')) })),
 ]
 
-/** @param {readonly Server[]} servers @param {readonly Cause[]} causes @param {number} troubled servers with a condition */
-function headline(servers, causes, troubled) {
+/**
+ * @param {readonly Server[]} servers
+ * @param {readonly Cause[]} causes
+ * @param {{ troubled: number, isPartial: boolean }} about servers with a condition, and whether records may be hidden
+ */
+function headline(servers, causes, { troubled, isPartial }) {
   const { bad, hope } = outlook(servers)
   const status = bad ? 'critical' : (causes[0]?.status ?? (troubled > 0 ? 'warning' : 'passing'))
-  const title = bad || (troubled > 0 ? say('serversInTrouble', { count: troubled }) : inNeed(causes))
+  const title =
+    bad || (troubled > 0 ? say('serversInTrouble', { count: troubled }) : inNeed(causes, isPartial))
   return h('header.headline', h('h1', { tabindex: -1 }, mark(status), h('span', title)), h('p', hope))
 }
 
-/** Names what needs attention if it is only one thing. @param {readonly Cause[]} causes */
-function inNeed(causes) {
+/** Names what needs attention if it is only one thing. @param {readonly Cause[]} causes @param {boolean} isPartial */
+function inNeed(causes, isPartial) {
   const [first, ...others] = causes
-  if (!first) return say('allIsWell')
+  if (!first) return say(isPartial ? 'visibleIsWell' : 'allIsWell')
   if (others.length === 0) return sentence('needAttention', { what: first.name, count: 1 })
   const nodes = causes.filter(({ kind }) => kind === 'node').length
   const services = causes.length - nodes
@@ -139,9 +159,9 @@ function tiles({ nodes, services, causes }) {
     tile(
       { name: say('services'), href: viewLink('services'), counts: ofServices },
       list([
-        say('countInstances', { count: instances }),
         inWords(ofServices),
         count > 0 && say('onlyByNode', { count }),
+        say('instancesInAll', { count: instances }),
       ]),
     ),
   )

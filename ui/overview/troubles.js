@@ -11,9 +11,9 @@ import { say, verbatim } from '../parts/language.js'
 
 const rowsMax = 12
 
-/** @param {readonly Cause[]} causes worst first @param {readonly ServiceSummary[]} services */
+/** Undefined if there are none. @param {readonly Cause[]} causes worst first @param {readonly ServiceSummary[]} services */
 export function troubles(causes, services) {
-  if (causes.length === 0) return h('p.empty', say('noTrouble'))
+  if (causes.length === 0) return undefined
   const instances = new Map(services.map(({ Name, InstanceCount }) => [Name, InstanceCount]))
   const hidden = causes.slice(rowsMax)
   const nodes = hidden.filter(({ kind }) => kind === 'node').length

@@ -32,7 +32,7 @@ export class Actions {
 
   /** @param {Action | undefined} action */
   ask(action) {
-    if (action) this.#returnFocus = placeOf(document.activeElement)
+    if (action && !this.#asked) this.#returnFocus = placeOf(document.activeElement)
     this.#asked = action
     this.#redraw()
   }

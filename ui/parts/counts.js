@@ -16,6 +16,11 @@ export function countsOf({ ChecksPassing: passing, ChecksWarning: warning, Check
   return { passing, warning, critical }
 }
 
+/** The share of its instances that are critical or, if none is, have a warning. @param {ServiceSummary} service */
+export function shareDown({ InstanceHealth: instances, InstanceCount: count }) {
+  return instances ? (instances.critical || instances.warning) / count : 0
+}
+
 /** A service without checks counts as passing. @param {Counts} counts */
 export function worst(counts) {
   return statuses.find((status) => counts[status] > 0) ?? 'passing'

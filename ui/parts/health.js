@@ -1,7 +1,7 @@
 /** Displays health as a colour, a shape and a word, so that it does not depend on any one of them. */
-import { statuses, worst } from './counts.js'
+import { statuses } from './counts.js'
 import { h } from './dom.js'
-import { say, sentence, verbatim } from './language.js'
+import { duration, say, sentence, verbatim } from './language.js'
 
 /**
  * @import { Status, Check } from '../answers.d.ts'
@@ -35,16 +35,6 @@ export function inWords(counts) {
   return bad.length > 0 ? bad.join(say('comma')) : say(passing === 1 ? 'passing' : 'allPassing')
 }
 
-/** @param {Counts} counts */
-export function health(counts) {
-  const some = counts.passing + counts.warning + counts.critical > 0
-  return h(
-    'span.health',
-    some && bar(counts),
-    h('span', { class: some ? worst(counts) : 'unknown' }, inWords(counts)),
-  )
-}
-
 /** Critical checks come first and are expanded. @param {readonly Check[]} checks */
 export function checkList(checks) {
   const sorted = checks.toSorted((a, b) => statuses.indexOf(a.Status) - statuses.indexOf(b.Status))
@@ -53,7 +43,7 @@ export function checkList(checks) {
     sorted.map((check) => {
       const facts = [
         check.Type,
-        check.Interval && say('everyInterval', { interval: check.Interval }),
+        check.Interval && say('everyInterval', { interval: duration(check.Interval) }),
         check.CheckID,
       ]
       return h(

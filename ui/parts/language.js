@@ -88,6 +88,13 @@ export function list(parts) {
   return parts.filter(Boolean).flatMap((part, place) => (place === 0 ? [part] : [say('comma'), part]))
 }
 
+/** @type {Readonly<Record<string, keyof Texts>>} */
+const units = { h: 'hours', m: 'minutes', s: 'seconds', ms: 'milliseconds' }
+
+/** @param {string} text as the agent writes it: `1m30s` */
+export const duration = (text) =>
+  text.replaceAll(/([\d.]+)(ms|[hms])/g, (_, amount, unit) => say(units[unit] ?? 'seconds', { amount }))
+
 /** @param {Date} date */
 export const timeOf = (date) => date.toLocaleTimeString(locale)
 

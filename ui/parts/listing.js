@@ -4,6 +4,8 @@ import { h } from './dom.js'
 import { SteadyRows, focusIn } from './focus.js'
 import { mark } from './health.js'
 import { say, sentence, written } from './language.js'
+import { hasAccessControl } from './self.js'
+import { loginLink } from './visibility.js'
 
 /**
  * @import { Status } from '../answers.d.ts'
@@ -19,6 +21,7 @@ const rowsAtOnce = 100
  * @property {(item: T) => string} textOf the text that is searched
  * @property {(item: T) => Child} row
  * @property {(item: T) => Status} [statusOf] without it, the reader cannot filter by status
+ * @property {(item: T) => number} [severityOf] among items with the same status, the highest comes first
  * @property {(item: T) => string} [nameOf] to sort by name; without it, the order stays
  * @property {(item: T) => boolean} [isFound] whether it matches for another reason than its text
  */
@@ -57,6 +60,10 @@ export class Listing {
       'aria-label': this.#label,
       'aria-keyshortcuts': '/',
       value: this.#words,
+      // The rows for the last letter appear with the next frame.
+      onkeydown: ({ key, isComposing }) => {
+        if (key === 'Enter' && !isComposing) requestAnimationFrame(openOnlyRow)
+      },
       oninput: (event) => {
         this.#words = event.target.value
         this.#keep('search', this.#words)
@@ -70,7 +77,8 @@ export class Listing {
    * @param {Rows<T>} rows
    */
   rows(items, rows) {
-    if (items.length === 0) return h('p.empty', say('nothingVisible'))
+    if (items.length === 0)
+      return h('div.empty.unseen', h('p', say('nothingVisible')), hasAccessControl() && loginLink('a.button'))
     const matching = this.#matching(this.#sorted(items, rows), rows)
     const { statusOf, nameOf } = rows
     const found =
@@ -118,15 +126,18 @@ export class Listing {
    *
    * @template T
    * @param {readonly T[]} items
-   * @param {Pick<Rows<T>, 'statusOf'> & { nameOf: (item: T) => string }} rows
+   * @param {Pick<Rows<T>, 'statusOf' | 'severityOf'> & { nameOf: (item: T) => string }} rows
    */
-  #inOrder(items, { statusOf, nameOf }) {
+  #inOrder(items, { statusOf, nameOf, severityOf = () => 0 }) {
     const isByName = this.#isByName || !statusOf
     if (this.#last?.items !== items || this.#last.isByName !== isByName) {
       const byName = items.toSorted((a, b) => compare(nameOf(a), nameOf(b)))
       const sorted = isByName
         ? byName
-        : byName.toSorted((a, b) => statuses.indexOf(statusOf(a)) - statuses.indexOf(statusOf(b)))
+        : byName.toSorted(
+            (a, b) =>
+              statuses.indexOf(statusOf(a)) - statuses.indexOf(statusOf(b)) || severityOf(b) - severityOf(a),
+          )
       // The reader has asked for another order.
       if (this.#last?.isByName !== isByName) this.#steady = new SteadyRows(this.#redraw)
       this.#last = { items, isByName, sorted }
@@ -189,6 +200,11 @@ export class Listing {
     this.#redraw()
     requestAnimationFrame(() => focusIn(last?.nextElementSibling))
   }
+}
+
+function openOnlyRow() {
+  const [row, other] = document.querySelectorAll('.listing .row')
+  if (row instanceof HTMLElement && !other) row.click()
 }
 
 /**

@@ -3,6 +3,7 @@
  * A browser has six connections to an agent, shared by all its tabs, so a hidden tab closes its own.
  */
 import { inDatacenter } from './addresses.js'
+import { parseWithFlags } from './exact-flags.js'
 import { say } from './language.js'
 import { Pace } from './pace.js'
 import { ask } from './session.js'
@@ -21,13 +22,15 @@ const restMs = 100
 export const agent = {
   /** @type {Date | undefined} */
   lostAt: undefined,
+  /** Status of the response, while something else than the agent answers, such as a proxy. Otherwise 0. */
+  foreignStatus: 0,
   /** Called whenever `lostAt` changes. */
   changed: () => {},
   /** Reports that it did not respond. */
   lose: () => setLost(agent.lostAt ?? new Date()),
 }
 
-/** The last responses, so that a view that was open before appears immediately. @type {Map<string, unknown>} */
+/** The last responses, so that a view that was open before appears immediately. @type {Map<string, { value: unknown, isFiltered: boolean }>} */
 const remembered = new Map()
 const rememberedMax = 20
 
@@ -49,6 +52,8 @@ export class Live {
   refusal = ''
   /** The agent refuses because the reader's token does not allow it. */
   isDenied = false
+  /** The agent says that it omitted records that the reader may not see. */
+  isFiltered
   #question
   #isForLeader
   #index = 0
@@ -67,7 +72,8 @@ export class Live {
     this.#isForLeader = path.endsWith('?consistent')
     this.#question = inDatacenter(this.#isForLeader ? path : `${path}${path.includes('?') ? '&' : '?'}stale`)
     this.known = remembered.has(this.#question)
-    this.value = /** @type {T | undefined} */ (remembered.get(this.#question))
+    this.value = /** @type {T | undefined} */ (remembered.get(this.#question)?.value)
+    this.isFiltered = remembered.get(this.#question)?.isFiltered ?? false
     if (!this.#isForLeader) page.questions.push(this)
     void this.#follow(page, everyMs)
   }
@@ -90,6 +96,8 @@ export class Live {
         const response = await ask(this.#question + news, {
           signal: AbortSignal.any([ending, AbortSignal.timeout(patienceMs + waitMs)]),
         })
+        agent.foreignStatus = isForeign(response) ? response.status : 0
+        if (agent.foreignStatus > 0) throw new Error('the response is not from the agent')
         if (await this.#take(response)) redraw()
         setLost(undefined)
         if (this.refusal === '') pauseMs = this.#pause(everyMs)
@@ -121,18 +129,38 @@ export class Live {
 
   /** @param {Response} response @param {string} body */
   #read(response, body) {
-    const answer = `${response.status} ${body}`
+    const answer = `${response.status} ${isFiltered(response)} ${body}`
     if (answer === this.#answer) return false
-    this.#answer = answer
     const missing = response.status === 404
+    const value = response.ok ? this.#parse(body) : undefined
+    this.#answer = answer
     this.refusal = response.ok || missing ? '' : reasonOf(response, body)
     this.isDenied = codeOf(response).startsWith('access.')
     if (this.refusal !== '') return true
-    this.value = missing ? undefined : JSON.parse(body)
+    this.value = value
+    this.isFiltered = isFiltered(response)
     this.known = true
-    remember(this.#question, this.value)
+    remember(this.#question, { value, isFiltered: this.isFiltered })
     return true
   }
+
+  /** @param {string} body */
+  #parse(body) {
+    return this.#question.startsWith('/v1/kv/') ? parseWithFlags(body) : JSON.parse(body)
+  }
+}
+
+/** @param {Response} response */
+export const isFiltered = ({ headers }) => headers.has('X-Consul-Results-Filtered-By-ACLs')
+
+/**
+ * A proxy that does not pass `/v1/` answers with its own 404 or its own page. Neither says anything about the cluster.
+ *
+ * @param {Response} response
+ */
+export function isForeign({ ok, status, headers }) {
+  if (ok) return headers.get('Content-Type')?.startsWith('text/html') ?? false
+  return status === 404 && ![...headers.keys()].some((name) => /^x-(?:pro)?consul-/.test(name))
 }
 
 /** Why the agent rejected a request. Only for URLs with unprintable characters, it does not say so itself. @param {Response} response @param {string} body */
@@ -141,9 +169,9 @@ export function reasonOf({ status, statusText }, body) {
 }
 
 /** Which error it is, or an empty string. @param {Response} response */
-const codeOf = (response) => response.headers.get('X-Proconsul-Error') ?? ''
+export const codeOf = (response) => response.headers.get('X-Proconsul-Error') ?? ''
 
-/** @param {string} question @param {unknown} answer */
+/** @param {string} question @param {{ value: unknown, isFiltered: boolean }} answer */
 function remember(question, answer) {
   remembered.delete(question)
   remembered.set(question, answer)
@@ -166,6 +194,15 @@ function setLost(lostAt) {
 
 /** A change failed because the agent or the leader could not be reached. */
 export class Outage extends Error {}
+
+/** The agent rejected a transaction, and changed nothing. */
+export class Conflict extends Error {
+  /** @param {string} message @param {string} answer the agent's JSON, with an error for each operation that failed */
+  constructor(message, answer) {
+    super(message)
+    this.answer = answer
+  }
+}
 
 const outages = new Set(['raft.no-leader', 'raft.not-leader', 'agent.no-servers', 'agent.stopping'])
 /** Time between two attempts. Long enough to read a message that disappears after the first one. */
@@ -199,7 +236,9 @@ export async function send(method, path, body) {
     throw new Outage(say('noResponseToChange'))
   })
   const answer = await response.text()
+  if (isForeign(response)) throw new Error(say('noResponseToChange'))
   if (response.ok) return answer
   const message = say('changeRejected', { reason: reasonOf(response, answer) })
+  if (response.status === 409) throw new Conflict(message, answer)
   throw outages.has(codeOf(response)) ? new Outage(message) : new Error(message)
 }

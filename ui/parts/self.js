@@ -1,4 +1,5 @@
 /** The agent that serves this page. */
+import { codeOf } from './live.js'
 import { ask } from './session.js'
 
 /** @import { Self } from '../answers.d.ts' */
@@ -9,15 +10,27 @@ let known
 /** Resolves when the agent has answered or failed. */
 let meeting = Promise.resolve()
 
+/** @type {boolean | undefined} */
+let isGuarded
+
+const retryMs = 2_000
+
 /** @param {() => void} redraw called when it is known */
 export function meetSelf(redraw) {
   meeting = ask('/v1/agent/self')
     .then(async (response) => {
       if (response.ok) known = await response.json()
+      // Endpoints of access control answer 401 while it is off, and then browsers forget the password of a proxy.
+      if (known) isGuarded = known.DebugConfig?.ACLsEnabled === true
+      else if (codeOf(response).startsWith('access.')) isGuarded = true
       redraw()
     })
     .catch(() => {})
+    .finally(() => isGuarded === undefined && setTimeout(meetSelf, retryMs, redraw))
 }
+
+/** Whether the agent checks what callers may do. Undefined until it has answered. */
+export const hasAccessControl = () => isGuarded
 
 /** For what depends on it. */
 export async function selfWhenKnown() {

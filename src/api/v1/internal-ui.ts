@@ -30,11 +30,13 @@ const countedAtOnce = 1_000
 /** Of a search; more are ignored. */
 const wordsMax = 20
 
-/** One row for each service, for pages that list them. */
+/** One row for each service, for pages that list them. `?health` adds the number of instances with each status. */
 export function listServices(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { state, datacenter } = context.registry
   const filter = filterOf(call.query, instanceFields)
   const words = wordsIn(call.query.first('search'))
+  const withHealth = call.query.has('health')
+  const form = words.length === 0 ? filter.form : `search ${JSON.stringify(words)} ${filter.form}`
   const tests: Test[] = []
   if (words.length > 0) tests.push((found) => hasWords(found, words))
   if (filter.form !== '') tests.push((found) => filter.keep(instanceJson(found, datacenter)))
@@ -44,7 +46,7 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
   }
   return read(context, call, {
     query: { ...all, key: 'summaries', run: summaries },
-    form: words.length === 0 ? filter.form : `search ${JSON.stringify(words)} ${filter.form}`,
+    form: withHealth ? `health ${form}` : form,
     visible: visibleServices(state),
     encode: async ({ services, isShown }) => {
       const asked = Array.from(services, ([name, tags]) => ({ name, tags, instances: state.instances(name) }))
@@ -56,6 +58,7 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
       })
       const texts = await summariesOf(listed, {
         datacenter,
+        withHealth,
         tests: isShown ? [isShown, ...tests] : tests,
         atOnce: Math.min(countedAtOnce, filter.rowsAtOnce),
       })
@@ -70,17 +73,24 @@ type Test = (instance: ServiceInstance) => boolean
  * By the instances that the state caches for each service. Pages ask again after every change, and only few services have
  * changed then.
  */
-const summaries = new WeakMap<readonly ServiceInstance[], { readonly name: string; readonly text: string }>()
+const plainSummaries: Summaries = new WeakMap()
+const healthSummaries: Summaries = new WeakMap()
+
+type Summaries = WeakMap<readonly ServiceInstance[], { readonly name: string; readonly text: string }>
+
+interface SummaryOptions {
+  readonly datacenter: string
+  readonly withHealth: boolean
+  readonly tests: readonly Test[]
+  readonly atOnce: number
+}
 
 /** The JSON of each service with instances that pass all tests. */
 async function summariesOf(
   listed: readonly Listed[],
-  {
-    datacenter,
-    tests,
-    atOnce,
-  }: { readonly datacenter: string; readonly tests: readonly Test[]; readonly atOnce: number },
+  { datacenter, withHealth, tests, atOnce }: SummaryOptions,
 ): Promise<readonly string[]> {
+  const summaries = withHealth ? healthSummaries : plainSummaries
   const texts: string[] = []
   let count = 0
   for (const { name, tags, all } of listed) {
@@ -96,7 +106,7 @@ async function summariesOf(
       if (count % atOnce === 0) await nextTurn()
     }
     if (summary.instances === 0) continue
-    const text = JSON.stringify(summary.json({ name, tags, datacenter }))
+    const text = JSON.stringify(summary.json({ name, tags, datacenter, withHealth }))
     texts.push(text)
     if (tests.length === 0) summaries.set(all, { name, text })
   }
@@ -163,12 +173,15 @@ interface Summarized {
   readonly name: string
   readonly tags: readonly string[]
   readonly datacenter: string
+  readonly withHealth: boolean
 }
 
 class Summary {
   instances = 0
   #kind: string | undefined
   readonly #checks = { passing: 0, warning: 0, critical: 0 }
+  /** Instances by their worst check, those of their node included. */
+  readonly #health = { passing: 0, warning: 0, critical: 0 }
   readonly #nodes = new Set<string>()
   readonly #sources = new Set<string>()
   /** Instances on the same node share its checks. */
@@ -180,13 +193,16 @@ class Summary {
     this.#nodes.add(node.name)
     const source = service.meta?.['external-source']
     if (source !== undefined) this.#sources.add(source)
+    let worst: CheckRecord['status'] = 'passing'
     for (const check of checks) {
+      if (worst !== 'critical' && check.status !== 'passing') worst = check.status
       if (check.serviceId === '' && this.#shared.size === this.#shared.add(check).size) continue
       this.#checks[check.status]++
     }
+    this.#health[worst]++
   }
 
-  json({ name, tags, datacenter }: Summarized): object {
+  json({ name, tags, datacenter, withHealth }: Summarized): object {
     const { passing, warning, critical } = this.#checks
     return {
       Kind: this.#kind || undefined,
@@ -199,6 +215,7 @@ class Summary {
       ChecksPassing: passing,
       ChecksWarning: warning,
       ChecksCritical: critical,
+      InstanceHealth: withHealth ? this.#health : undefined,
       ...noMesh,
     }
   }
