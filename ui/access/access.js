@@ -5,6 +5,7 @@ import { heading, wayUp } from '../parts/heading.js'
 import { list, say, sentence, verbatim } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
+import { hasAccessControl } from '../parts/self.js'
 import { ask, logInWith, secret } from '../parts/session.js'
 
 /**
@@ -64,23 +65,29 @@ export const titleOf = ({ Name, Description, AccessorID = '' }) => Name || Descr
 
 /** @param {Page} page */
 export function accessHome(page) {
-  /** @type {Live<Token>} */
-  const self = new Live('/v1/acl/token/self', page)
+  /** @type {Live<Token> | undefined} */
+  let self
   const login = new Login(page)
   /** Refused unless the servers are in trial mode. @type {Live<Denial[]> | undefined} */
-  const findings =
-    secret() === '' ? undefined : new Live('/v1/internal/acl/denials', { ...page, questions: [] }, 5_000)
+  let findings
   return {
     title: say('access'),
     draw() {
-      const token = self.value
+      if (hasAccessControl() === false) return [heading(say('access')), h('p.empty', say('accessIsOff'))]
+      // Not earlier, because the agent would answer 401 if access control is off.
+      if (hasAccessControl() && !self) {
+        self = new Live('/v1/acl/token/self', page)
+        if (secret() !== '')
+          findings = new Live('/v1/internal/acl/denials', { ...page, questions: [] }, 5_000)
+      }
+      const token = self?.value
       return [
         heading(
           say('access'),
           secret() !== '' && h('button', { onclick: () => logInWith('') }, say('logOut')),
         ),
         secret() !== '' && token && h('div.card.identity', identity(token)),
-        (secret() === '' || self.isDenied || parameter('next') !== '') && login.draw(),
+        (secret() === '' || self?.isDenied || parameter('next') !== '') && login.draw(),
         secret() !== '' &&
           h(
             'div.tiles',
