@@ -102,6 +102,7 @@ export class LocalServices implements LocalAgent {
       tokens: this.#tokens,
       catalog: new NodeCatalog({ clock, catalog, node: this.#node, datacenter: settings.datacenter }),
       local: () => ({ node: this.#node, services: this.#services, checks: this.#checks }),
+      onEarlierResult: (check) => this.#live.get(check.id)?.inherit(check),
       onTagsOverridden: (id, tags) => {
         this.#services.set(id, { ...(this.#services.get(id) as ServiceData), tags })
         this.#notifyWatchers()
@@ -479,7 +480,7 @@ export class LocalServices implements LocalAgent {
     const { id } = held.data
     const live = this.#liveCheck(held)
     this.#live.set(id, live)
-    if (state) live.resume(state.status)
+    live.resume(state?.status)
     this.#shared.add(held.data)
     const output = this.#settings.discardOutput ? '' : (state?.output ?? held.data.output)
     this.#checks.set(id, { ...held.data, status: state?.status ?? held.data.status, output })

@@ -33,6 +33,10 @@ export class LiveCheck {
   readonly #parts: LiveCheckParts
   readonly #results: ResultCounter
   #stopped = false
+  /** The agent started without a result of this check, and no run has had one since. */
+  #lacksResult = false
+  /** For aliases. */
+  #hasReported = false
   #cancelNext = nothing
   #abortRun = nothing
   #cancelGivingUp: (() => void) | undefined
@@ -49,8 +53,12 @@ export class LiveCheck {
     const { action } = this.held
     const { watch, onResult, random } = this.#parts
     if (action?.kind === 'ttl') this.renew(ttlLeftMs)
-    else if (watch) this.#abortRun = watch(onResult)
-    else if (action && 'intervalMs' in action) {
+    else if (watch) {
+      this.#abortRun = watch((result) => {
+        this.#hasReported = true
+        onResult(result)
+      })
+    } else if (action && 'intervalMs' in action) {
       // Spreads checks that start together over the interval.
       const ownMs = random.next() * action.intervalMs
       const firstMs = ownMs % firstRunMsMax
@@ -88,9 +96,30 @@ export class LiveCheck {
     return restartMs !== undefined && leftMs > 0 ? restartMs + action.ttlMs : leftMs
   }
 
-  /** The check had this status before the agent restarted. */
-  resume(status: CheckStatus): void {
-    if (status !== 'critical') this.#results.forgetFailures()
+  /** The check had this status before the agent restarted; undefined if none was saved. */
+  resume(status: CheckStatus | undefined): void {
+    this.#lacksResult = status === undefined
+    if (status !== undefined && status !== 'critical') this.#results.forgetFailures()
+  }
+
+  /**
+   * The catalog has this result from the previous agent of the node. It counts until the first run, because Consul saves
+   * no results of probes, and a critical check would end the sessions that depend on it.
+   */
+  inherit(result: ProbeResult): void {
+    if (!this.#lacksResult || !this.#correctsItself()) return
+    this.resume(result.status)
+    this.#parts.onResult(result)
+  }
+
+  /**
+   * Probes run soon, and local aliases follow every change. Nothing would correct a TTL check before it expires, or an alias
+   * that has already read another node.
+   */
+  #correctsItself(): boolean {
+    const { action } = this.held
+    if (action?.kind === 'alias') return action.node === '' || !this.#hasReported
+    return action !== undefined && 'intervalMs' in action
   }
 
   /** Tracks how long the check has been critical without interruption. */
@@ -122,6 +151,7 @@ export class LiveCheck {
       this.#abortRun = nothing
       this.#runAfter(nextAtMs - clock.nowMs(), { pauseMs: action.intervalMs })
       const news = result.isInconclusive ? undefined : this.#results.weigh(result)
+      if (!result.isInconclusive) this.#lacksResult = false
       if (news) onResult(news)
     })
     const cancelTimeout = clock.after(action.timeoutMs, () => abort('timeout'))

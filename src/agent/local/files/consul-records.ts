@@ -27,7 +27,7 @@ export function readConsulCheck({ Check, ChkType }: Json): HeldCheck | string {
   // Checks that were exposed through a proxy of the service mesh probe the service directly.
   const { ProxyHTTP: _http, ProxyGRPC: _grpc, ...type } = membersOf(ChkType)
   try {
-    // Critical until its first run, as after each start of Consul.
+    // The file has the status at registration. The current one comes from the catalog or the first run.
     const definition = checkDefinition(readCheckBody({ ...type, Status: '' }, ''), '')
     return holdCheck({ ...definition, id, name: text(check['Name']), notes, serviceId })
   } catch (error) {

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { type Random, shuffle } from '../../../base/random.ts'
+import type { CheckData } from '../../../state/records.ts'
 import { type NodeContents, compare, same } from './compare.ts'
 import { type ChangeTokens, Denials, type SentChange, withTokens } from './denials.ts'
 import { reportForeign } from './foreign-changes.ts'
@@ -20,6 +21,8 @@ export interface AntiEntropyParts {
   readonly local: () => NodeContents
   /** The tags were changed in the catalog, and the service allows that. */
   readonly onTagsOverridden: (serviceId: string, tags: readonly string[]) => void
+  /** The catalog has this check from an earlier process with the same node ID. Called before anything is sent. */
+  readonly onEarlierResult: (check: CheckData) => void
 }
 
 const readEveryMs = 60_000
@@ -165,6 +168,7 @@ export class AntiEntropy {
       this.#readAtMs = nowMs + this.#jittered(readEveryMs * clusterScale(clusterSize()))
       const found = await catalog.read()
       if (typeof found === 'string') return { answered: false, refusal: found }
+      if (!before) this.#offerResults(found)
       this.#acceptTags(found)
       this.#known = found
     }
@@ -226,6 +230,15 @@ export class AntiEntropy {
     this.#readAtMs = Math.min(this.#readAtMs, clock.nowMs() + delayMs)
     if (this.#failures !== quietFailures) return
     log.warn('could not update this node in the catalog; retrying', { reason: refusal })
+  }
+
+  /** With another node ID, the results are those of another host that had this name. */
+  #offerResults(found: KnownContents): void {
+    const { node, checks } = this.#parts.local()
+    if (found.node?.id !== node?.id) return
+    for (const check of found.checks.values()) {
+      if (checks.get(check.id)?.serviceId === check.serviceId) this.#parts.onEarlierResult(check)
+    }
   }
 
   /** Keeps tags that were set in the catalog, unless the service was registered here with new tags since. */

@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type Fields, type Logger, silentLogger } from '../../../../src/base/logger.ts'
-import { aDefinition, aWorld, ttl } from '../builders.ts'
+import { seededRandom } from '../../../../src/base/random.ts'
+import { aDefinition, aWorld, ttl, type World } from '../builders.ts'
+import { MemoryCatalog } from '../memory-catalog.ts'
 
 let dataDir: string
 let hash: 'md5' | 'sha256'
@@ -251,5 +253,58 @@ test('configuration files override registrations from Consul', async () => {
   }
   const { agent } = await aWorld(dataDir, { definitions })
   expect(agent.checks().get('alive')?.name).toBe('from a file')
+  await agent.stop()
+})
+
+const ownId = '5f0c0000-0000-0000-0000-00000000009a'
+
+/** Starts an agent on a node whose checks all pass in the catalog, and waits until it has updated the catalog. */
+async function takeOver(nodeId: string): Promise<World> {
+  const memory = new MemoryCatalog()
+  memory.node = { ID: nodeId, Node: 'web-1', Address: '127.0.14.1' }
+  await service('web-1')
+  // Only configuration files may define scripts, so the first run fails without any I/O.
+  await check('probe', { ScriptArgs: ['/bin/true'], Interval: 30e9 })
+  await check('alias', { AliasService: 'web-1' }, { ServiceID: 'web-2' })
+  await service('web-2')
+  await check('silent', { TTL: 60e9 }, { ServiceID: 'web-3' })
+  await service('web-3')
+  const owners = { probe: 'web-1', alias: 'web-2', defined: '', silent: 'web-3' }
+  for (const [CheckID, ServiceID] of Object.entries(owners)) {
+    memory.checks.set(CheckID, { CheckID, ServiceID, Status: 'passing', Output: 'fine' })
+  }
+  const action = { kind: 'script', args: ['/bin/true'], intervalMs: 90_000, timeoutMs: 1_000 } as const
+  const definitions = { services: [], checks: [aDefinition(action, { id: 'defined', name: 'defined' })] }
+  const random = { ...seededRandom(1), next: () => 0.1 }
+  const world = await aWorld(dataDir, { memory, definitions, random, checks: { scripts: 'files' } })
+  world.agent.start()
+  for (let turn = 0; turn < 5; turn++) {
+    world.clock.advance(1)
+    await new Promise(setImmediate)
+  }
+  return world
+}
+
+/** The checks that the catalog was told are critical. */
+const failedIn = ({ writes }: MemoryCatalog): string[] => {
+  const sent = writes.flatMap(({ body }) => (body['Checks'] ?? []) as { CheckID: string; Status: string }[])
+  return [
+    ...new Set(sent.filter(({ Status }) => Status === 'critical').map(({ CheckID }) => CheckID)),
+  ].toSorted()
+}
+
+test('probes and aliases keep the status that Consul published, until their first run', async () => {
+  const { agent, catalog, clock } = await takeOver(ownId)
+  expect(failedIn(catalog)).toEqual(['silent'])
+  expect(agent.checks().get('probe')).toMatchObject({ status: 'passing', output: 'fine' })
+  clock.advance(3_000)
+  await new Promise(setImmediate)
+  expect(agent.checks().get('probe')?.status).toBe('critical')
+  await agent.stop()
+})
+
+test('the status of another host with the same name is not kept', async () => {
+  const { agent, catalog } = await takeOver('5f0c0000-0000-0000-0000-000000000001')
+  expect(failedIn(catalog)).toEqual(['alias', 'defined', 'probe', 'silent'])
   await agent.stop()
 })
