@@ -1,6 +1,6 @@
 /**
  * Ends sessions that are not renewed, and lock delays after such sessions. Only the leader measures time, and the
- * results go through the log. A new leader restarts all timers: expiring late is safe, expiring early is not.
+ * results go through the log. A new leader or a restore restarts all timers: expiring late is safe, expiring early is not.
  */
 import type { Clock } from '../../../base/clock.ts'
 import { parseDurationMs } from '../../../base/duration.ts'
@@ -35,6 +35,8 @@ export class SessionKeeper {
   readonly #parts: KeeperParts
   #sessions = newSessionDeadlines()
   #delays = newDelayDeadlines()
+  /** The number of restores when the timers started. */
+  #restores = 0
   #leading = false
   #writing = false
   /** Time during which this server led and was running. While it was suspended, no session could be renewed. */
@@ -50,8 +52,7 @@ export class SessionKeeper {
   /** Call when this server becomes the leader, and the returned function when it no longer is. */
   start(): () => void {
     this.#leading = true
-    this.#sessions = newSessionDeadlines()
-    this.#delays = newDelayDeadlines()
+    this.#restartTimers()
     this.#lastMs = this.#parts.clock.nowMs()
     this.#watchDelays()
     this.#look()
@@ -72,8 +73,20 @@ export class SessionKeeper {
   /** Restarts the TTL of a session; undefined if it has ended. Throws `raft.not-leader` on other servers. */
   renew(id: string): SessionRecord | undefined {
     if (!this.#leading) throw failure('raft.not-leader')
+    this.#followRestores()
     const session = this.#parts.state.session(id).run().value
     return session && this.#sessions.renew(session, this.#now()) ? session : undefined
+  }
+
+  #restartTimers(): void {
+    this.#restores = this.#parts.state.restores
+    this.#sessions = newSessionDeadlines()
+    this.#delays = newDelayDeadlines()
+  }
+
+  /** A migration restores the same sessions again and again, while their holders renew them in the other cluster. */
+  #followRestores(): void {
+    if (this.#restores !== this.#parts.state.restores) this.#restartTimers()
   }
 
   /** Lock delays may be shorter than the polling interval. */
@@ -97,6 +110,7 @@ export class SessionKeeper {
     if (!this.#leading || this.#writing) return
     const { state, clock } = this.#parts
     const nowMs = this.#now()
+    this.#followRestores()
     this.#sessions.follow(state.sessions().run().value, nowMs)
     this.#delays.follow(state.lockDelays().run().value, nowMs)
     const ids = this.#sessions.due(nowMs).map(({ id }) => id)

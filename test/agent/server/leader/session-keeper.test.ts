@@ -136,3 +136,16 @@ test('nothing is left running when it stops', async () => {
   stop()
   expect(clock.pending).toBe(0)
 })
+
+test('a restore restarts the TTLs, since sessions were renewed where the snapshot comes from', async () => {
+  keeper.start()
+  registry.createSession({ id: first, ttl: '10s' })
+  await pass(19_000)
+  const restoring = registry.store.restore()
+  for (const chunk of registry.store.snapshot()) restoring.add(chunk)
+  restoring.finish(registry.index)
+  await pass(19_000)
+  expect(ids()).toEqual([first])
+  await pass(2_500)
+  expect(ids()).toEqual([])
+})
