@@ -37,14 +37,28 @@ export function refuseWeakening(raft: RaftServer, servers: ServerDirectory): voi
   throw failure('agent.needed')
 }
 
+/** How long a leader that stops waits to learn whether a majority is left to elect a successor. */
+const majorityMsMax = 1_000
+
 /** A leader transfers leadership first, to avoid an election. */
 export async function resign(raft: RaftServer, log: Logger): Promise<void> {
-  const { role, configuration, id } = raft.status()
+  const { role, term, configuration, id } = raft.status()
   if (role !== 'leader' || !configuration.servers.some((server) => server.voter && server.id !== id)) return
+  // A successor begins a new term. A leader that steps down in its own has lost its majority, so none will come.
+  const lostMajority = Promise.withResolvers<void>()
+  const forget = raft.onStatus(() => {
+    const now = raft.status()
+    if (now.role !== 'leader' && now.term === term) lostMajority.resolve()
+  })
   try {
-    await raft.transferLeadership()
+    await raft.readBarrier(majorityMsMax)
+    await Promise.race([raft.transferLeadership(), lostMajority.promise])
   } catch (error) {
-    log.info('could not transfer leadership; the other servers will elect a leader', { error })
+    log.info('could not transfer leadership; the other servers will elect a leader if a majority runs', {
+      error,
+    })
+  } finally {
+    forget()
   }
 }
 
