@@ -42,6 +42,9 @@ import { fieldsOf, writeValue, type Fields, type Value } from './value.ts'
 /** Slightly more than the usual chunk of our own snapshots. */
 const chunkBytes = 128 * 1024
 
+/** The leader registers it on the node of each server. */
+const serverService = 'consul'
+
 /**
  * The result can be iterated more than once if `snapshot` can. Chunks are empty where Consul has no such records, so that
  * each takes little time. Throws `snapshot.damaged`.
@@ -96,8 +99,12 @@ function recordWriter(
       host = { ...fieldsOf(node.write(record)), Datacenter: datacenter }
       write(types.registration, host)
     },
-    service: (record: ServiceRecord) =>
-      write(types.registration, { ...host, Service: service.write(record) }),
+    service(record: ServiceRecord) {
+      // Consul's servers start with empty data directories and so with new IDs. A healthy node with an ID would reserve
+      // its name against them. One without passes it on, with its services and sessions.
+      if (record.id === serverService) host = { ...host, ID: '' }
+      write(types.registration, { ...host, Service: service.write(record) })
+    },
     check: (record: CheckRecord) =>
       write(types.registration, { ...host, Check: { ...fieldsOf(check.write(record)), Node: host['Node'] } }),
     coordinate: (record: Coordinate) =>

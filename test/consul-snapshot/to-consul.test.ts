@@ -4,6 +4,9 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { Conversion, inConsulFormat, isConsulSnapshot } from '../../src/consul-snapshot/index.ts'
+import { RecordStream } from '../../src/consul-snapshot/record-stream.ts'
+import { types } from '../../src/consul-snapshot/record-types.ts'
+import { fieldsOf, textOf as textIn, type Fields } from '../../src/consul-snapshot/value.ts'
 import { readSnapshot, type Command, type ListedRecord } from '../../src/state/index.ts'
 import { anyCommand } from '../state/any-command.ts'
 import {
@@ -182,4 +185,22 @@ test('every field survives, with unusual values too', () => {
   ]
   for (const command of rest) expect(registry.write(command)).not.toHaveProperty('refused')
   survives(registry)
+})
+
+test('servers lose their node IDs, so that new servers of Consul can take their names', () => {
+  const registry = new Registry()
+  const checks = [aCheck({ id: 'serfHealth' })]
+  const consul = aService({ id: 'consul', name: 'consul' })
+  registry.register({ node: aNode({ id: 'id-1', name: 'a-server' }), service: consul, checks })
+  registry.register({ node: aNode({ id: 'id-2', name: 'b-client' }), service: aService(), checks })
+  const nodes: Fields[] = []
+  const stream = new RecordStream((type, value) => {
+    if (type === types.registration) nodes.push(fieldsOf(value))
+  })
+  for (const chunk of inConsulFormat(registry.store.snapshot(), 'dc1')) stream.add(chunk)
+  // Consul applies each registration to the node, so the last one counts.
+  expect(Object.fromEntries(nodes.map(({ Node, ID }) => [textIn(Node), textIn(ID)]))).toEqual({
+    'a-server': '',
+    'b-client': 'id-2',
+  })
 })
