@@ -198,3 +198,9 @@ test('a long list leaves room for others while it is put together', async () => 
     if (rows === count) expect(turns, question).toBeGreaterThan(count / 5_000)
   }
 })
+
+test('?ttl= is ignored, as in Consul, because programs may send it', async () => {
+  const { api } = registryWorld()
+  expect(await ask(api, 'PUT /v1/kv/a?ttl=2s', { body: 'v' })).toMatchObject({ status: 200, text: 'true' })
+  expect(await ask(api, 'GET /v1/kv/a?raw')).toMatchObject({ status: 200, text: 'v' })
+})

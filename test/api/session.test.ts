@@ -184,3 +184,15 @@ describe('locks', () => {
     expect(await ask(api, `PUT /v1/kv/a?${query}`)).toMatchObject({ status, text })
   })
 })
+
+test('a check of the type "session" is named as the reason for a refusal', async () => {
+  const Check = { CheckID: 'sess', Name: 'sess', Type: 'session', Definition: { SessionName: 'job' } }
+  const body = { Node: 'näme', SkipNodeUpdate: true, Check }
+  expect(await ask(api, 'PUT /v1/catalog/register', { body })).toMatchObject({ status: 200 })
+  expect(await create({ Name: 'job', NodeChecks: ['sess'] })).toMatchObject({
+    status: 500,
+    text: expect.stringMatching(
+      /^apply failed: Check 'sess' is in critical state.*type "session".*Use a TTL check/,
+    ),
+  })
+})

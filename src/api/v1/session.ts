@@ -5,6 +5,7 @@ import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import type { Query } from '../../state/reader.ts'
 import type { SessionData, SessionRecord } from '../../state/records.ts'
+import { checksOf } from '../../state/tables/session-table.ts'
 import type { Call } from '../call.ts'
 import { encodeJson, encodeRows } from '../../consul-json/encode.ts'
 import { durationFault, readSession, type SessionBody } from '../../consul-json/session-body.ts'
@@ -44,8 +45,21 @@ export async function createSession(
   const session: SessionData = { ...body, id, node, behavior: behaviorOf(body) }
   refuseTtl(body.ttl, sessionTtlMinMs)
   const { index, result } = await registry.write({ type: 'create-session', session })
-  if ('refused' in result) throw refusal(`apply failed: ${result.refused}`)
+  if ('refused' in result)
+    throw refusal(`apply failed: ${result.refused}${sessionCheckAdvice(context, session)}`)
   return { ...jsonReply({ ID: id }), appliedIndex: index }
+}
+
+/** Consul lets a session begin on a critical check of this type, and keeps the check passing while the session lasts. */
+function sessionCheckAdvice({ registry }: RegistryContext, session: SessionData): string {
+  const ids = new Set(checksOf(session))
+  const checks = registry.state.nodeChecks(session.node).run().value
+  const found = checks.find(
+    ({ id, type, status }) => ids.has(id) && type === 'session' && status === 'critical',
+  )
+  return found
+    ? `. Check '${found.id}' has the type "session", which is not supported: no session changes its status. Use a TTL check instead`
+    : ''
 }
 
 export function destroySession(context: RegistryContext, call: Call): Promise<ApiReply> {
