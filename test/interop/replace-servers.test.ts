@@ -3,7 +3,7 @@
  * using two client agents of Consul. `docs/moving-from-consul.md` describes the same steps for operators.
  */
 import { createServer } from 'node:http'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
@@ -12,6 +12,7 @@ import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
+import { endOf } from './program.ts'
 import { SteadyProgram } from './steady-program.ts'
 
 const net = await claimNet()
@@ -37,14 +38,15 @@ const serverFlags = (at: number, turn: string): string[] => [
   '-hcl=performance { raft_multiplier = 2 }',
   acl(`master = "${management}" agent = "${management}"`),
 ]
-const theirs = (turn: string): AgentProcess[] =>
-  hosts.map((host, at) => new ConsulProcess(host, `consul-${at + 1}`, serverFlags(at, turn)))
+const theirs = (turn: string, flags: readonly string[] = []): AgentProcess[] =>
+  hosts.map((host, at) => new ConsulProcess(host, `consul-${at + 1}`, [...serverFlags(at, turn), ...flags]))
 const before = theirs('before')
 const ours = hosts.map(
   (host, at) =>
     new AgentProcess(host, `consul-${at + 1}`, [...serverFlags(at, 'ours'), `-config-file=${setting}`]),
 )
-const after = theirs('after')
+const gate = join(folder, 'gate.hcl')
+const after = theirs('after', [`-config-file=${gate}`])
 
 const clients = clientHosts.map(
   (host, at) =>
@@ -73,9 +75,9 @@ async function leaderAmong(servers: readonly AgentProcess[]): Promise<AgentProce
   return eventually('the servers have a leader', async () => {
     const { body } = await asManager((servers[0] as AgentProcess).host).request('GET', '/v1/status/leader')
     const leader = servers.find(({ host }) => body.toString() === `"${host}:8300"`)
-    // It answers reads, so it has taken up its work.
+    // It answers reads, so it has taken up its work. Closed servers of Consul answer none.
     const reply = leader && (await asManager(leader.host).request('GET', '/v1/catalog/nodes'))
-    return reply?.status === 200 && leader
+    return (reply?.status === 200 || reply?.status === 429) && leader
   })
 }
 
@@ -125,6 +127,12 @@ async function startAndRestore(servers: readonly AgentProcess[], file: string): 
     expect({ code, stderr }).toMatchObject({ code: 0 })
     return true
   })
+}
+
+async function reload(servers: readonly AgentProcess[]): Promise<void> {
+  for (const { host } of servers) {
+    expect((await asManager(host).request('PUT', '/v1/agent/reload')).status).toBe(200)
+  }
 }
 
 /** Resolves when all programs work again, and reports what they noticed. */
@@ -197,17 +205,35 @@ test('our servers take the place of those of Consul', async () => {
   const file = await stopAndSave(before)
   await startAndRestore(ours, file)
   acceptAgents(true)
-  await Promise.all(
-    ours.map(async ({ host }) => {
-      expect((await asManager(host).request('PUT', '/v1/agent/reload')).status).toBe(200)
-    }),
-  )
+  await reload(ours)
   await afterSwitch('from Consul')
 })
 
 test('servers of Consul take their place again', async () => {
   showOutput()
   const file = await stopAndSave(ours, ['-format=consul'])
+  // Before 1.15 the manual asks for a firewall. Here, empty servers reject the programs because they lack their token.
+  const hasGate = Number(/v1\.(\d+)/.exec((await endOf('consul', ['version'])).output)?.[1] ?? 99) >= 15
+  const setGate = (mode: string): void =>
+    writeFileSync(
+      gate,
+      hasGate ? `limits { request_limits { mode = "${mode}", read_rate = 0, write_rate = 0 } }` : '',
+    )
+  setGate('enforcing')
   await startAndRestore(after, file)
+  setGate('disabled')
+  await reload(after)
   await afterSwitch('back to Consul')
+})
+
+test("Consul's servers register themselves with their new IDs", async () => {
+  showOutput()
+  for (const [at, { host, name }] of after.entries()) {
+    const id = readFileSync(join(folder, `after-${at}`, 'node-id'), 'utf8')
+    await eventually(`${name} is in the catalog with its ID`, async () => {
+      // A reload makes the agent compare its node with the catalog, which it otherwise does once a minute.
+      await asManager(host).request('PUT', '/v1/agent/reload')
+      return (await asManager(host).request('GET', `/v1/catalog/node/${name}`)).body.includes(id)
+    })
+  }
 })
