@@ -65,6 +65,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/watch/',
     'src/access/',
     'src/agent/config/',
+    'src/agent/discovery/',
     '../src/base/files/replace-file.ts',
     'src/agent/version.ts',
     'src/rpc/certificate.ts',
