@@ -129,7 +129,8 @@ test("Consul's configuration file works, and flags have priority", async () => {
     snapshot: { interval: '1h', retain: 1, stale: false, lock_key: 'consul-snapshot/lock' },
     backup_destinations: {
       local_storage: [{ path: backups() }],
-      aws_storage: [{ s3_bucket: '', s3_key_prefix: 'consul-snapshot' }],
+      aws_storage: [{ s3_bucket: '', s3_key_prefix: 'consul-snapshot', s3_server_side_encryption: false }],
+      azure_blob_storage: [{ enabled: false }],
       google_storage: [{ bucket: '' }],
     },
   }
@@ -160,10 +161,6 @@ test.each([
     says: 'expected one passphrase or one key',
   },
   { args: ['-aws-s3-bucket=b'], says: 'the region is missing; add -aws-s3-region' },
-  {
-    args: ['-aws-s3-bucket=b', '-aws-s3-region=r'],
-    says: 'the access key is missing; set AWS_ACCESS_KEY_ID',
-  },
   { args: ['-interval=0', '-local-path=/proc/backups'], says: 'Error taking a backup: ENOENT' },
 ])('snapshot agent $args ends with "$says…"', async ({ args, says }) => {
   const { code, stderr } = await agent(...args)

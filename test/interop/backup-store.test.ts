@@ -15,6 +15,9 @@ const environment = {
   AWS_ACCESS_KEY_ID: 'backup-user',
   AWS_SECRET_ACCESS_KEY: 'backup-secret',
   AWS_S3_ENDPOINT: endpoint,
+  // No mistake may lead to the real ones.
+  AWS_ENDPOINT_URL_STS: endpoint,
+  AWS_EC2_METADATA_SERVICE_ENDPOINT: endpoint,
 }
 const client = new S3Client({
   endPoint: endpoint,
@@ -97,6 +100,12 @@ test('backups are saved, counted and encrypted, also those that need several par
   writeFileSync(file, Buffer.from(await (await client.getObject(first)).arrayBuffer()))
   const { stdout } = await run(['snapshot', 'inspect', `-encryption-key-file=${keyFile}`, file])
   expect(stdout).toMatch(/^ KVS +60 /m)
+})
+
+test('a prefix may contain any character', async () => {
+  const flags = ["-aws-s3-key-prefix=a b+c/d&e=(ü)*'%", '-retain=1']
+  expect([(await backUp(flags)).stderr, (await backUp(flags)).stderr]).toEqual(['', ''])
+  expect((await keys()).filter((key) => key.startsWith('a b+c/d'))).toHaveLength(1)
 })
 
 test.each([

@@ -3,7 +3,6 @@ import type { FlagTable, FlagValues } from '../../agent/config/flags.ts'
 import { Refusal } from '../refusal.ts'
 import { encryptionFlags } from './encryption.ts'
 import { folderStore } from './folder-store.ts'
-import { s3Store } from './s3-store.ts'
 import type { BackupStore } from './store.ts'
 
 export const scheduleFlags = {
@@ -76,7 +75,18 @@ export const storeFlags = {
     kind: 'boolean',
     help: 'Name the bucket in the path instead of the host name (default true with -aws-s3-endpoint)',
   },
-  'aws-access-key-id': { kind: 'text', value: 'ID', help: 'Access key; also AWS_ACCESS_KEY_ID' },
+  'aws-s3-server-side-encryption': { kind: 'boolean', help: 'Ask S3 to encrypt backups with its own keys' },
+  'aws-s3-enable-kms': { kind: 'boolean', help: 'Ask S3 to encrypt backups with a key of KMS' },
+  'aws-s3-kms-key': {
+    kind: 'text',
+    value: 'ID',
+    help: 'The key for -aws-s3-enable-kms (default: the one that AWS manages)',
+  },
+  'aws-access-key-id': {
+    kind: 'text',
+    value: 'ID',
+    help: 'Access key; also AWS_ACCESS_KEY_ID (default: a web identity, a profile or the role of the host)',
+  },
   'aws-secret-access-key': { kind: 'text', value: 'SECRET', help: 'Its secret; also AWS_SECRET_ACCESS_KEY' },
   'aws-session-token': {
     kind: 'text',
@@ -98,21 +108,39 @@ export async function storeOf(
   const region =
     flags['aws-s3-region'] || environment['AWS_REGION'] || (endpoint === undefined ? undefined : 'us-east-1')
   if (region === undefined) throw new Refusal('-aws-s3-bucket: the region is missing; add -aws-s3-region')
-  const accessKey = flags['aws-access-key-id'] || environment['AWS_ACCESS_KEY_ID']
-  const secretKey = flags['aws-secret-access-key'] || environment['AWS_SECRET_ACCESS_KEY']
-  if (!accessKey || !secretKey) {
-    throw new Refusal(
-      '-aws-s3-bucket: the access key is missing; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
-    )
-  }
-  return s3Store({
+  const keys = keysOf(flags, environment)
+  // Other commands do not need these libraries.
+  const { s3Store } = await import('./s3-store.ts')
+  const { realWorld } = await import('../../agent/discovery/ask.ts')
+  const settings = {
     bucket,
     keyPrefix: flags['aws-s3-key-prefix'] ?? 'consul-snapshot',
     region,
     endpoint,
-    accessKey,
-    secretKey,
-    sessionToken: flags['aws-session-token'] || environment['AWS_SESSION_TOKEN'] || undefined,
     pathStyle: flags['aws-s3-force-path-style'] ?? endpoint !== undefined,
-  })
+    keys,
+    objectHeaders: encryptionHeaders(flags),
+  }
+  return s3Store(settings, realWorld(environment))
+}
+
+/** Half a key is a mistake, and no reason to use the role of the host. */
+function keysOf(flags: FlagValues<typeof storeFlags>, environment: Environment): Environment {
+  const id = flags['aws-access-key-id'] || environment['AWS_ACCESS_KEY_ID']
+  const secret = flags['aws-secret-access-key'] || environment['AWS_SECRET_ACCESS_KEY']
+  if (!id !== !secret) {
+    throw new Refusal(
+      '-aws-s3-bucket: half of the access key is missing; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+    )
+  }
+  const token = flags['aws-session-token'] || environment['AWS_SESSION_TOKEN']
+  return { access_key_id: id, secret_access_key: secret, session_token: token }
+}
+
+function encryptionHeaders(flags: FlagValues<typeof storeFlags>): Readonly<Record<string, string>> {
+  const { 'aws-s3-enable-kms': usesKms, 'aws-s3-kms-key': key } = flags
+  const header = 'X-Amz-Server-Side-Encryption'
+  if (usesKms) return { [header]: 'aws:kms', ...(key && { [`${header}-Aws-Kms-Key-Id`]: key }) }
+  if (key) throw new Refusal(`-aws-s3-kms-key=${key}: add -aws-s3-enable-kms`)
+  return flags['aws-s3-server-side-encryption'] ? { [header]: 'AES256' } : {}
 }

@@ -38,6 +38,9 @@ const settings: Readonly<Record<string, string | undefined>> = {
   'aws_storage.s3_bucket': 'aws-s3-bucket',
   'aws_storage.s3_key_prefix': 'aws-s3-key-prefix',
   'aws_storage.s3_force_path_style': 'aws-s3-force-path-style',
+  'aws_storage.s3_server_side_encryption': 'aws-s3-server-side-encryption',
+  'aws_storage.s3_enable_kms': 'aws-s3-enable-kms',
+  'aws_storage.s3_kms_key': 'aws-s3-kms-key',
 }
 
 /** Throws a `Refusal` for a file that cannot be used. Empty values are defaults, as in Consul. */
@@ -54,7 +57,9 @@ export function flagsIn(file: string): readonly string[] {
       for (const [name, inner] of Object.entries(value)) take(inner, path === '' ? name : `${path}.${name}`)
     } else if (value !== '' && value !== null) {
       const name = path.replace(/^backup_destinations\./, '')
-      if (!Object.hasOwn(settings, name)) complain(`snapshot_agent.${path} is not supported`)
+      // A feature that we lack does no harm while it is turned off.
+      if (!Object.hasOwn(settings, name) && value !== false)
+        complain(`snapshot_agent.${path} is not supported`)
       if (settings[name] !== undefined) found.push(`-${settings[name]}=${value as string | number | boolean}`)
     }
   }

@@ -1,77 +1,131 @@
-import { Refusal } from '../refusal.ts'
+import { Readable } from 'node:stream'
+import { XMLBuilder, XMLParser } from 'fast-xml-parser'
+import type { CloudWorld } from '../../agent/discovery/ask.ts'
 import type { Bytes } from './encryption.ts'
+import { S3Client, type BucketSettings } from './s3-client.ts'
 import type { BackupStore } from './store.ts'
 
-export interface S3Settings {
-  readonly bucket: string
+export interface S3Settings extends BucketSettings {
   readonly keyPrefix: string
-  readonly region: string
-  /** Default: the one of AWS for the region. */
-  readonly endpoint: string | undefined
-  readonly accessKey: string
-  readonly secretKey: string
-  readonly sessionToken: string | undefined
-  /** The bucket is in the path of addresses instead of the host name. */
-  readonly pathStyle: boolean
+  /** Sent with each new object. */
+  readonly objectHeaders: Readonly<Record<string, string>>
 }
 
-/** Up to four parts are in memory. S3 allows 10,000 of them: 160 GB. */
+/** A part stays in memory until S3 has it, so that it can be sent again. S3 allows 10,000 of them: 160 GB. */
 const partBytes = 16 * 1_024 * 1_024
+const abortMsMax = 15_000
+
+interface Documents {
+  readonly ListBucketResult?: {
+    readonly Contents?: readonly { readonly Key: string }[]
+    readonly IsTruncated?: string
+    readonly NextContinuationToken?: string
+  }
+  readonly InitiateMultipartUploadResult?: { readonly UploadId?: string }
+}
+
+const parser = new XMLParser({
+  parseTagValue: false,
+  trimValues: false,
+  // Also decodes numeric references such as `&#39;`.
+  htmlEntities: true,
+  isArray: (name) => name === 'Contents',
+})
+const parse = (text: string): Documents => parser.parse(text) as Documents
 
 /** Keeps backups in a bucket of an S3-compatible store. */
-export async function s3Store(settings: S3Settings): Promise<BackupStore> {
-  const { bucket, keyPrefix, region, endpoint, accessKey, secretKey, sessionToken, pathStyle } = settings
-  const { S3Client } = await import('@bradenmacdonald/s3-lite-client')
+export function s3Store(settings: S3Settings, world: CloudWorld): BackupStore {
+  const { bucket, keyPrefix, objectHeaders: headers } = settings
   const prefix = keyPrefix === '' ? '' : `${keyPrefix.replace(/\/+$/, '')}/`
   const place = `s3://${bucket}/${prefix}`
-  const client = attempt(
-    () =>
-      new S3Client({
-        endPoint: endpoint ?? `https://s3.${region}.amazonaws.com`,
-        region,
-        bucket,
-        accessKey,
-        secretKey,
-        ...(sessionToken !== undefined && { sessionToken }),
-        pathStyle,
-      }),
-  )
-  const explain = (error: unknown): never => {
-    throw new Error(`${place}: ${reasonOf(error)}`)
+  const client = new S3Client(settings, world)
+  const explain = (error: Error): never => {
+    throw new Error(`${place}: ${error.message}`, { cause: error })
   }
   return {
     place,
-    async list() {
-      const names: string[] = []
-      try {
-        for await (const { key } of client.listObjects({ prefix })) names.push(key.slice(prefix.length))
-      } catch (error) {
-        explain(error)
-      }
-      return names
+    list: (signal) => list(client, prefix, signal).catch(explain),
+    write: (name, content, signal) =>
+      upload({ client, key: prefix + name, headers, signal }, content).catch(explain),
+    async read(name, signal) {
+      const response = await client.open({ method: 'GET', key: prefix + name }, signal).catch(explain)
+      return Readable.toWeb(response) as Bytes
     },
-    async write(name, content) {
-      await client.putObject(`${prefix}${name}`, content, { partSize: partBytes }).catch(explain)
+    async remove(name, signal) {
+      await client.send({ method: 'DELETE', key: prefix + name }, signal).catch(explain)
     },
-    async read(name) {
-      const { body } = await client.getObject(`${prefix}${name}`).catch(explain)
-      return (body as Bytes | null) ?? explain(new Error('an empty response'))
-    },
-    remove: (name) => client.deleteObject(`${prefix}${name}`).catch(explain),
   }
 }
 
-function attempt<T>(create: () => T): T {
+async function list(client: S3Client, prefix: string, signal: AbortSignal): Promise<readonly string[]> {
+  const names: string[] = []
+  let next: string | undefined
+  do {
+    const query = { 'list-type': '2', prefix, ...(next && { 'continuation-token': next }) }
+    const page = parse((await client.send({ method: 'GET', key: '', query }, signal)).text).ListBucketResult
+    if (page === undefined) throw new Error('the answer is not a list of objects; check -aws-s3-endpoint')
+    names.push(...(page.Contents ?? []).map(({ Key }) => Key.slice(prefix.length)))
+    next = page.IsTruncated === 'true' ? page.NextContinuationToken : undefined
+  } while (next)
+  return names
+}
+
+interface Upload {
+  readonly client: S3Client
+  readonly key: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly signal: AbortSignal
+}
+
+async function upload({ client, key, headers, signal }: Upload, content: Bytes): Promise<void> {
+  let uploadId: string | undefined
+  const parts: { readonly PartNumber: number; readonly ETag: string | undefined }[] = []
   try {
-    return create()
+    for await (const body of partsOf(content)) {
+      if (uploadId === undefined && body.length < partBytes) {
+        await client.send({ method: 'PUT', key, headers, body }, signal)
+        return
+      }
+      uploadId ??= await beginUpload({ client, key, headers, signal })
+      if (body.length === 0) break
+      const query = { partNumber: String(parts.length + 1), uploadId }
+      const reply = await client.send({ method: 'PUT', key, query, body }, signal)
+      parts.push({ PartNumber: parts.length + 1, ETag: reply.headers.etag })
+    }
+    const body = Buffer.from(new XMLBuilder().build({ CompleteMultipartUpload: { Part: parts } }))
+    await client.send({ method: 'POST', key, query: { uploadId: uploadId ?? '' }, body }, signal)
   } catch (error) {
-    throw new Refusal(`S3: ${(error as Error).message}`)
+    if (uploadId === undefined) throw error
+    // Parts cost money until the upload is aborted, also if `signal` has ended it.
+    await client
+      .send({ method: 'DELETE', key, query: { uploadId } }, AbortSignal.timeout(abortMsMax))
+      .catch(({ message }: Error) => {
+        throw new Error(`${(error as Error).message}; the upload could not be aborted: ${message}`)
+      })
+    throw error
   }
 }
 
-/** `fetch` hides the reason of a failed connection in the cause. */
-function reasonOf(error: unknown): string {
-  const { message, cause } = error as Error
-  const { message: inner, code } = (cause ?? {}) as NodeJS.ErrnoException
-  return cause === undefined ? message : `${message}: ${inner || code}`
+async function beginUpload({ client, key, headers, signal }: Upload): Promise<string> {
+  const { text } = await client.send({ method: 'POST', key, query: { uploads: '' }, headers }, signal)
+  const id = parse(text).InitiateMultipartUploadResult?.UploadId
+  if (!id) throw new Error('the store did not begin an upload in parts')
+  return id
+}
+
+/** Only the last part is smaller than `partBytes`. It may be empty. */
+async function* partsOf(content: Bytes): AsyncGenerator<Buffer> {
+  let chunks: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of content) {
+    chunks.push(chunk)
+    bytes += chunk.length
+    while (bytes >= partBytes) {
+      const all = Buffer.concat(chunks)
+      chunks = [Buffer.from(all.subarray(partBytes))]
+      bytes -= partBytes
+      yield all.subarray(0, partBytes)
+    }
+  }
+  yield Buffer.concat(chunks)
 }

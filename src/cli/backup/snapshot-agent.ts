@@ -7,7 +7,13 @@ import { HeldSession } from '../lock/held-session.ts'
 import { aborted, pause } from '../lock/pause.ts'
 import { beatMs, type Registration } from './registration.ts'
 import type { BackupStatus } from './status.ts'
-import { lastGoodBackup, removeOldBackups, takeBackup, type BackupPlan } from './take-backup.ts'
+import {
+  lastGoodBackup,
+  removeOldBackups,
+  takeBackup,
+  UnverifiedBackup,
+  type BackupPlan,
+} from './take-backup.ts'
 
 interface Job {
   readonly api: AgentApi
@@ -118,37 +124,40 @@ export class SnapshotAgent {
         continue
       }
       const startedMs = performance.now()
-      failures = (await this.#attempt(signal)) ? 0 : failures + 1
+      const outcome = await this.#attempt(signal)
+      failures = outcome === 'done' ? 0 : failures + 1
       if (maxFailures > 0 && failures >= maxFailures) return true
-      dueMs = failures === 0 ? startedMs + intervalMs : performance.now() + Math.min(retryMs, intervalMs)
+      // Unverified backups are kept, so quick retries would fill the store and displace the older ones.
+      dueMs =
+        outcome === 'failed' ? performance.now() + Math.min(retryMs, intervalMs) : startedMs + intervalMs
     }
     return false
   }
 
-  async #attempt(signal: AbortSignal): Promise<boolean> {
+  async #attempt(signal: AbortSignal): Promise<'done' | 'unverified' | 'failed'> {
     const { plan, status, report } = this.#job
     const limitMs = Math.min(Math.max(status.intervalMs, attemptMsMax), 2 ** 31 - 1)
     const either = AbortSignal.any([signal, AbortSignal.timeout(limitMs)])
     const startedMs = performance.now()
     try {
       const backup = await Promise.race([takeBackup(plan, either), aborted(either)])
-      if (signal.aborted) return true
+      if (signal.aborted) return 'done'
       if (!backup) throw new Error(`it took longer than ${formatDurationMs(limitMs)}`)
       status.last = backup
       status.lastDurationMs = Math.round(performance.now() - startedMs)
       status.problem = undefined
       report(`Saved and verified ${backup.name} to index ${backup.index}`)
-      await removeOldBackups(plan).catch(({ message }: Error) => {
+      await removeOldBackups(plan, either).catch(({ message }: Error) => {
         status.problem = `old backups cannot be removed: ${message}`
         report(status.problem)
       })
-      return true
+      return 'done'
     } catch (error) {
-      if (signal.aborted) return true
+      if (signal.aborted) return 'done'
       status.failures += 1
       status.problem = (error as Error).message
       report(`Backup failed: ${status.problem}`)
-      return false
+      return error instanceof UnverifiedBackup ? 'unverified' : 'failed'
     } finally {
       if (!signal.aborted) await this.#publish()
     }

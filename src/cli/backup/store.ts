@@ -5,11 +5,11 @@ export interface BackupStore {
   /** For messages: `/var/backups` or `s3://backups/consul-snapshot`. */
   readonly place: string
   /** Names of all backups, in any order. */
-  list(): Promise<readonly string[]>
+  list(signal: AbortSignal): Promise<readonly string[]>
   /** Readers never see a part of a backup. */
-  write(name: string, content: Bytes): Promise<void>
-  read(name: string): Promise<Bytes>
-  remove(name: string): Promise<void>
+  write(name: string, content: Bytes, signal: AbortSignal): Promise<void>
+  read(name: string, signal: AbortSignal): Promise<Bytes>
+  remove(name: string, signal: AbortSignal): Promise<void>
 }
 
 /** Names contain the time in nanoseconds, as those of Consul's snapshot agent. */

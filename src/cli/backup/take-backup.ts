@@ -1,6 +1,7 @@
 import { addAbortSignal, Readable } from 'node:stream'
 import { openArchive } from '../../api/archive/read-archive.ts'
 import type { AgentApi } from '../agent-api.ts'
+import { CountedStream } from './counted-stream.ts'
 import { encrypt, readable, type Bytes } from './encryption.ts'
 import { nameAt, newestFirst, timeOf, type BackupStore } from './store.ts'
 
@@ -22,49 +23,81 @@ export interface Backup {
   readonly bytes: number
 }
 
-/** Saves the state of the cluster, reads the backup again to verify it, and removes it if it is not good. */
+/** The backup is in the store and may well be good, but it could not be read back. */
+export class UnverifiedBackup extends Error {}
+
+/** Says nothing about the backup itself. */
+class ReadFailure extends Error {}
+
+/** A store repeats its own requests, but cannot repeat a download that has begun. */
+const downloadsMax = 3
+
+/** Saves the state of the cluster and verifies the backup. Removes it only if it was read completely and is wrong. */
 export async function takeBackup({ api, store, key }: BackupPlan, signal: AbortSignal): Promise<Backup> {
-  const [newest = ''] = newestFirst(await store.list())
+  const [newest = ''] = newestFirst(await store.list(signal))
   // After the clock was set back too, the new backup is the newest, and not the first to be removed.
   const name = nameAt(Math.max(Date.now(), (timeOf(newest) ?? 0) + 1))
   const { body } = await api.transfer('GET', '/v1/snapshot')
   const plain = Readable.toWeb(addAbortSignal(signal, body)) as Bytes
-  await store.write(name, key === undefined ? plain : await encrypt(plain, key))
+  const written = new CountedStream(key === undefined ? plain : await encrypt(plain, key))
+  await store.write(name, written.stream, signal).finally(() => written.cancel())
   try {
-    return await verifyBackup({ store, key }, name, signal)
+    return await verifyBackup({ store, key }, { name, bytes: written.bytes }, signal)
   } catch (error) {
-    await store.remove(name).catch(() => {})
-    throw new Error(`the backup is damaged: ${(error as Error).message}`, { cause: error })
+    const { message } = error as Error
+    if (error instanceof ReadFailure) {
+      throw new UnverifiedBackup(`${name} was saved and is kept, but cannot be read to verify it: ${message}`)
+    }
+    await store.remove(name, signal).catch(() => {})
+    throw new Error(`the backup is damaged: ${message}`, { cause: error })
   }
 }
 
-/** Reads a backup in the same way as a restore. */
+/** Reads a backup in the same way as a restore. `bytes`: a download that is shorter is incomplete. */
 async function verifyBackup(
   { store, key }: Pick<BackupPlan, 'store' | 'key'>,
-  name: string,
+  { name, bytes }: Pick<Backup, 'name' | 'bytes'>,
   signal: AbortSignal,
 ): Promise<Backup> {
-  let bytes = 0
-  const count = new TransformStream<Uint8Array, Uint8Array>({
-    transform(chunk, controller) {
-      bytes += chunk.length
-      controller.enqueue(chunk)
-    },
-  })
-  const plain = await readable((await store.read(name)).pipeThrough(count, { signal }), key)
+  for (let count = 1; ; count += 1) {
+    const stream = await store.read(name, signal).catch(({ message }: Error) => {
+      throw new ReadFailure(message)
+    })
+    const download = new CountedStream(stream.pipeThrough(new TransformStream(), { signal }))
+    try {
+      const index = await indexOf(download.stream, key)
+      return { name, takenMs: Math.min(timeOf(name) ?? 0, Date.now()), index, bytes: download.bytes }
+    } catch (error) {
+      const problem = await download.drain().then(
+        () => (download.bytes < bytes ? `got ${download.bytes} of ${bytes} bytes` : undefined),
+        ({ message }: Error) => `the download broke off: ${message}`,
+      )
+      if (problem === undefined) throw error
+      if (count === downloadsMax || signal.aborted) throw new ReadFailure(problem)
+    } finally {
+      await download.cancel()
+    }
+  }
+}
+
+/** Rejects unless the whole archive is valid. */
+async function indexOf(backup: Bytes, key: string | undefined): Promise<number> {
+  const plain = await readable(backup, key)
   const { meta, state } = await openArchive(Readable.fromWeb(plain) as AsyncIterable<Buffer>)
   for await (const _ of state);
-  return { name, takenMs: Math.min(timeOf(name) ?? 0, Date.now()), index: meta.Index, bytes }
+  return meta.Index
 }
 
 /** The newest backup in the store, unless it is damaged or encrypted with another key. */
 export async function lastGoodBackup(plan: BackupPlan, signal: AbortSignal): Promise<Backup | undefined> {
-  const [newest] = newestFirst(await plan.store.list())
-  return newest === undefined ? undefined : verifyBackup(plan, newest, signal).catch(() => undefined)
+  const [name] = newestFirst(await plan.store.list(signal))
+  return name === undefined
+    ? undefined
+    : verifyBackup(plan, { name, bytes: 0 }, signal).catch(() => undefined)
 }
 
 /** Removes the oldest backups above the number to keep. */
-export async function removeOldBackups({ store, retain }: BackupPlan): Promise<void> {
+export async function removeOldBackups({ store, retain }: BackupPlan, signal: AbortSignal): Promise<void> {
   if (retain === 0) return
-  for (const name of newestFirst(await store.list()).slice(retain)) await store.remove(name)
+  for (const name of newestFirst(await store.list(signal)).slice(retain)) await store.remove(name, signal)
 }

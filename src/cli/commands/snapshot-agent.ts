@@ -43,9 +43,10 @@ const command = agentCommand({
 
 async function runOnce(plan: BackupPlan, world: World): Promise<void> {
   try {
-    const { name, index } = await takeBackup(plan, new AbortController().signal)
+    const { signal } = new AbortController()
+    const { name, index } = await takeBackup(plan, signal)
     world.print(`Saved and verified ${name} to index ${index}, in ${plan.store.place}\n`)
-    await removeOldBackups(plan)
+    await removeOldBackups(plan, signal)
   } catch (error) {
     if (error instanceof Refusal) throw error
     throw new Refusal(`Error taking a backup: ${(error as Error).message}`)

@@ -1,0 +1,180 @@
+/** Signed requests to one bucket, which are repeated after temporary failures as S3 asks. */
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import { isIP } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { noAnswer, openRequest, StatusError, textOf, type CloudWorld } from '../../agent/discovery/ask.ts'
+import { credentialsFor } from '../../agent/discovery/aws-credentials.ts'
+import { publicEndpointOf, signed, type AwsCredentials } from '../../agent/discovery/aws-request.ts'
+import { Refusal } from '../refusal.ts'
+
+export interface BucketSettings {
+  readonly bucket: string
+  readonly region: string
+  /** Default: the one of AWS for the region. */
+  readonly endpoint: string | undefined
+  /** The bucket is in the path of addresses instead of the host name. */
+  readonly pathStyle: boolean
+  /** Named as the options of `provider=aws`. Without them, the usual sources of AWS apply. */
+  readonly keys: Readonly<Record<string, string | undefined>>
+}
+
+export interface S3Request {
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
+  /** Empty for the bucket itself. */
+  readonly key: string
+  readonly query?: Readonly<Record<string, string>>
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: Buffer
+}
+
+export interface S3Reply {
+  readonly headers: IncomingHttpHeaders
+  readonly text: string
+}
+
+const attemptsMax = 5
+/** The longest pause after the first failure. It doubles each time. */
+const backoffMs = 400
+const idleMsMax = 60_000
+/** AWS replaces temporary credentials at least five minutes before they expire. */
+const credentialsAgeMsMax = 60_000
+/** S3 sends these with a status that is otherwise final. */
+const temporaryCodes =
+  /<Code>(?:InternalError|SlowDown|RequestTimeout|ExpiredToken|BadDigest|OperationAborted)</
+
+/** Another attempt may succeed. */
+class TemporaryError extends Error {}
+
+const isTemporary = (status: number): boolean =>
+  status === 408 || status === 429 || (status >= 500 && status !== 501)
+
+const encode = (text: string): string =>
+  encodeURIComponent(text).replaceAll(
+    /[!'()*]/g,
+    (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`,
+  )
+
+/** Ends with a slash. Throws a `Refusal` if the settings are invalid. */
+export function bucketUrl({ bucket, region, endpoint, pathStyle }: Omit<BucketSettings, 'keys'>): string {
+  if (!/^\w[\w.-]*$/.test(bucket)) {
+    throw new Refusal(`-aws-s3-bucket=${bucket}: expected only the name of a bucket, such as backups`)
+  }
+  const text = endpoint ?? publicEndpointOf('s3', region)
+  const url = URL.parse(text.includes('://') ? text : `https://${text}`)
+  if (!url || !/^https?:$/.test(url.protocol)) {
+    throw new Refusal(`-aws-s3-endpoint=${text}: expected a URL such as https://s3.example.org`)
+  }
+  const path = url.pathname.replace(/\/$/, '')
+  // A wildcard certificate covers one label, so not a name with dots.
+  const label = url.protocol === 'https:' ? /^[a-z\d-]+$/ : /^[a-z\d.-]+$/
+  const fitsInHost = label.test(bucket) && !isIP(url.hostname.replaceAll(/[[\]]/g, ''))
+  return pathStyle || !fitsInHost
+    ? `${url.origin}${path}/${bucket}/`
+    : `${url.protocol}//${bucket}.${url.host}${path}/`
+}
+
+export class S3Client {
+  readonly #settings: BucketSettings
+  readonly #world: CloudWorld
+  readonly #url: string
+  #cached: { readonly credentials: AwsCredentials; readonly sinceMs: number } | undefined
+
+  constructor(settings: BucketSettings, world: CloudWorld) {
+    this.#settings = settings
+    this.#world = world
+    this.#url = bucketUrl(settings)
+  }
+
+  /** Resolves with the whole response. */
+  send(request: S3Request, signal: AbortSignal): Promise<S3Reply> {
+    return this.#retry(signal, async () => {
+      const response = await this.#attempt(request, signal)
+      const text = await this.#read(response)
+      // The completion of an upload can fail after its status was sent.
+      if (/^\s*(?:<\?xml[^>]*>\s*)?<Error[\s>]/.test(text)) throw this.#errorIn(response, text)
+      return { headers: response.headers, text }
+    })
+  }
+
+  /** Resolves when a successful response begins. Its body may still break off. */
+  open(request: S3Request, signal: AbortSignal): Promise<IncomingMessage> {
+    return this.#retry(signal, () => this.#attempt(request, signal))
+  }
+
+  async #retry<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+    for (let count = 1; ; count += 1) {
+      try {
+        return await attempt()
+      } catch (error) {
+        // A `StatusError` without our mark comes from the issuer of credentials.
+        const mayPass =
+          error instanceof TemporaryError || (error instanceof StatusError && isTemporary(error.status))
+        if (!mayPass || signal.aborted) throw error
+        if (count === attemptsMax) throw new Error(`${error.message} (${count} attempts)`, { cause: error })
+      }
+      await sleep(backoffMs * 2 ** (count - 1) * (0.5 + Math.random() / 2), undefined, { signal })
+    }
+  }
+
+  async #attempt(request: S3Request, signal: AbortSignal): Promise<IncomingMessage> {
+    const { method, key, query = {}, body } = request
+    const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`)
+    const url = `${this.#url}${key.split('/').map(encode).join('/')}${search.length > 0 ? '?' : ''}${search.join('&')}`
+    const headers = {
+      ...request.headers,
+      'X-Amz-Content-Sha256': createHash('sha256')
+        .update(body ?? '')
+        .digest('hex'),
+      // Buckets with Object Lock refuse uploads without it.
+      ...(body && { 'Content-MD5': createHash('md5').update(body).digest('base64') }),
+    }
+    const signer = { service: 's3', region: this.#settings.region, credentials: await this.#credentials() }
+    const outgoing = openRequest(
+      await signed({ url, method, headers }, signer),
+      this.#world.environment,
+      signal,
+    )
+    outgoing.setTimeout(idleMsMax, () => outgoing.destroy(new Error(`silent for ${idleMsMax / 1_000}s`)))
+    // After an early response, the rest of the upload fails. The response has the reason.
+    outgoing.on('error', () => {})
+    outgoing.end(body)
+    const [response] = (await once(outgoing, 'response').catch((error) => this.#broken(error))) as [
+      IncomingMessage,
+    ]
+    const { statusCode = 0 } = response
+    if (statusCode >= 200 && statusCode < 300) return response
+    const text = await this.#read(response)
+    outgoing.destroy()
+    throw this.#errorIn(response, text)
+  }
+
+  #read(response: IncomingMessage): Promise<string> {
+    return textOf(response).catch((error) => this.#broken(error))
+  }
+
+  #broken(error: unknown): never {
+    throw new TemporaryError(noAnswer(this.#url, error).message, { cause: error })
+  }
+
+  #errorIn({ statusCode = 0, headers }: IncomingMessage, text: string): Error {
+    const field = (name: string): string | undefined => new RegExp(`<${name}>([^<]+)<`).exec(text)?.[1]
+    if (field('Code') === 'ExpiredToken') this.#cached = undefined
+    const region = String(headers['x-amz-bucket-region'] ?? this.#settings.region)
+    const remedy = region === this.#settings.region ? '' : `; use -aws-s3-region=${region}`
+    const message = `${field('Message') ?? 'the request failed'} (${field('Code') ?? `status ${statusCode}`})${remedy}`
+    return isTemporary(statusCode) || temporaryCodes.test(text)
+      ? new TemporaryError(message)
+      : new Error(message)
+  }
+
+  async #credentials(): Promise<AwsCredentials> {
+    // By the time of day, because credentials also expire while the host sleeps.
+    if (!this.#cached || Math.abs(Date.now() - this.#cached.sinceMs) > credentialsAgeMsMax) {
+      const { keys, region } = this.#settings
+      this.#cached = { credentials: await credentialsFor(keys, region, this.#world), sinceMs: Date.now() }
+    }
+    return this.#cached.credentials
+  }
+}
