@@ -17,6 +17,8 @@ export interface CloudSearch {
   readonly provider: CloudName
   /** Options without a value count as missing. */
   readonly options: Readonly<Record<string, string | undefined>>
+  /** Names the options that are ignored. */
+  readonly warning?: string
 }
 
 export const isCloudSearch = (text: string): boolean => /(?:^|\s)"?provider"?\s*=/.test(text)
@@ -38,13 +40,14 @@ export function readCloudSearch(text: string): CloudSearch | { readonly problem:
     return { problem: `unknown provider ${JSON.stringify(provider)}; expected ${names.join(', ')}` }
   }
   const known: readonly string[] = optionsOf[provider]
-  const unknown = Object.keys(others).find((name) => !known.includes(name))
-  if (unknown !== undefined) {
-    return { problem: `unknown option ${unknown} for ${provider}; expected ${known.join(', ')}` }
-  }
-  const given = Object.fromEntries(Object.entries(others).filter(([, value]) => value !== ''))
+  const unknown = Object.keys(others).filter((name) => !known.includes(name))
+  const warning = `unknown option ${unknown.join(', ')} for ${provider} is ignored; expected ${known.join(', ')}`
+  const given = Object.fromEntries(
+    Object.entries(others).filter(([name, value]) => value !== '' && known.includes(name)),
+  )
   const problem = problemIn[provider](given)
-  return problem === undefined ? { provider, options: given } : { problem }
+  if (problem !== undefined) return { problem: unknown.length > 0 ? `${problem}; ${warning}` : problem }
+  return { provider, options: given, ...(unknown.length > 0 && { warning }) }
 }
 
 const isKnown = (name: string): name is CloudName => Object.hasOwn(optionsOf, name)

@@ -50,7 +50,10 @@ function searchesIn(
     for (const text of (choices.get(key) ?? []).filter(isCloudSearch)) {
       const search = readCloudSearch(text)
       if ('problem' in search) problems.push(`${key}: "${hideSecrets(text)}": ${search.problem}`)
-      else found.push(text)
+      else {
+        found.push(text)
+        if (search.warning) choices.warnings.push(`${key}: "${hideSecrets(text)}": ${search.warning}`)
+      }
     }
   }
   return { found, problems }

@@ -11,6 +11,10 @@ test.each([
     "provider=azure tag_name=a tag_value='b c' secret_access_key=x=",
     { provider: 'azure', options: { tag_name: 'a', tag_value: 'b c', secret_access_key: 'x=' } },
   ],
+  [
+    'provider=k8s selector=a',
+    { provider: 'k8s', options: {}, warning: expect.stringContaining('selector for k8s is ignored') },
+  ],
 ])('%s is a search', (text, search) => {
   expect(isCloudSearch(text)).toBe(true)
   expect(readCloudSearch(text)).toEqual(search)
@@ -19,8 +23,8 @@ test.each([
 test.each([
   ['provider=awz tag_key=a', 'unknown provider "awz"; expected aws, azure, gce, k8s'],
   [
-    'provider=k8s selector=a',
-    'unknown option selector for k8s; expected kubeconfig, namespace, label_selector,',
+    'provider=gce tag=a',
+    'or label_key and label_value; unknown option tag for gce is ignored; expected project_name,',
   ],
   ['provider=k8s namespace', 'expected NAME=VALUE, got namespace'],
   ['provider=aws tag_key=a tag_value=b addr_type=v6', 'unknown addr_type v6; expected private_v4, public_v4'],
