@@ -101,6 +101,7 @@ const examples: Readonly<Record<Exclude<SettingKey, BooleanKey | RepeatedKey>, s
   'tls.defaults.cert_file': '"/etc/proconsul/dc1-server-consul-0.pem"',
   'tls.defaults.key_file': '"/etc/proconsul/dc1-server-consul-0-key.pem"',
   'tls.defaults.tls_min_version': '"TLSv1_3"',
+  'tls.defaults.tls_ecdh_curves': '"X25519MLKEM768,X25519"',
   'tls.defaults.tls_cipher_suites': '"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"',
   'auto_encrypt.dns_san': '["web-1.example.com"]',
   'auto_encrypt.ip_san': '["198.51.100.4"]',

@@ -11,6 +11,8 @@ export interface TlsSettings {
   readonly minVersion: TlsVersion
   /** In the syntax of OpenSSL. If undefined, its default. */
   readonly ciphers: string | undefined
+  /** The groups for key exchange, in the syntax of OpenSSL. If undefined, its default. */
+  readonly curves?: string | undefined
   /** Clients must have a certificate from one of the authorities. */
   readonly verifyIncoming: boolean
   /** Outgoing connections use TLS, and the server must have a certificate from one of the authorities. */

@@ -50,7 +50,9 @@ export const foreignSettings: ReadonlyMap<string, ForeignSetting> = new Map([
     segment_name_limit sync_coordinate_interval_min sync_coordinate_rate_target acl_disabled_ttl
     acl_enforce_version_8
     enable_central_service_config server_name tls_prefer_server_cipher_suites use_streaming_backend rpc
-    server_rejoin_age_max reporting acl.disabled_ttl acl.tokens.managed_service_provider`,
+    server_rejoin_age_max reporting acl.disabled_ttl acl.tokens.managed_service_provider
+    federation_state_anti_entropy_sync_interval license_poll_base_time license_poll_max_time
+    license_update_base_time license_update_max_time token_dirs`,
   ),
 
   ...list(
@@ -78,12 +80,18 @@ export const foreignSettings: ReadonlyMap<string, ForeignSetting> = new Map([
     telemetry.circonus_submission_url telemetry.disable_per_tenancy_usage_metrics
     telemetry.enable_host_metrics telemetry.retry_failed_connection
     ui_config.metrics_provider ui_config.metrics_provider_files ui_config.metrics_provider_options_json
-    ui_config.metrics_proxy xds default_intention_policy`,
+    ui_config.metrics_proxy xds default_intention_policy feature_gates raft_prevote_disabled telemetry.certificate
+    http_config.read_timeout http_config.read_header_timeout http_config.write_timeout http_config.idle_timeout
+    tls.defaults.use_auto_cert tls.internal_rpc.use_auto_cert tls.https.use_auto_cert tls.grpc.use_auto_cert`,
   ),
 
   ...list('refused', 'any', 'auto_config', noAutoConfig),
   ...list('refused', 'boolean', 'non_voting_server=non-voting-server read_replica=read-replica', enterprise),
-  ...list('refused', 'text', 'segment=segment partition=partition', enterprise),
+  ...list('refused', 'text', 'segment=segment', enterprise),
+  [
+    'partition',
+    { flag: 'partition', kind: 'text', fate: 'refused', reason: enterprise, harmless: ['default'] },
+  ],
   ...list('refused', 'any', 'segments license_path', enterprise),
 ])
 

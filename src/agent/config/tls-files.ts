@@ -29,10 +29,10 @@ export function readTlsFiles(rules: TlsRules, { isIssued = false } = {}): TlsFil
   }
   const authorities = attempt(() => readAuthorities({ file: caFile, folder: caPath })) ?? []
   const pair = certFile && keyFile ? attempt(() => readPair(certFile, keyFile)) : undefined
-  const { minVersion, ciphers, verifyIncoming, verifyOutgoing, verifyServerHostname } = rules
+  const { minVersion, ciphers, curves, verifyIncoming, verifyOutgoing, verifyServerHostname } = rules
   const verifying = { verifyIncoming, verifyOutgoing, verifyServerHostname }
   const { certificate, key } = pair ?? { certificate: undefined, key: undefined }
-  const settings = { certificate, key, authorities, minVersion, ciphers, ...verifying }
+  const settings = { certificate, key, authorities, minVersion, ciphers, curves, ...verifying }
   return { settings: problems.length > 0 ? undefined : settings, problems }
 }
 

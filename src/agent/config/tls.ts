@@ -21,6 +21,8 @@ export interface TlsRules {
   readonly minVersion: TlsVersion
   /** In OpenSSL's syntax; undefined: the default. */
   readonly ciphers: string | undefined
+  /** The groups for key exchange, in OpenSSL's syntax; undefined: the default. */
+  readonly curves?: string | undefined
   readonly verifyIncoming: boolean
   readonly verifyOutgoing: boolean
   readonly verifyServerHostname: boolean
@@ -57,7 +59,8 @@ export const tlsFilesOf = ({ internalRpc, https }: Pick<TlsConfig, 'internalRpc'
 
 type Section = 'defaults' | 'internal_rpc' | 'https' | 'grpc'
 type FileField = 'ca_file' | 'ca_path' | 'cert_file' | 'key_file'
-type TextField = FileField | 'tls_min_version' | 'tls_cipher_suites'
+type AlgorithmField = 'tls_min_version' | 'tls_cipher_suites' | 'tls_ecdh_curves'
+type TextField = FileField | AlgorithmField
 type SwitchField = 'verify_incoming' | 'verify_outgoing' | 'verify_server_hostname'
 type SwitchKey =
   | `tls.${Section}.verify_incoming`
@@ -79,6 +82,10 @@ const fields = {
   tls_cipher_suites: {
     kind: 'text',
     help: 'Accepted cipher suites up to TLS 1.2, by their IANA names, separated by commas',
+  },
+  tls_ecdh_curves: {
+    kind: 'text',
+    help: 'Accepted groups for key exchange, separated by commas: X25519MLKEM768, X25519, P-256, P-384, P-521',
   },
   verify_incoming: {
     kind: 'boolean',
@@ -226,6 +233,7 @@ function settleRules(choices: Choices, section: 'internal_rpc' | 'https'): TlsRu
     minVersion,
     // OpenSSL disables these versions otherwise, because their signatures use SHA-1.
     ciphers: isOld ? `${ciphers ?? DEFAULT_CIPHERS}:@SECLEVEL=0` : ciphers,
+    curves: settleCurves(choices, section),
     verifyIncoming: isOn('verify_incoming'),
     verifyOutgoing: isOn('verify_outgoing') || verifyServerHostname,
     verifyServerHostname,
@@ -236,7 +244,7 @@ function settleRules(choices: Choices, section: 'internal_rpc' | 'https'): TlsRu
 function textOf(
   choices: Choices,
   section: 'internal_rpc' | 'https',
-  field: 'tls_min_version' | 'tls_cipher_suites',
+  field: AlgorithmField,
 ): { readonly key: string; readonly text: string } {
   const own = choices.get(`tls.${section}.${field}`)
   const key = `tls.${own === undefined ? 'defaults' : section}.${field}`
@@ -296,6 +304,19 @@ function settleCiphers(
     report(choices, `${key}: invalid TLS cipher suites: ${unknown.join(', ')}; choose from ${known}`)
   }
   return names.map((name) => suites[name]).join(':')
+}
+
+/** Consul and OpenSSL have the same names for them. */
+const curves = ['X25519MLKEM768', 'X25519', 'P-256', 'P-384', 'P-521']
+
+function settleCurves(choices: Choices, section: 'internal_rpc' | 'https'): string | undefined {
+  const { key, text } = textOf(choices, section, 'tls_ecdh_curves')
+  if (text === '') return undefined
+  const names = [...new Set(text.split(',').map((name) => name.trim()))]
+  const unknown = names.filter((name) => !curves.includes(name))
+  if (unknown.length === 0) return names.join(':')
+  report(choices, `${key}: invalid curves: ${unknown.join(', ')}; choose from ${curves.join(', ')}`)
+  return undefined
 }
 
 /** Reports each problem once, because an invalid default affects several sections. */

@@ -3,7 +3,7 @@
  */
 import { checkDefinition, readCheckBody } from '../../../consul-json/check-body.ts'
 import type { ServiceData } from '../../../state/records.ts'
-import { readService } from '../../../consul-json/service.ts'
+import { defaultPort, readService } from '../../../consul-json/service.ts'
 import { readStatus } from '../../../consul-json/check.ts'
 import { membersOf, text } from '../../../consul-json/decode.ts'
 import { type HeldCheck, holdCheck, holdMaintenance, maintenanceCheckId } from '../checks/held-check.ts'
@@ -14,7 +14,8 @@ type Json = Readonly<Record<string, unknown>>
 export function readConsulService({ Service }: Json): ServiceData | string {
   const service = readService(Service)
   if (!service) return 'it contains no service'
-  return strangeness(membersOf(Service)) ?? service
+  const members = membersOf(Service)
+  return strangeness(members) ?? { ...service, port: service.port || defaultPort(members['Ports']) }
 }
 
 export function readConsulCheck({ Check, ChkType }: Json): HeldCheck | string {
