@@ -277,8 +277,8 @@ class HttpListener implements Listener {
     const reply = await (file
       ? this.#parts.handler({ ...request, stream: file }).then((answer) => repliedTo(file, answer))
       : this.#parts.handler(request))
-    // The rest is read and discarded, so that the client receives the reason.
-    if (file) incoming.resume()
+    // The rest is read and discarded, so that the client receives the reason. An unfinished iterator would prevent that.
+    if (file) incoming.removeAllListeners('readable').resume()
     // If the client can still read this, the request was cancelled because the agent stops.
     return this.#stopping && reply.status === failures['api.cancelled'].status ? stoppingReply : reply
   }

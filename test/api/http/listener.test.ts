@@ -434,3 +434,17 @@ test('a file that is too long to be sent to the next leader again is reported as
       'restore the snapshot again, which is safe',
   )
 })
+
+test('after a file was refused halfway, the connection takes the next request', async () => {
+  const { listener } = await serve(async ({ stream }) => {
+    if (!stream) return { status: 200, headers: {}, body: Buffer.from('second') }
+    await stream[Symbol.asyncIterator]().next()
+    return replyOf(failure('limits.state-quota', { reason: 'too large' }))
+  })
+  const socket = await dial(listener)
+  const file = Buffer.alloc(8 * 1_048_576)
+  socket.write(`PUT /v1/snapshot HTTP/1.1\r\nHost: x\r\nContent-Length: ${file.length}\r\n\r\n`)
+  socket.write(file)
+  socket.write('GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n')
+  expect(await readUntil(socket, 'second')).toContain('507')
+})
