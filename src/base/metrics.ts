@@ -39,7 +39,10 @@ export const metricTable = {
   'state.services': { kind: 'gauge', help: 'Services in the catalog, by name' },
   'state.service_instances': { kind: 'gauge', help: 'Instances of all services' },
   'state.kv_entries': { kind: 'gauge', help: 'Keys in the key/value store' },
-  'state.used_bytes': { kind: 'gauge', help: 'Estimated memory of the whole state, values included' },
+  'state.used_bytes': {
+    kind: 'gauge',
+    help: 'Estimated memory of the state as the quota counts it, values included',
+  },
   'state.quota_bytes': { kind: 'gauge', help: 'Size of the state beyond which the leader refuses growth' },
   'state.quota_refusals': { kind: 'counter', help: 'Writes that the quota refused; counted on the leader' },
 

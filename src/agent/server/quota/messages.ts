@@ -5,10 +5,16 @@ import type { Quota } from './capacity.ts'
 
 const setting = 'limits.state_max_size'
 
-export function describeUse({ recordBytes, historyBytes }: StateUsage, { bytes }: Quota): string {
+/** Deletes turn records into history, so history may never take more than half of the quota away from records. */
+export function countedUsage({ recordBytes, historyBytes }: StateUsage, { bytes }: Quota): StateUsage {
+  return { recordBytes, historyBytes: Math.min(historyBytes, bytes / 2) }
+}
+
+export function describeUse(usage: StateUsage, quota: Quota): string {
+  const { recordBytes, historyBytes } = countedUsage(usage, quota)
   const history = `${formatBytes(historyBytes)} of them for versions of keys and tombstones`
-  const quota = bytes === Infinity ? '' : ` of its quota of ${formatBytes(bytes)}`
-  return `the state uses ${formatBytes(recordBytes + historyBytes)}${quota} (${history})`
+  const limit = quota.bytes === Infinity ? '' : ` of its quota of ${formatBytes(quota.bytes)}`
+  return `the state uses ${formatBytes(recordBytes + historyBytes)}${limit} (${history})`
 }
 
 /** Where the quota comes from, and how to get more room. */

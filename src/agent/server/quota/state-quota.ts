@@ -6,7 +6,7 @@ import type { Logger } from '../../../base/logger.ts'
 import type { Meter, Metrics } from '../../../base/metrics.ts'
 import { writeBytesMax, type Command, type StateStore } from '../../../state/index.ts'
 import type { Quota } from './capacity.ts'
-import { describeRemedy, describeUse } from './messages.ts'
+import { countedUsage, describeRemedy, describeUse } from './messages.ts'
 import { priorityOf } from './priority.ts'
 import { SharedQuota, type SharedQuotaParts, type TaggedPool } from './shared-quota.ts'
 
@@ -83,8 +83,9 @@ export class StateQuota {
 
   /** `bytes` is `Infinity` if there is no quota. */
   report(): QuotaReport {
-    const { recordBytes, historyBytes } = this.#parts.state.usage()
-    return { ...this.#refresh(), usedBytes: recordBytes + historyBytes, historyBytes }
+    const quota = this.#refresh()
+    const { recordBytes, historyBytes } = countedUsage(this.#parts.state.usage(), quota)
+    return { ...quota, usedBytes: recordBytes + historyBytes, historyBytes }
   }
 
   /** What an operator should know now. Empty if all is well. */
@@ -177,11 +178,10 @@ export class StateQuota {
     return failure('limits.state-quota', { reason })
   }
 
-  /** Deletes turn records into history, so history may never take more than half of the quota away from records. */
-  #room({ bytes, fullServer }: Quota): number {
-    if (fullServer !== undefined) return 0
-    const { recordBytes, historyBytes } = this.#parts.state.usage()
-    return bytes - recordBytes - Math.min(historyBytes, bytes / 2)
+  #room(quota: Quota): number {
+    if (quota.fullServer !== undefined) return 0
+    const { recordBytes, historyBytes } = countedUsage(this.#parts.state.usage(), quota)
+    return quota.bytes - recordBytes - historyBytes
   }
 
   /** The size of the records at which this share of the reserve is used up. */
