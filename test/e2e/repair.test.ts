@@ -1,8 +1,8 @@
 /** Servers whose files are damaged repair each other, and lose no acknowledged write. */
 import { readFileSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest'
-import type { AgentProcess } from '../support/agent-process.ts'
+import { afterAll, beforeAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { oldRelease } from '../support/old-release.ts'
@@ -56,6 +56,41 @@ describe('three servers', () => {
   const cluster = new TestCluster(net, ['-raft-multiplier=2'])
   beforeAll(() => cluster.start())
   afterAll(() => cluster.stop())
+
+  test('one that lost its whole raft folder rejoins with a new ID, so that its old votes count no more', async () => {
+    onTestFailed(() => console.log(cluster.output()))
+    const [leader, follower] = await leaderFirst(cluster)
+    const idOf = (): string => readFileSync(join(follower.dataDir, 'node-id'), 'utf8')
+    const before = idOf()
+    await write(leader, 'folder', 3)
+    await follower.kill()
+    rmSync(join(follower.dataDir, 'raft'), { recursive: true })
+    await follower.start()
+    expect(idOf()).not.toBe(before)
+    await eventually('it votes with its new ID', async () => {
+      const { Servers } = await leader.get<{ Servers: { ID: string; Voter: boolean }[] }>(
+        '/v1/operator/raft/configuration',
+      )
+      return Servers.length === 3 && Servers.some(({ ID, Voter }) => ID === idOf() && Voter)
+    })
+    await expectKeys(follower, 'folder', 3)
+    await cluster.ready()
+  })
+
+  test('a single server that lost its raft folder stops, instead of starting empty', async () => {
+    const single = new AgentProcess(cluster.host(20), 'single', [
+      '-server',
+      '-bootstrap-expect=1',
+      `-data-dir=${cluster.dataDir(20)}`,
+    ])
+    onTestFinished(() => single.kill().then(() => {}))
+    await single.start()
+    await single.kill()
+    rmSync(join(single.dataDir, 'raft'), { recursive: true })
+    await expect(single.start()).rejects.toThrow(/its files are missing; restore the data directory/)
+    rmSync(join(single.dataDir, 'raft-owner'))
+    await single.start()
+  })
 
   test('one that lost the end of its log elects no leader without the acknowledged writes', async () => {
     onTestFailed(() => console.log(cluster.output()))

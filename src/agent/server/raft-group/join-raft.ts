@@ -16,6 +16,7 @@ import type { ServerParts, ServerSettings } from '../server.ts'
 import { refuseConsulData } from './consul-data.ts'
 import { keepRecording } from './evidence.ts'
 import { convertWhenPossible, newLogFormat } from './log-format.ts'
+import { markLog, refuseLostLog } from './log-marker.ts'
 import { measuredMachine, measuredSnapshots, measuredTransport } from './measured-parts.ts'
 import { MeasuredStore } from './raft-metrics.ts'
 import { finishRecovery, readPeersFile } from './recovery.ts'
@@ -39,7 +40,10 @@ export async function joinRaft(
   const transport = new GrpcPeerTransport({ log: raftLog, addressOf, clusterId, credentials }, identity)
   transport.addTo(grpc)
   const { dataDir } = config
-  if (dataDir !== undefined) refuseConsulData(dataDir, log)
+  if (dataDir !== undefined) {
+    refuseConsulData(dataDir, log)
+    refuseLostLog({ dataDir, nodeId }, config.bootstrapExpect === 1)
+  }
   const folder = dataDir === undefined ? undefined : join(dataDir, 'raft')
   const format = newLogFormat(config.formatLevel)
   const snapshots =
@@ -66,6 +70,7 @@ export async function joinRaft(
     },
     { id: nodeId, multiplier: config.raftMultiplier, ...(recovered && { configuration: recovered }) },
   )
+  if (dataDir !== undefined) await markLog({ dataDir, nodeId }, log)
   if (dataDir !== undefined && recovered) finishRecovery(raft, recovered, { dataDir, log })
   if (disk) convertWhenPossible(disk, state, raftLog)
   return raft

@@ -79,7 +79,7 @@ export function warnOfLeaderLoss({ raft, servers, clock, log, raftMultiplier }: 
     const isAlive = (id: string): boolean => servers.byId(id)?.status === 'alive'
     const missing = configuration.servers.filter(({ id }) => !isAlive(id))
     const remedy = canWork(configuration, isAlive)
-      ? 'check that the servers can reach each other at their server port (8300)'
+      ? 'check that the servers can reach each other at their server port (8300), and that `proconsul info` shows no conditions there'
       : "start the missing servers, or if their data is lost, use 'proconsul operator raft recover'"
     const names = missing.map(({ id, address }) => servers.nameOf(id) ?? address)
     const fields = names.length > 0 ? { missing: names } : {}

@@ -12,6 +12,7 @@ import { decodeText, parseJson } from '../../../base/text.ts'
 import {
   FileSnapshotStore,
   DiskLog,
+  damageOf,
   type Configuration,
   type RaftServer,
   type Server,
@@ -139,6 +140,13 @@ async function readLog({ dataDir, folder, id, datacenter }: LogLocation): Promis
     const { servers } =
       configuration.servers.length > 0 ? configuration : (snapshot?.configuration ?? configuration)
     return { dataDir, id, lastIndex, lastTerm, commit, servers }
+  } catch (error) {
+    const reason = damageOf(error)
+    if (reason === undefined) throw error
+    const remedy =
+      'recover from another server if one is intact. Otherwise start this agent once: it sets the damaged part aside, ' +
+      'and its writes are lost. Then stop it and repeat this command, or follow its message if it is the only server'
+    throw failure('raft.log-unusable', { folder, reason, remedy })
   } finally {
     await store.close()
   }
