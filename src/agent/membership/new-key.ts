@@ -70,7 +70,9 @@ export class ConfiguredKey {
     const { pools, keyrings, clock, log } = this.#parts
     return (['lan', 'wan'] as const).flatMap((name) => {
       const [pool, ring] = [pools[name], keyrings[name]]
-      return pool && ring ? [{ pool, ring, clock, log }] : []
+      return pool && ring
+        ? [{ pool, ring, clock, log: name === 'wan' ? log.child({ area: 'wan' }) : log }]
+        : []
     })
   }
 
