@@ -191,8 +191,9 @@ providers:
   for (const path of ['', 'key'])
     await traefik.ready(async () => (await ask(`http://${net}.6:8080/${path}`)) === 'hello')
   web.close()
-  expect(await uses(prometheusToken)).toContain('shop')
-  expect(await uses(traefikToken)).toContain('shop')
+  // Both list all services, so the suggestion covers later ones too.
+  for (const token of [prometheusToken, traefikToken])
+    expect(await uses(token)).toContain('service_prefix "" {\n  policy = "read"')
   expect([...(await denials(prometheusToken)), ...(await denials(traefikToken))]).toEqual([])
 })
 
