@@ -1,7 +1,7 @@
 /** With which tokens an agent keeps the catalog up to date. */
-import { readFileSync, readdirSync, statSync } from 'node:fs'
+import { readFileSync, readdirSync, statSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { withToken } from '../../../src/agent/access/with-token.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { tokens } from '../../support/access-control.ts'
@@ -75,6 +75,7 @@ test('a change that the token does not allow is logged, and retried when it may 
 
 test('tokens survive a restart, in files that only their owner can read', async () => {
   const folder = memoryFolder('tokens')
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const first = await agentWith({}, folder)
   await first.agent.registerService(aService('web'), [], false, 'web')
   await first.agent.stop()
