@@ -6,20 +6,16 @@ import { groups } from './test/suites.ts'
 const processors = availableParallelism()
 const inProcess = { maxWorkers: processors + 1, sequence: { groupOrder: 1 } }
 const globalSetup = 'test/support/build-bundle.ts'
+/** Process tests mainly wait, so more of them run than there are processors. */
+const waiting = { globalSetup, maxWorkers: Math.min(2 * processors, 8) }
 
 const projects = [
   // Loading the sources again for each file would take as long as the tests.
   { name: 'unit', include: groups.unit, ...inProcess, isolate: false },
   { name: 'isolated', include: groups.isolated, ...inProcess },
-  // These mainly wait, so more of them run than there are processors.
-  {
-    name: 'shared',
-    include: groups.shared,
-    globalSetup,
-    maxWorkers: Math.min(2 * processors, 8),
-    sequence: { groupOrder: 2 },
-  },
-  { name: 'alone', include: groups.alone, globalSetup, maxWorkers: 1, sequence: { groupOrder: 3 } },
+  { name: 'shared', include: groups.shared, ...waiting, sequence: { groupOrder: 2 } },
+  { name: 'browser', include: groups.browser, ...waiting, sequence: { groupOrder: 3 } },
+  { name: 'alone', include: groups.alone, globalSetup, maxWorkers: 1, sequence: { groupOrder: 4 } },
 ]
 
 export default defineConfig({

@@ -51,6 +51,8 @@ const isolated = inProcessFiles.filter((file) => changesProcess.test(readFileSyn
 export const groups = {
   unit: without(inProcessFiles, isolated),
   isolated,
-  shared: without(processFiles, heavy),
+  shared: without(processFiles, [...heavy, ...processSuites.browser]),
+  // Chromium aborts its requests when a network interface comes or goes, as those of Docker do.
+  browser: processSuites.browser,
   alone: heavy,
 }
