@@ -1,5 +1,5 @@
 /** The settings of an agent, by section, as `docs/configuration.md` shows them. */
-import { reloads, settings, type Setting, type SettingKey } from '../src/agent/config/settings.ts'
+import { reloads, settings, type Setting, type SettingKey } from '../src/config/settings.ts'
 
 type Settings = typeof settings
 type BooleanKey = { [Key in SettingKey]: Settings[Key]['kind'] extends 'boolean' ? Key : never }[SettingKey]

@@ -1,14 +1,14 @@
 /** Assembles what only servers have. Client agents never load this file, which saves them memory. */
 import { classify, createRegistryApi, type AccessControl } from './api/index.ts'
-import { aclSettings } from './agent/access/acl-settings.ts'
-import { serverCallers } from './agent/access/agent-callers.ts'
-import { startServer, type RunningServer, type ServerParts } from './agent/server/server.ts'
+import { aclSettings } from './features/acl/acl-settings.ts'
+import { serverCallers } from './features/acl/tokens/agent-callers.ts'
+import { startServer, type RunningServer, type ServerParts } from './server/server.ts'
 import { certificateIssuer } from './agent/tls/client-authority.ts'
 import type { Foundation } from './boot.ts'
 import { StateDirectory } from './dns/index.ts'
 import type { Callers } from './ports/access.ts'
 
-export { readRemains, writePeersFile } from './agent/server/raft-group/recovery.ts'
+export { readRemains, writePeersFile } from './server/raft-group/recovery.ts'
 
 interface Surroundings extends Pick<ServerParts, 'elsewhere'> {
   readonly callersParts: Parameters<typeof serverCallers>[1]

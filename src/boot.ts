@@ -1,6 +1,6 @@
 /** Assembles an agent. This is the only file that knows every part. */
 import type { RunningAgent, StartAgent } from './cli/world.ts'
-import { openAuditFiles } from './cli/agent/audit-files.ts'
+import { openAuditFiles } from './log/audit-files.ts'
 import {
   auditLog,
   classified,
@@ -18,14 +18,14 @@ import {
   type AccessControl,
   type Audit,
 } from './api/index.ts'
-import { clientCallers, observeTokens } from './agent/access/agent-callers.ts'
-import { OwnTokens } from './agent/access/own-tokens.ts'
-import { withToken } from './agent/access/with-token.ts'
+import { clientCallers, observeTokens } from './features/acl/tokens/agent-callers.ts'
+import { OwnTokens } from './features/acl/tokens/own-tokens.ts'
+import { withToken } from './features/acl/tokens/with-token.ts'
 import { Forwarder } from './agent/client/forwarder.ts'
 import { collectStartGarbage, unmapStart } from './agent/start-garbage.ts'
-import type { AgentConfig } from './agent/config/config.ts'
-import type { Limits } from './agent/config/limits.ts'
-import { reloaded } from './agent/config/reload.ts'
+import type { AgentConfig } from './config/config.ts'
+import type { Limits } from './config/limits.ts'
+import { reloaded } from './config/reload.ts'
 import { reportCoordinate } from './agent/membership/coordinate-reports.ts'
 import { DatacenterDirectory } from './agent/membership/datacenter-directory.ts'
 import { Departure } from './agent/departure.ts'
@@ -54,7 +54,7 @@ import { taggedAddressesOf } from './agent/membership/tagged-addresses.ts'
 import { knownAgents } from './agent/membership/known-agents.ts'
 import { ConfiguredKey } from './agent/membership/new-key.ts'
 import { ServerDirectory } from './agent/membership/server-directory.ts'
-import type { RunningServer } from './agent/server/server.ts'
+import type { RunningServer } from './server/server.ts'
 import { systemClock as clock } from './agent/system-clock.ts'
 import { measureEvents, measureMembers } from './agent/telemetry/members.ts'
 import { watchResources, type Resources } from './agent/telemetry/resources.ts'

@@ -5,7 +5,7 @@ import { basename, dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { pages, refreshed } from '../scripts/docs.ts'
 import { asHcl, settingSections } from '../scripts/settings-table.ts'
-import { loadConfig } from '../src/agent/config/load.ts'
+import { loadConfig } from '../src/config/load.ts'
 
 test.each(pages.map((page) => [basename(page), page]))('docs/%s says what the code says', (_, page) => {
   const text = readFileSync(page, 'utf8')

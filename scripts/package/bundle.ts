@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, '../..')
 
 /** Modules that read files of the project or need others that packages leave out, and their replacements. */
 const replacements: Readonly<Record<string, (code: string) => string>> = {
-  'src/agent/version.ts': (code) =>
+  'src/base/version.ts': (code) =>
     code.replace(/readFileSync\(new URL\('(.+)', import\.meta\.url\), 'utf8'\)/, () => {
       const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
       return JSON.stringify(JSON.stringify({ version }))

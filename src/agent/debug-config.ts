@@ -4,11 +4,11 @@
  */
 import { formatAddress } from '../base/net/address.ts'
 import { formatDurationMs } from '../base/duration.ts'
-import type { AgentConfig } from './config/config.ts'
-import { withoutSecrets } from './config/secrets.ts'
-import type { TlsRules } from './config/tls.ts'
+import type { AgentConfig } from '../config/config.ts'
+import { withoutSecrets } from '../config/secrets.ts'
+import type { TlsRules } from '../config/tls.ts'
 import { taggedAddressesOf } from './membership/tagged-addresses.ts'
-import { consulVersion } from './version.ts'
+import { consulVersion } from '../base/version.ts'
 
 type Shown = Readonly<Record<string, unknown>>
 

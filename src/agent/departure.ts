@@ -2,7 +2,7 @@
 import { restartGraceMs } from '../gossip/index.ts'
 import type { LocalServices } from './local/local-services.ts'
 import type { Pools } from './membership/pools.ts'
-import type { RunningServer } from './server/server.ts'
+import type { RunningServer } from '../server/server.ts'
 
 interface DepartureParts {
   /** Undefined on a client agent. */

@@ -1,11 +1,11 @@
 /** The agent's description of itself for the API. */
-import type { AgentConfig } from './config/config.ts'
+import type { AgentConfig } from '../config/config.ts'
 import { debugConfigOf } from './debug-config.ts'
 import type { LocalServices } from './local/local-services.ts'
 import type { Pools } from './membership/pools.ts'
 import type { AgentSelf } from '../ports/self.ts'
 import type { RaftStatus } from '../raft/index.ts'
-import type { RunningServer } from './server/server.ts'
+import type { RunningServer } from '../server/server.ts'
 import { statsOf, type StatsSources } from './stats.ts'
 import type { Certificates } from './tls/certificates.ts'
 

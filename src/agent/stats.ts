@@ -1,13 +1,13 @@
 /** What `proconsul info` prints: sections of `key = value`, named as Consul names them. */
 import type { RaftStatus } from '../raft/index.ts'
-import type { AgentConfig } from './config/config.ts'
+import type { AgentConfig } from '../config/config.ts'
 import type { LocalAgent } from '../ports/local-services.ts'
 import type { Pools } from './membership/pools.ts'
-import type { QuotaReport, StateQuota } from './server/quota/state-quota.ts'
+import type { QuotaReport, StateQuota } from '../server/quota/state-quota.ts'
 import type { Conditions } from './telemetry/conditions.ts'
 import type { DiskWatch } from './telemetry/disk-watch.ts'
 import type { Certificates } from './tls/certificates.ts'
-import { version } from './version.ts'
+import { version } from '../base/version.ts'
 
 type Section = Readonly<Record<string, string>>
 

@@ -1,5 +1,5 @@
 /** What a command is, and how most are built: flags in, requests to an agent, text out. */
-import { parseFlags, type FlagTable, type FlagValues } from '../agent/config/flags.ts'
+import { parseFlags, type FlagTable, type FlagValues } from '../config/flags.ts'
 import { AgentApi, idleFlags, reachFlags } from './agent-api.ts'
 import { Refusal } from './refusal.ts'
 import type { World } from './world.ts'

@@ -1,4 +1,4 @@
-import type { FlagTable } from '../agent/config/flags.ts'
+import type { FlagTable } from '../config/flags.ts'
 import type { Help } from './command.ts'
 
 const width = 80

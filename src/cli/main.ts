@@ -4,7 +4,7 @@ import { flushLogs, flushLogsSync } from '../base/files/line-writer.ts'
 import { startProgram } from './program.ts'
 import { runCommandLine } from './run.ts'
 import { letHeapGrowAfter } from './agent/heap-growth.ts'
-import { openOutput } from './agent/standard-output.ts'
+import { openOutput } from '../log/standard-output.ts'
 import type { World } from './world.ts'
 
 /** An agent keeps running when its output fails. For any other command the output is the purpose. */

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import { paddingOf, tarEnd, tarHeader } from '../api/archive/tar.ts'
+import { paddingOf, tarEnd, tarHeader } from '../archive/tar.ts'
 
 /** Writes the files of a folder, without subfolders, into a .tar.gz that contains them under the folder's name. */
 export async function packFolder(folder: string, archive: string): Promise<void> {

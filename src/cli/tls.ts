@@ -1,6 +1,6 @@
 /** How commands reach an agent over HTTPS. */
-import type { FlagTable, FlagValues } from '../agent/config/flags.ts'
-import { readAuthorities, readPair, UnusableFile } from '../agent/config/tls-files.ts'
+import type { FlagTable, FlagValues } from '../config/flags.ts'
+import { readAuthorities, readPair, UnusableFile } from '../config/tls-files.ts'
 import type { ClientTls } from '../api/client/client.ts'
 import { trusting } from '../base/net/trust.ts'
 import { Refusal } from './refusal.ts'

@@ -1,5 +1,5 @@
 import type { LogFeed, Logger } from '../base/logger.ts'
-import type { AgentConfig } from '../agent/config/config.ts'
+import type { AgentConfig } from '../config/config.ts'
 import type { Program, RunningProgram } from './program.ts'
 
 /** Everything that commands use outside themselves, except the agent that they send requests to. */

@@ -10,7 +10,7 @@ import {
   type Fields,
   type Scope,
   type Value,
-} from '../consul-snapshot/value.ts'
+} from '../base/msgpack/value.ts'
 import type { Call } from './calls.ts'
 
 const names = (text: string): ReadonlySet<string> => new Set([...text.trim().split(/\s+/), ...scopeFields])

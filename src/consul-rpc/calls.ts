@@ -1,7 +1,7 @@
 /** Answers the calls on one stream, one after the other, as Consul's servers do. */
 import { Malformed } from '../base/msgpack/malformed.ts'
 import { Cancellation } from '../base/cancellation.ts'
-import { fieldsOf, numberOf, textOf, type Fields, type Value } from '../consul-snapshot/value.ts'
+import { fieldsOf, numberOf, textOf, type Fields, type Value } from '../base/msgpack/value.ts'
 import type { Arriving } from '../base/body.ts'
 import { ValueReader } from './value-reader.ts'
 import { encodeValues } from './encode.ts'

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Cancellation } from '../base/cancellation.ts'
 import { failure } from '../base/failure.ts'
-import { numberOf } from '../consul-snapshot/value.ts'
+import { numberOf } from '../base/msgpack/value.ts'
 import type { Answer, Outcome } from './calls.ts'
 
 /** With these words, agents repeat even writes on another server. */

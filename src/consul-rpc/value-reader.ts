@@ -1,7 +1,7 @@
 /** Reads values of msgpack from a stream. They have no frame around them, so their end must be found. */
 import { Malformed } from '../base/msgpack/malformed.ts'
 import { Reader } from '../base/msgpack/reader.ts'
-import { readValue, type Value } from '../consul-snapshot/value.ts'
+import { readValue, type Value } from '../base/msgpack/value.ts'
 
 const firstBytes = 4_096
 

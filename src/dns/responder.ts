@@ -16,7 +16,7 @@ import { foreignAnswer, Lookup } from './answer/lookup.ts'
 import { noReply, Question, rcode, recordType } from './answer/message.ts'
 import type { NameRights } from './name-rights.ts'
 import { Recursor } from './sockets/recursor.ts'
-import type { DnsConfig } from '../agent/config/dns.ts'
+import type { DnsConfig } from '../config/dns.ts'
 
 export interface ResponderParts {
   readonly directory: Directory

@@ -1,5 +1,5 @@
 /** Starts the DNS server of an agent on all configured addresses. */
-import type { DnsConfig } from '../agent/config/dns.ts'
+import type { DnsConfig } from '../config/dns.ts'
 import type { Callers } from '../ports/access.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'

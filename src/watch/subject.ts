@@ -1,5 +1,5 @@
 /** The requests of a watch, and the form in which its handler receives the answers. */
-import type { Subject, Watch } from '../agent/config/watches.ts'
+import type { Subject, Watch } from '../config/watches.ts'
 import { exactText, parseExact } from '../base/syntax/exact-json.ts'
 import { keyPath } from '../base/rules/key-path.ts'
 

@@ -1,7 +1,7 @@
 /** The way of a coordinate into the catalog. */
 import { expect, test } from 'vitest'
 import { reportCoordinate } from '../../src/agent/membership/coordinate-reports.ts'
-import { CoordinateBatches } from '../../src/agent/server/leader/coordinate-batches.ts'
+import { CoordinateBatches } from '../../src/server/leader/coordinate-batches.ts'
 import { silentLogger as log } from '../../src/base/logger.ts'
 import type { GossipPool, PoolMember } from '../../src/gossip/index.ts'
 import type { Command, NodeCoordinate, SetCoordinatesCommand } from '../../src/state/index.ts'

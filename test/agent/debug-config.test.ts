@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { debugConfigOf } from '../../src/agent/debug-config.ts'
-import { load, write } from './config/loading.ts'
+import { load, write } from '../config/loading.ts'
 
 const shown = (line: string): Readonly<Record<string, unknown>> =>
   debugConfigOf(load(line).config ?? expect.unreachable(), 'id-1')

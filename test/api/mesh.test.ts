@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createMeshRoot } from '../../src/agent/server/leader/mesh-root.ts'
+import { createMeshRoot } from '../../src/server/leader/mesh-root.ts'
 import { createClientAuthority } from '../../src/agent/tls/client-authority.ts'
 import { aclWorld } from '../support/acl-world.ts'
 import { ask, registryWorld } from '../support/api-world.ts'

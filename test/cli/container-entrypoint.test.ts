@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { loadConfig } from '../../src/agent/config/load.ts'
+import { loadConfig } from '../../src/config/load.ts'
 import { commandTable } from '../../src/cli/command-table.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-image-'))

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import type { AgentConfig } from '../../src/agent/config/config.ts'
+import type { AgentConfig } from '../../src/config/config.ts'
 import type { World } from '../../src/cli/world.ts'
 import { runWith } from './fake-world.ts'
 

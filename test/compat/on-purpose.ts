@@ -1,5 +1,5 @@
 /** Where we answer otherwise than Consul 1.21.4, and why. */
-import { version } from '../../src/agent/version.ts'
+import { version } from '../../src/base/version.ts'
 import type { Difference } from './difference.ts'
 import {
   isQuery,

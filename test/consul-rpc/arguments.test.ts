@@ -1,6 +1,6 @@
 /** Arguments that change the meaning of a call are never ignored. */
 import { beforeEach, expect, test } from 'vitest'
-import { exactly } from '../../src/agent/server/consul-requests.ts'
+import { exactly } from '../../src/server/consul-requests.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -9,7 +9,7 @@ import { answerWith } from '../../src/consul-rpc/answer.ts'
 import { unreadArguments } from '../../src/consul-rpc/arguments.ts'
 import { callOf, type Answer, type Call, type Outcome } from '../../src/consul-rpc/calls.ts'
 import { encodeValues } from '../../src/consul-rpc/encode.ts'
-import { readValue, textOf } from '../../src/consul-snapshot/value.ts'
+import { readValue, textOf } from '../../src/base/msgpack/value.ts'
 import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'
 import { peered } from './peered.ts'
 

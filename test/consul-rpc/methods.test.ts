@@ -1,6 +1,6 @@
 /** Methods of Consul's servers, answered from a registry. */
 import { expect, test } from 'vitest'
-import { exactly } from '../../src/agent/server/consul-requests.ts'
+import { exactly } from '../../src/server/consul-requests.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { Reader } from '../../src/base/msgpack/reader.ts'
@@ -8,7 +8,7 @@ import { answerWith } from '../../src/consul-rpc/answer.ts'
 import type { Outcome } from '../../src/consul-rpc/calls.ts'
 import { encodeValues } from '../../src/consul-rpc/encode.ts'
 import type { Json } from '../../src/consul-rpc/methods/method.ts'
-import { fieldsOf, plain, readValue } from '../../src/consul-snapshot/value.ts'
+import { fieldsOf, plain, readValue } from '../../src/base/msgpack/value.ts'
 import { registryWorld } from '../support/api-world.ts'
 
 const answer = answerWith(exactly(registryWorld().api), silentLogger)

@@ -1,4 +1,4 @@
-import type { DnsConfig } from '../../src/agent/config/dns.ts'
+import type { DnsConfig } from '../../src/config/dns.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics, type Metrics } from '../../src/base/metrics.ts'
 import { seededRandom } from '../../src/base/random.ts'

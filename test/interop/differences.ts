@@ -1,5 +1,5 @@
 /** Intentional differences from the answers of Consul 1.21.4, and their reasons. */
-import { consulVersion } from '../../src/agent/version.ts'
+import { consulVersion } from '../../src/base/version.ts'
 import type { Question } from '../support/dns-client.ts'
 import type { Picture } from './picture.ts'
 

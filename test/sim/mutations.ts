@@ -97,7 +97,7 @@ export const mutations = {
     scenario: { ...elections, ...shortLogs, tasks: ['restore'], taskEveryMs: 300, faults: ['crash'] },
   },
   'the format level rises before all servers support it': {
-    file: 'src/agent/server/raft-group/format-levels.ts',
+    file: 'src/server/raft-group/format-levels.ts',
     find: 'Math.min(newestLevel, ...configuration.servers.map(({ id }) => this.#levelOf(id)))',
     replace: 'this.#levelOf(raft.status().id)',
     scenario: { servers: 3, founders: 3, tasks: [], faults: [] },

@@ -1,7 +1,7 @@
 import { firstLevel, newestLevel } from '../../src/base/format-level.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import { FormatLevels } from '../../src/agent/server/raft-group/format-levels.ts'
+import { FormatLevels } from '../../src/server/raft-group/format-levels.ts'
 import type { ServerMember } from '../../src/agent/membership/tags.ts'
 import type { RaftServer } from '../../src/raft/driver/types.ts'
 import type { Host } from './host.ts'

@@ -1,6 +1,6 @@
 /** One server with access control and its tokens, without sockets. */
 import { builtInPolicies, managementPolicyId } from '../../src/access/built-in.ts'
-import { StateCallers } from '../../src/agent/access/token-resolver.ts'
+import { StateCallers } from '../../src/features/acl/tokens/token-resolver.ts'
 import type { AclSettings } from '../../src/ports/acl.ts'
 import { anonymousAccessorId } from '../../src/base/failure.ts'
 import { silentLogger as log } from '../../src/base/logger.ts'

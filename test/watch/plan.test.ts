@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Subject } from '../../src/agent/config/watches.ts'
+import type { Subject } from '../../src/config/watches.ts'
 import { WatchPlan } from '../../src/watch/plan.ts'
 
 const planFor = (subject: Subject, more = {}): WatchPlan =>

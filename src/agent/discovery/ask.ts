@@ -5,7 +5,7 @@ import * as https from 'node:https'
 import { homedir } from 'node:os'
 import { proxyOf } from '../../base/net/proxy.ts'
 import type { Trust } from '../../base/net/trust.ts'
-import { agentThrough } from '../proxy-agent.ts'
+import { agentThrough } from '../../base/net/proxy-agent.ts'
 
 export interface CloudRequest {
   readonly url: string

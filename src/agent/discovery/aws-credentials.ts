@@ -5,7 +5,7 @@
  */
 import { readFile } from 'node:fs/promises'
 import { XMLParser } from 'fast-xml-parser'
-import type { CloudSearch } from '../config/clouds.ts'
+import type { CloudSearch } from '../../config/clouds.ts'
 import { textFrom, type CloudWorld } from './ask.ts'
 import { fromContainer, fromInstance } from './aws-host.ts'
 import { readProfiles, type Profile, type Profiles } from './aws-profiles.ts'

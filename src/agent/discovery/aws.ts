@@ -1,6 +1,6 @@
 /** Instances of Amazon EC2 with a tag, or tasks of Amazon ECS. */
 import { XMLParser } from 'fast-xml-parser'
-import type { CloudSearch } from '../config/clouds.ts'
+import type { CloudSearch } from '../../config/clouds.ts'
 import { jsonFrom, textFrom, type CloudRequest, type CloudWorld } from './ask.ts'
 import { credentialsFor } from './aws-credentials.ts'
 import { regionFor } from './aws-host.ts'

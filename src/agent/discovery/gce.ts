@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { importPKCS8, SignJWT } from 'jose'
 import { compilePattern } from '../../base/pattern.ts'
-import type { CloudSearch } from '../config/clouds.ts'
+import type { CloudSearch } from '../../config/clouds.ts'
 import { jsonFrom, textFrom, type CloudWorld } from './ask.ts'
 import type { FindAddresses } from './discover.ts'
 

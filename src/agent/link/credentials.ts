@@ -5,7 +5,7 @@ import { openKeyring, type Keyring, type PoolEncryption } from '../../gossip/ind
 import type { TlsSource } from '../../ports/tls.ts'
 import type { PoolName } from '../../rpc/agent-name.ts'
 import { Credentials } from '../../rpc/credentials.ts'
-import type { AgentConfig } from '../config/config.ts'
+import type { AgentConfig } from '../../config/config.ts'
 
 /** Of each gossip pool that this agent belongs to and that has keys. */
 export type Keyrings = Readonly<Record<PoolName, Keyring | undefined>>

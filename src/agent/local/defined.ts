@@ -1,7 +1,7 @@
 /** The services and checks that configuration files define. Pure. */
 import type { CheckData, ServiceData } from '../../state/records.ts'
-import type { ChecksConfig } from '../config/checks.ts'
-import type { Definitions } from '../config/definitions.ts'
+import type { ChecksConfig } from '../../config/checks.ts'
+import type { Definitions } from '../../config/definitions.ts'
 import { mayRun } from './checks/check-terms.ts'
 import { type HeldCheck, holdCheck, holdServiceChecks } from './checks/held-check.ts'
 import { withOwnIds } from './checks/own-check-ids.ts'

@@ -3,8 +3,8 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
 import type { ApiHandler } from '../../ports/request.ts'
-import type { ChecksConfig } from '../config/checks.ts'
-import type { Definitions } from '../config/definitions.ts'
+import type { ChecksConfig } from '../../config/checks.ts'
+import type { Definitions } from '../../config/definitions.ts'
 import type { OwnTls } from './probes/index.ts'
 
 export interface LocalAgentParts {

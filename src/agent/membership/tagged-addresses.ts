@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import type { AgentConfig } from '../config/config.ts'
+import type { AgentConfig } from '../../config/config.ts'
 
 type Advertised = Pick<AgentConfig, 'advertiseHost' | 'advertiseWanHost' | 'taggedAddresses'>
 

@@ -5,8 +5,8 @@ import { firstLevel } from '../../base/format-level.ts'
 import type { PoolMember, PoolStatus } from '../../gossip/index.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
 import type { VersionLimits } from '../../state/index.ts'
-import type { AgentConfig } from '../config/config.ts'
-import { consulReleaseOf, consulVersion, version } from '../version.ts'
+import type { AgentConfig } from '../../config/config.ts'
+import { consulReleaseOf, consulVersion, version } from '../../base/version.ts'
 
 /** Our own tag: the ID of the cluster whose data a server stores. Consul ignores it. */
 export const clusterTag = 'cluster'

@@ -4,9 +4,9 @@ import * as https from 'node:https'
 import { proxyOf } from '../../base/net/proxy.ts'
 import { trusting } from '../../base/net/trust.ts'
 import type { WatchUpdate } from '../../watch/plan.ts'
-import type { WatchHandler } from '../config/watches.ts'
+import type { WatchHandler } from '../../config/watches.ts'
 import { runProgram } from './program.ts'
-import { agentThrough } from '../proxy-agent.ts'
+import { agentThrough } from '../../base/net/proxy-agent.ts'
 
 /** The end of a handler's output is logged, up to this size. */
 const outputBytesMax = 4_096

@@ -5,7 +5,7 @@ import type { Logger } from '../../base/logger.ts'
 import { pause } from '../../base/pause.ts'
 import { followPlan } from '../../watch/follow.ts'
 import { WatchPlan, type WatchUpdate, type WatchAnswer } from '../../watch/plan.ts'
-import type { Watch } from '../config/watches.ts'
+import type { Watch } from '../../config/watches.ts'
 import { type ApiHandler, apiRequest } from '../../ports/request.ts'
 import { runHandler } from './watch-handlers.ts'
 

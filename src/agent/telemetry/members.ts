@@ -1,6 +1,6 @@
 import type { Metrics } from '../../base/metrics.ts'
 import type { GossipPool, MemberEvent } from '../../gossip/index.ts'
-import { consulReleaseOf } from '../version.ts'
+import { consulReleaseOf } from '../../base/version.ts'
 
 export function measureMembers(metrics: Metrics, pool: GossipPool): void {
   const meters: Partial<Record<MemberEvent['kind'], { add(value: number): void }>> = {

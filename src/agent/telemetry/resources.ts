@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
-import type { AgentConfig } from '../config/config.ts'
+import type { AgentConfig } from '../../config/config.ts'
 import { conditions as ofProcess, logConditions } from '../process-conditions.ts'
 import { Conditions } from './conditions.ts'
 import { DiskWatch, watchDisk } from './disk-watch.ts'

@@ -9,7 +9,7 @@ import {
   type Metrics,
 } from '../../base/metrics.ts'
 import type { MeterReport, MetricReport } from '../../ports/metrics.ts'
-import type { MetricFilter } from '../config/telemetry.ts'
+import type { MetricFilter } from '../../config/telemetry.ts'
 import { Tally } from './tally.ts'
 
 const intervalMs = 10_000

@@ -5,10 +5,10 @@ import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
-import { datedCertificates, dateWarning, stageOf, type DatedCertificate } from '../config/tls-dates.ts'
-import { readTlsFiles, type TlsFiles } from '../config/tls-files.ts'
-import { trustWarnings } from '../config/tls-trust.ts'
-import type { TlsConfig, TlsRules } from '../config/tls.ts'
+import { datedCertificates, dateWarning, stageOf, type DatedCertificate } from '../../config/tls-dates.ts'
+import { readTlsFiles, type TlsFiles } from '../../config/tls-files.ts'
+import { trustWarnings } from '../../config/tls-trust.ts'
+import type { TlsConfig, TlsRules } from '../../config/tls.ts'
 
 interface CertificateParts {
   readonly clock: Clock

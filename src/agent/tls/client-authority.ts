@@ -14,7 +14,7 @@ import { clientAuthorityName } from '../../rpc/agent-name.ts'
 import type { Caller } from '../../ports/access.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { type ApiHandler, replyOf } from '../../ports/request.ts'
-import { whyNotForClients } from '../config/tls-names.ts'
+import { whyNotForClients } from '../../config/tls-names.ts'
 
 const name = { CN: clientAuthorityName }
 const authorityYears = 10

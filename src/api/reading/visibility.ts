@@ -1,6 +1,6 @@
 /** Decides which parts of a result callers may see. Each query names one of these, and `read` removes the rest. */
 import type { Authorizer } from '../../ports/access.ts'
-import { hiddenToken } from '../../consul-json/prepared-query.ts'
+import { hiddenToken } from '../../features/queries/json.ts'
 import type { PreparedQueryRecord } from '../../state/prepared-query.ts'
 import type { ListQuery, NodeWithServices, StateReader } from '../../state/reader.ts'
 import type {

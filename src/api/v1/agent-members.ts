@@ -1,6 +1,6 @@
 import type { Member, Membership } from '../../ports/membership.ts'
 import type { ApiReply } from '../../ports/request.ts'
-import { consulReleaseOf } from '../../agent/version.ts'
+import { consulReleaseOf } from '../../base/version.ts'
 import { failure } from '../../base/failure.ts'
 import type { AgentContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'

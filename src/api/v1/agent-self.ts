@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises'
 import * as os from 'node:os'
 import type { ApiReply } from '../../ports/request.ts'
-import { consulVersion, version } from '../../agent/version.ts'
+import { consulVersion, version } from '../../base/version.ts'
 import type { AgentContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { memberJson } from '../../consul-json/member.ts'

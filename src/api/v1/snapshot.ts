@@ -1,8 +1,8 @@
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
-import type { Omission } from '../../consul-snapshot/index.ts'
-import { openArchive } from '../archive/read-archive.ts'
-import { writeArchive } from '../archive/write-archive.ts'
+import type { Omission } from '../../archive/consul/index.ts'
+import { openArchive } from '../../archive/read-archive.ts'
+import { writeArchive } from '../../archive/write-archive.ts'
 import type { Call } from '../call.ts'
 import { readOptions, refuseForeign } from '../reading/read-options.ts'
 import { freshness, type RegistryContext } from '../reading/registry-context.ts'
@@ -27,7 +27,7 @@ export async function saveSnapshot(context: RegistryContext, call: Call): Promis
   const headers = { ...freshness(registry, index), 'Content-Type': 'application/x-gzip' }
   // Imported when needed, here and below, because client agents load this file but handle no snapshots.
   const state = forConsul
-    ? (await import('../../consul-snapshot/index.ts')).inConsulFormat(content, registry.datacenter)
+    ? (await import('../../archive/consul/index.ts')).inConsulFormat(content, registry.datacenter)
     : content
   return { ...emptyReply, headers, stream: writeArchive({ meta, state, nowMs }) }
 }
@@ -43,7 +43,7 @@ export async function restoreSnapshot({ registry, log }: RegistryContext, call: 
   refuseForeign(call.query, registry.datacenter)
   const { stream, body } = call.request
   const { state } = await openArchive(stream ?? [body])
-  const { countsInWords, inOurFormat } = await import('../archive/consul-state.ts')
+  const { countsInWords, inOurFormat } = await import('../../archive/consul-state.ts')
   const omissions: Omission[] = []
   const content = inOurFormat(state, (omission) => {
     if (omission.data !== undefined) omissions.push({ ...omission, data: undefined })

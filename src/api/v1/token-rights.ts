@@ -2,7 +2,7 @@
 import { awaitsCopies, findToken, policiesOf } from '../../access/token-policies.ts'
 import { anonymousAccessorId, failure } from '../../base/failure.ts'
 import type { ApiReply } from '../../ports/request.ts'
-import { askPrimary, hasLocalTokens, isPrimary } from '../acl/context.ts'
+import { askPrimary, hasLocalTokens, isPrimary } from '../../features/acl/api/context.ts'
 import type { Call } from '../call.ts'
 import type { RegistryContext } from '../reading/registry-context.ts'
 import { jsonReply } from '../replies.ts'

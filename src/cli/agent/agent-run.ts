@@ -1,11 +1,11 @@
 /** The life of an agent's process, from its start to its exit code. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { setTimeout as wait } from 'node:timers/promises'
-import type { AgentConfig } from '../../agent/config/config.ts'
+import type { AgentConfig } from '../../config/config.ts'
 import type { Logger } from '../../base/logger.ts'
 import { RegistryError, isFailure } from '../../base/failure.ts'
 import { isDiskFull } from '../../base/files/write-queue.ts'
-import type { AgentLog } from './log.ts'
+import type { AgentLog } from '../../log/log.ts'
 import { Refusal } from '../refusal.ts'
 import type { Reloader } from './reloader.ts'
 import { notifyReady } from './service-manager.ts'

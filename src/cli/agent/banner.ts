@@ -1,6 +1,6 @@
-import type { AgentConfig } from '../../agent/config/config.ts'
-import { describeHttp, describeHttps, describeServer } from '../../agent/config/exposure.ts'
-import { version } from '../../agent/version.ts'
+import type { AgentConfig } from '../../config/config.ts'
+import { describeHttp, describeHttps, describeServer } from '../../config/exposure.ts'
+import { version } from '../../base/version.ts'
 import { formatAddress, isAnyAddress } from '../../base/net/address.ts'
 
 /** Printed before the log starts. */

@@ -1,11 +1,11 @@
 /** Reloads the configuration of a running agent, on request or when its files change. */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Loaded } from '../../agent/config/load.ts'
-import { awaitingRestart } from '../../agent/config/reload.ts'
-import { tlsFilesOf } from '../../agent/config/tls.ts'
+import type { Loaded } from '../../config/load.ts'
+import { awaitingRestart } from '../../config/reload.ts'
+import { tlsFilesOf } from '../../config/tls.ts'
 import { failure } from '../../base/failure.ts'
-import type { AgentLog } from './log.ts'
+import type { AgentLog } from '../../log/log.ts'
 import type { RunningAgent } from '../world.ts'
 
 interface ReloaderParts {

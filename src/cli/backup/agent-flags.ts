@@ -1,5 +1,5 @@
 /** The flags of the snapshot agent, with Consul's names. */
-import type { FlagTable, FlagValues } from '../../agent/config/flags.ts'
+import type { FlagTable, FlagValues } from '../../config/flags.ts'
 import { Refusal } from '../refusal.ts'
 import { encryptionFlags } from './encryption.ts'
 import { folderStore } from './folder-store.ts'

@@ -1,6 +1,6 @@
 /** Reads the configuration files of Consul's snapshot agent as flags. */
 import { readFileSync } from 'node:fs'
-import { isObject } from '../../agent/config/values.ts'
+import { isObject } from '../../config/values.ts'
 import { parseMerging } from '../../base/syntax/members.ts'
 import { decodeText, parseJson } from '../../base/text.ts'
 import { Refusal } from '../refusal.ts'

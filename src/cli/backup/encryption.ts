@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { Readable } from 'node:stream'
-import type { FlagTable } from '../../agent/config/flags.ts'
+import type { FlagTable } from '../../config/flags.ts'
 import { Refusal } from '../refusal.ts'
 
 export type Bytes = ReadableStream<Uint8Array>

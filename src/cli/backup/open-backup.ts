@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import type { FlagValues } from '../../agent/config/flags.ts'
+import type { FlagValues } from '../../config/flags.ts'
 import { Refusal } from '../refusal.ts'
 import { readable, readKeyFile, type Bytes, type encryptionFlags } from './encryption.ts'
 

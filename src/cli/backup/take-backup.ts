@@ -1,5 +1,5 @@
 import { addAbortSignal, Readable } from 'node:stream'
-import { openArchive } from '../../api/archive/read-archive.ts'
+import { openArchive } from '../../archive/read-archive.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { CountedStream } from './counted-stream.ts'
 import { encrypt, readable, type Bytes } from './encryption.ts'

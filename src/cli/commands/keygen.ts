@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { parseFlags } from '../../agent/config/flags.ts'
+import { parseFlags } from '../../config/flags.ts'
 import type { Command } from '../command.ts'
 import { Refusal } from '../refusal.ts'
 

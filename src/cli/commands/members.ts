@@ -1,4 +1,4 @@
-import { consulReleaseOf } from '../../agent/version.ts'
+import { consulReleaseOf } from '../../base/version.ts'
 import { formatAddress } from '../../base/net/address.ts'
 import { compilePattern, type Pattern } from '../../base/pattern.ts'
 import { columns } from '../columns.ts'

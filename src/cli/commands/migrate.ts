@@ -1,4 +1,4 @@
-import { parseFlags, type FlagTable, type FlagValues } from '../../agent/config/flags.ts'
+import { parseFlags, type FlagTable, type FlagValues } from '../../config/flags.ts'
 import { type AgentApi, idleFlags, reachFlags } from '../agent-api.ts'
 import type { Command } from '../command.ts'
 import type { AgentSelf } from '../migrate/agent-status.ts'

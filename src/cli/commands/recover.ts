@@ -1,4 +1,4 @@
-import { parseFlags, type FlagTable } from '../../agent/config/flags.ts'
+import { parseFlags, type FlagTable } from '../../config/flags.ts'
 import { RegistryError } from '../../base/failure.ts'
 import { columns } from '../columns.ts'
 import type { Command } from '../command.ts'

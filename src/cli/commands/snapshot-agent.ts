@@ -1,4 +1,4 @@
-import { parseFlags, type FlagValues } from '../../agent/config/flags.ts'
+import { parseFlags, type FlagValues } from '../../config/flags.ts'
 import { clusterFlags, idleFlags, reachFlags } from '../agent-api.ts'
 import { scheduleFlags, storeFlags, storeOf } from '../backup/agent-flags.ts'
 import { flagsIn } from '../backup/config-file.ts'

@@ -1,5 +1,5 @@
-import { parseFlags, type FlagTable } from '../../agent/config/flags.ts'
-import { consulVersion, version as ownVersion } from '../../agent/version.ts'
+import { parseFlags, type FlagTable } from '../../config/flags.ts'
+import { consulVersion, version as ownVersion } from '../../base/version.ts'
 import type { Command } from '../command.ts'
 import { Refusal } from '../refusal.ts'
 

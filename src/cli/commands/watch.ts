@@ -1,5 +1,5 @@
-import type { FlagValues } from '../../agent/config/flags.ts'
-import { readSubject, type Subject } from '../../agent/config/watches.ts'
+import type { FlagValues } from '../../config/flags.ts'
+import { readSubject, type Subject } from '../../config/watches.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
 import { followPlan } from '../../watch/follow.ts'

@@ -1,6 +1,6 @@
 /** A snapshot of either cluster in memory. Both must fit into the memory of a server anyway. */
-import { inOurFormat, type Omission } from '../../api/archive/consul-state.ts'
-import { openArchive } from '../../api/archive/read-archive.ts'
+import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
+import { openArchive } from '../../archive/read-archive.ts'
 import { readSnapshot, type ListedRecord } from '../../state/index.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { Refusal } from '../refusal.ts'

@@ -1,5 +1,5 @@
 /** The agents of a cluster: those that were given, and the servers that it has now. */
-import type { FlagValues } from '../../agent/config/flags.ts'
+import type { FlagValues } from '../../config/flags.ts'
 import { AgentApi, type reachFlags } from '../agent-api.ts'
 import type { AgentSelf } from './agent-status.ts'
 

@@ -1,5 +1,5 @@
 /** What the owner of this Consul cluster must know before the migration, by importance. Pure. */
-import type { Omission } from '../../api/archive/consul-state.ts'
+import type { Omission } from '../../archive/consul-state.ts'
 import type { AgentSelf } from './agent-status.ts'
 import type { Survey, Trouble } from './survey.ts'
 

@@ -1,10 +1,10 @@
 /** Reads the records of a Consul cluster and notes what will not work here as it did there. Pure. */
 import { readPolicy } from '../../access/read-policy.ts'
-import { compileSelector, jwtFields, kubernetesFields } from '../../api/acl/selector.ts'
-import { rendered } from '../../api/prepared/template.ts'
+import { compileSelector, jwtFields, kubernetesFields } from '../../features/acl/login/selector.ts'
+import { rendered } from '../../features/queries/template.ts'
 import { agentServiceJson } from '../../consul-json/service.ts'
 import { readServiceBody, serviceRegistration } from '../../consul-json/agent-service-body.ts'
-import { preparedQueryJson, readPreparedQuery } from '../../consul-json/prepared-query.ts'
+import { preparedQueryJson, readPreparedQuery } from '../../features/queries/json.ts'
 import type { ListedRecord, ServiceRecord } from '../../state/index.ts'
 import { Content } from './content.ts'
 

@@ -2,7 +2,7 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import type { Cancellation } from '../../base/cancellation.ts'
 import { RegistryError } from '../../base/failure.ts'
-import { millisecondsOf, numberOf, textOf, type Fields } from '../../consul-snapshot/value.ts'
+import { millisecondsOf, numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
 import type { Answer } from '../calls.ts'
 import { encodeTime } from '../methods/times.ts'
 

@@ -1,5 +1,5 @@
 /** What operators and the web page ask about the cluster. */
-import { fieldsOf, numberOf, textOf, type Fields } from '../../consul-snapshot/value.ts'
+import { fieldsOf, numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
 import {
   bodyOf,
   done,

@@ -1,6 +1,6 @@
 /** Nodes, services and checks. See also `exact-records.ts`. */
 import { parseIp } from '../../base/net/ip.ts'
-import { numberOf, textOf, type Fields } from '../../consul-snapshot/value.ts'
+import { numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
 import {
   done,
   givenOf,

@@ -1,6 +1,6 @@
 /** The servers, events and network coordinates. */
 import { Reader } from '../../base/msgpack/reader.ts'
-import { fieldsOf, readValue, textOf, type Fields } from '../../consul-snapshot/value.ts'
+import { fieldsOf, readValue, textOf, type Fields } from '../../base/msgpack/value.ts'
 import {
   done,
   jsonValueOf,

@@ -5,7 +5,7 @@ import { plainUdpBytes, recordType, type Question } from './message.ts'
 import { questionAt } from './name.ts'
 import { soaSerialFromEnd } from './records.ts'
 import { Ring } from './ring.ts'
-import type { DnsConfig } from '../../agent/config/dns.ts'
+import type { DnsConfig } from '../../config/dns.ts'
 
 const udpBytesMax = 65_507
 const tcpBytesMax = 65_535

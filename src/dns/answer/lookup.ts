@@ -1,5 +1,5 @@
 /** Finds the records for a name, and prepares the answer. */
-import type { DnsConfig } from '../../agent/config/dns.ts'
+import type { DnsConfig } from '../../config/dns.ts'
 import type { Query, Topic } from '../../state/reader.ts'
 import { answerOf, pointerPlaceholder, rowOf, rowWithTarget, type Answer, type Row } from './answer.ts'
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'

@@ -1,7 +1,7 @@
 /** Whether a server's state is recent enough for DNS. */
 import type { Registry } from '../../ports/registry.ts'
 import type { Clock } from '../../base/clock.ts'
-import type { DnsConfig } from '../../agent/config/dns.ts'
+import type { DnsConfig } from '../../config/dns.ts'
 
 export interface Freshness {
   isFresh(): boolean

@@ -20,7 +20,7 @@ import {
 } from './directory.ts'
 import { instancesWithWanAddresses, nodeWithWanAddress } from './wan-addresses.ts'
 import { readDatacenters, readInstances, readNode, readPrepared, readAddressOwner } from './remote-records.ts'
-import type { DnsConfig } from '../../agent/config/dns.ts'
+import type { DnsConfig } from '../../config/dns.ts'
 
 interface RemoteParts {
   readonly handler: ApiHandler

@@ -7,7 +7,7 @@ import { descriptors } from '../../base/files/descriptors.ts'
 import { shuffle, type Random } from '../../base/random.ts'
 import { rcode, uint16 } from '../answer/message.ts'
 import { endOfWholeName, inLowerCase, questionAt } from '../answer/name.ts'
-import type { DnsConfig } from '../../agent/config/dns.ts'
+import type { DnsConfig } from '../../config/dns.ts'
 
 /** Each query has its own socket, so that its port is as hard to guess as its id. */
 const questionsMax = 1_024

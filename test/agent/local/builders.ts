@@ -3,8 +3,8 @@ import {
   type LocalServices,
   openLocalAgent,
 } from '../../../src/agent/local/local-services.ts'
-import type { ChecksConfig } from '../../../src/agent/config/checks.ts'
-import type { Definitions } from '../../../src/agent/config/definitions.ts'
+import type { ChecksConfig } from '../../../src/config/checks.ts'
+import type { Definitions } from '../../../src/config/definitions.ts'
 import type { CheckAction, CheckDefinition } from '../../../src/ports/local-services.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRandom } from '../../../src/base/random.ts'

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Definitions } from '../../../src/agent/config/definitions.ts'
+import type { Definitions } from '../../../src/config/definitions.ts'
 import type { LocalServices } from '../../../src/agent/local/local-services.ts'
 import { aDefinition, aService, aWorld, ttl, usualChecks } from './builders.ts'
 

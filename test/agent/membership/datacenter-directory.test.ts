@@ -3,7 +3,7 @@ import { DatacenterDirectory } from '../../../src/agent/membership/datacenter-di
 import { silentLogger, type Fields, type Logger } from '../../../src/base/logger.ts'
 import type { PoolMember } from '../../../src/gossip/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
-import { FakePool, serverMember } from '../server/fake-pool.ts'
+import { FakePool, serverMember } from '../../server/fake-pool.ts'
 
 /** Of a cluster; the later in the alphabet, the younger. */
 const cluster = (id: string) => ({ tags: { cluster: id, founded: String(id.charCodeAt(0)) } })

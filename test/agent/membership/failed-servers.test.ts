@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { leaveFailedServers } from '../../../src/agent/membership/failed-servers.ts'
-import { FakePool, serverMember } from '../server/fake-pool.ts'
+import { FakePool, serverMember } from '../../server/fake-pool.ts'
 
 test('requests under way at a server end when gossip calls it failed', () => {
   const lan = new FakePool(serverMember('a', 'dc1'), serverMember('b', 'dc1'))

@@ -4,7 +4,7 @@ import { type ApiReply, apiRequest, replyOf } from '../../../src/ports/request.t
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { classify } from '../../../src/api/index.ts'
 import { failure } from '../../../src/base/failure.ts'
-import { FakePool, serverMember } from '../server/fake-pool.ts'
+import { FakePool, serverMember } from '../../server/fake-pool.ts'
 
 function directory(...tags: readonly Record<string, string>[]): ServerDirectory {
   const servers = new ServerDirectory()

@@ -3,7 +3,7 @@ import { keepJoining, rejoinServers } from '../../../src/agent/membership/joiner
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { silentLogger as log, type Logger } from '../../../src/base/logger.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
-import { FakePool, serverMember } from '../server/fake-pool.ts'
+import { FakePool, serverMember } from '../../server/fake-pool.ts'
 
 test('a client agent that has lost all servers tries the configured addresses until one is back', async () => {
   const lan = new FakePool(serverMember('a', 'dc1'), serverMember('b', 'dc1'))

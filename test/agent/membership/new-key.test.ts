@@ -7,7 +7,7 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { Secret } from '../../../src/base/secret.ts'
 import { openKeyring } from '../../../src/gossip/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
-import { FakePool, serverMember } from '../server/fake-pool.ts'
+import { FakePool, serverMember } from '../../server/fake-pool.ts'
 
 const [oldKey, newKey] = [1, 2].map((fill) => Buffer.alloc(32, fill).toString('base64')) as [string, string]
 

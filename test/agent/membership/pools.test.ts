@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { membershipsOf } from '../../../src/agent/membership/pools.ts'
-import { FakePool, serverMember } from '../server/fake-pool.ts'
+import { FakePool, serverMember } from '../../server/fake-pool.ts'
 
 test.each([
   { name: 'a', lan: ['force-leave a'], wan: ['force-leave a.dc1'], why: 'a server has a name in each pool' },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
-import { FakePool, serverMember } from '../server/fake-pool.ts'
+import { FakePool, serverMember } from '../../server/fake-pool.ts'
 
 const nodes = (directory: ServerDirectory) => [...directory.all()].map(({ node }) => node)
 

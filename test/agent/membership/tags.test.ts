@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { refuseMember, refuseUnion, refuseWanMember } from '../../../src/agent/membership/tags.ts'
 import type { PoolMember } from '../../../src/gossip/index.ts'
-import { serverMember } from '../server/fake-pool.ts'
+import { serverMember } from '../../server/fake-pool.ts'
 
 const own = { datacenter: 'dc1', clusterId: 'ours' }
 

@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { WatchHandler } from '../../../src/agent/config/watches.ts'
+import type { WatchHandler } from '../../../src/config/watches.ts'
 import { runHandler } from '../../../src/agent/programs/watch-handlers.ts'
 
 let server: Server

@@ -4,7 +4,7 @@ import { classify } from '../../../src/api/index.ts'
 import { logged } from '../../../src/api/http/request-log.ts'
 import { emptyReply } from '../../../src/api/replies.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
-import { openLog } from '../../../src/cli/agent/log.ts'
+import { openLog } from '../../../src/log/log.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
 const clock = new ManualClock()

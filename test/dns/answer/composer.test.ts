@@ -1,6 +1,6 @@
 /** Which rows of an answer a message contains, and in which order. */
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { DnsConfig } from '../../../src/agent/config/dns.ts'
+import type { DnsConfig } from '../../../src/config/dns.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { addressesIn, dnsWorld, type DnsWorld } from '../dns-world.ts'
 

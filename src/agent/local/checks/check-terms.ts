@@ -1,5 +1,5 @@
 /** Applies the agent's settings to single checks. */
-import type { ChecksConfig } from '../../config/checks.ts'
+import type { ChecksConfig } from '../../../config/checks.ts'
 import type { HeldCheck } from './held-check.ts'
 import { probeOf, type OwnTls } from '../probes/index.ts'
 import { type Probe, foregone } from '../probes/probe.ts'

@@ -1,5 +1,5 @@
 import { parseMerging } from '../../../base/syntax/members.ts'
-import type { FlagTable, FlagValues } from '../../../agent/config/flags.ts'
+import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { Refusal } from '../../refusal.ts'
 import type { World } from '../../world.ts'

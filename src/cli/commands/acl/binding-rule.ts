@@ -1,4 +1,4 @@
-import type { FlagTable } from '../../../agent/config/flags.ts'
+import type { FlagTable } from '../../../config/flags.ts'
 import { Refusal } from '../../refusal.ts'
 import { recordCommand } from './record-command.ts'
 import type { BindingRule } from './records.ts'

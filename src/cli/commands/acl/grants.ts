@@ -1,6 +1,6 @@
 /** Flags for the permissions of a token or a role. */
 import { readFileSync } from 'node:fs'
-import type { FlagTable, FlagValues } from '../../../agent/config/flags.ts'
+import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { buildHcl } from '../../../base/syntax/hcl.ts'
 import { buildJson, keepMembers, Members } from '../../../base/syntax/members.ts'
 import { parseJson } from '../../../base/text.ts'

@@ -1,5 +1,5 @@
 /** Commands that print records of access control, as text or as JSON. */
-import type { FlagTable, FlagValues } from '../../../agent/config/flags.ts'
+import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { exactText } from '../../../base/syntax/exact-json.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand, type AgentCommand, type Call, type Command } from '../../command.ts'

@@ -1,4 +1,4 @@
-import type { FlagTable, FlagValues } from '../../../agent/config/flags.ts'
+import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'

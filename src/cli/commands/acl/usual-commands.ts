@@ -1,5 +1,5 @@
 /** `read`, `list` and `delete`, which are the same for most kinds of records. */
-import type { Flag } from '../../../agent/config/flags.ts'
+import type { Flag } from '../../../config/flags.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand, type Command } from '../../command.ts'
 import { Refusal } from '../../refusal.ts'

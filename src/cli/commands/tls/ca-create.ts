@@ -1,5 +1,5 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
-import { parseFlags, type FlagTable } from '../../../agent/config/flags.ts'
+import { parseFlags, type FlagTable } from '../../../config/flags.ts'
 import type { Command } from '../../command.ts'
 import { Refusal } from '../../refusal.ts'
 import { checkName, saveNew, validityOf } from './new-files.ts'

@@ -1,0 +1,28 @@
+import { hash } from 'node:crypto'
+import { Conversion, isConsulSnapshot, type Omission } from './consul/index.ts'
+
+export { isConsulSnapshot, type Omission }
+
+/** Passes on our own `state.bin` as it is, and converts that of Consul. `omit` receives what is left out. */
+export async function* inOurFormat(
+  state: AsyncIterable<Buffer>,
+  omit: (omission: Omission) => void,
+): AsyncGenerator<Buffer> {
+  let conversion: Conversion | undefined
+  let isFirst = true
+  for await (const chunk of state) {
+    if (isFirst && isConsulSnapshot(chunk)) conversion = new Conversion(sha256, omit)
+    isFirst = false
+    if (conversion) yield* conversion.add(chunk)
+    else yield chunk
+  }
+  if (conversion) yield* conversion.end()
+}
+
+const sha256 = (text: string): string => hash('sha256', text, 'base64')
+
+/** How many records of each type there are, such as `3 service-defaults, 1 peering`. */
+export function countsInWords(omissions: readonly Omission[]): string {
+  const groups = Map.groupBy(omissions, ({ type }) => type)
+  return [...groups].map(([type, { length }]) => `${length} ${type}`).join(', ')
+}

@@ -1,0 +1,263 @@
+/** Turns the `state.bin` of a Consul snapshot into one of ours, record by record. */
+import { failure } from '../../base/failure.ts'
+import { newestLevel } from '../../base/format-level.ts'
+import { Malformed } from '../../base/msgpack/malformed.ts'
+import { Reader } from '../../base/msgpack/reader.ts'
+import type { AccessKind } from '../../state/access.ts'
+import { encodeFrames, type Frame } from '../../state/snapshot/frames.ts'
+import {
+  kinds,
+  kindsOfAccess,
+  type AccessBootstrap,
+  type End,
+  type Head,
+  type IndexRow,
+} from '../../state/snapshot/snapshot-format.ts'
+import { rowOf } from '../../state/snapshot/snapshot-writer.ts'
+import { StateHash } from '../../state/state-hash.ts'
+import * as topics from '../../state/topics.ts'
+import { authMethod, bindingRule, policy, role, tokenOf, type HashOf } from './access-records.ts'
+import {
+  autopilot,
+  check,
+  coordinate,
+  key,
+  node,
+  preparedQuery,
+  service,
+  session,
+} from './catalog-records.ts'
+import { asForeign, lostFields, type Omission } from './omissions.ts'
+import { RecordStream } from './record-stream.ts'
+import { bootstrapIndex, types } from './record-types.ts'
+import {
+  fieldsOf,
+  foreignScopeOf,
+  listOf,
+  numberOf,
+  plain,
+  readValue,
+  textOf,
+  type Fields,
+  type Value,
+} from '../../base/msgpack/value.ts'
+
+/** Consul's servers keep these for themselves. Some contain private keys. */
+const internalTypes: Readonly<Record<number, string>> = {
+  13: 'CA root',
+  14: 'CA state',
+  15: 'CA configuration',
+  29: 'unfinished write',
+  30: 'federation state',
+  31: 'system metadata',
+  32: 'virtual address',
+  33: 'free virtual address',
+  38: 'trust bundle',
+  40: 'peering secret',
+}
+const enterpriseFrom = 64
+
+/** Consul's snapshots begin with a map of one entry, ours with the number of the head. */
+export function isConsulSnapshot(chunk: Buffer): boolean {
+  return chunk[0] === 0x81
+}
+
+export class Conversion {
+  readonly #stream = new RecordStream((type, value) => this.#convert(type, fieldsOf(value), value))
+  readonly #hashOf: HashOf
+  readonly #omit: (omission: Omission) => void
+  /** Nodes with everything on them, until their coordinates have arrived. By case-folded name. */
+  #hosts = new Map<string, Frame[]>()
+  readonly #topics = new Set<string>(topics.tableTopics)
+  #frames: Frame[] = []
+  #count = 0
+
+  constructor(hashOf: HashOf, omit: (omission: Omission) => void) {
+    this.#hashOf = hashOf
+    this.#omit = omit
+  }
+
+  /** Throws `snapshot.damaged`, like `end`. */
+  add(chunk: Buffer): Iterable<Buffer> {
+    const isNew = this.#stream.lastIndex === undefined
+    guarded(() => this.#stream.add(chunk))
+    if (isNew && this.#stream.lastIndex !== undefined) this.#frames.unshift([kinds.head, this.#head()])
+    return this.#flush()
+  }
+
+  end(): Iterable<Buffer> {
+    guarded(() => this.#stream.end())
+    this.#releaseHosts()
+    const index = this.#lastIndex
+    for (const topic of this.#topics) this.#frames.push([kinds.scope, [topic, index] satisfies IndexRow])
+    this.#frames.push([kinds.end, { records: this.#count + this.#frames.length } satisfies End])
+    return this.#flush()
+  }
+
+  get #lastIndex(): number {
+    return this.#stream.lastIndex ?? 0
+  }
+
+  /** Answers about absent names get the index of the snapshot: it is never lower than what clients have seen. */
+  #head(): Head {
+    const applied = this.#lastIndex
+    const hash = new StateHash()
+    hash.number(applied)
+    return {
+      format: newestLevel,
+      applied,
+      hash: hash.digest(),
+      metadata: {},
+      reapedKeys: applied,
+      reapedScopes: applied,
+    }
+  }
+
+  #flush(): Iterable<Buffer> {
+    const frames = this.#frames
+    this.#frames = []
+    this.#count += frames.length
+    return encodeFrames(frames)
+  }
+
+  #convert(type: number, fields: Fields, value: Value): void {
+    const foreign = asForeign(type, fields)
+    if (foreign) return this.#omit(foreign)
+    for (const omission of lostFields(type, fields)) this.#omit(omission)
+    if (type === types.registration) return this.#addRegistration(fields)
+    if (type === types.coordinates) return this.#addCoordinates(value)
+    if (internalTypes[type] !== undefined) return this.#omitInternal(internalTypes[type])
+    this.#releaseHosts()
+    switch (type) {
+      case types.key:
+        return this.#addKey(fields)
+      case types.session:
+        return this.#add(kinds.session, session.read(value))
+      case types.preparedQuery:
+        return this.#add(kinds.preparedQuery, preparedQuery.read(value))
+      case types.autopilot:
+        return this.#add(kinds.autopilot, autopilot.read(value))
+      case types.token: {
+        const { token, policy: own } = tokenOf(fields, this.#hashOf)
+        if (own) this.#addAccess('policies', own)
+        return this.#addAccess('tokens', token)
+      }
+      case types.policy:
+        return this.#addAccess('policies', policy.read(value))
+      case types.role:
+        return this.#addAccess('roles', role.read(value))
+      case types.authMethod:
+        return this.#addAccess('authMethods', authMethod.read(value))
+      case types.bindingRule:
+        return this.#addAccess('bindingRules', bindingRule.read(value))
+      case types.index:
+        return this.#addIndex(fields)
+      case types.tombstone:
+        return
+      case types.configEntry:
+        return this.#omitEntry(value)
+      case types.intention: {
+        const name = `${textOf(fields['SourceName'])} to ${textOf(fields['DestinationName'])}`
+        return this.#omit({ type: 'intention', name, data: plain(value) })
+      }
+      case types.peering:
+        return this.#omit({ type: 'peering', name: '', data: plain(value) })
+    }
+    const origin = type >= enterpriseFrom ? 'Consul Enterprise' : 'a newer release of Consul'
+    throw damaged(`it contains records of type ${type}, which only ${origin} has`)
+  }
+
+  #add(kind: number, record: unknown): void {
+    this.#frames.push([kind, record])
+  }
+
+  #addAccess(kind: AccessKind, record: unknown): void {
+    this.#topics.add(topics.accessTopic(kind))
+    this.#add(kindsOfAccess[kind], record)
+  }
+
+  /** Only a key written with unusual programs has a name that is not valid UTF-8. */
+  #addKey(fields: Fields): void {
+    const record = key.read(fields)
+    const { Key: name } = fields
+    if (Buffer.isBuffer(name) && Buffer.from(record.key).equals(name)) {
+      return this.#add(kinds.key, rowOf(record))
+    }
+    this.#omit({ type: 'key with a name that is not UTF-8', name: '', data: plain(fields) })
+  }
+
+  #addRegistration(fields: Fields): void {
+    const { Service, Check } = fields
+    const found = node.read(fields)
+    const host = this.#hostOf(found.name)
+    if (host.length === 0) {
+      host.push([kinds.node, found])
+      this.#topics.add(topics.nodeTopic(found.name))
+      this.#topics.add(topics.nodeChecksTopic(found.name))
+    }
+    if (Service !== undefined) {
+      const instance = { node: found.name, ...service.read(Service) }
+      host.push([kinds.service, instance])
+      this.#topics.add(topics.instancesTopic(instance.name))
+      this.#topics.add(topics.serviceChecksTopic(instance.name))
+    }
+    if (Check !== undefined) {
+      const result = { ...check.read(Check), node: found.name }
+      host.push([kinds.check, result.id === 'serfHealth' ? { ...result, isFromConsul: true } : result])
+    }
+  }
+
+  #addCoordinates(value: Value): void {
+    for (const row of listOf(value).map(fieldsOf)) {
+      if (foreignScopeOf(row)) continue
+      const host = this.#hosts.get(topics.foldCase(textOf(row['Node'])))
+      host?.push([kinds.coordinate, coordinate.read(row['Coord'])])
+    }
+  }
+
+  #hostOf(name: string): Frame[] {
+    const known = this.#hosts.get(topics.foldCase(name))
+    if (known) return known
+    const host: Frame[] = []
+    this.#hosts.set(topics.foldCase(name), host)
+    return host
+  }
+
+  #releaseHosts(): void {
+    if (this.#hosts.size === 0) return
+    for (const host of this.#hosts.values()) for (const frame of host) this.#frames.push(frame)
+    this.#hosts = new Map()
+  }
+
+  /** The other indexes are those of whole tables. */
+  #addIndex({ Key, Value: index }: Fields): void {
+    if (textOf(Key) !== bootstrapIndex) return
+    this.#frames.push([kinds.accessBootstrap, { index: numberOf(index) } satisfies AccessBootstrap])
+  }
+
+  #omitInternal(type: string): void {
+    this.#omit({ type, name: '', data: undefined })
+  }
+
+  /** Its content is msgpack once more: the kind, then the entry. */
+  #omitEntry(value: Value): void {
+    const reader = new Reader(Buffer.isBuffer(value) ? value : Buffer.alloc(0))
+    const kind = textOf(readValue(reader))
+    const { Entry } = fieldsOf(readValue(reader))
+    const entry = Buffer.isBuffer(Entry) ? readValue(new Reader(Entry)) : Entry
+    this.#omit({ type: kind, name: textOf(fieldsOf(entry)['Name']), data: plain(entry) })
+  }
+}
+
+function guarded(run: () => void): void {
+  try {
+    run()
+  } catch (error) {
+    if (error instanceof Malformed) throw damaged(error.message)
+    throw error
+  }
+}
+
+function damaged(reason: string): Error {
+  return failure('snapshot.damaged', { reason: `this Consul snapshot cannot be read: ${reason}` })
+}

@@ -1,0 +1,65 @@
+/** The audit log, configured as in Consul Enterprise. */
+import { parseDurationMs } from '../base/duration.ts'
+import type { Choices } from './choices.ts'
+import type { LogFileConfig } from './log.ts'
+import type { Setting } from './settings.ts'
+import { isObject, type Block } from './values.ts'
+
+export const auditSettings = {
+  audit: {
+    kind: 'blocks',
+    help: 'Record every request in files: `enabled`, and a `sink` for each file',
+  },
+} as const satisfies Readonly<Record<string, Setting>>
+
+/** What each field of a sink can be. Those with a single value are there because Consul has them. */
+const fixed = { type: 'file', format: 'json', delivery_guarantee: 'best-effort' } as const
+const sinkFields = [...Object.keys(fixed), 'path', 'rotate_bytes', 'rotate_duration', 'rotate_max_files']
+
+/** The files to write; none if it is off. */
+export function settleAudit(choices: Choices): readonly LogFileConfig[] {
+  const blocks = choices.get('audit') ?? []
+  const refuse = (reason: string): void => void choices.problems.push(`audit: ${reason}`)
+  const unknown = blocks.flatMap(Object.keys).find((name) => !['enabled', 'sink'].includes(name))
+  if (unknown !== undefined) refuse(`unknown field ${unknown}; there are enabled and sink`)
+  if (!blocks.some(({ enabled }) => enabled === true)) return []
+  const sinks = blocks
+    .flatMap(({ sink }) => sink)
+    .filter(isObject)
+    .flatMap(Object.entries<unknown>)
+  if (sinks.length === 0)
+    refuse('a sink is missing, such as sink "main" { path = "/var/log/proconsul/audit.json" }')
+  return sinks.flatMap(([name, sink]) => {
+    const fields = [sink].flat().find(isObject) ?? {}
+    try {
+      return [readSink(fields)]
+    } catch (error) {
+      refuse(`sink ${JSON.stringify(name)}: ${(error as Error).message}`)
+      return []
+    }
+  })
+}
+
+/** Throws an error with a sentence if it makes no sense. */
+function readSink(fields: Block): LogFileConfig {
+  const unknown = Object.keys(fields).find((name) => !sinkFields.includes(name))
+  if (unknown !== undefined) throw new Error(`unknown field ${unknown}; there are ${sinkFields.join(', ')}`)
+  for (const [name, only] of Object.entries(fixed)) {
+    const given = fields[name] ?? only
+    if (given !== only) throw new Error(`${name} = ${JSON.stringify(given)}: only "${only}" is supported`)
+  }
+  const { path, rotate_duration: duration = '24h' } = fields
+  if (typeof path !== 'string' || path === '') throw new Error('path is missing')
+  const rotateMs = typeof duration === 'string' ? parseDurationMs(duration) : undefined
+  if (!rotateMs || rotateMs < 0) throw new Error('rotate_duration: expected a duration such as "24h"')
+  const bytesMax = countOf(fields, 'rotate_bytes') || Infinity
+  const keep = countOf(fields, 'rotate_max_files') || Infinity
+  return { path, rotateMs, bytesMax, keep }
+}
+
+/** 0 if it is not given. */
+function countOf(fields: Block, name: string): number {
+  const value = fields[name] ?? 0
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value
+  throw new Error(`${name}: expected a number from 0`)
+}

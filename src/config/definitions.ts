@@ -1,0 +1,144 @@
+/** Services and checks in configuration files. They have the same format as registration requests. */
+import { readServiceBody, serviceRegistration } from '../consul-json/agent-service-body.ts'
+import { checkDefinition, readCheckBody } from '../consul-json/check-body.ts'
+import { decodeTrusted, type Reader } from '../consul-json/decode.ts'
+import { failure, RegistryError } from '../base/failure.ts'
+import type { ServiceData } from '../state/records.ts'
+import type { CheckDefinition } from '../ports/local-services.ts'
+import type { Choices } from './choices.ts'
+import { adviseOnCheck, asInFiles } from './definition-advice.ts'
+import { blocksOf, isObject, spellingOf, type Block } from './values.ts'
+
+/** Definitions in the files of this host. They are removed when the files no longer contain them. */
+export interface Definitions {
+  readonly services: readonly {
+    readonly service: ServiceData
+    readonly checks: readonly CheckDefinition[]
+    readonly token?: string
+  }[]
+  /** Checks of the host, or of services that are defined here or registered already. */
+  readonly checks: readonly CheckDefinition[]
+}
+
+/** The services in the files, each as the body of a registration request. */
+export function serviceBodies(choices: Choices): Block[] {
+  return serviceBlocks(choices).map(serviceBody)
+}
+
+const serviceBlocks = (choices: Choices): Block[] => [
+  ...(choices.get('service') ?? []),
+  ...(choices.get('services') ?? []),
+]
+
+const serviceBody = (block: Block): Block =>
+  withDefaultPort(withWeights(withCheckLast(straighten(block) as Block)))
+
+const fieldOf = (block: Block, name: string): unknown => block[spellingOf(block, name) ?? name]
+
+/** Of the named ports that Consul has since 1.22, a service keeps the default one. Invalid ones stay, and are refused. */
+function withDefaultPort(service: Block): Block {
+  const { [spellingOf(service, 'ports') ?? 'ports']: ports, ...others } = service
+  const usual = blocksOf(ports)?.find((port) => fieldOf(port, 'default') === true)
+  if (!usual || fieldOf(service, 'port')) return service
+  return { ...others, [spellingOf(service, 'port') ?? 'port']: fieldOf(usual, 'port') }
+}
+
+/** The default weight is 1 in a file and 0 in a request. */
+function withWeights(service: Block): Block {
+  const name = spellingOf(service, 'weights')
+  const weights = name === undefined ? undefined : service[name]
+  if (name === undefined || !isObject(weights)) return service
+  const missing = ['passing', 'warning'].filter((each) => spellingOf(weights, each) === undefined)
+  return { ...service, [name]: { ...weights, ...Object.fromEntries(missing.map((each) => [each, 1])) } }
+}
+
+/**
+ * In a request, `check` is the first of all checks of a service. In a file it is the last, which affects its number.
+ */
+function withCheckLast(service: Block): Block {
+  const [one, several] = [spellingOf(service, 'check'), spellingOf(service, 'checks')]
+  if (one === undefined || several === undefined) return service
+  const { [one]: check, [several]: checks, ...others } = service
+  return { ...others, checks: [checks ?? [], check ?? []].flat() }
+}
+
+export function settleDefinitions(choices: Choices): Definitions {
+  const checkBlocks = [...(choices.get('check') ?? []), ...(choices.get('checks') ?? [])]
+  const warn = (warning: string): void => void choices.warnings.push(warning)
+  /** By file: the first service without a check. */
+  const neighbours = new Map<string | undefined, string>()
+  return {
+    services: each(choices, { what: 'service', blocks: serviceBlocks(choices) }, (block) => {
+      const body = decode(serviceBody(block), readServiceBody)
+      const registration = serviceRegistration(asInFiles(body, warn))
+      if (blocksOf(fieldOf(block, 'ports'))?.length) {
+        const { id, port } = registration.service
+        warn(
+          `service "${id}" only has its default port ${port}, because named ports are not supported; define a service for each port`,
+        )
+      }
+      const file = choices.fileOf(block)
+      const isUnchecked = registration.checks.length === 0
+      if (isUnchecked && !neighbours.has(file)) neighbours.set(file, registration.service.id)
+      return registration
+    }),
+    checks: each(choices, { what: 'check', blocks: checkBlocks }, (block) => {
+      const body = decode(straighten(block) as Block, readCheckBody)
+      // Registrations over HTTP need a name. In files, Consul requires either a name or an ID.
+      if (!(body.Name || body.CheckID || body.ID))
+        throw failure('api.bad-request', { reason: 'Missing check name' })
+      const definition = checkDefinition(body, 'Bad check status')
+      adviseOnCheck(definition, neighbours.get(choices.fileOf(block)), warn)
+      return definition
+    }),
+  }
+}
+
+interface Source {
+  readonly what: 'service' | 'check'
+  readonly blocks: readonly Block[]
+}
+
+/** Skips invalid definitions, and reports each with the service or check and its file. */
+function each<T>(choices: Choices, { what, blocks }: Source, read: (block: Block) => T): T[] {
+  return blocks.flatMap((block) => {
+    try {
+      return [read(block)]
+    } catch (error) {
+      if (!(error instanceof RegistryError)) throw error
+      const id = Object.entries(block).find(([key]) => /^(name|id|checkid|check_id)$/i.test(key))?.[1] ?? ''
+      const place = `${what} ${JSON.stringify(id)} in ${choices.fileOf(block)}`
+      choices.problems.push(`Failed to register ${place}: ${error.message}`)
+      return []
+    }
+  })
+}
+
+function decode<T>(block: Block, read: Reader<T>): T {
+  return decodeTrusted(Buffer.from(JSON.stringify(block)), read, 'invalid definition')
+}
+
+/** Fields that are lists of objects. */
+const lists = new Set(['checks', 'ports', 'upstreams', 'paths', 'envoyextensions'])
+
+/**
+ * Requests use nanoseconds for numbers without a unit. `interval = 10` in a file would mean seconds, so a unit is
+ * required.
+ */
+const times = new Set(['ttl', 'interval', 'timeout', 'deregistercriticalserviceafter'])
+
+/** HCL does not distinguish between an object and a list with one object, so this depends on the field. */
+function straighten(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(straighten)
+  if (!isObject(value)) return value
+  const fields = Object.entries(value).map(([name, field]) => {
+    const folded = name.replaceAll('_', '').toLowerCase()
+    if (typeof field === 'number' && times.has(folded)) return [name, String(field)]
+    const isList = lists.has(folded)
+    if (isList) return [name, isObject(field) ? [straighten(field)] : straighten(field)]
+    const only =
+      Array.isArray(field) && field.length === 1 && isObject(field[0]) ? (field[0] as unknown) : field
+    return [name, straighten(only)]
+  })
+  return Object.fromEntries(fields) as unknown
+}

@@ -1,0 +1,105 @@
+/** Checks whether agents with the same authorities would accept the certificate of this one. */
+import { X509Certificate } from 'node:crypto'
+import { duplexPair } from 'node:stream'
+import { connect } from 'node:tls'
+import type { TlsSettings } from '../ports/tls.ts'
+import { checkServerName } from '../rpc/agent-name.ts'
+import { contextOptions, createTlsServer } from '../rpc/tls-options.ts'
+import type { TlsConfig } from './tls.ts'
+
+type Role = 'server' | 'client'
+
+/** The error code for each role in which the certificate is refused. */
+type Verdict = Partial<Record<Role, string>> & { readonly nameError?: Error }
+
+/**
+ * Only warnings, because other agents may trust other authorities than this one. `settings` are those of
+ * `config.internalRpc`.
+ */
+export async function trustWarnings(config: TlsConfig, settings: TlsSettings | undefined): Promise<string[]> {
+  const { internalRpc, serverName, autoEncrypt } = config
+  if (!settings?.certificate || settings.authorities.length === 0 || autoEncrypt.tls) return []
+  const roles: Role[] = []
+  if (serverName !== undefined) roles.push('server')
+  if (settings.verifyOutgoing) roles.push('client')
+  if (roles.length === 0) return []
+  const verdict = await handshake(settings, settings.verifyServerHostname ? serverName : undefined)
+  const own = new X509Certificate(settings.certificate)
+  const { certFile, caFile, caPath } = internalRpc
+  const trusted = caFile ? `ca_file "${caFile}"` : `ca_path "${caPath}"`
+  const reasons = roles.flatMap((role) => explain(verdict[role], { role, own, trusted }) ?? [])
+  if (verdict.nameError) {
+    const problem = verdict.nameError.message.replace('its certificate', 'it')
+    reasons.push(`${problem}. Issue one with this DNS name, which verify_server_hostname requires`)
+  }
+  return [...new Set(reasons)].map(
+    (reason) => `agents with the same settings refuse the certificate in cert_file "${certFile}": ${reason}`,
+  )
+}
+
+/** A handshake with itself in memory applies exactly the rules of real connections. */
+function handshake(settings: TlsSettings, name: string | undefined): Promise<Verdict> {
+  const options = { ...contextOptions(settings), rejectUnauthorized: false }
+  const [near, far] = duplexPair()
+  const { promise, resolve } = Promise.withResolvers<Verdict>()
+  const fail = ({ code, message }: NodeJS.ErrnoException): void =>
+    resolve({ server: code ?? message, client: code ?? message })
+  const server = createTlsServer({ ...options, requestCert: true }, (accepted) => {
+    accepted.on('error', () => {})
+    const nameError = name === undefined ? undefined : checkServerName(name, accepted.getPeerCertificate())
+    resolve({
+      ...(!caller.authorized && { server: String(caller.authorizationError) }),
+      ...(!accepted.authorized && { client: String(accepted.authorizationError) }),
+      ...(nameError && { nameError }),
+    })
+  })
+  server.on('tlsClientError', fail).emit('connection', far)
+  const caller = connect({ ...options, socket: near, checkServerIdentity: () => undefined }).on('error', fail)
+  return promise.finally(() => {
+    for (const stream of [caller, far]) stream.destroy()
+  })
+}
+
+interface Subject {
+  readonly role: Role
+  readonly own: X509Certificate
+  /** The setting with the authorities, and its value. */
+  readonly trusted: string
+}
+
+const purposes = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const
+const anyPurpose = '2.5.29.37.0'
+
+function explain(code: string | undefined, subject: Subject): string | undefined {
+  const { own, trusted } = subject
+  // Dates have their own warnings.
+  if (code === undefined || code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') return undefined
+  if (code === 'INVALID_PURPOSE') return wrongPurpose(subject)
+  if (code === 'DEPTH_ZERO_SELF_SIGNED_CERT' && !own.verify(own.publicKey)) {
+    return (
+      'it has the same subject as its authority and no authority key identifier, so OpenSSL takes it for self-signed. ' +
+      'Issue one with another subject'
+    )
+  }
+  if (!/^UNABLE_TO_|SELF_SIGNED|SIGNATURE_FAILURE/.test(code))
+    return `it cannot be verified with ${trusted} (${code}). 'openssl verify -partial_chain' shows more`
+  const issuer = own.issuer?.replaceAll('\n', ', ')
+  if (!issuer) return 'its authority has no subject, so OpenSSL cannot find it. Create an authority with one'
+  return (
+    `its chain from the issuer "${issuer}" leads to no certificate in ${trusted}. Add the authority there, or ` +
+    'append the missing intermediates to cert_file'
+  )
+}
+
+function wrongPurpose({ role, own }: Subject): string {
+  // Node.js calls the extended key usage so.
+  const extended = own.keyUsage as readonly string[] | undefined
+  if (extended?.includes(purposes[role]) === false) {
+    const note = extended.includes(anyPurpose) ? ', and OpenSSL does not accept "any" instead' : ''
+    return `its extended key usage lacks ${role}Auth${note}. Issue one with ${role}Auth`
+  }
+  return (
+    `its key usage lacks digitalSignature, or one of its authorities does not permit ${role}Auth. Issue one with ` +
+    'digitalSignature from an authority that does'
+  )
+}

@@ -1,0 +1,202 @@
+/** Watches: which data to follow, and what to run after a change. */
+import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
+import { nearest } from '../base/syntax/nearest.ts'
+import { isObject } from './values.ts'
+
+/** The data to follow. Each type corresponds to one endpoint of the HTTP API, which is queried repeatedly. */
+export type Subject =
+  | { readonly type: 'key'; readonly key: string }
+  | { readonly type: 'keyprefix'; readonly prefix: string }
+  | { readonly type: 'services' | 'nodes' }
+  | {
+      readonly type: 'service'
+      readonly service: string
+      readonly tags: readonly string[]
+      readonly passingOnly: boolean
+    }
+  /** For one service, for one state, or for everything. */
+  | { readonly type: 'checks'; readonly service: string | undefined; readonly state: string | undefined }
+  | { readonly type: 'event'; readonly name: string | undefined }
+
+/** Runs after a change. The data is sent to the standard input, or in the body of the request. */
+export type WatchHandler =
+  | { readonly kind: 'program'; readonly args: readonly string[] }
+  /** A command for the shell. */
+  | { readonly kind: 'shell'; readonly line: string }
+  | {
+      readonly kind: 'http'
+      readonly url: string
+      readonly method: string
+      readonly headers: Readonly<Record<string, readonly string[]>>
+      readonly timeoutMs: number
+      readonly tlsSkipVerify: boolean
+    }
+
+export interface Watch {
+  readonly subject: Subject
+  /** If undefined, the datacenter of the agent. */
+  readonly datacenter: string | undefined
+  readonly token: string | undefined
+  readonly stale: boolean
+  readonly handler: WatchHandler
+}
+
+type Json = Readonly<Record<string, unknown>>
+
+/** Types that only Consul supports. */
+const foreignTypes = ['connect_roots', 'connect_leaf', 'connect_proxy_config', 'agent_service']
+
+/** The fields of each type, besides the common ones. */
+const fieldsOf = {
+  key: ['key'],
+  keyprefix: ['prefix'],
+  services: [],
+  nodes: [],
+  service: ['service', 'tag', 'passingonly'],
+  checks: ['service', 'state'],
+  event: ['name'],
+} as const satisfies Readonly<Record<Subject['type'], readonly string[]>>
+
+const commonFields = [
+  'type',
+  'datacenter',
+  'token',
+  'stale',
+  'args',
+  'handler',
+  'handler_type',
+  'http_handler_config',
+]
+
+/** Reads a watch from a configuration file. Throws an error with a message if it is invalid. */
+export function readWatch(json: Json): Watch {
+  return {
+    subject: readSubject(json),
+    datacenter: text(json, 'datacenter'),
+    token: text(json, 'token'),
+    stale: flag(json, 'stale'),
+    handler: handlerOf(json),
+  }
+}
+
+/** Throws an error with a message if it is invalid. */
+export function readSubject(json: Json): Subject {
+  const type = typeOf(json)
+  const known = [...commonFields, ...fieldsOf[type]]
+  const unknown = Object.keys(json).find((name) => !known.includes(name))
+  if (unknown !== undefined) {
+    const meant = nearest(unknown, known)
+    throw new Error(
+      `Invalid parameters: [${unknown}]${meant === undefined ? '' : `; did you mean ${meant}?`}`,
+    )
+  }
+  return subjectOf(type, json)
+}
+
+function typeOf(json: Json): Subject['type'] {
+  const type = text(json, 'type')
+  if (type === undefined) throw new Error('Watch type must be specified')
+  if (Object.hasOwn(fieldsOf, type)) return type as Subject['type']
+  const remedy = foreignTypes.includes(type)
+    ? 'this needs the service mesh, which is not there'
+    : 'known are '
+  const names = foreignTypes.includes(type) ? '' : Object.keys(fieldsOf).join(', ')
+  throw new Error(`Unsupported watch type: ${type}; ${remedy}${names}`)
+}
+
+function subjectOf(type: Subject['type'], json: Json): Subject {
+  switch (type) {
+    case 'key':
+      return { type, key: required(json, 'key', 'Must specify a single key to watch') }
+    case 'keyprefix':
+      return { type, prefix: required(json, 'prefix', 'Must specify a single prefix to watch') }
+    case 'service': {
+      const service = required(json, 'service', 'Must specify a single service to watch')
+      return { type, service, tags: texts(json, 'tag'), passingOnly: flag(json, 'passingonly') }
+    }
+    case 'checks': {
+      const [service, state] = [text(json, 'service'), text(json, 'state')]
+      if (service !== undefined && state !== undefined) throw new Error('Cannot specify service and state')
+      return { type, service, state }
+    }
+    case 'event':
+      return { type, name: text(json, 'name') }
+    default:
+      return { type }
+  }
+}
+
+function handlerOf(json: Json): WatchHandler {
+  const kind = text(json, 'handler_type') ?? (json['http_handler_config'] === undefined ? 'script' : 'http')
+  if (kind === 'http') return httpHandler(json['http_handler_config'])
+  if (kind !== 'script') throw new Error(`Handler type '${kind}' not recognized; known are script, http`)
+  const [args, line] = [texts(json, 'args'), text(json, 'handler')]
+  if (args.length > 0 && line !== undefined) throw new Error('Only one watch handler allowed')
+  if (line !== undefined) return { kind: 'shell', line }
+  if (args.length === 0) throw new Error('Must define a watch handler, as args = ["/bin/PROGRAM"]')
+  return { kind: 'program', args }
+}
+
+const httpFields = ['path', 'method', 'timeout', 'header', 'tls_skip_verify']
+
+function httpHandler(given: unknown): WatchHandler {
+  const [json = {}] = [given].flat() as unknown[]
+  if (!isObject(json)) throw new Error('http_handler_config: expected an object such as {"path": "http://…"}')
+  const unknown = Object.keys(json).find((name) => !httpFields.includes(name))
+  if (unknown !== undefined) throw new Error(`http_handler_config: unknown field ${unknown}`)
+  const url = required(json, 'path', 'http_handler_config: Requires path to be set')
+  if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) {
+    throw new Error(`http_handler_config.path: expected an http:// or https:// URL, got "${url}"`)
+  }
+  return {
+    kind: 'http',
+    url,
+    method: text(json, 'method') ?? 'POST',
+    headers: headersOf(json['header']),
+    timeoutMs: timeoutOf(json),
+    tlsSkipVerify: flag(json, 'tls_skip_verify'),
+  }
+}
+
+const timeoutMsUsual = 10_000
+
+function timeoutOf(json: Json): number {
+  const timeout = text(json, 'timeout')
+  if (timeout === undefined) return timeoutMsUsual
+  const ms = parseDurationMs(timeout)
+  if (ms !== undefined && ms > 0) return ms
+  const example = formatDurationMs(timeoutMsUsual)
+  throw new Error(`http_handler_config.timeout: "${timeout}": expected a duration such as ${example}`)
+}
+
+function headersOf(given: unknown): Readonly<Record<string, readonly string[]>> {
+  const [json = {}] = [given ?? {}].flat() as unknown[]
+  if (!isObject(json)) throw new Error('http_handler_config.header: expected lists of texts by name')
+  return Object.fromEntries(Object.keys(json).map((name) => [name, texts(json, name)]))
+}
+
+/** Undefined if it is absent or empty. */
+function text(json: Json, name: string): string | undefined {
+  const value = json[name] ?? ''
+  if (typeof value === 'string') return value || undefined
+  throw new Error(`${name}: expected a text, got ${JSON.stringify(value)}`)
+}
+
+function required(json: Json, name: string, sentence: string): string {
+  const value = text(json, name)
+  if (value === undefined) throw new Error(sentence)
+  return value
+}
+
+/** Accepts a single text as a list of one. */
+function texts(json: Json, name: string): readonly string[] {
+  const value = [json[name] ?? []].flat()
+  if (value.every((each) => typeof each === 'string')) return value.filter((each) => each !== '')
+  throw new Error(`${name}: expected a list of texts, got ${JSON.stringify(value)}`)
+}
+
+function flag(json: Json, name: string): boolean {
+  const value = json[name] ?? false
+  if (typeof value === 'boolean') return value
+  throw new Error(`${name}: expected true or false, got ${JSON.stringify(value)}`)
+}

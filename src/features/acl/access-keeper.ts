@@ -1,0 +1,133 @@
+/**
+ * The leader's tasks for access control: it writes the built-in policies, the anonymous token and the token in
+ * `acl.tokens.initial_management`, and removes expired tokens.
+ */
+import { managementPolicyId } from '../../access/built-in.ts'
+import { configuredMark, initialDescription, markDeleted, wasDeleted } from '../../access/initial-token.ts'
+import { writeMissingBuiltIns } from '../../access/missing-built-ins.ts'
+import { tokenWithPolicies } from '../../access/new-token.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Registry } from '../../ports/registry.ts'
+import { levelOf } from '../../state/index.ts'
+import type { AgentConfig } from '../../config/config.ts'
+
+interface KeeperParts {
+  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'hashOf' | 'newId' | 'nowMs'>
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+/** This need not be fast, because expired tokens are rejected anyway. */
+const lookEveryMs = 10_000
+/** Delay after a failed write, and while the format level of the cluster is too old for access control. */
+const lookAgainMs = 500
+/** Maximum number that one log entry removes. */
+const expiredAtOnce = 256
+
+/** To be called when this server becomes the leader. Call the returned function when it no longer is. */
+export function keepAccess(
+  parts: KeeperParts,
+  config: Pick<AgentConfig, 'acl' | 'primaryDatacenter'>,
+): () => void {
+  const { registry, log } = parts
+  if (!config.acl.enabled) return () => {}
+  const isPrimary = config.primaryDatacenter === registry.datacenter
+  const keepInitialToken = initialTokenKeeper(parts, config.acl.initialManagement?.reveal())
+  let isLeading = true
+  let endWait = (): void => {}
+  const look = async (): Promise<void> => {
+    let nextMs = lookAgainMs
+    try {
+      if (registry.state.formatLevel >= levelOf('change-access')) {
+        if (isPrimary) await writeMissingBuiltIns(registry)
+        if (isPrimary) await keepInitialToken()
+        await removeExpired(parts, isPrimary)
+        nextMs = lookEveryMs
+      }
+    } catch (error) {
+      log.debug('tokens or built-in policies not written, trying again', { error: String(error) })
+    }
+    if (isLeading) endWait = waitForChange(parts, nextMs, () => void look())
+  }
+  void look()
+  return () => {
+    isLeading = false
+    endWait()
+  }
+}
+
+/** Calls `run` once, at the latest after this time. A restored snapshot may lack the policies and tokens. */
+function waitForChange(
+  { registry: { state }, clock }: KeeperParts,
+  limitMs: number,
+  run: () => void,
+): () => void {
+  let isOver = false
+  const end = (): void => {
+    isOver = true
+    cancelTimer()
+    unwatch()
+  }
+  const runOnce = (): void => {
+    if (isOver) return
+    end()
+    run()
+  }
+  const cancelTimer = clock.after(limitMs, runOnce)
+  const unwatch = state.watch(state.access.all('policies').topics, () => clock.soon(runOnce))
+  return end
+}
+
+/** The returned function creates the token unless it exists or was deleted. A restore may remove it at any time. */
+function initialTokenKeeper(parts: KeeperParts, secret: string | undefined): () => Promise<void> {
+  const { registry, log } = parts
+  let isWarned = false
+  return async () => {
+    if (!secret) return
+    const { state } = registry
+    const secretHash = registry.hashOf(secret)
+    const key = configuredMark(secretHash)
+    if (state.metadata(key) === undefined) await registry.write({ type: 'set-metadata', key, value: 'yes' })
+    const token = state.access.tokenBySecret(secretHash)
+    if (!wasDeleted(state, secretHash)) return token ? undefined : createInitialToken(parts, secret)
+    if (isWarned) return
+    isWarned = true
+    log.warn(
+      token
+        ? 'the token that acl.tokens.initial_management names was deleted and exists again; delete it if a restore or a leader of 0.3.0 brought it back'
+        : 'the token that acl.tokens.initial_management names was deleted and is not created again; remove the setting',
+      { ...(token && { token: token.accessorId }) },
+    )
+  }
+}
+
+async function createInitialToken({ registry, log }: KeeperParts, secretId: string): Promise<void> {
+  const { access } = registry.state
+  const fields = { accessorId: registry.newId(), secretId, description: initialDescription }
+  const token = tokenWithPolicies({ ...fields, policies: [managementPolicyId] }, registry)
+  // If there was no bootstrap yet, this counts as one, because the cluster then needs no other first token.
+  const { result } =
+    access.bootstrappedAt === 0
+      ? await registry.write({ type: 'bootstrap-access', token, resetIndex: 0 })
+      : await registry.write({ type: 'change-access', set: { tokens: [token] }, remove: {} })
+  // If a bootstrap created the first token at the same moment, the next attempt creates this one.
+  if ('refused' in result || !result.done) return
+  log.info('created the token that acl.tokens.initial_management names', { token: token.accessorId })
+}
+
+/** Other datacenters remove global tokens after the primary one has done so. */
+async function removeExpired({ registry, log }: KeeperParts, isPrimary: boolean): Promise<void> {
+  const nowMs = registry.nowMs()
+  const all = registry.state.access.all('tokens').run().value
+  const expired = all.filter(
+    ({ expiresAtMs, isLocal }) => (expiresAtMs ?? Infinity) <= nowMs && (isPrimary || isLocal),
+  )
+  for (let at = 0; at < expired.length; at += expiredAtOnce) {
+    const some = expired.slice(at, at + expiredAtOnce)
+    await markDeleted(registry, some)
+    const tokens = some.map(({ accessorId }) => accessorId)
+    await registry.write({ type: 'change-access', set: {}, remove: { tokens } })
+  }
+  if (expired.length > 0) log.info('removed expired tokens', { tokens: expired.length })
+}

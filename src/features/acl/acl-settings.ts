@@ -1,0 +1,46 @@
+/** What the endpoints of access control need to know about this server. */
+import { readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { UsageRecord } from '../../ports/access.ts'
+import type { AclSettings, ResetFile } from '../../ports/acl.ts'
+import type { Replicator } from './replication.ts'
+import type { AgentConfig } from '../../config/config.ts'
+
+type Config = Pick<AgentConfig, 'acl' | 'primaryDatacenter' | 'nodeName' | 'dataDir'>
+
+export function aclSettings(
+  { acl, primaryDatacenter, nodeName, dataDir }: Config,
+  {
+    usage,
+    replicator,
+  }: { readonly usage: UsageRecord | undefined; readonly replicator: Replicator | undefined },
+): AclSettings {
+  const { replicatesTokens, defaultPolicy, downPolicy } = acl
+  return {
+    primaryDatacenter,
+    replicatesTokens,
+    nodeName,
+    defaultPolicy,
+    downPolicy,
+    usage,
+    ...(replicator && { replication: () => replicator.status() }),
+    resetFile: dataDir === undefined ? noFile : resetFileIn(dataDir),
+  }
+}
+
+const noFile: ResetFile = { read: async () => undefined, remove: async () => {} }
+
+function resetFileIn(dataDir: string): ResetFile {
+  const path = join(dataDir, 'acl-bootstrap-reset')
+  return {
+    async read() {
+      const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+        if (error.code === 'ENOENT') return ''
+        throw error
+      })
+      const [index] = /^\s*\d+/.exec(text) ?? []
+      return index === undefined ? undefined : Number(index)
+    },
+    remove: () => rm(path, { force: true }),
+  }
+}

@@ -1,0 +1,103 @@
+/** Auth methods, with which programs can log in. Each datacenter has its own. */
+import { readAuthMethodBody } from '../json/bodies.ts'
+import { authMethodJson, authMethodStubJson } from '../json/records.ts'
+import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { formatDurationMs } from '../../../base/duration.ts'
+import { RegistryError } from '../../../base/failure.ts'
+import type { AuthMethodData, AuthMethodRecord } from '../../../state/access.ts'
+import { newAuthMethod } from '../login/auth-methods.ts'
+import { badRequest, deletes, isPrimary, missing, orNotFound, refusal, save } from './context.ts'
+import type { Call } from '../../../api/call.ts'
+import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { visibleToAll, type Visibility } from '../../../api/reading/visibility.ts'
+
+export function listAuthMethods(context: RegistryContext, call: Call): Promise<ApiReply> {
+  return read(context, call, {
+    query: context.registry.state.access.all('authMethods'),
+    form: '',
+    visible: visibleToAll,
+    encode: (methods) => encodeRows(methods, (method) => JSON.stringify(authMethodStubJson(method))),
+  })
+}
+
+/** The service account of a Kubernetes method may review tokens there. */
+const secretSetting = 'ServiceAccountJWT'
+
+const visibleMethod: Visibility<AuthMethodRecord | undefined> = {
+  isOpenTo: (authorizer) => authorizer.allows('acl', 'write', ''),
+  lacksRows: () => false,
+  partFor: (method) =>
+    method && Object.hasOwn(method.config, secretSetting)
+      ? { ...method, config: { ...method.config, [secretSetting]: '<hidden>' } }
+      : method,
+}
+
+export async function readAuthMethod(context: RegistryContext, call: Call): Promise<ApiReply> {
+  if (call.rest === '') throw missing('auth method name')
+  const reply = await read(context, call, {
+    query: context.registry.state.access.one('authMethods', call.rest),
+    form: '',
+    visible: visibleMethod,
+    encode: (method) => method && encodeJson(authMethodJson(method)),
+  })
+  return orNotFound(reply, 'auth method')
+}
+
+export async function writeAuthMethod(context: RegistryContext, { request, rest }: Call): Promise<ApiReply> {
+  const body = readAuthMethodBody(request.body)
+  const path = request.route.pattern.endsWith('/') ? rest : ''
+  if (path !== '' && body.Name !== '' && body.Name !== path) {
+    throw badRequest('AuthMethod Name in URL and payload do not match')
+  }
+  const name = path || body.Name
+  if (name === '') throw refusal('Invalid Auth Method: no Name is set')
+  if (!/^[\w-]{1,128}$/.test(name)) {
+    throw refusal("Invalid Auth Method: invalid Name. Only alphanumeric characters, '-' and '_' are allowed")
+  }
+  const existing = context.registry.state.access.one('authMethods', name).run().value
+  const type = body.Type || (existing?.type ?? '')
+  if (existing && existing.type !== type) throw refusal('the Type field of an Auth Method is immutable')
+  const data: AuthMethodData = {
+    name: existing?.name ?? name,
+    type,
+    displayName: body.DisplayName,
+    description: body.Description,
+    maxTokenTtlMs: checkedTtl(body.MaxTokenTTL),
+    tokenLocality: localityOf(context, body.TokenLocality),
+    config: body.Config ?? {},
+  }
+  await check(context, data)
+  return save(context, { kind: 'authMethods', id: name, data }, authMethodJson)
+}
+
+async function check(context: RegistryContext, data: AuthMethodData): Promise<void> {
+  const prefix = 'Invalid Auth Method: '
+  try {
+    await (await newAuthMethod(data, context)).check()
+  } catch (error) {
+    if (!(error instanceof RegistryError)) throw error
+    throw refusal(error.message.startsWith(prefix) ? error.message : prefix + error.message)
+  }
+}
+
+const ttlMsMin = 60_000
+const ttlMsMax = 86_400_000
+
+function checkedTtl(ttlMs: number): number {
+  if (ttlMs === 0 || (ttlMs >= ttlMsMin && ttlMs <= ttlMsMax)) return ttlMs
+  const [bound, limitMs] = ttlMs > ttlMsMax ? ['more', ttlMsMax] : ['less', ttlMsMin]
+  throw refusal(`MaxTokenTTL ${formatDurationMs(ttlMs)} cannot be ${bound} than ${formatDurationMs(limitMs)}`)
+}
+
+function localityOf(context: RegistryContext, locality: string): AuthMethodData['tokenLocality'] {
+  if (locality !== '' && locality !== 'local' && locality !== 'global') {
+    throw refusal("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'")
+  }
+  if (locality === 'global' && !isPrimary(context)) {
+    throw refusal("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter")
+  }
+  return locality
+}
+
+export const deleteAuthMethod = deletes('authMethods', { noun: 'auth method', id: 'auth method name' })

@@ -1,0 +1,75 @@
+/** The first token of a cluster. */
+import { managementPolicyId } from '../../../access/built-in.ts'
+import { writeMissingBuiltIns } from '../../../access/missing-built-ins.ts'
+import { tokenWithPolicies } from '../../../access/new-token.ts'
+import { readBootstrapBody } from '../json/bodies.ts'
+import { tokenJson } from '../json/records.ts'
+import { uuidFault } from '../../../consul-json/uuid.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { failure } from '../../../base/failure.ts'
+import { isPrimary, refusal, settingsOf } from './context.ts'
+import { nameOf } from './names.ts'
+import type { Call } from '../../../api/call.ts'
+import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import { jsonReply } from '../../../api/replies.ts'
+
+export async function bootstrap(context: RegistryContext, { request }: Call): Promise<ApiReply> {
+  const { registry } = context
+  const { access } = registry.state
+  const { primaryDatacenter } = settingsOf(context)
+  if (!isPrimary(context)) {
+    const reason = `ACL support disabled: bootstrap the primary datacenter, ${primaryDatacenter}`
+    throw failure('api.disabled', { reason })
+  }
+  const { BootstrapSecret } =
+    request.body.length === 0 ? { BootstrapSecret: '' } : readBootstrapBody(request.body)
+  // Tools repeat a bootstrap with the same secret, and take this refusal to mean that nothing changed.
+  const resetIndex = await allowedReset(context)
+  const secretId = BootstrapSecret === '' ? registry.newId() : checkedSecret(BootstrapSecret, registry)
+  // The leader of a new cluster may not have written them yet, and the token would have no rights meanwhile.
+  await writeMissingBuiltIns(registry)
+  if (resetIndex > 0) await settingsOf(context).resetFile.remove()
+  const token = tokenWithPolicies(
+    {
+      accessorId: registry.newId(),
+      secretId,
+      description: 'Bootstrap Token (Global Management)',
+      policies: [managementPolicyId],
+    },
+    registry,
+  )
+  const { index, result } = await registry.write({ type: 'bootstrap-access', token, resetIndex })
+  if ('refused' in result) throw refusal(result.refused)
+  if (!result.done) throw noLongerAllowed(access.bootstrappedAt)
+  const record = access.one('tokens', token.accessorId).run().value
+  if (!record) throw refusal('the token was deleted right after it was written')
+  const body = { ID: secretId, ...tokenJson(record, nameOf(access)) }
+  return { ...jsonReply(body), appliedIndex: index }
+}
+
+/** Clients match this text. */
+const noLongerAllowed = (index: number): Error =>
+  failure('access.refused', { reason: `ACL bootstrap no longer allowed (reset index: ${index})` })
+
+/** The index of the bootstrap that an operator wants to repeat; 0 for the first. */
+async function allowedReset(context: RegistryContext): Promise<number> {
+  const { bootstrappedAt } = context.registry.state.access
+  if (bootstrappedAt === 0) return 0
+  const { resetFile } = settingsOf(context)
+  const index = await resetFile.read()
+  if (index === undefined) throw noLongerAllowed(bootstrappedAt)
+  if (index !== bootstrappedAt) {
+    throw refusal(`Invalid bootstrap reset index (specified ${index}, reset index: ${bootstrappedAt})`)
+  }
+  return index
+}
+
+function checkedSecret(secret: string, registry: Registry): string {
+  const fault = uuidFault(secret)
+  if (fault !== undefined) throw refusal(fault)
+  if (registry.state.access.tokenBySecret(registry.hashOf(secret))) {
+    throw refusal('Provided token cannot be used because a token with that secret already exists.')
+  }
+  return secret
+}

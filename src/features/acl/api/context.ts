@@ -1,0 +1,117 @@
+/** Shared parts of the access control endpoints. */
+import type { AclSettings } from '../../../ports/acl.ts'
+import { withoutCaller, type ApiReply } from '../../../ports/request.ts'
+import { routedHeader } from '../../../ports/route.ts'
+import { failure, type RegistryError } from '../../../base/failure.ts'
+import type { AccessData, AccessKind, AccessRecord, ChangeAccessCommand } from '../../../state/access.ts'
+import type { Call } from '../../../api/call.ts'
+import { doneReply, errorReply, jsonReply } from '../../../api/replies.ts'
+import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import type { Run } from '../../../api/route-table.ts'
+import { aclDisabled } from '../../../api/v1/acl.ts'
+
+/** Throws `api.disabled` while access control is disabled. */
+export function settingsOf({ acl }: RegistryContext): AclSettings {
+  if (acl) return acl
+  throw aclDisabled()
+}
+
+/** Whether this datacenter has its own tokens. */
+export function hasLocalTokens(context: RegistryContext): boolean {
+  return isPrimary(context) || settingsOf(context).replicatesTokens
+}
+
+export function isPrimary(context: RegistryContext): boolean {
+  return settingsOf(context).primaryDatacenter === context.registry.datacenter
+}
+
+/** In other datacenters, forwards the request to the servers of the primary one. */
+export function inPrimary(run: Run<RegistryContext>): Run<RegistryContext> {
+  return (context, call) => (isPrimary(context) ? run(context, call) : askPrimary(context, call))
+}
+
+export async function askPrimary(context: RegistryContext, { request }: Call): Promise<ApiReply> {
+  const { primaryDatacenter } = settingsOf(context)
+  const { status, headers, body } = await context.registry.inDatacenter(
+    primaryDatacenter,
+    withoutCaller(fromHere(request)),
+  )
+  // Removes the index of the write, which belongs to another log.
+  return { status, headers, body }
+}
+
+/**
+ * The same request, without the datacenter for which it was sent here. Requests that name none are not changed, so that
+ * two datacenters that take each other for the primary one do not forward them forever.
+ */
+function fromHere(request: Call['request']): Call['request'] {
+  const parts = request.query.split('&')
+  const others = parts.filter((part) => !part.startsWith('dc='))
+  if (others.length === parts.length) return request
+  const { [routedHeader]: _, ...headers } = request.headers
+  return { ...request, headers, query: others.join('&') }
+}
+
+/** Consul returns status 500 for invalid requests here, and clients rely on it. */
+export function refusal(reason: string): RegistryError {
+  return failure('api.failed', { reason })
+}
+
+export const missing = (what: string): RegistryError => badRequest(`Missing ${what}`)
+
+export const badRequest = (reason: string): RegistryError => failure('api.bad-request', { reason })
+
+export async function change(
+  { registry }: RegistryContext,
+  command: Omit<ChangeAccessCommand, 'type'>,
+): Promise<number> {
+  const { index, result } = await registry.write({ type: 'change-access', ...command })
+  if ('refused' in result) throw refusal(result.refused)
+  return index
+}
+
+interface Saved<K extends AccessKind> {
+  readonly kind: K
+  readonly id: string
+  readonly data: AccessData[K]
+}
+
+/** Writes one record and returns it. */
+export async function save<K extends AccessKind>(
+  context: RegistryContext,
+  { kind, id, data }: Saved<K>,
+  toJson: (record: AccessRecord<K>) => object,
+): Promise<ApiReply> {
+  const appliedIndex = await change(context, { set: { [kind]: [data] }, remove: {} })
+  const record = context.registry.state.access.one(kind, id).run().value
+  if (!record) throw refusal('the record was deleted right after it was written')
+  return { ...jsonReply(toJson(record)), appliedIndex }
+}
+
+interface Named {
+  readonly noun: Noun
+  /** What is missing if the path names no record. */
+  readonly id: string
+}
+
+/** Handles the deletion of the record that the path names. */
+export function deletes<K extends AccessKind>(kind: K, { noun, id }: Named): Run<RegistryContext> {
+  return async (context, { rest }) => {
+    if (rest === '') throw missing(id)
+    if (!context.registry.state.access.one(kind, rest).run().value) throw cannotDelete(noun)
+    return doneReply(true, await change(context, { set: {}, remove: { [kind]: [rest] } }))
+  }
+}
+
+/** What a 404 is about. */
+export type Noun = 'token' | 'policy' | 'role' | 'auth method' | 'binding rule'
+
+export function orNotFound(reply: ApiReply, noun: Noun): ApiReply {
+  if (reply.status !== 404) return reply
+  const reason = `Requested ${noun} does not exist: ACL not found`
+  return errorReply(failure('api.not-found', { reason }), reply.headers)
+}
+
+export function cannotDelete(noun: Noun): RegistryError {
+  return failure('api.not-found', { reason: `Cannot find ${noun} to delete` })
+}

@@ -1,0 +1,127 @@
+/** Policies of access control. They are written in the primary datacenter. */
+import { builtInPolicies } from '../../../access/built-in.ts'
+import { readPolicy } from '../../../access/read-policy.ts'
+import { readPolicyBody } from '../json/bodies.ts'
+import { policyJson, policyStubJson } from '../json/records.ts'
+import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { failure } from '../../../base/failure.ts'
+import { jsonExcess } from '../../../base/syntax/json-limits.ts'
+import type { PolicyRecord } from '../../../state/access.ts'
+import type { Query } from '../../../state/reader.ts'
+import { badRequest, cannotDelete, change, inPrimary, missing, orNotFound, refusal, save } from './context.ts'
+import type { Call } from '../../../api/call.ts'
+import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { visibleToAll } from '../../../api/reading/visibility.ts'
+import { doneReply } from '../../../api/replies.ts'
+
+export function listPolicies(context: RegistryContext, call: Call): Promise<ApiReply> {
+  return read(context, call, {
+    query: context.registry.state.access.all('policies'),
+    form: '',
+    visible: visibleToAll,
+    encode: (policies) => encodeRows(policies, (policy) => JSON.stringify(policyStubJson(policy))),
+  })
+}
+
+export function readPolicyById(context: RegistryContext, call: Call): Promise<ApiReply> {
+  if (call.rest === '') throw missing('policy ID')
+  return readOne(context, call, context.registry.state.access.one('policies', call.rest))
+}
+
+export function readPolicyByName(context: RegistryContext, call: Call): Promise<ApiReply> {
+  if (call.rest === '') throw missing('policy Name')
+  return readOne(context, call, context.registry.state.access.named('policies', call.rest))
+}
+
+async function readOne(
+  context: RegistryContext,
+  call: Call,
+  query: Query<PolicyRecord | undefined>,
+): Promise<ApiReply> {
+  const encode = (policy: PolicyRecord | undefined): Buffer | undefined =>
+    policy && encodeJson(policyJson(policy))
+  return orNotFound(await read(context, call, { query, form: '', visible: visibleToAll, encode }), 'policy')
+}
+
+export const createPolicy = inPrimary((context, { request }) => {
+  const body = readPolicyBody(request.body)
+  if (body.ID !== '') {
+    throw failure('api.bad-request', { reason: 'Cannot specify the ID when creating a new policy' })
+  }
+  return savePolicy(context, body)
+})
+
+export const updatePolicy = inPrimary((context, { request, rest }) => {
+  const body = readPolicyBody(request.body)
+  if (body.ID !== '' && body.ID !== rest) {
+    throw failure('api.bad-request', { reason: 'Policy ID in URL and payload do not match' })
+  }
+  return savePolicy(context, { ...body, ID: rest })
+})
+
+type Body = ReturnType<typeof readPolicyBody>
+
+function savePolicy(context: RegistryContext, body: Body): Promise<ApiReply> {
+  const { registry } = context
+  const { ID, Name: name, Description: description, Rules: rules, Datacenters: datacenters } = body
+  const existing = ID === '' ? undefined : registry.state.access.one('policies', ID).run().value
+  if (ID !== '' && !existing) throw refusal(`cannot find policy ${ID}`)
+  if (name !== existing?.name) checkName(name)
+  checkBuiltIn(body, existing)
+  if (rules !== existing?.rules) refuseLarge(rules)
+  try {
+    readPolicy(rules, 'request')
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    throw refusal(`Failed to parse ACL rules: ${error.message}`)
+  }
+  const id = existing?.id ?? registry.newId()
+  const hash = registry.hashOf(JSON.stringify([name, description, rules, datacenters]))
+  const data = { id, name, description, rules, datacenters, hash }
+  return save(context, { kind: 'policies', id, data }, policyJson)
+}
+
+function checkName(name: string): void {
+  const invalid = (reason: string): Error => refusal(`Invalid Policy: ${reason}`)
+  if (name === '') throw invalid('no Name is set')
+  if (name.length > 128) throw invalid('invalid Name. Length must be greater than 0 and less than 128')
+  if (name.startsWith('/') || name.startsWith('builtin/')) {
+    throw invalid("invalid Name. Names cannot be prefixed with '/' or 'builtin/'")
+  }
+  if (/^[\w-]+\/?[\w-]*$/.test(name)) return
+  throw invalid("invalid Name. Only alphanumeric characters, a single '/', '-' and '_' are allowed")
+}
+
+/** About 20,000 rules. */
+const rulesBytesMax = 1_048_576
+
+/** The rules are a document of their own, which the limits of the body do not cover. */
+function refuseLarge(rules: string): void {
+  const text = Buffer.from(rules)
+  const isJson = rules.trimStart().startsWith('{')
+  const tooLong =
+    text.length > rulesBytesMax && `they take ${text.length} bytes, but at most ${rulesBytesMax} are allowed`
+  const excess = tooLong || (isJson && jsonExcess(text))
+  if (excess) throw badRequest(`Invalid ACL rules: ${excess}; split them into several policies`)
+}
+
+function checkBuiltIn({ Rules, Datacenters }: Body, existing: PolicyRecord | undefined): void {
+  const builtIn = builtInPolicies.find(({ id }) => id === existing?.id)
+  if (!builtIn) return
+  if (Datacenters.length > 0) {
+    throw refusal(`Changing the Datacenters of the builtin ${builtIn.name} policy is not permitted`)
+  }
+  if (Rules !== existing?.rules) {
+    throw refusal(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`)
+  }
+}
+
+export const deletePolicy = inPrimary(async (context, { rest }) => {
+  if (rest === '') throw missing('policy ID')
+  const policy = context.registry.state.access.one('policies', rest).run().value
+  if (!policy) throw cannotDelete('policy')
+  const builtIn = builtInPolicies.find(({ id }) => id === policy.id)
+  if (builtIn) throw refusal(`Delete operation not permitted on the builtin ${builtIn.name} policy`)
+  return doneReply(true, await change(context, { set: {}, remove: { policies: [policy.id] } }))
+})

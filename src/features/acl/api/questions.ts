@@ -1,0 +1,115 @@
+/** What tokens may do, and which rule decides. */
+import { explain, type NamedPolicy } from '../../../access/explain.ts'
+import { readPolicy } from '../../../access/read-policy.ts'
+import { policiesOf, type GrantedPolicy } from '../../../access/token-policies.ts'
+import { readAuthorizations, readExplanationBody } from '../json/bodies.ts'
+import type { Access, Permission, Resource } from '../../../ports/access.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { failure } from '../../../base/failure.ts'
+import type { TokenRecord } from '../../../state/access.ts'
+import { askPrimary, badRequest, hasLocalTokens, settingsOf } from './context.ts'
+import type { Call } from '../../../api/call.ts'
+import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import { jsonReply } from '../../../api/replies.ts'
+import type { Rights } from '../../../api/rights.ts'
+import { tokenOf } from '../../../api/rights.ts'
+import { tokenBySecret } from './tokens.ts'
+
+const resources: readonly Resource[] = [
+  'acl',
+  'agent',
+  'event',
+  'intention',
+  'key',
+  'keyring',
+  'mesh',
+  'node',
+  'operator',
+  'peering',
+  'query',
+  'service',
+  'session',
+]
+const questionsMax = 64
+
+export interface Asked {
+  readonly Resource: string
+  readonly Access: string
+  readonly Segment: string
+}
+
+/** Returns for each of these accesses whether the caller has it. */
+export async function authorize(_: RegistryContext, { request, rights }: Call): Promise<ApiReply> {
+  const questions = readAuthorizations(request.body)
+  if (questions.length > questionsMax) {
+    throw badRequest(`Refusing to process more than ${questionsMax} authorizations at once`)
+  }
+  return jsonReply(
+    questions.map((asked) => ({
+      Resource: asked.Resource,
+      Segment: asked.Segment || undefined,
+      Access: asked.Access,
+      Allow: isAllowed(asked, rights),
+    })),
+  )
+}
+
+function isAllowed(asked: Asked, rights: Rights): boolean {
+  if (asked.Resource === 'key' && asked.Access.toLowerCase() === 'write-prefix') {
+    return rights.authorizer?.allowsAllBelow('key', 'write', asked.Segment) ?? true
+  }
+  const { resource, access, name } = permissionOf(asked)
+  return rights.allows(resource, access, name)
+}
+
+/** Throws `api.bad-request` for a resource or access that does not exist. */
+export function permissionOf({ Resource: typed, Access: level, Segment: name }: Asked): Permission {
+  const resource = resources.find((known) => known === typed)
+  if (!resource) throw badRequest(`Invalid ACL resource requested: ${JSON.stringify(typed)}`)
+  const known: readonly Access[] = resource === 'key' ? ['read', 'list', 'write'] : ['read', 'write']
+  const access = known.find((each) => each === level.toLowerCase())
+  if (!access) throw badRequest(`Invalid access level for ${resource} resource: ${level}`)
+  return { resource, access, name }
+}
+
+/** Returns the rule that decides. Callers need no permission to query their own token. */
+export async function explainAccess(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { registry } = context
+  const { request, query } = call
+  if (!hasLocalTokens(context)) {
+    const target = `${request.query}&datacenter=${encodeURIComponent(registry.datacenter)}`
+    return askPrimary(context, { ...call, request: { ...request, query: target } })
+  }
+  const datacenter = query.first('datacenter') ?? registry.datacenter
+  const { AccessorID, ...asked } = readExplanationBody(request.body)
+  const permission = permissionOf(asked)
+  const token =
+    AccessorID === '' ? tokenBySecret(context, tokenOf(request)) : otherToken(context, call, AccessorID)
+  const granted = policiesOf(token, { access: registry.state.access, datacenter })
+  const policies = granted.map(readable)
+  const unreadable = policies.find((policy) => 'fault' in policy)
+  if (unreadable) return jsonReply({ Allow: false, Policy: unreadable.name, Rule: unreadable.fault })
+  const { defaultPolicy } = settingsOf(context)
+  const { allowed, decidedBy } = explain(permission, policies as readonly NamedPolicy[], defaultPolicy)
+  return jsonReply({ Allow: allowed, Policy: decidedBy?.policy, Rule: decidedBy?.rule })
+}
+
+/** Policies from Consul may be unreadable. Their tokens have no permissions. */
+function readable({
+  name,
+  rules,
+}: GrantedPolicy): NamedPolicy | { readonly name: string; readonly fault: string } {
+  try {
+    return { name, rules: readPolicy(rules, 'state') }
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    return { name, fault: `it cannot be read: ${error.message}` }
+  }
+}
+
+function otherToken({ registry }: RegistryContext, { rights }: Call, accessorId: string): TokenRecord {
+  rights.require('acl', 'read')
+  const token = registry.state.access.one('tokens', accessorId).run().value
+  if (token) return token
+  throw failure('api.not-found', { reason: 'Requested token does not exist: ACL not found' })
+}

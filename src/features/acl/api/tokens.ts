@@ -1,0 +1,205 @@
+/** Tokens of access control. Global ones are written in the primary datacenter, local ones anywhere. */
+import { markDeleted } from '../../../access/initial-token.ts'
+import { withHashes } from '../../../access/new-token.ts'
+import { findToken } from '../../../access/token-policies.ts'
+import { readTokenBody } from '../json/bodies.ts'
+import { tokenJson } from '../json/records.ts'
+import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
+import { uuidFault } from '../../../consul-json/uuid.ts'
+import type { Authorizer } from '../../../ports/access.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { anonymousAccessorId, failure } from '../../../base/failure.ts'
+import type { TokenData, TokenRecord } from '../../../state/access.ts'
+import {
+  askPrimary,
+  badRequest,
+  cannotDelete,
+  change,
+  hasLocalTokens,
+  isPrimary,
+  missing,
+  orNotFound,
+  refusal,
+  save,
+} from './context.ts'
+import { nameOf, withNames } from './names.ts'
+import { changedToken, isExpired, newToken } from './token-data.ts'
+import { expandedToken } from './token-expanded.ts'
+import type { Call } from '../../../api/call.ts'
+import type { QueryString } from '../../../api/query-string.ts'
+import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import type { Visibility } from '../../../api/reading/visibility.ts'
+import { doneReply } from '../../../api/replies.ts'
+import { tokenOf } from '../../../api/rights.ts'
+
+const hidden = '<hidden>'
+
+/** Callers that may only read tokens must not see the secrets, or they could use them. */
+const mayUseTokens = (authorizer: Authorizer): boolean => authorizer.allows('acl', 'write', '')
+
+const withoutSecret = (token: TokenRecord): TokenRecord => ({ ...token, secretId: hidden })
+
+const visibleToken: Visibility<TokenRecord | undefined> = {
+  isOpenTo: mayUseTokens,
+  lacksRows: () => false,
+  partFor: (token) => token && withoutSecret(token),
+}
+
+const visibleTokens: Visibility<readonly TokenRecord[]> = {
+  isOpenTo: mayUseTokens,
+  lacksRows: () => false,
+  partFor: (tokens) => tokens.map(withoutSecret),
+}
+
+export async function listTokens(context: RegistryContext, call: Call): Promise<ApiReply> {
+  if (!hasLocalTokens(context)) return askPrimary(context, call)
+  const { registry } = context
+  const { access } = registry.state
+  const isWanted = filterOf(call.query)
+  const all = access.all('tokens')
+  const isValid = (token: TokenRecord): boolean => !isExpired(token, registry.nowMs())
+  // Expired tokens stay in the state until the leader removes them.
+  const expired = all.run().value.length - all.run().value.filter(isValid).length
+  return read(context, call, {
+    query: withNames(all, access),
+    form: `${call.query.toString()} ${expired}`,
+    visible: visibleTokens,
+    encode: (tokens) =>
+      encodeRows(
+        tokens.filter((token) => isValid(token) && isWanted(token)),
+        (token) => JSON.stringify(tokenJson(token, nameOf(access))),
+      ),
+  })
+}
+
+const filters: Readonly<Record<string, (token: TokenRecord, wanted: string) => boolean>> = {
+  policy: ({ policies }, wanted) => policies.includes(wanted.toLowerCase()),
+  role: ({ roles }, wanted) => roles.includes(wanted.toLowerCase()),
+  authmethod: ({ authMethod }, wanted) => authMethod.toLowerCase() === wanted.toLowerCase(),
+  servicename: ({ serviceIdentities }, wanted) =>
+    serviceIdentities.some(({ serviceName }) => serviceName === wanted.toLowerCase()),
+}
+
+function filterOf(query: QueryString): (token: TokenRecord) => boolean {
+  const [first, ...others] = Object.entries(filters).flatMap(([name, fits]) => {
+    const wanted = query.first(name)
+    return wanted ? [(token: TokenRecord): boolean => fits(token, wanted)] : []
+  })
+  if (others.length === 0) return first ?? (() => true)
+  throw refusal('can only filter by one of policy, role, serviceName, or methodName at a time')
+}
+
+/** The secret is sufficient to read the token. */
+export async function readOwnToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const secret = tokenOf(call.request)
+  // Programs ask this to find out whether they have a token.
+  if (secret === '') throw failure('access.unknown-token')
+  if (!hasLocalTokens(context)) return askPrimary(context, call)
+  const { registry } = context
+  const { access } = registry.state
+  await registry.readBarrier('default')
+  // The copy of a new token may not have arrived yet.
+  if (!isPrimary(context) && !access.tokenBySecret(registry.hashOf(secret))) {
+    const reply = await askPrimary(context, call).catch(() => undefined)
+    if (reply?.status === 200 && !(JSON.parse(reply.body.toString()) as { readonly Local: boolean }).Local)
+      return reply
+  }
+  const token = tokenBySecret(context, secret)
+  const isFull = call.query.has('expanded')
+  return read(context, call, {
+    query: withNames(access.one('tokens', token.accessorId), access),
+    form: String(isFull),
+    visible: { isOpenTo: () => true, partFor: (value) => value },
+    encode: (found) =>
+      found && encodeJson(isFull ? expandedToken(found, context) : tokenJson(found, nameOf(access))),
+  })
+}
+
+/** Throws `access.unknown-token`, also for expired tokens. */
+export function tokenBySecret({ registry }: RegistryContext, secret: string): TokenRecord {
+  const hashOf = (text: string): string => registry.hashOf(text)
+  const token = findToken(registry.state.access, secret, { hashOf, nowMs: registry.nowMs() })
+  if (token) return token
+  throw failure('access.unknown-token')
+}
+
+export async function readToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+  if (call.rest === '') throw missing('token AccessorID')
+  if (!hasLocalTokens(context)) return askPrimary(context, call)
+  const { registry } = context
+  const { access } = registry.state
+  const one = withNames(access.one('tokens', call.rest), access)
+  const isValid = (token: TokenRecord | undefined): token is TokenRecord =>
+    token !== undefined && !isExpired(token, registry.nowMs())
+  const isFull = call.query.has('expanded')
+  const reply = await read(context, call, {
+    query: one,
+    form: `${isFull} ${isValid(one.run().value)}`,
+    visible: visibleToken,
+    encode: (token) =>
+      isValid(token)
+        ? encodeJson(isFull ? expandedToken(token, context) : tokenJson(token, nameOf(access)))
+        : undefined,
+  })
+  return orNotFound(reply, 'token')
+}
+
+export async function createToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const body = readTokenBody(call.request.body)
+  if (body.Local && !hasLocalTokens(context)) throw refusal('Local tokens are disabled')
+  if (!body.Local && !isPrimary(context)) return askPrimary(context, call)
+  return saveToken(context, newToken(body, context.registry))
+}
+
+/** `PUT /v1/acl/token/:id`, and `…/clone`. */
+export async function writeToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const [, id = call.rest, verb] = /^(.*)(\/clone)$/s.exec(call.rest) ?? []
+  const body = readTokenBody(call.request.body)
+  if (verb === undefined && body.AccessorID !== '' && body.AccessorID !== id) {
+    throw badRequest('Token Accessor ID in URL and payload do not match')
+  }
+  const { registry } = context
+  const token = registry.state.access.one('tokens', id).run().value
+  if (!isPrimary(context) && !token?.isLocal) return askPrimary(context, call)
+  if (!token || isExpired(token, registry.nowMs())) {
+    throw verb ? failure('access.unknown-token') : refusal(`Cannot find token ${JSON.stringify(id)}`)
+  }
+  return saveToken(
+    context,
+    verb ? copyOf(context, token, body.Description) : changedToken(body, token, registry),
+  )
+}
+
+function copyOf({ registry }: RegistryContext, token: TokenRecord, description: string): TokenData {
+  if (token.authMethod !== '') throw refusal('Cannot clone a token created from an auth method')
+  const { createIndex: _, modifyIndex: _modified, ...data } = token
+  const fresh = {
+    accessorId: registry.newId(),
+    secretId: registry.newId(),
+    createdAtMs: registry.nowMs(),
+    description: description || token.description,
+  }
+  return withHashes({ ...data, ...fresh }, registry)
+}
+
+function saveToken(context: RegistryContext, data: TokenData): Promise<ApiReply> {
+  const { access } = context.registry.state
+  return save(context, { kind: 'tokens', id: data.accessorId, data }, (token) =>
+    tokenJson(token, nameOf(access)),
+  )
+}
+
+export async function deleteToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { rest: id, request } = call
+  if (id === '') throw missing('token AccessorID')
+  if (uuidFault(id) !== undefined) throw refusal('Token ID is missing or an invalid UUID')
+  if (id === anonymousAccessorId) throw refusal('Delete operation not permitted on the anonymous token')
+  const token = context.registry.state.access.one('tokens', id).run().value
+  if (!isPrimary(context) && !token?.isLocal) return askPrimary(context, call)
+  if (!token) throw cannotDelete('token')
+  if (token.secretId === tokenOf(request)) {
+    throw refusal("Deletion of the request's authorization token is not permitted")
+  }
+  await markDeleted(context.registry, [token])
+  return doneReply(true, await change(context, { set: {}, remove: { tokens: [token.accessorId] } }))
+}

@@ -1,0 +1,145 @@
+/** Applies the binding rules of an auth method: what a new login may do. */
+import { isIdentityName, policyTemplate, unfitVariables } from '../../../access/templates.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import type { BindingRuleData, Grants } from '../../../state/access.ts'
+import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
+import { refusal } from '../api/context.ts'
+import { compileSelector, type Selector } from './selector.ts'
+
+type Variables = VerifiedIdentity['variables']
+
+export interface Bindings extends Grants {
+  readonly roles: readonly string[]
+}
+
+/** A changed rule is a new record, and the type of its method never changes. */
+const selectors = new WeakMap<BindingRuleData, ReturnType<typeof compileSelector>>()
+
+/** When the log last named a problem of a rule. */
+const warnedAtMs = new WeakMap<BindingRuleData, number>()
+const warningIntervalMs = 60_000
+
+/** Stored rules may be invalid, because snapshots bring them unchecked. Those match nobody, and are logged. */
+export function matchingRules(
+  { fields }: VerifiedIdentity,
+  rules: readonly BindingRuleData[],
+  method: AuthMethod,
+  surroundings: Surroundings,
+): readonly BindingRuleData[] {
+  return rules.filter((rule) => {
+    const selector = selectors.get(rule) ?? compileSelector(rule.selector, method.fields)
+    selectors.set(rule, selector)
+    if ('fault' in selector) {
+      const sentence = 'a binding rule matches nobody, because its selector is invalid; correct or delete it'
+      warn(rule, sentence, { error: selector.fault }, surroundings)
+      return false
+    }
+    return checkMapped(rule, selector, method, surroundings) && selector.test(fields)
+  })
+}
+
+/** Whether the method maps every claim of the rule. Consul ignores that, so a misspelt claim with `!=` admits everybody. */
+function checkMapped(
+  rule: BindingRuleData,
+  { names }: Selector,
+  { fieldNames }: AuthMethod,
+  surroundings: Surroundings,
+): boolean {
+  const unmapped = names.filter((name) => !fieldNames.includes(name))
+  if (unmapped.length === 0) return true
+  const sentence =
+    'a binding rule matches nobody, because it compares a claim that its auth method does not map'
+  warn(rule, sentence, { claims: unmapped.join(', ') }, surroundings)
+  return false
+}
+
+function warn(rule: BindingRuleData, sentence: string, details: object, { clock, log }: Surroundings): void {
+  if (clock.nowMs() < (warnedAtMs.get(rule) ?? -Infinity) + warningIntervalMs) return
+  warnedAtMs.set(rule, clock.nowMs())
+  log.warn(sentence, { rule: rule.id, method: rule.authMethod, selector: rule.selector, ...details })
+}
+
+/** Throws `api.failed` if a matching rule creates an invalid name. */
+export function bindingsFor(
+  { variables }: VerifiedIdentity,
+  matching: readonly BindingRuleData[],
+  { datacenter, state: { access } }: Pick<Registry, 'datacenter' | 'state'>,
+): Bindings {
+  const named = (type: BindingRuleData['bindType']): string[] => {
+    const names = matching
+      .filter(({ bindType }) => bindType === type)
+      .map((rule) => boundName(rule, variables))
+    return [...new Set(names)]
+  }
+  // Roles and policies that do not exist are left out.
+  const idsOf = (kind: 'roles' | 'policies', names: readonly string[]): string[] =>
+    names.flatMap((name) => access.named(kind, name).run().value?.id ?? [])
+  return {
+    roles: idsOf('roles', named('role')),
+    policies: idsOf('policies', named('policy')),
+    serviceIdentities: named('service').map((serviceName) => ({ serviceName, datacenters: [] })),
+    nodeIdentities: named('node').map((nodeName) => ({ nodeName, datacenter })),
+    templatedPolicies: matching
+      .filter(({ bindType }) => bindType === 'templated-policy')
+      .map((rule) => ({
+        templateName: rule.bindName,
+        name: boundVariable(rule, variables),
+        datacenters: [],
+      })),
+  }
+}
+
+export const allowsNothing = (bindings: Bindings): boolean =>
+  Object.values(bindings).every((list: readonly unknown[]) => list.length === 0)
+
+/** Throws `api.failed` for a rule that can never apply. */
+export function checkRule(rule: BindingRuleData, method: AuthMethod, surroundings: Surroundings): void {
+  const { bindType, bindName, bindVariable } = rule
+  const selector = compileSelector(rule.selector, method.fields)
+  if ('fault' in selector) throw refusal(`invalid Binding Rule: Selector is invalid: ${selector.fault}`)
+  if (bindName === '') throw refusal('Invalid Binding Rule: no BindName is set')
+  if (bindVariable !== undefined && bindType !== 'templated-policy') {
+    throw refusal('invalid Binding Rule: BindVars cannot be set when bind type is not templated-policy.')
+  }
+  const example = new Map(method.variableNames.map((name) => [name, 'fake']))
+  if (bindType === 'templated-policy') boundVariable(rule, example)
+  else boundName(rule, example)
+  checkMapped(rule, selector, method, surroundings)
+}
+
+const validNames: Readonly<
+  Record<Exclude<BindingRuleData['bindType'], 'templated-policy'>, (name: string) => boolean>
+> = {
+  service: isIdentityName,
+  node: isIdentityName,
+  role: (name) => /^[\w-]{1,256}$/.test(name),
+  policy: (name) => /^[\w-]+\/?[\w-]*$/.test(name) && name.length <= 128,
+}
+
+function boundName({ bindType, bindName }: BindingRuleData, variables: Variables): string {
+  const name = filledIn(bindName, variables)
+  if (bindType === 'templated-policy' || validNames[bindType](name)) return name
+  throw invalid(`invalid bind name: ${JSON.stringify(name)}`)
+}
+
+function boundVariable({ bindName, bindVariable = '' }: BindingRuleData, variables: Variables): string {
+  const template = policyTemplate(bindName)
+  if (!template) throw invalid(`there is no templated policy called ${JSON.stringify(bindName)}`)
+  const name = template.schema === '' ? '' : filledIn(bindVariable, variables)
+  const fault = unfitVariables(template, name)
+  if (fault !== undefined) throw invalid(`templated policy failed validation: ${fault}`)
+  return name
+}
+
+/** Replaces variables such as `${serviceaccount.name}`. Values become lower case, like service names. */
+function filledIn(text: string, variables: Variables): string {
+  return text.replace(/\$\{\s*([^}]*?)\s*\}/g, (_, variable: string) => {
+    const value = variables.get(variable)
+    if (value !== undefined) return value.toLowerCase()
+    const known = [...variables.keys()].map((name) => `\${${name}}`).join(', ')
+    throw invalid(`unknown variable accessed: ${variable}; there are ${known || 'none'}`)
+  })
+}
+
+const invalid = (reason: string): Error =>
+  refusal(`Invalid Binding Rule: invalid BindName or BindVars: ${reason}`)

@@ -1,0 +1,223 @@
+/** JWTs of any issuer, verified with fixed keys, a JWKS, or the keys that OIDC discovery finds. */
+import { createPublicKey, type KeyObject } from 'node:crypto'
+import { createLocalJWKSet, type JSONWebKeySet } from 'jose'
+import { dictionary, duration, each, list, object, text } from '../../../consul-json/decode.ts'
+import { authFailure, readConfig } from './auth-method.ts'
+import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
+import { listValues, singleValues, type Claims } from './claims.ts'
+import { fetchJson, shownUrl } from './fetch-json.ts'
+import { checkAudience, checkOidcTimes, checkTimes, type Leeways } from './jwt-rules.ts'
+import { readKeySet, rsaBitsMin, shortKeyFault, unverified, verifySignature } from './jwt-signature.ts'
+import type { KeySet } from './jwt-signature.ts'
+import { RemoteKeys } from './remote-keys.ts'
+import { jwtFields } from './selector.ts'
+
+const readJwt = object({
+  ...each(list(text), 'JWTSupportedAlgs', 'BoundAudiences', 'JWTValidationPubKeys'),
+  ...each(dictionary(text), 'ClaimMappings', 'ListClaimMappings'),
+  ...each(text, 'OIDCDiscoveryURL', 'OIDCDiscoveryCACert', 'JWKSURL', 'JWKSCACert', 'BoundIssuer'),
+  ...each(duration, 'ExpirationLeeway', 'NotBeforeLeeway', 'ClockSkewLeeway'),
+})
+
+type Settings = ReturnType<typeof readJwt>
+
+/** All are asymmetric, so verifying a token does not allow issuing one. */
+const knownAlgorithms = ['RS', 'ES', 'PS'].flatMap((kind) => [256, 384, 512].map((bits) => `${kind}${bits}`))
+
+const allAlgorithms = [...knownAlgorithms, 'EdDSA', 'Ed25519']
+
+/** Kubernetes serves its keys only with the second type. */
+const keySetTypes = 'application/json, application/jwk-set+json'
+
+/** Where the keys are, and the algorithms that apply if the method names none. */
+interface KeySource {
+  readonly url: string
+  readonly algorithms: readonly string[]
+}
+
+export class JwtAuth implements AuthMethod {
+  readonly fields = jwtFields
+  readonly fieldNames: readonly string[]
+  readonly variableNames: readonly string[]
+  readonly #settings: Settings
+  readonly #staticKeys: readonly KeyObject[]
+  readonly #keys: KeySet | RemoteKeys<KeySet>
+  #discovered: KeySource | undefined
+
+  /** Throws `api.failed`. */
+  constructor(config: Readonly<Record<string, unknown>>, surroundings: Surroundings) {
+    const settings = readConfig(config, readJwt)
+    checkSettings(settings)
+    this.#settings = settings
+    this.#staticKeys = settings.JWTValidationPubKeys.map(publicKey)
+    this.#keys =
+      this.#staticKeys.length > 0
+        ? { find: finderOf(this.#staticKeys), algorithms: this.#algorithms(allAlgorithms) }
+        : new RemoteKeys(() => this.#fetchKeys(), surroundings)
+    this.variableNames = Object.values(settings.ClaimMappings ?? {}).map((name) => `value.${name}`)
+    const lists = Object.values(settings.ListClaimMappings ?? {}).map((name) => `list.${name}`)
+    this.fieldNames = [...this.variableNames, ...lists]
+  }
+
+  async check(): Promise<void> {
+    const { JWKSURL, JWKSCACert, OIDCDiscoveryURL } = this.#settings
+    const bits = this.#staticKeys.map((key) => key.asymmetricKeyDetails?.modulusLength ?? Infinity)
+    if (bits.length > 0 && bits.every((each) => each < rsaBitsMin)) {
+      throw authFailure(`error checking JWTValidationPubKeys: ${shortKeyFault(bits[0] ?? 0)}`)
+    }
+    try {
+      if (JWKSURL !== '') await fetchJson({ url: JWKSURL, ca: JWKSCACert, accept: keySetTypes })
+      if (OIDCDiscoveryURL !== '') await this.#discover()
+    } catch (error) {
+      const setting = JWKSURL === '' ? 'OIDCDiscoveryURL' : 'JWKSURL'
+      throw authFailure(`error checking ${setting}: ${(error as Error).message}`)
+    }
+  }
+
+  async login(bearerToken: string): Promise<VerifiedIdentity> {
+    const claims = await this.#verified(bearerToken)
+    const { ClaimMappings = {}, ListClaimMappings = {} } = this.#settings
+    const values = singleValues(claims, ClaimMappings)
+    return {
+      fields: {
+        value: Object.fromEntries(values),
+        list: Object.fromEntries(listValues(claims, ListClaimMappings)),
+      },
+      variables: new Map(
+        this.variableNames.map((name) => [name, values.get(name.slice('value.'.length)) ?? '']),
+      ),
+    }
+  }
+
+  async #verified(token: string): Promise<Claims> {
+    if (token === '') throw authFailure('missing jwt')
+    const { BoundIssuer, BoundAudiences, OIDCDiscoveryURL } = this.#settings
+    const claims = await this.#signedClaims(token)
+    const expected = OIDCDiscoveryURL || BoundIssuer
+    if (expected !== '' && claims['iss'] !== expected) {
+      throw authFailure('error validating claims: the token has another issuer')
+    }
+    if (OIDCDiscoveryURL === '') checkTimes(claims, this.#leeways(), Date.now())
+    else checkOidcTimes(claims, Date.now())
+    checkAudience(claims['aud'], BoundAudiences, OIDCDiscoveryURL === '')
+    return claims
+  }
+
+  #leeways(): Leeways {
+    const { ExpirationLeeway, NotBeforeLeeway, ClockSkewLeeway } = this.#settings
+    return { expirationMs: ExpirationLeeway, notBeforeMs: NotBeforeLeeway, clockSkewMs: ClockSkewLeeway }
+  }
+
+  async #signedClaims(token: string): Promise<Claims> {
+    const keys = this.#keys
+    let result = await verifySignature(token, keys instanceof RemoteKeys ? await keys.current() : keys)
+    // Not only for an unknown id: issuers also replace a key under its old id, or give keys none.
+    if ('fault' in result && keys instanceof RemoteKeys) {
+      result = await verifySignature(token, await keys.newest())
+    }
+    if ('fault' in result) throw unverified(result.fault)
+    return result.claims
+  }
+
+  #algorithms(usual: readonly string[]): readonly string[] {
+    const { JWTSupportedAlgs: chosen } = this.#settings
+    return chosen.length > 0 ? chosen : usual
+  }
+
+  async #fetchKeys(): Promise<KeySet> {
+    const { JWKSCACert, OIDCDiscoveryCACert } = this.#settings
+    const { url, algorithms } = await this.#keySource()
+    const find = readKeySet(
+      await fetchJson({ url, ca: JWKSCACert || OIDCDiscoveryCACert, accept: keySetTypes }),
+    )
+    if (!find) throw authFailure(`${shownUrl(url)} did not answer with a JSON Web Key Set`)
+    return { find, algorithms: this.#algorithms(algorithms) }
+  }
+
+  /** Discovers again each time, because a new key may come with a new algorithm or address. */
+  async #keySource(): Promise<KeySource> {
+    const { JWKSURL } = this.#settings
+    if (JWKSURL !== '') return { url: JWKSURL, algorithms: allAlgorithms }
+    this.#discovered = await this.#discover().catch((error: unknown) => {
+      // Another server may have the keys, and still answer.
+      if (this.#discovered) return this.#discovered
+      throw error
+    })
+    return this.#discovered
+  }
+
+  async #discover(): Promise<KeySource> {
+    const { OIDCDiscoveryURL: address, OIDCDiscoveryCACert: ca } = this.#settings
+    const url = `${address.replace(/\/$/, '')}/.well-known/openid-configuration`
+    const found = ((await fetchJson({ url, ca })) ?? {}) as Claims
+    const issuer = `the issuer at ${shownUrl(address)}`
+    if (found['issuer'] !== address)
+      throw authFailure(`${issuer} has another name; use that as OIDCDiscoveryURL`)
+    const keysUrl = found['jwks_uri']
+    if (typeof keysUrl !== 'string' || !isWebUrl(keysUrl)) throw authFailure(`${issuer} has no jwks_uri`)
+    const announced = [found['id_token_signing_alg_values_supported']].flat()
+    const algorithms = allAlgorithms.filter((name) => announced.includes(name))
+    // OIDC requires every issuer to support RS256.
+    return { url: keysUrl, algorithms: algorithms.length > 0 ? algorithms : ['RS256'] }
+  }
+}
+
+function finderOf(keys: readonly KeyObject[]): KeySet['find'] {
+  const find = createLocalJWKSet({ keys: keys.map((key) => key.export({ format: 'jwk' })) } as JSONWebKeySet)
+  // These keys have no ids, but most tokens name one.
+  return ({ alg = '' }) => find({ alg })
+}
+
+const isWebUrl = (url: string): boolean => /^https?:$/.test(URL.parse(url)?.protocol ?? '')
+
+function checkSettings(settings: Settings): void {
+  const { JWTValidationPubKeys, JWKSURL, OIDCDiscoveryURL } = settings
+  if (
+    [JWTValidationPubKeys.length > 0, JWKSURL !== '', OIDCDiscoveryURL !== ''].filter(Boolean).length !== 1
+  ) {
+    throw authFailure(
+      `exactly one of 'JWTValidationPubKeys', 'JWKSURL', or 'OIDCDiscoveryURL' must be set for type "jwt"`,
+    )
+  }
+  if (JWKSURL === '' && settings.JWKSCACert !== '') {
+    throw authFailure(`'JWKSCACert' should not be set unless 'JWKSURL' is set`)
+  }
+  if (OIDCDiscoveryURL === '' && settings.OIDCDiscoveryCACert !== '') {
+    throw authFailure(`'OIDCDiscoveryCACert' should not be set unless 'OIDCDiscoveryURL' is set`)
+  }
+  for (const url of [JWKSURL, OIDCDiscoveryURL]) {
+    if (url !== '' && !isWebUrl(url)) {
+      throw authFailure(`${url} is not an address of a web server; use one such as https://issuer.example`)
+    }
+  }
+  const unknown = settings.JWTSupportedAlgs.find((name) => !knownAlgorithms.includes(name))
+  if (unknown !== undefined) throw authFailure(`Invalid supported algorithm: ${unknown}`)
+  checkTargets('ClaimMappings', settings.ClaimMappings)
+  checkTargets('ListClaimMappings', settings.ListClaimMappings)
+}
+
+function checkTargets(name: string, mappings: Readonly<Record<string, string>> = {}): void {
+  const targets = Object.values(mappings)
+  const repeated = targets.find((target, at) => targets.indexOf(target) !== at)
+  if (repeated !== undefined) {
+    throw authFailure(`${name} contains multiple mappings for key ${JSON.stringify(repeated)}`)
+  }
+}
+
+/** PEM: a public key or a certificate. */
+function publicKey(pem: string, at: number): KeyObject {
+  const trouble = `error parsing public key JWTValidationPubKeys[${at}]`
+  if (pem.includes('PRIVATE KEY')) throw authFailure(`${trouble}: this is a private key; keep it secret`)
+  let key: KeyObject
+  try {
+    key = createPublicKey(pem)
+  } catch {
+    throw authFailure(`${trouble}: expected a PEM-encoded public key or certificate`)
+  }
+  try {
+    key.export({ format: 'jwk' })
+  } catch {
+    throw authFailure(`${trouble}: JWTs are not signed with such a key; use RSA, ECDSA or Ed25519`)
+  }
+  return key
+}

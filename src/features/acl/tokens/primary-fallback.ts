@@ -1,0 +1,75 @@
+/**
+ * For servers that replicate tokens: asks the primary datacenter about a token of which there is no complete copy. It may be new, or
+ * replication may not have started because it still needs a token itself.
+ */
+import type { Clock } from '../../../base/clock.ts'
+import type { Caller, Callers } from '../../../ports/access.ts'
+import { hashOf } from './policy-compiler.ts'
+import { isUnknownToken } from './remote-token-resolver.ts'
+
+interface FallbackParts {
+  readonly copies: Callers & { isIncomplete(secret: string): boolean }
+  /** Must not cache, or a token would outlive the deletion of its copy. */
+  readonly primary: Callers
+  readonly clock: Clock
+}
+
+/** The longest time that an invalid token waits for its refusal. */
+const answerMsMax = 2_000
+/** For this long, a refused secret is not asked about again, and a silent primary datacenter is not asked at all. */
+const pauseMs = 5_000
+const refusedMax = 4_096
+
+export class PrimaryFallback implements Callers {
+  readonly #parts: FallbackParts
+  /** The end of the pause, by the hash of the secret. */
+  readonly #refused = new Map<string, number>()
+  /** Callers are replaced when a token, policy or role changes. */
+  readonly #complete = new WeakSet<Caller>()
+  #silentUntilMs = Number.NEGATIVE_INFINITY
+
+  constructor(parts: FallbackParts) {
+    this.#parts = parts
+  }
+
+  of(secret: string): Caller | Promise<Caller> {
+    const found = this.#parts.copies.of(secret)
+    if (!(found instanceof Promise)) return this.#completed(found, secret)
+    return found.then(
+      (caller) => this.#completed(caller, secret),
+      async (error: unknown) => {
+        const caller = isUnknownToken(error) ? await this.#ask(secret) : undefined
+        if (caller) return caller
+        throw error
+      },
+    )
+  }
+
+  #completed(copy: Caller, secret: string): Caller | Promise<Caller> {
+    if (this.#complete.has(copy)) return copy
+    if (this.#parts.copies.isIncomplete(secret)) return this.#ask(secret).then((caller) => caller ?? copy)
+    this.#complete.add(copy)
+    return copy
+  }
+
+  /** Undefined if the primary datacenter does not know the token or does not answer. */
+  async #ask(secret: string): Promise<Caller | undefined> {
+    const { primary, clock } = this.#parts
+    const key = hashOf(secret)
+    if (clock.nowMs() < Math.max(this.#silentUntilMs, this.#refused.get(key) ?? -Infinity)) return undefined
+    const late = Promise.withResolvers<undefined>()
+    const cancel = clock.after(answerMsMax, () => late.resolve(undefined))
+    try {
+      const caller = await Promise.race([primary.of(secret), late.promise])
+      if (caller && !caller.isUnresolved) return caller
+      this.#silentUntilMs = clock.nowMs() + pauseMs
+    } catch (error) {
+      if (!isUnknownToken(error)) throw error
+      if (this.#refused.size >= refusedMax) this.#refused.clear()
+      this.#refused.set(key, clock.nowMs() + pauseMs)
+    } finally {
+      cancel()
+    }
+    return undefined
+  }
+}

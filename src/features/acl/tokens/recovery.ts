@@ -1,0 +1,25 @@
+import type { Caller, Callers } from '../../../ports/access.ts'
+import type { AgentTokens } from '../../../ports/agent-tokens.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { PolicyCompiler } from './policy-compiler.ts'
+
+/**
+ * Also accepts the token for emergencies (`acl.tokens.agent_recovery`), which works while no server is reachable. It
+ * allows using this agent and reading nodes.
+ */
+export function withRecoveryToken(
+  callers: Callers,
+  {
+    tokens,
+    nodeName,
+    log,
+  }: { readonly tokens: AgentTokens; readonly nodeName: string; readonly log: Logger },
+): Callers {
+  const rules = `agent ${JSON.stringify(nodeName)} { policy = "write" } node_prefix "" { policy = "read" }`
+  const policy = { name: 'agent recovery', rules, record: undefined }
+  const recovery: Caller = {
+    accessorId: `agent-recovery:${nodeName}`,
+    authorizer: new PolicyCompiler('deny', log).compile([policy]),
+  }
+  return { of: (secret) => (tokens.isRecovery(secret) ? recovery : callers.of(secret)) }
+}

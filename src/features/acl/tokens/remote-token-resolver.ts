@@ -1,0 +1,162 @@
+import { denied } from '../../../access/authorizers.ts'
+import type { GrantedPolicy } from '../../../access/token-policies.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { codeOf } from '../../../base/error-code.ts'
+import { failure, isFailure } from '../../../base/failure.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Caller, Callers } from '../../../ports/access.ts'
+import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
+import type { AclConfig } from '../../../config/acl.ts'
+import { hashOf, PolicyCompiler } from './policy-compiler.ts'
+
+interface RemoteParts {
+  /** Sends a request to a server that knows the tokens. */
+  readonly ask: ApiHandler
+  readonly clock: Clock
+  readonly wallNowMs: () => number
+  readonly log: Logger
+}
+
+interface RemoteSettings {
+  /** The datacenter in which the rights must be valid. */
+  readonly datacenter: string
+  readonly acl: Pick<AclConfig, 'defaultPolicy' | 'downPolicy' | 'cacheMs'>
+  /** Only a server that is up to date may answer. */
+  readonly needsCurrent?: boolean
+}
+
+interface Resolved {
+  readonly caller: Caller
+  /** By the wall clock. */
+  readonly expiresAtMs: number
+}
+
+interface Known extends Resolved {
+  readonly untilMs: number
+}
+
+/** More than an agent has services. Beyond this, the oldest are removed from the cache. */
+const knownMax = 4_096
+
+/** Requests the rights of tokens from a server, and caches them for a while. */
+export class RemoteCallers implements Callers {
+  readonly #parts: RemoteParts
+  readonly #settings: RemoteSettings
+  readonly #compiler: PolicyCompiler
+  /** For tokens whose rights no server could return. */
+  readonly #unresolved: Caller
+  /** By the hash of the secret, oldest first. */
+  readonly #known = new Map<string, Known>()
+  /** Whether the log already mentions the current outage. */
+  #isTold = false
+  readonly #asking = new Map<string, Promise<Caller>>()
+
+  constructor(parts: RemoteParts, settings: RemoteSettings) {
+    const { defaultPolicy, downPolicy } = settings.acl
+    this.#parts = parts
+    this.#settings = settings
+    this.#compiler = new PolicyCompiler(defaultPolicy, parts.log)
+    const isAllowed = downPolicy === 'allow' || (downPolicy !== 'deny' && defaultPolicy === 'allow')
+    const authorizer = isAllowed ? new PolicyCompiler('allow', parts.log).compile([]) : denied
+    this.#unresolved = { accessorId: 'unresolved', authorizer, isUnresolved: !isAllowed }
+  }
+
+  of(secret: string): Caller | Promise<Caller> {
+    const key = hashOf(secret)
+    const known = this.#known.get(key)
+    const isExpired = known !== undefined && this.#isExpired(known)
+    if (known && this.#parts.clock.nowMs() < known.untilMs) {
+      return isExpired ? Promise.reject(failure('access.unknown-token')) : known.caller
+    }
+    const asked = this.#asking.get(key) ?? this.#ask(key, secret)
+    if (!known || isExpired || this.#settings.acl.downPolicy !== 'async-cache') return asked
+    // The next request for this token gets the result.
+    asked.catch(() => {})
+    return known.caller
+  }
+
+  #isExpired({ expiresAtMs }: Resolved): boolean {
+    return this.#parts.wallNowMs() >= expiresAtMs
+  }
+
+  #ask(key: string, secret: string): Promise<Caller> {
+    const asked = this.#resolve(key, secret).finally(() => this.#asking.delete(key))
+    this.#asking.set(key, asked)
+    return asked
+  }
+
+  async #resolve(key: string, secret: string): Promise<Caller> {
+    const known = this.#known.get(key)
+    try {
+      const resolved = await this.#fetch(secret)
+      this.#isTold = false
+      return this.#remember(key, resolved)
+    } catch (error) {
+      if (isUnknownToken(error)) {
+        this.#known.delete(key)
+        throw error
+      }
+      // Expired tokens are also rejected while no server is reachable.
+      if (known && this.#isExpired(known)) throw failure('access.unknown-token')
+      const { downPolicy } = this.#settings.acl
+      const isExtended = known !== undefined && downPolicy.endsWith('-cache')
+      this.#tell(error)
+      return isExtended ? this.#remember(key, known) : this.#unresolved
+    }
+  }
+
+  /** Logs each outage once. */
+  #tell(error: unknown): void {
+    const { log } = this.#parts
+    if (!this.#isTold) {
+      log.warn('cannot get the permissions of tokens from a server; acl.down_policy applies', {
+        policy: this.#settings.acl.downPolicy,
+        error: error instanceof Error ? error.message : String(error),
+      })
+    }
+    this.#isTold = true
+  }
+
+  #remember(key: string, { caller, expiresAtMs }: Resolved): Caller {
+    this.#known.delete(key)
+    const untilMs = this.#parts.clock.nowMs() + this.#settings.acl.cacheMs
+    this.#known.set(key, { caller, expiresAtMs, untilMs })
+    const [oldest] = this.#known.keys()
+    if (this.#known.size > knownMax && oldest !== undefined) this.#known.delete(oldest)
+    return caller
+  }
+
+  async #fetch(secret: string): Promise<Resolved> {
+    const { datacenter, needsCurrent } = this.#settings
+    const mode = needsCurrent ? 'consistent' : 'stale'
+    const target = `/v1/internal/acl/rights?${mode}&datacenter=${encodeURIComponent(datacenter)}`
+    const headers = { 'x-consul-token': secret }
+    const reply = await this.#parts.ask({ ...apiRequest('GET', target), headers })
+    const code = unknownTokenCodes.find((each) => each === codeOf(reply))
+    if (code) throw failure(code)
+    if (reply.status !== 200) throw new Error(`${reply.status}: ${reply.body.toString()}`)
+    const rights = JSON.parse(reply.body.toString()) as TokenRights
+    const policies = rights.Policies.map(({ Name, Rules }) => ({
+      name: Name,
+      rules: Rules,
+      record: undefined,
+    }))
+    const caller = { accessorId: rights.AccessorID, authorizer: this.#compiler.compile(policies) }
+    return { caller, expiresAtMs: rights.ExpiresAtMs ?? Infinity }
+  }
+}
+
+const unknownTokenCodes = ['access.unknown-token', 'access.not-bootstrapped'] as const
+export const isUnknownToken = (error: unknown): boolean =>
+  unknownTokenCodes.some((code) => isFailure(error, code))
+
+/** Response of `/v1/internal/acl/rights`. */
+export interface TokenRights {
+  readonly AccessorID: string
+  /** Absent if the token does not expire. */
+  readonly ExpiresAtMs?: number
+  readonly Policies: readonly {
+    readonly Name: GrantedPolicy['name']
+    readonly Rules: GrantedPolicy['rules']
+  }[]
+}

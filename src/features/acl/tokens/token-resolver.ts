@@ -1,0 +1,99 @@
+import { awaitsCopies, findToken, policiesOf } from '../../../access/token-policies.ts'
+import { anonymousAccessorId, failure } from '../../../base/failure.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Caller, Callers } from '../../../ports/access.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import type { Query, TokenRecord } from '../../../state/index.ts'
+import type { AclConfig } from '../../../config/acl.ts'
+import { hashOf, PolicyCompiler } from './policy-compiler.ts'
+
+interface CallersParts {
+  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'readBarrier' | 'isCaughtUp'>
+  readonly log: Logger
+  readonly wallNowMs: () => number
+}
+
+const refusedMax = 4_096
+
+/** Looks up tokens and their permissions in the state of this server. */
+export class StateCallers implements Callers {
+  readonly #parts: CallersParts
+  readonly #compiler: PolicyCompiler
+  readonly #nobody: Caller
+  /** Cached until a policy or role changes. A changed token has a new record. */
+  #callers = new WeakMap<TokenRecord, Caller>()
+  /** Hashes of secrets that match no token. */
+  readonly #refused = new Set<string>()
+  #basis = { policies: 0, roles: 0, restores: 0 }
+  readonly #policies: Query<unknown>
+  readonly #roles: Query<unknown>
+
+  constructor(parts: CallersParts, { defaultPolicy }: Pick<AclConfig, 'defaultPolicy'>) {
+    const { access } = parts.registry.state
+    this.#parts = parts
+    this.#compiler = new PolicyCompiler(defaultPolicy, parts.log)
+    this.#nobody = { accessorId: anonymousAccessorId, authorizer: this.#compiler.compile([]) }
+    this.#policies = access.all('policies')
+    this.#roles = access.all('roles')
+  }
+
+  of(secret: string): Caller | Promise<Caller> {
+    const caller = this.find(secret)
+    if (caller) return caller
+    // The anonymous token may be missing until a leader has written it.
+    return secret === '' ? this.#nobody : this.#findLate(secret)
+  }
+
+  /** Returns undefined if this server does not have the token. */
+  find(secret: string): Caller | undefined {
+    const { access } = this.#parts.registry.state
+    const token = findToken(access, secret, { hashOf, nowMs: this.#parts.wallNowMs() })
+    if (!token) return undefined
+    this.#forgetOutdated()
+    const known = this.#callers.get(token)
+    if (known) return known
+    const policies = policiesOf(token, { access, datacenter: this.#parts.registry.datacenter })
+    const caller = { accessorId: token.accessorId, authorizer: this.#compiler.compile(policies) }
+    this.#callers.set(token, caller)
+    return caller
+  }
+
+  /** Whether this server has the token, but not yet all its policies and roles. */
+  isIncomplete(secret: string): boolean {
+    const { access } = this.#parts.registry.state
+    const nowMs = this.#parts.wallNowMs()
+    const token = findToken(access, secret, { hashOf, nowMs })
+    return token !== undefined && awaitsCopies(token, access, nowMs)
+  }
+
+  /**
+   * Waits until the local state is up to date, because another server may have just created the token. Requests that
+   * repeat an invalid secret do not wait.
+   */
+  async #findLate(secret: string): Promise<Caller> {
+    const key = hashOf(secret)
+    // Without a leader, uses the local state as it is.
+    if (!this.#refused.has(key)) await this.#parts.registry.readBarrier('default')?.catch(() => {})
+    const caller = this.find(secret)
+    if (caller) return caller
+    if (!this.#parts.registry.isCaughtUp()) throw failure('raft.no-leader')
+    if (this.#refused.size >= refusedMax) this.#refused.clear()
+    this.#refused.add(key)
+    throw failure(this.#hasTokens() ? 'access.unknown-token' : 'access.not-bootstrapped')
+  }
+
+  /** Whether any token except the anonymous one exists. */
+  #hasTokens(): boolean {
+    const { access } = this.#parts.registry.state
+    return access.bootstrappedAt > 0 || access.all('tokens').run().value.length > 1
+  }
+
+  #forgetOutdated(): void {
+    const { restores } = this.#parts.registry.state
+    const [policies, roles] = [this.#policies.run().index, this.#roles.run().index]
+    const basis = this.#basis
+    if (policies === basis.policies && roles === basis.roles && restores === basis.restores) return
+    this.#basis = { policies, roles, restores }
+    this.#callers = new WeakMap()
+  }
+}

@@ -1,0 +1,311 @@
+/** Prepared queries: saved searches, which DNS names can refer to. */
+import type { Permission } from '../../ports/access.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import { failure, type RegistryError } from '../../base/failure.ts'
+import type {
+  PreparedQueryData,
+  PreparedQueryRecord,
+  SetPreparedQueryCommand,
+} from '../../state/prepared-query.ts'
+import type { Query, StateReader } from '../../state/reader.ts'
+import type { Call } from '../../api/call.ts'
+import { enclosed, encodeJson, encodeRows } from '../../consul-json/encode.ts'
+import { preparedQueryJson, readPreparedQuery } from './json.ts'
+import { lookupFault } from '../../consul-json/uuid.ts'
+import { joined } from '../../api/reading/narrowing.ts'
+import { wanted } from './choice.ts'
+import { datacentersToSearch } from './failover.ts'
+import { run, type Found } from './run.ts'
+import { rendered } from './template.ts'
+import { readOptions, refuseForeign, type ReadOptions } from '../../api/reading/read-options.ts'
+import { freshness, read, type RegistryContext } from '../../api/reading/registry-context.ts'
+import { hasName, visibleQueries, visibleQuery, withoutToken } from '../../api/reading/visibility.ts'
+import { tokenHeader, type Rights } from '../../api/rights.ts'
+import { emptyReply, encodedReply, errorReply, jsonReply, notAllowed } from '../../api/replies.ts'
+import { inTurns } from '../../api/turns.ts'
+import { askingNode } from '../../api/v1/session.ts'
+
+export function listQueries(context: RegistryContext, call: Call): Promise<ApiReply> {
+  return read(context, call, {
+    query: context.registry.state.preparedQueries(),
+    form: '',
+    visible: visibleQueries,
+    encode: (queries) => encodeRows(queries, (query) => JSON.stringify(preparedQueryJson(query))),
+  })
+}
+
+export async function createQuery(
+  context: RegistryContext,
+  { request, query, rights }: Call,
+): Promise<ApiReply> {
+  refuseForeign(query, context.registry.datacenter)
+  const body = readPreparedQuery(request.body)
+  if (body.id !== '') throw refusal('ID must be empty when creating a new prepared query')
+  requireWrite(rights, body.query)
+  const id = context.registry.newId()
+  const appliedIndex = await set(context, { id, isNew: true, query: body.query })
+  return { ...jsonReply({ ID: id }), appliedIndex }
+}
+
+const nothing = Buffer.from('null')
+
+export async function updateQuery(
+  context: RegistryContext,
+  { request, query, rest, rights }: Call,
+): Promise<ApiReply> {
+  if (parts(rest).verb !== undefined) return notAllowed(request.method, ['GET'])
+  refuseForeign(query, context.registry.datacenter)
+  const id = idOf(rest, 'Prepared Query lookup failed: ')
+  const body = readPreparedQuery(request.body.length === 0 ? nothing : request.body)
+  requireWrite(rights, body.query)
+  requireWrite(rights, context.registry.state.preparedQuery(id).run().value)
+  return { ...emptyReply, appliedIndex: await set(context, { id, isNew: false, query: body.query }) }
+}
+
+export async function deleteQuery(
+  context: RegistryContext,
+  { request, query, rest, rights }: Call,
+): Promise<ApiReply> {
+  if (parts(rest).verb !== undefined) return notAllowed(request.method, ['GET'])
+  refuseForeign(query, context.registry.datacenter)
+  const id = idOf(rest, 'Prepared Query lookup failed: ')
+  requireWrite(rights, context.registry.state.preparedQuery(id).run().value)
+  return { ...emptyReply, appliedIndex: await set(context, { id, isNew: false, query: undefined }) }
+}
+
+/** Queries without a name can be changed by everyone who knows their ID. */
+function requireWrite(rights: Rights, query: PreparedQueryData | undefined): void {
+  if (query && hasName(query)) rights.require('query', 'write', query.name)
+}
+
+async function set(
+  { registry }: RegistryContext,
+  command: Omit<SetPreparedQueryCommand, 'type'>,
+): Promise<number> {
+  // Renders the template once before saving, because later callers could not fix an error in it.
+  if (command.query) rendered(command.query, command.query.name)
+  const { index, result } = await registry.write({ type: 'set-prepared-query', ...command })
+  if ('refused' in result) {
+    // Consul looks up the query before the write, and reports all other errors when it applies the write.
+    const isUnknown = !command.isNew && !registry.state.preparedQuery(command.id).run().value
+    throw refusal(isUnknown ? result.refused : `raft apply failed: ${result.refused}`)
+  }
+  return index
+}
+
+/** A query by its ID, or the result of `/execute` and `/explain` for a name. */
+export function readQuery(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { name, verb } = parts(call.rest)
+  if (verb === 'execute') return execute(context, call, name)
+  return verb === 'explain' ? explain(context, call, name) : readById(context, call)
+}
+
+async function readById(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const reply = await read(context, call, {
+    query: context.registry.state.preparedQuery(idOf(call.rest)),
+    form: '',
+    visible: visibleQuery,
+    permission: ({ value: query }) => (query && hasName(query) ? readOf(query, call.rights) : undefined),
+    encode: (query) => query && encodeJson([preparedQueryJson(query)]),
+  })
+  return reply.status === 404 ? errorReply(unknownQuery()) : reply
+}
+
+/** Callers who may write tokens see all queries, with or without a name. */
+function readOf(query: PreparedQueryRecord, rights: Rights): Permission {
+  return hasName(query) && !rights.allows('acl', 'write')
+    ? { resource: 'query', access: 'read', name: query.name }
+    : { resource: 'acl', access: 'write', name: '' }
+}
+
+/** Waits until this server has the current data, the rights of the caller included. */
+async function catchUp(
+  { registry }: RegistryContext,
+  { rights }: Call,
+  { mode }: Pick<ReadOptions, 'mode'>,
+): Promise<void> {
+  await registry.readBarrier(mode)
+  if (rights.areOutdated) await rights.renew()
+}
+
+async function execute(context: RegistryContext, call: Call, name: string): Promise<ApiReply> {
+  const { registry } = context
+  const options = readOptions(call, context, true)
+  const limit = limitOf(call)
+  refuseForeign(call.query, registry.datacenter)
+  if (call.query.has('connect')) {
+    throw failure('api.bad-request', {
+      reason: '?connect is not supported by this version: there is no service mesh',
+    })
+  }
+  await catchUp(context, call, options)
+  const query = queryFor(registry.state, name)
+  const near = nearOf(context, call, query)
+  const runner = await withTokenOf(query, call)
+  const found = await run(context, query.search, { ...runner, near, limit, mode: options.mode })
+  const headers = { ...headersOf(context, options), ...(found.isPartial && runner.rights.omissionHeader) }
+  return foundReply(found, query, { request: call.request, headers, meta: metaOf(context, options) })
+}
+
+/** A query that was saved with a token uses the rights of that token, whoever runs it. */
+async function withTokenOf({ token }: PreparedQueryRecord, call: Call): Promise<Call> {
+  if (token === '') return call
+  const request = { ...call.request, headers: { ...call.request.headers, [tokenHeader]: token } }
+  return { ...call, request, rights: await call.rights.of(request) }
+}
+
+async function explain(context: RegistryContext, call: Call, name: string): Promise<ApiReply> {
+  const { registry } = context
+  const { rights } = call
+  const options = readOptions(call, context)
+  limitOf(call)
+  refuseForeign(call.query, registry.datacenter)
+  await catchUp(context, call, options)
+  const query = queryFor(registry.state, name)
+  const { resource, access, name: needed } = readOf(query, rights)
+  rights.require(resource, access, needed)
+  const shown = rights.authorizer ? withoutToken(query, rights.authorizer) : query
+  const body = { Query: preparedQueryJson(shown), ...metaOf(context, options) }
+  return jsonReply(body, 200, headersOf(context, options))
+}
+
+/** Changes in other datacenters are not reported to us. */
+const pollIntervalMs = 1_000
+
+/** The same as `/execute`, but supports blocking queries. For agents that serve DNS. */
+export async function followQuery(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { registry, blocking } = context
+  const { state } = registry
+  const options = readOptions(call, context)
+  await catchUp(context, call, options)
+  const before = sourceOf(context, call.rest)
+  await inTurns(before.prepare?.() ?? [])
+  const { index: known, value: isHere } = before.run()
+  if (options.index > 0 && known <= options.index) {
+    const waitMs = isHere ? options.waitMs : Math.min(options.waitMs, pollIntervalMs)
+    await blocking.untilNewer(before, { ...options, waitMs, cancellation: call.request.cancellation })
+    await call.rights.renew()
+  }
+  const headers = { ...freshness(registry, sourceOf(context, call.rest).run().index), ...options.headers }
+  if (!state.preparedQueryFor(call.rest).run().value) return errorReply(unknownQuery(), headers)
+  const query = queryFor(state, call.rest)
+  const near = nearOf(context, call, query)
+  const runner = await withTokenOf(query, call)
+  const found = await run(context, query.search, { ...runner, near, limit: 0, mode: options.mode })
+  return foundReply(found, query, {
+    request: call.request,
+    headers,
+    meta: { IsOrdered: found.isOrdered, IsForCaller: query.search.near === '_ip' },
+  })
+}
+
+/** Everything that the answer for a name depends on. True if it needs no other datacenter. */
+function sourceOf({ registry }: RegistryContext, name: string): Query<boolean> {
+  const { state } = registry
+  const kept = state.preparedQueryFor(name)
+  const query = kept.run().value
+  if (!query) return { ...kept, run: () => ({ index: kept.run().index, value: true }) }
+  const { search } = rendered(query, name)
+  const isAlone = datacentersToSearch(registry.datacenters(), search).length === 0
+  return joined(
+    '',
+    [kept, state.instances(search.service)],
+    ([, instances]) => isAlone || instances.some(wanted(search)),
+  )
+}
+
+interface ReplyOptions {
+  readonly request: Call['request']
+  readonly headers: ApiReply['headers']
+  readonly meta: object
+}
+
+function foundReply(
+  { rows, datacenter, failovers }: Found,
+  query: PreparedQueryRecord,
+  { request, headers, meta }: ReplyOptions,
+): Promise<ApiReply> {
+  const rest = {
+    DNS: { TTL: query.ttl },
+    Datacenter: datacenter,
+    PeerName: '',
+    Failovers: failovers,
+    ...meta,
+  }
+  const head = `{"Service":${JSON.stringify(query.search.service)},"Nodes":`
+  return encodedReply(request, enclosed(head, rows, `,${JSON.stringify(rest).slice(1)}`), headers)
+}
+
+/** These answers do not support blocking queries, so their index has no meaning. */
+function headersOf({ registry }: RegistryContext, options: ReadOptions): ApiReply['headers'] {
+  return { ...freshness(registry, 1), ...options.headers, 'X-Consul-Query-Backend': 'blocking-query' }
+}
+
+function metaOf({ registry }: RegistryContext, { headers }: ReadOptions): object {
+  const { knownLeader, lastContactMs } = registry.contact()
+  return {
+    Index: 0,
+    LastContact: Math.round(lastContactMs * 1e6),
+    KnownLeader: knownLeader,
+    ConsistencyLevel: headers['X-Consul-Effective-Consistency'],
+    NotModified: false,
+    Backend: 0,
+    ResultsFilteredByACLs: false,
+  }
+}
+
+const unknownQuery = (): RegistryError => failure('api.not-found', { reason: 'Query not found' })
+
+function queryFor(state: StateReader, name: string): PreparedQueryRecord {
+  const found = state.preparedQueryFor(name).run().value
+  if (found) return rendered(found, name)
+  throw state.preparedQuery(name.toLowerCase()).run().value
+    ? refusal('prepared query templates can only be resolved up by name, not by ID')
+    : unknownQuery()
+}
+
+/** The name of a node; empty if there is none, or the order does not matter. */
+function nearOf(
+  { registry }: RegistryContext,
+  { query, request, rights }: Call,
+  { search }: PreparedQueryRecord,
+): string {
+  const asked = query.first('near')
+  // The order must not reveal the position of a node that the caller may not see.
+  const near = (asked && rights.allows('node', 'read', asked) && asked) || search.near
+  if (near === '_agent') return askingNode(request)
+  if (near !== '_ip') return near
+  // Agents that serve DNS send the address of their client.
+  const [caller] = (query.first('caller') ?? request.headers['x-forwarded-for'] ?? '').split(',')
+  return (
+    registry.state
+      .nodes()
+      .run()
+      .value.find(({ address }) => address === caller)?.name ?? ''
+  )
+}
+
+function limitOf({ query }: Call): number {
+  const text = query.first('limit') ?? ''
+  const limit = Number(text)
+  if (/^([+-]?\d+)?$/.test(text) && Number.isSafeInteger(limit)) return limit
+  const why = /^[+-]?\d+$/.test(text) ? 'value out of range' : 'invalid syntax'
+  throw refusal(`Bad limit: strconv.Atoi: parsing ${JSON.stringify(text)}: ${why}`)
+}
+
+/** Names may contain slashes. */
+function parts(rest: string): { readonly name: string; readonly verb: string | undefined } {
+  const [, name = rest, verb] = /^(?:(.*)\/)?(execute|explain)$/s.exec(rest) ?? []
+  return { name, verb }
+}
+
+function idOf(rest: string, trouble = ''): string {
+  const fault = lookupFault(rest)
+  if (fault) throw refusal(`${trouble}failed prepared query lookup: index error: ${fault}`)
+  return rest.toLowerCase()
+}
+
+/** Consul returns status 500 for these errors, and clients rely on it. */
+function refusal(reason: string): Error {
+  return failure('api.failed', { reason })
+}

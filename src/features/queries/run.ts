@@ -1,0 +1,79 @@
+/** Runs a prepared query here, and in its failover datacenters if there are no results. */
+import type { Consistency } from '../../ports/registry.ts'
+import type { ApiReply, ApiRequest } from '../../ports/request.ts'
+import type { Search } from '../../state/prepared-query.ts'
+import type { ServiceInstance } from '../../state/records.ts'
+import type { Call } from '../../api/call.ts'
+import { encodeRows, wholeOf, type Encoded } from '../../consul-json/encode.ts'
+import { readSearch } from './json.ts'
+import { instanceJson } from '../../consul-json/instance.ts'
+import { readOptions } from '../../api/reading/read-options.ts'
+import type { RegistryContext } from '../../api/reading/registry-context.ts'
+import { visibleInstances } from '../../api/reading/visibility.ts'
+import type { Rights } from '../../api/rights.ts'
+import { inTurns, keptInTurns } from '../../api/turns.ts'
+import { arranged, wanted, type Order } from './choice.ts'
+import { searchElsewhere } from './failover.ts'
+
+export interface Asked extends Order {
+  readonly mode: Consistency
+  readonly request: Pick<ApiRequest, 'cancellation' | 'headers'>
+  readonly rights: Rights
+}
+
+export interface Found {
+  /** A JSON list of instances. */
+  readonly rows: Encoded
+  /** The datacenter of the instances. */
+  readonly datacenter: string
+  /** Number of other datacenters that were queried. */
+  readonly failovers: number
+  /** The rows are sorted by distance. */
+  readonly isOrdered: boolean
+  /** Some rows were removed because the caller may not see them. */
+  readonly isPartial: boolean
+}
+
+export async function run(context: RegistryContext, search: Search, asked: Asked): Promise<Found> {
+  const { instances, isPartial } = await find(context, search, asked)
+  if (instances.length === 0) return { ...(await searchElsewhere(context, search, asked)), isPartial }
+  const { rows: found, isOrdered } = await arranged(instances, asked, context)
+  const rows = await encoded(context, found)
+  return { rows, datacenter: context.registry.datacenter, failovers: 0, isOrdered, isPartial }
+}
+
+interface Matches {
+  readonly instances: readonly ServiceInstance[]
+  readonly isPartial: boolean
+}
+
+async function find(
+  { registry }: RegistryContext,
+  search: Search,
+  { rights: { authorizer } }: Pick<Asked, 'rights'>,
+): Promise<Matches> {
+  const query = registry.state.instances(search.service)
+  await inTurns(query.prepare?.() ?? [])
+  const all = query.run().value
+  const shown = authorizer ? await visibleInstances.partFor(all, authorizer) : all
+  return { instances: await keptInTurns(shown, wanted(search)), isPartial: shown !== all }
+}
+
+function encoded(
+  { registry }: RegistryContext,
+  rows: readonly ServiceInstance[],
+): Encoded | Promise<Encoded> {
+  return encodeRows(rows, (row) => JSON.stringify(instanceJson(row, registry.datacenter)))
+}
+
+/** Handles a search of another datacenter. Distances are ignored, because they differ for the original caller. */
+export async function answerSearch(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const search = readSearch(call.request.body)
+  await context.registry.readBarrier(readOptions(call, context).mode)
+  await call.rights.renew()
+  const limit = Number(call.query.first('limit') ?? 0)
+  const { instances } = await find(context, search, call)
+  const { rows } = await arranged(instances, { near: '', limit }, context)
+  const body = await wholeOf(await encoded(context, rows))
+  return { status: 200, headers: { 'Content-Type': 'application/json' }, body }
+}

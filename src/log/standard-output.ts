@@ -1,0 +1,15 @@
+import { fstatSync } from 'node:fs'
+import { LineWriter } from '../base/files/line-writer.ts'
+import { writeWhileRead } from './unread.ts'
+
+/**
+ * Writes an agent's output without blocking, and drops what is not taken. Node.js itself writes to files synchronously, so
+ * a frozen disk would stop an agent whose output is redirected to a file.
+ */
+export function openOutput(
+  stream: NodeJS.WriteStream & { readonly fd: number },
+  name: string,
+): (data: string | Uint8Array) => void {
+  if (!fstatSync(stream.fd).isFile()) return (data) => writeWhileRead(stream, data)
+  return new LineWriter({ name, descriptor: () => stream.fd, onFailure: () => {} }).write
+}

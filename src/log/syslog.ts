@@ -1,0 +1,73 @@
+/** Sends the log to syslog with the program `logger`, which every Unix has. */
+import { spawn } from 'node:child_process'
+import type { Socket } from 'node:net'
+import type { LogLevel } from '../base/logger.ts'
+import { writeWhileRead } from './unread.ts'
+
+interface SyslogParts {
+  /** `LOCAL0` to `LOCAL7`, `DAEMON`, `USER`, … */
+  readonly facility: string
+  /** Called once, with the first failure. */
+  readonly onFailure: (reason: string) => void
+}
+
+/** Consul's severities, so that filters and alerts for its log keep working. */
+const severities: Readonly<Record<LogLevel, string>> = {
+  error: 'err',
+  warn: 'warning',
+  info: 'notice',
+  debug: 'info',
+  trace: 'debug',
+}
+
+/**
+ * - Ctrl-C and service managers signal all processes of an agent at once, and the last lines of the log matter. So
+ *   `logger` ignores these signals and ends when its input does.
+ * - The `logger` of util-linux, which most Linux distributions have, splits lines after 1 KiB and ignores a missing
+ *   socket unless told otherwise. Other versions lack these options.
+ */
+const script = `trap "" HUP INT TERM USR2
+case $(logger --version </dev/null 2>/dev/null) in
+  *util-linux*) set -- --size 64KiB --socket-errors=on "$@" ;;
+esac
+exec logger "$@"`
+
+/** `logger` assigns one severity to all of its input, so each log level has a process of its own. */
+export function openSyslog({ facility, onFailure }: SyslogParts): (line: string, level: LogLevel) => void {
+  const writers = new Map<LogLevel, (line: string) => void>()
+  let failed = false
+  const failOnce = (reason: string): void => {
+    if (!failed) onFailure(reason)
+    failed = true
+  }
+  return (line, level) => {
+    let write = writers.get(level)
+    if (!write) {
+      const priority = `${facility.toLowerCase()}.${severities[level]}`
+      write = startLogger(['-t', 'consul', '-p', priority], failOnce)
+      if (write) writers.set(level, write)
+    }
+    write?.(line)
+  }
+}
+
+/** Undefined if there are no descriptors for its pipes. The next line tries again. */
+function startLogger(
+  args: readonly string[],
+  onFailure: (reason: string) => void,
+): ((line: string) => void) | undefined {
+  const logger = spawn('/bin/sh', ['-c', script, 'sh', ...args], { stdio: ['pipe', 'ignore', 'pipe'] })
+  if (!(logger.stdin as typeof logger.stdin | undefined)) return void logger.on('error', () => {})
+  let complaint = ''
+  logger.stderr.on('data', (text: Buffer) => (complaint = text.toString().trim()))
+  logger.on('error', ({ message }) => onFailure(message))
+  logger.on('close', (code) => {
+    if (code === 127) onFailure('the program logger is not installed')
+    else onFailure(complaint || `logger ended with exit code ${code}`)
+  })
+  logger.stdin.on('error', () => {}) // The 'close' handler reports the reason.
+  // It ends when its input does, which is when this process ends.
+  logger.unref()
+  ;(logger.stderr as Socket).unref()
+  return (line) => writeWhileRead(logger.stdin, line)
+}

@@ -1,0 +1,92 @@
+/** Serves agents of Consul, and decides which of them can connect. */
+import type { Clock } from '../base/clock.ts'
+import type { Logger } from '../base/logger.ts'
+import { CertificatePort, ConsulPort, type Authenticity } from '../consul-rpc/index.ts'
+import type { GossipPool } from '../gossip/index.ts'
+import type { Registry } from '../ports/registry.ts'
+import type { ApiHandler } from '../ports/request.ts'
+import type { OtherProtocol } from '../rpc/agent-port.ts'
+import type { Credentials } from '../rpc/credentials.ts'
+import type { AgentConfig } from '../config/config.ts'
+import type { Limits } from '../config/limits.ts'
+import { consulIssuer } from './consul-certificates.ts'
+import type { ServerParts } from './server.ts'
+
+/** After a restart, agents connect before gossip has found them again. */
+const patienceMs = 5_000
+
+interface ConsulAgentsParts extends Pick<ServerParts, 'certificateApi'> {
+  readonly config: AgentConfig
+  readonly limits: () => Limits
+  readonly credentials: Credentials
+  readonly registry: Registry
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+export class ConsulAgents {
+  readonly port: ConsulPort
+  /** Also accepts agents that ask for a certificate, if this server issues them. */
+  readonly entrance: OtherProtocol
+  readonly #parts: ConsulAgentsParts
+  readonly #pool = Promise.withResolvers<GossipPool>()
+
+  constructor(handler: ApiHandler, parts: ConsulAgentsParts) {
+    this.#parts = parts
+    const handshakeMs = parts.config.limits.rpcHandshakeMs
+    const refusal = (host: string, caller: Authenticity): Promise<string | undefined> =>
+      this.#refusal(host, caller)
+    const { credentials, log } = parts
+    const rule = (caller: Authenticity): string | undefined => this.#rule(caller)
+    const issuer = consulIssuer(parts, parts.config)
+    this.port = new ConsulPort({ handler, credentials, log, handshakeMs, refusal, rule, issuer })
+    const isRefused = (): string | undefined => (parts.limits().consulAgents ? undefined : notAccepted)
+    this.entrance = issuer
+      ? new CertificatePort(this.port, { issuer, credentials, log, handshakeMs, refusal: isRefused })
+      : this.port
+  }
+
+  meet(pool: GossipPool): void {
+    this.#pool.resolve(pool)
+  }
+
+  #rule(caller: Authenticity): string | undefined {
+    const { limits, credentials } = this.#parts
+    if (!limits().consulAgents) return notAccepted
+    return caller === 'unknown' && credentials.settings?.verifyIncoming ? noCertificate : undefined
+  }
+
+  async #refusal(remoteAddress: string, caller: Authenticity): Promise<string | undefined> {
+    const reason = this.#rule(caller)
+    if (reason !== undefined) return reason
+    if (caller === 'unknown' && !(await this.#isMember(remoteAddress.replace(/^::ffff:/, ''))))
+      return notMember
+    // Many of their reads accept old data. A server that was just started or restored would have none.
+    await this.#parts.registry.readBarrier('default')?.catch(() => {})
+    return undefined
+  }
+
+  /** Resolves as soon as gossip knows a live member with this address. */
+  async #isMember(host: string): Promise<boolean> {
+    const pool = await this.#pool.promise
+    const isThere = (): boolean =>
+      pool.members().some((member) => member.host === host && member.status === 'alive')
+    if (isThere()) return true
+    return new Promise((resolve) => {
+      const end = (found: boolean): void => {
+        giveUp()
+        forget()
+        resolve(found)
+      }
+      const giveUp = this.#parts.clock.after(patienceMs, () => end(false))
+      const forget = pool.onEvent(() => {
+        if (isThere()) end(true)
+      })
+    })
+  }
+}
+
+const notAccepted = 'it is an agent of Consul; to accept these, set accept_consul_agents = true'
+const noCertificate = 'it is an agent of Consul without a certificate, and verify_incoming is set here'
+const notMember =
+  'it is an agent of Consul without a certificate, and gossip knows no live member with its address'

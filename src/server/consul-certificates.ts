@@ -1,0 +1,56 @@
+/** Issues certificates to agents of Consul with `auto_encrypt.tls`, from the authority for our own clients. */
+import { failure } from '../base/failure.ts'
+import type { CertificateIssuer } from '../consul-rpc/index.ts'
+import type { Registry } from '../ports/registry.ts'
+import { apiRequest } from '../ports/request.ts'
+import type { Credentials } from '../rpc/credentials.ts'
+import type { AgentConfig } from '../config/config.ts'
+import type { CertificateQuestion } from '../agent/tls/client-authority.ts'
+import type { ServerParts } from './server.ts'
+
+interface IssuerParts extends Pick<ServerParts, 'certificateApi'> {
+  readonly registry: Registry
+  readonly credentials: Pick<Credentials, 'settings'>
+}
+
+/** How a request names the agent that it is for. Agents do not know the trust domain yet. */
+const agentUri = /^spiffe:\/\/[^/]+(?:\/ap\/[^/]+)?\/agent\/client\/dc\/([^/]+)\/id\/([^/]+)$/
+
+/** Undefined unless this server issues certificates. */
+export function consulIssuer(
+  { certificateApi, registry, credentials }: IssuerParts,
+  { datacenter, tls }: AgentConfig,
+): CertificateIssuer | undefined {
+  if (!tls.autoEncrypt.allowTls) return undefined
+  // Agents of Consul cannot prove that they have the gossip key.
+  const issue = certificateApi(registry, { provesKey: false })
+  const trustDomain = (): string => `${registry.state.metadata('cluster-id') ?? ''}.consul`
+  return {
+    datacenter,
+    trustDomain,
+    authority() {
+      const pair = registry.state.metadata('client-authority')
+      if (pair === undefined) throw failure('raft.no-leader')
+      return pair.slice(0, pair.indexOf('-----BEGIN PRIVATE'))
+    },
+    serverAuthorities: () => credentials.settings?.authorities ?? [],
+    verifiesServerHostname: () => credentials.settings?.verifyServerHostname ?? false,
+    async issue(request, token) {
+      const { readSigningRequest } = await import('../rpc/signing-request.ts')
+      const { publicKey, uris, ...https } = readSigningRequest(request)
+      const [, place, name = ''] = agentUri.exec(uris[0] ?? '') ?? []
+      if (place !== datacenter) {
+        const reason = `the request is not for a client agent in datacenter ${datacenter}: ${uris.join(', ')}`
+        throw failure('access.refused', { reason })
+      }
+      const node = decodeURIComponent(name)
+      const key = publicKey.export({ type: 'spki', format: 'pem' }).toString()
+      const question: CertificateQuestion = { node, publicKey: key, proof: '', https }
+      const asked = apiRequest('PUT', '/v1/client-certificate', question)
+      const { status, body } = await issue({ ...asked, headers: { 'x-consul-token': token } })
+      if (status !== 200) throw new Error(body.toString())
+      const uri = `spiffe://${trustDomain()}/agent/client/dc/${place}/id/${name}`
+      return { node, uri, certificate: body.toString() }
+    },
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * Sends a request for another datacenter to a server there, over the same kind of link that agents in one datacenter
+ * use. The server handles it like a local request.
+ */
+import { failure } from '../base/failure.ts'
+import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
+import { LinkLost, type AgentLink } from '../agent/link/index.ts'
+import { type ApiReply, hadNoEffect, replyOf } from '../ports/request.ts'
+import { routedHeader, type ClassifiedHandler, type ClassifiedRequest } from '../ports/route.ts'
+import type { Cluster } from '../agent/membership/namesakes.ts'
+import type { ServerMember } from '../agent/membership/tags.ts'
+import type { Reachability } from './reachability.ts'
+
+interface RouterParts {
+  readonly datacenters: DatacenterDirectory
+  readonly link: AgentLink
+  readonly reachability: Reachability
+  /** The other datacenter that a request is for; undefined for our own. */
+  readonly elsewhere: (request: ClassifiedRequest) => string | undefined
+}
+
+export class DatacenterRouter {
+  readonly #parts: RouterParts
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts
+  }
+
+  /** Wraps a handler so that it also handles requests for other datacenters. */
+  around(here: ClassifiedHandler): ClassifiedHandler {
+    return (request) => {
+      const datacenter = this.#parts.elsewhere(request)
+      return datacenter === undefined ? here(request) : this.send(datacenter, request)
+    }
+  }
+
+  /** Requests from another datacenter are never forwarded to a third. */
+  async send(datacenter: string, request: ClassifiedRequest): Promise<ApiReply> {
+    const { datacenters } = this.#parts
+    const isRouted = request.headers[routedHeader] !== undefined
+    const clusters = isRouted ? undefined : datacenters.clusters(datacenter)
+    if (!clusters) return replyOf(failure('dc.unknown'))
+    const routed = { ...request, headers: { ...request.headers, [routedHeader]: '1' } }
+    for (const { id, servers } of clusters) {
+      const reply = await this.#ask(servers, routed, datacenter)
+      if (!reply) continue
+      const isAnswer = !hadNoEffect(reply) && !request.cancellation.cancelled
+      if (isAnswer) datacenters.noteAnswer(datacenter, id, (clusters[0] as Cluster).id)
+      return reply
+    }
+    return replyOf(failure('dc.unreachable'))
+  }
+
+  /** True if none of its servers responded recently. Callers with a choice should try other datacenters first. */
+  isUnreachable(datacenter: string): boolean {
+    const { datacenters, reachability } = this.#parts
+    const [first] = datacenters.clusters(datacenter) ?? []
+    return first?.servers.every(({ address }) => reachability.lost.has(address)) ?? true
+  }
+
+  /** Undefined if none of these servers can be reached. */
+  async #ask(
+    servers: readonly ServerMember[],
+    request: ClassifiedRequest,
+    datacenter: string,
+  ): Promise<ApiReply | undefined> {
+    const { link, reachability } = this.#parts
+    let left = [...servers]
+    let isLost = false
+    while (left.length > 0) {
+      const trusted = isLost ? undefined : left.find(({ address }) => !reachability.lost.has(address))
+      // Checking first costs a round trip, but avoids waiting for a dead server, and writes that it may have
+      // received.
+      const server = trusted ?? (await reachability.firstOf(left, datacenter))
+      if (!server) return undefined
+      left = left.filter((other) => other !== server)
+      const stopWatching = reachability.watch(server, left, datacenter)
+      try {
+        const reply = await link.request(server.address, request, datacenter)
+        // A caller that gives up early says nothing about the server, and may do so every time.
+        if (request.cancellation.cancelled) reachability.look(server, datacenter)
+        // Maybe only this server is cut off from its leader. The next request should not wait for it too.
+        else if (hadNoEffect(reply)) reachability.lost.add(server.address)
+        else reachability.lost.delete(server.address)
+        return reply
+      } catch (error) {
+        if (!(error instanceof LinkLost)) return replyOf(error)
+        reachability.lost.add(server.address)
+        if (!error.permitsAnother(request)) return replyOf(error)
+        // The agent that the file came from may be able to send it again.
+        if (request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
+        isLost = true
+      } finally {
+        stopWatching()
+      }
+    }
+    return undefined
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * Handles requests on a server: answers reads itself and forwards writes to the leader. A request that failed without
+ * effect is held until there is a leader, so that callers hardly notice an election.
+ */
+import type { Clock } from '../base/clock.ts'
+import { failure } from '../base/failure.ts'
+import type { RaftServer } from '../raft/index.ts'
+import { LinkLost, type AgentLink } from '../agent/link/index.ts'
+import { type ApiReply, canTryAnotherServer, replyOf, wasWithLeader } from '../ports/request.ts'
+import {
+  type ClassifiedHandler,
+  type ClassifiedRequest,
+  forwardedHeader,
+  needsLeader,
+} from '../ports/route.ts'
+import type { ServerDirectory } from '../agent/membership/server-directory.ts'
+import { statusChange } from './raft-group/status-change.ts'
+
+/** How long to wait before a retry if no change of leadership is reported. */
+const retryMs = 100
+
+interface HandlerParts {
+  readonly raft: RaftServer
+  readonly link: AgentLink
+  readonly servers: ServerDirectory
+  readonly clock: Clock
+  /** Answers from this server's own state; accepts writes only while it leads. */
+  readonly api: ClassifiedHandler
+}
+
+export function serverHandler(parts: HandlerParts, settings: { readonly holdMs: number }): ClassifiedHandler {
+  const { raft, clock, api } = parts
+
+  const write = async (request: ClassifiedRequest): Promise<ApiReply> => {
+    let deadlineMs = clock.nowMs() + settings.holdMs
+    for (;;) {
+      const askedMs = clock.nowMs()
+      const { role, leader: asked } = raft.status()
+      const reply = role === 'leader' ? await api(request) : await forward(parts, settings, request)
+      if (request.headers[forwardedHeader]) return withTerm(raft, reply)
+      if (!canTryAnotherServer(request, reply) || request.cancellation.cancelled) return reply
+      // The time that a leader had the request, such as a long restore, does not count as waiting for one.
+      if (wasWithLeader(reply)) deadlineMs += clock.nowMs() - askedMs
+      const { leader } = raft.status()
+      // An unresponsive leader may have had the request for long, and there may be a new one by now.
+      const isHopeless = leader === undefined || leader === asked
+      const reason = raft.whyNoLeader()
+      if (reason !== undefined) return noLeaderBecause(reason)
+      if (clock.nowMs() >= deadlineMs && isHopeless) return replyOf(failure('raft.no-leader'))
+      await statusChange({ raft, clock }, { limitMs: retryMs })
+    }
+  }
+
+  return (request) => (needsLeader(request) ? write(request) : api(request))
+}
+
+/** Keeps the code, so that client agents still try other servers. */
+function noLeaderBecause(reason: string): ApiReply {
+  const reply = replyOf(failure('raft.no-leader'))
+  return { ...reply, body: Buffer.from(`${reply.body.toString()}: ${reason}`) }
+}
+
+/** So that the server that forwarded the write knows at once that it is committed. */
+function withTerm(raft: RaftServer, reply: ApiReply): ApiReply {
+  return reply.appliedIndex === undefined ? reply : { ...reply, appliedTerm: raft.status().term }
+}
+
+async function forward(
+  { raft, link, servers }: HandlerParts,
+  { holdMs }: { readonly holdMs: number },
+  request: ClassifiedRequest,
+): Promise<ApiReply> {
+  if (request.headers[forwardedHeader]) return replyOf(failure('raft.not-leader'))
+  const { leader, leaderAddress } = raft.status()
+  if (leader === undefined || leaderAddress === undefined) return replyOf(failure('raft.no-leader'))
+  try {
+    const headers = { ...request.headers, [forwardedHeader]: '1' }
+    const reply = await link.request(servers.addressOf(leader, leaderAddress), { ...request, headers })
+    // The caller can then read its own write from this server. If this server lags behind, the write has succeeded
+    // anyway.
+    const { appliedIndex, appliedTerm } = reply
+    if (appliedIndex !== undefined) await raft.waitApplied(appliedIndex, holdMs, appliedTerm).catch(() => {})
+    return { ...reply, leader }
+  } catch (error) {
+    if (!(error instanceof LinkLost) || !error.permitsAnother(request)) return replyOf(error)
+    return replyOf(failure(error.reached ? 'raft.not-leader' : 'raft.no-leader'))
+  }
+}

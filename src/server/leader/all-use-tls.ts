@@ -1,0 +1,24 @@
+/**
+ * Tells servers of 0.2.0 and 0.3.0 to refuse plain text. Without this record, they accept it while gossip knows a member
+ * without the tag `tls`, such as an agent of Consul. Newer servers never do.
+ */
+import { firstLevel } from '../../base/format-level.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Credentials } from '../../rpc/credentials.ts'
+import type { ServerRegistry } from '../registry.ts'
+
+interface Parts {
+  readonly registry: ServerRegistry
+  readonly credentials: Pick<Credentials, 'isClosed'>
+  readonly log: Logger
+}
+
+export async function noteAllUseTls({ registry, credentials, log }: Parts): Promise<void> {
+  const { state } = registry
+  // Release 0.1.0 could not read the record.
+  if (state.formatLevel === firstLevel) return
+  // The configuration may keep the port open.
+  if (state.metadata('all-use-tls') !== undefined || !credentials.isClosed()) return
+  await registry.write({ type: 'set-metadata', key: 'all-use-tls', value: 'yes' })
+  log.info('Raft and requests of Proconsul agents require TLS, also on servers of older releases')
+}

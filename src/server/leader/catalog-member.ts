@@ -1,0 +1,171 @@
+/**
+ * The catalog entries that the leader maintains for each member of the gossip pool: the node, its check `serfHealth`,
+ * and for servers the service `consul`. Pure.
+ */
+import type {
+  CheckData,
+  CheckRecord,
+  Command,
+  NodeRecord,
+  NodeWithServices,
+  ServiceData,
+  StateReader,
+} from '../../state/index.ts'
+import type { PoolMember } from '../../gossip/index.ts'
+import { serverOf } from '../../agent/membership/tags.ts'
+
+export const serfHealth = 'serfHealth'
+
+function healthCheck(alive: boolean): CheckData {
+  return {
+    id: serfHealth,
+    name: 'Serf Health Status',
+    status: alive ? 'passing' : 'critical',
+    notes: '',
+    output: alive ? 'Agent alive and reachable' : 'Agent not live or unreachable',
+    serviceId: '',
+    type: '',
+    interval: '',
+    timeout: '',
+    definition: {},
+  }
+}
+
+function consulService(member: PoolMember): ServiceData | undefined {
+  if (!serverOf(member)) return undefined
+  const [protocolMin, protocolMax, protocolCurrent] = member.versions
+  return {
+    id: 'consul',
+    name: 'consul',
+    kind: '',
+    tags: [],
+    address: '',
+    port: Number(member.tags['port']),
+    taggedAddresses: undefined,
+    meta: {
+      non_voter: 'false',
+      raft_version: '3',
+      read_replica: 'false',
+      serf_protocol_current: String(protocolCurrent),
+      serf_protocol_min: String(protocolMin),
+      serf_protocol_max: String(protocolMax),
+      // Tools read the release of a server from it.
+      version: (member.tags['build'] ?? '').split(':')[0] ?? '',
+    },
+    weights: { passing: 1, warning: 1 },
+    enableTagOverride: false,
+  }
+}
+
+/** The write that updates the catalog for this member; undefined if it is up to date. */
+export function catalogCommand(state: StateReader, member: PoolMember): Command | undefined {
+  const known = state.node(member.name).run().value
+  switch (member.status) {
+    case 'alive':
+    case 'leaving':
+      return aliveCommand(state, member, known?.node)
+    case 'failed':
+      return known ? failedCommand(state, known.node) : undefined
+    case 'left':
+      return absentCommand(state, member.name, true)
+  }
+}
+
+/**
+ * For a node that gossip does not know. `gone`: it will not come back by itself. Otherwise it may only be late,
+ * because after a restart of all servers its agent must find them again. Then it becomes critical instead of being
+ * removed.
+ */
+export function absentCommand(state: StateReader, name: string, gone: boolean): Command | undefined {
+  const known = state.node(name).run().value
+  const health = healthOf(state, name)
+  if (!known || !health) return undefined
+  if (health.isFromConsul) return withoutConsulServer(state, known)
+  return gone ? removeNode(known.node.name) : failedCommand(state, known.node)
+}
+
+/**
+ * After a move from Consul, hosts change their agent one by one. Until then their services run and must be found,
+ * though gossip does not know them. Only Consul's servers are gone at once.
+ */
+function withoutConsulServer(state: StateReader, { node, services }: NodeWithServices): Command | undefined {
+  if (!services.some(({ id }) => id === 'consul')) return undefined
+  const isInUse = services.length > 1 || state.nodeSessions(node.name).run().value.length > 0
+  return isInUse
+    ? { type: 'deregister', node: node.name, serviceId: 'consul', checkId: '' }
+    : removeNode(node.name)
+}
+
+function aliveCommand(
+  state: StateReader,
+  member: PoolMember,
+  known: NodeRecord | undefined,
+): Command | undefined {
+  const id = member.tags['id'] ?? ''
+  const service = consulService(member)
+  const nodeIsRight = known !== undefined && known.address === member.host && known.id === id
+  if (nodeIsRight && healthIs(state, known.name, 'passing') && serviceIsRight(state, known.name, service)) {
+    return undefined
+  }
+  return {
+    type: 'register',
+    // The agent itself writes tagged addresses and metadata.
+    node: {
+      id,
+      name: member.name,
+      address: member.host,
+      taggedAddresses: known?.taggedAddresses,
+      meta: known?.meta,
+    },
+    skipNodeUpdate: nodeIsRight,
+    service,
+    checks: [healthCheck(true)],
+  }
+}
+
+function failedCommand(state: StateReader, known: NodeRecord): Command | undefined {
+  if (healthIs(state, known.name, 'critical')) return undefined
+  return {
+    type: 'register',
+    node: known,
+    skipNodeUpdate: true,
+    service: undefined,
+    checks: [healthCheck(false)],
+  }
+}
+
+/**
+ * An agent that lost its data directory comes back with the same name and a new ID. Gossip has one member of each
+ * name, so the old node is gone. While it counted as alive, the catalog would reserve the name for it.
+ */
+export function releaseName(state: StateReader, { name, tags }: PoolMember): Command | undefined {
+  const holder = state.node(name).run().value?.node
+  return holder && holder.id !== '' && holder.id !== tags['id'] ? failedCommand(state, holder) : undefined
+}
+
+function removeNode(node: string): Command {
+  return { type: 'deregister', node, serviceId: '', checkId: '' }
+}
+
+/** True if our leader wrote this status. */
+function healthIs(state: StateReader, node: string, status: string): boolean {
+  const health = healthOf(state, node)
+  return health?.status === status && !health.isFromConsul
+}
+
+/** A node without `serfHealth` was registered manually and belongs to its owner. */
+function healthOf(state: StateReader, node: string): CheckRecord | undefined {
+  return state
+    .nodeChecks(node)
+    .run()
+    .value.find(({ id }) => id === serfHealth)
+}
+
+function serviceIsRight(state: StateReader, node: string, wanted: ServiceData | undefined): boolean {
+  if (!wanted) return true
+  const found = state
+    .node(node)
+    .run()
+    .value?.services.find(({ id }) => id === wanted.id)
+  return found?.port === wanted.port && found.meta?.['version'] === wanted.meta?.['version']
+}

@@ -1,0 +1,28 @@
+import {
+  decodeCommand,
+  encodeCommand,
+  timeOf,
+  type Command,
+  type StateReader,
+  type StateStore,
+} from '../state/index.ts'
+import type { StateMachine } from '../raft/index.ts'
+
+/** Connects Raft to the state store: log entries in, results out. */
+export function stateMachine(state: StateStore): StateMachine {
+  return {
+    apply: (index, data) => state.apply(index, decodeCommand(data), timeOf(data)),
+    flush: () => state.flush(),
+    snapshot: () => state.snapshot(),
+    restore: (origin) => state.restore(origin),
+  }
+}
+
+/** A command as log entry. It has the time if the state keeps versions of keys. */
+export function entryOf(
+  command: Command,
+  { versionLimits, formatLevel }: Pick<StateReader, 'versionLimits' | 'formatLevel'>,
+): Buffer {
+  const writtenAt = versionLimits.perKey > 0 ? Math.floor(Date.now() / 1_000) : undefined
+  return encodeCommand(command, writtenAt, formatLevel)
+}

@@ -1,0 +1,36 @@
+/** What operators and clients read about the quota. */
+import { formatBytes } from '../../base/syntax/bytes.ts'
+import type { StateUsage } from '../../state/index.ts'
+import type { Quota } from './capacity.ts'
+
+const setting = 'limits.state_max_size'
+
+/** Deletes turn records into history, so history may never take more than half of the quota away from records. */
+export function countedUsage({ recordBytes, historyBytes }: StateUsage, { bytes }: Quota): StateUsage {
+  return { recordBytes, historyBytes: Math.min(historyBytes, bytes / 2) }
+}
+
+export function describeUse(usage: StateUsage, quota: Quota): string {
+  const { recordBytes, historyBytes } = countedUsage(usage, quota)
+  const history = `${formatBytes(historyBytes)} of them for versions of keys and tombstones`
+  const limit = quota.bytes === Infinity ? '' : ` of its quota of ${formatBytes(quota.bytes)}`
+  return `the state uses ${formatBytes(recordBytes + historyBytes)}${limit} (${history})`
+}
+
+/** Where the quota comes from, and how to get more room. */
+export function describeRemedy({ server, source, fullServer }: Quota, { canDelete = true } = {}): string {
+  if (fullServer !== undefined) {
+    return `The disk of server ${fullServer} is nearly full, so the state must not grow: free some space there`
+  }
+  const origin = {
+    memory: `The quota follows the memory of server ${server}: give it more memory`,
+    disk: `The quota follows the free disk space of server ${server}: free some space there`,
+    upgrade: `The quota was raised above the capacity of server ${server} at an upgrade: give it more memory and disk space`,
+    setting: `The quota is ${setting} of server ${server}: raise it`,
+  }[source]
+  const others = [
+    ...(source === 'setting' ? [] : [`set ${setting} on all servers`]),
+    ...(canDelete ? ['delete keys and services'] : []),
+  ]
+  return [origin, ...others].join(', or ')
+}

@@ -1,0 +1,89 @@
+/** Decides which writes may use the reserve when the quota is reached. Pure. */
+import { reservedIdPrefix } from '../../access/built-in.ts'
+import {
+  isStoring,
+  type CatalogLookup,
+  type ChangeAccessCommand,
+  type Command,
+  type Operation,
+  type RegisterCommand,
+  type StateReader,
+} from '../../state/index.ts'
+import { serfHealth } from '../leader/catalog-member.ts'
+
+/**
+ * - `data` stops at the quota.
+ * - `coordination` may use half of the reserve: locks, sessions, logins, changes of permissions, and members.
+ * - `health` may use all of it, because a lost check result sends traffic to a dead instance.
+ */
+export type Priority = 'data' | 'coordination' | 'health'
+
+/** Consul's clients mark the keys of a semaphore with these flags. */
+const semaphoreFlags = 0xe0f69a2baa414de0n
+const maintenanceCheck = /^_(node_maintenance$|service_maintenance:)/
+
+type State = Pick<StateReader, 'catalog' | 'access'>
+
+export function priorityOf(command: Command, state: State): Priority {
+  switch (command.type) {
+    case 'register':
+    case 'register-as-sent':
+      return registrationPriority(command, state.catalog)
+    case 'transaction': {
+      const all = command.operations.filter(isStoring).map((each) => operationPriority(each, state.catalog))
+      return (['data', 'coordination'] as const).find((priority) => all.includes(priority)) ?? 'health'
+    }
+    case 'kv-set':
+      return command.flags === semaphoreFlags ? 'coordination' : 'data'
+    case 'change-access':
+      return isLoginOrUpdate(command, state) ? 'coordination' : 'data'
+    case 'kv-lock':
+    case 'kv-unlock':
+    case 'create-session':
+    case 'bootstrap-access':
+      return 'coordination'
+    default:
+      return 'data'
+  }
+}
+
+function registrationPriority(command: RegisterCommand, catalog: CatalogLookup): Priority {
+  const { node, service, checks } = command
+  const isKnown = service ? catalog.service(node.name, service.id) : catalog.nodeRecord(node.name)
+  if (isKnown && checks.length > 0) {
+    const stored = checks.map(({ id }) => catalog.check(node.name, id))
+    // Agents send a result together with other changes of the same service, which must not hold it back.
+    const hasNewStatus = checks.some(({ id, status }, at) =>
+      stored[at] ? stored[at].status !== status : maintenanceCheck.test(id),
+    )
+    // Agents of Consul send the unchanged service with each new output.
+    const isServiceSame = !service || catalog.isRegistered({ ...command, checks: [] })
+    if (hasNewStatus || (isServiceSame && stored.every(Boolean))) return 'health'
+  }
+  // The leader adds a member with its check, then the agent adds its addresses and metadata.
+  const isMember = checks.length === 1 && checks[0]?.id === serfHealth
+  const isAgent = !service && checks.length === 0 && catalog.check(node.name, serfHealth) !== undefined
+  return isMember || isAgent ? 'coordination' : 'data'
+}
+
+function operationPriority(operation: Operation, catalog: CatalogLookup): Priority {
+  if (operation.on === 'check') return catalog.check(operation.node, operation.check.id) ? 'health' : 'data'
+  if (operation.on !== 'key') return 'data'
+  const isLock =
+    operation.verb === 'lock' || operation.verb === 'unlock' || operation.flags === semaphoreFlags
+  return isLock ? 'coordination' : 'data'
+}
+
+/** An update may revoke permissions, for example with a longer policy that denies more. */
+function isLoginOrUpdate({ set }: ChangeAccessCommand, { access }: State): boolean {
+  const { policies = [], roles = [], tokens = [], authMethods = [], bindingRules = [] } = set
+  const isKnown = (kind: keyof typeof set, id: string): boolean =>
+    id.startsWith(reservedIdPrefix) || access.one(kind, id).run().value !== undefined
+  return (
+    tokens.every(({ accessorId, authMethod }) => authMethod !== '' || isKnown('tokens', accessorId)) &&
+    policies.every(({ id }) => isKnown('policies', id)) &&
+    roles.every(({ id }) => isKnown('roles', id)) &&
+    authMethods.every(({ name }) => isKnown('authMethods', name)) &&
+    bindingRules.every(({ id }) => isKnown('bindingRules', id))
+  )
+}

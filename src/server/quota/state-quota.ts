@@ -1,0 +1,241 @@
+/** Refuses writes before the state outgrows the memory or the disk of a server. See DESIGN.md in this folder. */
+import { formatBytes, MiB } from '../../base/syntax/bytes.ts'
+import type { Clock } from '../../base/clock.ts'
+import { failure } from '../../base/failure.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Meter, Metrics } from '../../base/metrics.ts'
+import { writeBytesMax, type Command, type StateStore } from '../../state/index.ts'
+import type { Quota } from './capacity.ts'
+import { countedUsage, describeRemedy, describeUse } from './messages.ts'
+import { priorityOf } from './priority.ts'
+import { SharedQuota, type SharedQuotaParts, type TaggedPool } from './shared-quota.ts'
+
+const refreshMs = 5_000
+/** While something is wrong, so that the remedy takes effect soon. */
+const troubledRefreshMs = 1_000
+/** Shares of the quota: `quota-near` begins with less room than the first, and can be logged again above the second. */
+const nearShare = 0.2
+const calmShare = 0.3
+const reserveShare = 1 / 8
+const reserveBytesMin = MiB
+/** Far more than a lock or a session needs, so that a few large values cannot drain the reserve. */
+const coordinationBytesMax = 32_768
+const queuedMax = 4_096
+
+export interface Condition {
+  readonly code: 'quota-near' | 'quota-exceeded' | 'disk-low'
+  readonly message: string
+}
+
+export interface QuotaReport extends Quota {
+  readonly usedBytes: number
+  /** The part of `usedBytes` that versions of keys and tombstones take. */
+  readonly historyBytes: number
+}
+
+export interface StateQuotaParts extends SharedQuotaParts {
+  readonly state: StateStore
+  readonly clock: Clock
+  readonly log: Logger
+  readonly metrics: Metrics
+}
+
+export class StateQuota {
+  readonly #parts: StateQuotaParts
+  readonly #shared: SharedQuota
+  readonly #refusals: Meter
+  #quota: Quota | undefined
+  /** `StateReader.restores` when the quota was last refreshed. */
+  #restores = 0
+  /** Growth of the writes that were admitted, but not yet applied. */
+  #pendingBytes = 0
+  /** Size of the records when this server first needed the reserve. It is above the quota if that was lowered. */
+  #reserveStart: number | undefined
+  #lastRefusedBytes = 0
+  #logged: Condition['code'] | undefined
+  #queue: Promise<unknown> = Promise.resolve()
+  #queued = 0
+  #cancelTimer = (): void => {}
+
+  constructor(parts: StateQuotaParts) {
+    this.#parts = parts
+    this.#shared = new SharedQuota(parts)
+    const { metrics } = parts
+    this.#refusals = metrics.meter('state.quota_refusals')
+    metrics.gauge('state.used_bytes', () => this.report().usedBytes)
+    metrics.gauge('state.quota_bytes', () => [this.report().bytes].find(Number.isFinite))
+  }
+
+  start(pool: TaggedPool): void {
+    this.#shared.announceIn(pool)
+    const tick = (): void => {
+      this.#refresh()
+      this.#logChange()
+      const isTroubled = this.#logged !== undefined || this.#parts.disk?.warning !== undefined
+      this.#cancelTimer = this.#parts.clock.after(isTroubled ? troubledRefreshMs : refreshMs, tick)
+    }
+    tick()
+  }
+
+  stop(): void {
+    this.#cancelTimer()
+  }
+
+  /** `bytes` is `Infinity` if there is no quota. */
+  report(): QuotaReport {
+    const quota = this.#refresh()
+    const { recordBytes, historyBytes } = countedUsage(this.#parts.state.usage(), quota)
+    return { ...quota, usedBytes: recordBytes + historyBytes, historyBytes }
+  }
+
+  /** What an operator should know now. Empty if all is well. */
+  conditions(): readonly Condition[] {
+    this.#refresh()
+    const ofQuota = this.#condition()
+    const warning = this.#parts.disk?.warning
+    const ofDisk: Condition[] = warning === undefined ? [] : [{ code: 'disk-low', message: warning }]
+    return ofQuota ? [ofQuota, ...ofDisk] : ofDisk
+  }
+
+  floorToRecord(): string | undefined {
+    return this.#shared.floorToRecord()
+  }
+
+  /**
+   * Calls `propose`, which must settle when the command was applied or given up. Rejects with `limits.state-quota` instead
+   * if there is no room for the command.
+   */
+  admit<T>(command: Command, propose: () => Promise<T>): Promise<T> {
+    const { recordBytes } = this.#parts.state.usage()
+    const isOverrun = this.#reserveStart !== undefined && recordBytes > this.#reserveEnd(1)
+    if (!isOverrun && this.#queued === 0) return this.#admitNow(command, propose)
+    // Each write is judged by the applied state, so concurrent ones can all claim the same freed bytes. One at a time cannot.
+    if (this.#queued >= queuedMax)
+      return Promise.reject(failure('raft.overloaded', { waiting: this.#queued }))
+    this.#queued += 1
+    const result = this.#queue.then(() => this.#admitNow(command, propose)).finally(() => (this.#queued -= 1))
+    this.#queue = result.catch(() => {})
+    return result
+  }
+
+  /** Throws `limits.state-quota` if the records of a snapshot do not fit. A backup of a full cluster always does. */
+  admitRestore(restoredBytes: number): void {
+    const quota = this.#refresh()
+    const { recordBytes } = this.#parts.state.usage()
+    const allowed = quota.fullServer === undefined ? quota.bytes + reserveOf(quota) : 0
+    if (restoredBytes <= Math.max(allowed, recordBytes)) return
+    this.#refusals.add(1)
+    const size = `the snapshot needs at least ${formatBytes(restoredBytes)}, and the quota is ${formatBytes(quota.bytes)}`
+    throw failure('limits.state-quota', { reason: `${size}. ${describeRemedy(quota, { canDelete: false })}` })
+  }
+
+  async #admitNow<T>(command: Command, propose: () => Promise<T>): Promise<T> {
+    const bytes = this.#judge(command)
+    this.#pendingBytes += bytes
+    try {
+      return await propose()
+    } finally {
+      this.#pendingBytes -= bytes
+    }
+  }
+
+  /** Returns the growth, or throws if it is not allowed. */
+  #judge(command: Command): number {
+    const { state, raft } = this.#parts
+    const crowding = state.crowding(command)
+    if (crowding !== undefined) throw failure('api.too-large', { reason: crowding })
+    const known = this.#quota ?? this.#refresh()
+    const room = this.#room(known) - this.#pendingBytes
+    const bytes = Math.max(0, state.growth(command, room))
+    if (bytes > writeBytesMax) throw tooLarge(bytes)
+    if (room - bytes >= known.bytes * nearShare) return bytes
+    const quota = this.#refresh()
+    if (bytes > room) state.reclaim()
+    this.#logChange()
+    const { recordBytes } = state.usage()
+    this.#reserveStart = Math.min(this.#reserveStart ?? recordBytes, recordBytes)
+    if (bytes === 0 || bytes <= this.#room(quota) - this.#pendingBytes) return bytes
+    const priority = priorityOf(command, state)
+    const mayUseReserve =
+      priority === 'health' || (priority === 'coordination' && bytes <= coordinationBytesMax)
+    const end = this.#reserveEnd(priority === 'health' ? 1 : 0.5)
+    if (mayUseReserve && recordBytes + this.#pendingBytes + bytes <= end) return bytes
+    // The state of another server may be out of date, and the caller can find the leader.
+    if (raft.status().role !== 'leader') throw failure('raft.not-leader')
+    throw this.#refusal(quota, { bytes, isReserveEmpty: mayUseReserve })
+  }
+
+  #refusal(quota: Quota, write: { readonly bytes: number; readonly isReserveEmpty: boolean }): Error {
+    this.#refusals.add(1)
+    this.#lastRefusedBytes = write.bytes
+    this.#logChange()
+    const pending = this.#pendingBytes > 0 ? `, pending writes add ${formatBytes(this.#pendingBytes)}` : ''
+    const reserve = write.isReserveEmpty
+      ? '; the reserve for locks, sessions and check results is used up too'
+      : ''
+    const use = `${describeUse(this.#parts.state.usage(), quota)}${pending}`
+    const reason = `${use}, and this write would add ${formatBytes(write.bytes)}${reserve}. ${describeRemedy(quota)}`
+    return failure('limits.state-quota', { reason })
+  }
+
+  #room(quota: Quota): number {
+    if (quota.fullServer !== undefined) return 0
+    const { recordBytes, historyBytes } = countedUsage(this.#parts.state.usage(), quota)
+    return quota.bytes - recordBytes - historyBytes
+  }
+
+  /** The size of the records at which this share of the reserve is used up. */
+  #reserveEnd(share: number): number {
+    const quota = this.#quota ?? this.#refresh()
+    return Math.max(growthLimit(quota), this.#reserveStart ?? 0) + share * reserveOf(quota)
+  }
+
+  #refresh(): Quota {
+    const quota = this.#shared.current()
+    const { restores } = this.#parts.state
+    const isLower = this.#quota !== undefined && growthLimit(quota) < growthLimit(this.#quota)
+    if (isLower || restores !== this.#restores) this.#reserveStart = undefined
+    this.#restores = restores
+    return (this.#quota = quota)
+  }
+
+  #condition(): Condition | undefined {
+    const quota = this.#quota ?? this.#refresh()
+    const room = this.#room(quota)
+    if (room >= quota.bytes * nearShare) return undefined
+    const isExceeded = room < Math.max(this.#lastRefusedBytes, Math.min(quota.bytes / 50, MiB))
+    const use = describeUse(this.#parts.state.usage(), quota)
+    const effect = isExceeded ? 'are refused' : 'will be refused at the quota'
+    const message = `${use}; writes that add data ${effect}. ${describeRemedy(quota)}`
+    return { code: isExceeded ? 'quota-exceeded' : 'quota-near', message }
+  }
+
+  /** Logs each condition once, until there is clearly enough room again. */
+  #logChange(): void {
+    const { log } = this.#parts
+    const quota = this.#quota ?? this.#refresh()
+    if (this.#logged !== undefined && this.#room(quota) >= quota.bytes * calmShare) {
+      log.info('the state is well below its quota again')
+      this.#logged = undefined
+      this.#lastRefusedBytes = 0
+    }
+    if (this.#logged === 'quota-exceeded') return
+    const condition = this.#condition()
+    if (!condition || condition.code === this.#logged) return
+    this.#logged = condition.code
+    log.warn(condition.message, { condition: condition.code })
+  }
+}
+
+const growthLimit = ({ bytes, fullServer }: Quota): number => (fullServer === undefined ? bytes : 0)
+
+function reserveOf({ bytes }: Quota): number {
+  return Math.max(reserveBytesMin, bytes * reserveShare)
+}
+
+function tooLarge(bytes: number): Error {
+  const reason =
+    `this write would add at least ${formatBytes(bytes)} to the state, but one write may add ${formatBytes(writeBytesMax)}; ` +
+    'each check stores the names of its node and service and all tags, so use fewer or shorter ones'
+  return failure('api.too-large', { reason })
+}

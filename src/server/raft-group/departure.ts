@@ -1,0 +1,93 @@
+/** How a server leaves the Raft group, and when it should not. */
+import type { Clock } from '../../base/clock.ts'
+import { failure } from '../../base/failure.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { GossipPool } from '../../gossip/index.ts'
+import type { RaftServer } from '../../raft/index.ts'
+import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
+import { canDoWithout, canSpare } from './raft-members.ts'
+import { majorityOf } from './server-health.ts'
+import { statusChange } from './status-change.ts'
+
+/**
+ * Throws `agent.cannot-leave` if the other servers could not continue. The last server may leave: its cluster returns
+ * with it.
+ */
+export function refuseLoss(raft: RaftServer, servers: ServerDirectory): void {
+  const { id, configuration } = raft.status()
+  const voters = configuration.servers.filter(({ voter }) => voter)
+  const isAlive = (other: string): boolean => servers.byId(other)?.status === 'alive'
+  if (voters.length === 1 || canDoWithout(id, configuration, isAlive)) return
+  throw failure('agent.cannot-leave', {
+    remaining: voters.filter((voter) => voter.id !== id && isAlive(voter.id)).length,
+    servers: voters.length,
+    needed: majorityOf(voters.length),
+  })
+}
+
+/**
+ * For a server that stops and may come back: throws `agent.needed` unless the others tolerate a failure without it.
+ * Staying in the group costs them nothing, and a cluster that is shut down can start again with any majority.
+ */
+export function refuseWeakening(raft: RaftServer, servers: ServerDirectory): void {
+  const { id, configuration } = raft.status()
+  const voters = configuration.servers.filter(({ voter }) => voter)
+  const isAlive = (other: string): boolean => servers.byId(other)?.status === 'alive'
+  if (voters.length === 1 || canSpare(id, configuration, isAlive)) return
+  throw failure('agent.needed')
+}
+
+/** How long a leader that stops waits to learn whether a majority is left to elect a successor. */
+const majorityMsMax = 1_000
+
+/** A leader transfers leadership first, to avoid an election. */
+export async function resign(raft: RaftServer, log: Logger): Promise<void> {
+  const { role, term, configuration, id } = raft.status()
+  if (role !== 'leader' || !configuration.servers.some((server) => server.voter && server.id !== id)) return
+  // A successor begins a new term. A leader that steps down in its own has lost its majority, so none will come.
+  const lostMajority = Promise.withResolvers<void>()
+  const forget = raft.onStatus(() => {
+    const now = raft.status()
+    if (now.role !== 'leader' && now.term === term) lostMajority.resolve()
+  })
+  try {
+    await raft.readBarrier(majorityMsMax)
+    await Promise.race([raft.transferLeadership(), lostMajority.promise])
+  } catch (error) {
+    log.info('could not transfer leadership; the other servers will elect a leader if a majority runs', {
+      error,
+    })
+  } finally {
+    forget()
+  }
+}
+
+/** Resolves when the group no longer includes this server, when there is no leader, or after `limitMs`. */
+export function removedFrom(raft: RaftServer, clock: Clock, limitMs: number): Promise<void> {
+  const isOver = (): boolean => {
+    const { id, role, leader, configuration } = raft.status()
+    return (
+      role === 'leader' || leader === undefined || !configuration.servers.some((server) => server.id === id)
+    )
+  }
+  return isOver() ? Promise.resolve() : statusChange({ raft, clock }, { limitMs, to: isOver })
+}
+
+/**
+ * Warns when this server was removed from the group without leaving. It is still running, and its operator might not
+ * notice.
+ */
+export function warnOfRemoval(raft: RaftServer, pool: GossipPool, log: Logger): () => void {
+  const isMember = (): boolean => {
+    const { id, configuration } = raft.status()
+    return configuration.servers.some((server) => server.id === id)
+  }
+  let wasMember = isMember()
+  return raft.onStatus(() => {
+    if (wasMember && !isMember() && pool.self().status === 'alive') {
+      const remedy = "stop it with 'proconsul leave', or the leader will add it again within a minute or two"
+      log.warn(`this server was removed from the Raft group and no longer votes; ${remedy}`)
+    }
+    wasMember = isMember()
+  })
+}

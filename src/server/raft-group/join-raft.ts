@@ -1,0 +1,77 @@
+/** Starts the Raft node of a server, with its log, snapshots and transport. */
+import { join } from 'node:path'
+import type { Server as GrpcServer } from '@grpc/grpc-js'
+import {
+  FileSnapshotStore,
+  GrpcPeerTransport,
+  DiskLog,
+  MemoryLogStore,
+  MemorySnapshotStore,
+  startRaft,
+  type RaftServer,
+} from '../../raft/index.ts'
+import type { StateStore } from '../../state/index.ts'
+import { stateMachine } from '../machine.ts'
+import type { ServerParts, ServerSettings } from '../server.ts'
+import { refuseConsulData } from './consul-data.ts'
+import { keepRecording } from './evidence.ts'
+import { convertWhenPossible, newLogFormat } from './log-format.ts'
+import { markLog, refuseLostLog } from './log-marker.ts'
+import { measuredMachine, measuredSnapshots, measuredTransport } from './measured-parts.ts'
+import { MeasuredStore } from './raft-metrics.ts'
+import { finishRecovery, readPeersFile } from './recovery.ts'
+import { watchedSnapshots, type Timeline } from './timeline.ts'
+
+interface JoiningParts {
+  readonly grpc: GrpcServer
+  readonly state: StateStore
+  readonly timeline: Timeline
+}
+
+export async function joinRaft(
+  { clock, random, servers, credentials, onFatal, log, metrics }: ServerParts,
+  { config, nodeId }: ServerSettings,
+  { grpc, state, timeline }: JoiningParts,
+): Promise<RaftServer> {
+  const raftLog = log.child({ area: 'raft' })
+  const identity = { node: nodeId, cluster: config.datacenter }
+  const addressOf = (id: string, configured: string): string => servers.addressOf(id, configured)
+  const clusterId = (): string | undefined => state.metadata('cluster-id')
+  const transport = new GrpcPeerTransport({ log: raftLog, addressOf, clusterId, credentials }, identity)
+  transport.addTo(grpc)
+  const { dataDir } = config
+  if (dataDir !== undefined) {
+    refuseConsulData(dataDir, log)
+    refuseLostLog({ dataDir, nodeId }, config.bootstrapExpect === 1)
+  }
+  const folder = dataDir === undefined ? undefined : join(dataDir, 'raft')
+  const format = newLogFormat(config.formatLevel)
+  const snapshots =
+    folder === undefined
+      ? new MemorySnapshotStore()
+      : new FileSnapshotStore(join(folder, 'snapshots'), raftLog)
+  const tools = { metrics, clock }
+  const recovered = dataDir === undefined ? undefined : readPeersFile(dataDir, nodeId)
+  const repair = { log: raftLog, snapshots, acceptsLoss: recovered !== undefined }
+  const disk = folder === undefined ? undefined : new DiskLog(folder, identity, { format, repair })
+  const raft = await startRaft(
+    {
+      store: new MeasuredStore(disk ?? new MemoryLogStore(), { ...tools, timeline }),
+      snapshots: measuredSnapshots(watchedSnapshots(snapshots, timeline), tools),
+      transport: measuredTransport(transport, tools),
+      machine: measuredMachine(stateMachine(state), tools),
+      clock,
+      random,
+      log: raftLog,
+      onFatal(error, recording) {
+        if (recording && dataDir !== undefined) keepRecording(recording, dataDir, log)
+        onFatal(error)
+      },
+    },
+    { id: nodeId, multiplier: config.raftMultiplier, ...(recovered && { configuration: recovered }) },
+  )
+  if (dataDir !== undefined) await markLog({ dataDir, nodeId }, log)
+  if (dataDir !== undefined && recovered) finishRecovery(raft, recovered, { dataDir, log })
+  if (disk) convertWhenPossible(disk, state, raftLog)
+  return raft
+}

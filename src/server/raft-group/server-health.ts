@@ -1,0 +1,61 @@
+/** Determines the health of each server in the Raft group from Raft and gossip. Pure. */
+import type { Configuration, LogIndex, Replica, ServerId, Term } from '../../raft/index.ts'
+import type { AutopilotData } from '../../state/index.ts'
+import type { ServerMember } from '../../agent/membership/tags.ts'
+
+export interface ServerHealth extends Replica {
+  readonly id: ServerId
+  readonly healthy: boolean
+  /** When `healthy` last changed. */
+  readonly sinceMs: number
+}
+
+export interface HealthView {
+  readonly configuration: Configuration
+  readonly replicas: ReadonlyMap<ServerId, Replica>
+  readonly member: (id: ServerId) => ServerMember | undefined
+  /** Under load, followers always lack the newest proposals, so the committed index counts. */
+  readonly leader: { readonly commit: LogIndex; readonly lastTerm: Term }
+  readonly settings: Pick<AutopilotData, 'lastContactThresholdMs' | 'maxTrailingLogs'>
+  readonly nowMs: number
+}
+
+const unheard: Replica = { silentMs: Infinity, lastIndex: 0, lastTerm: 0 }
+
+/** `before`: the previous result, from which the time of the last change follows. */
+export function judge(
+  view: HealthView,
+  before: ReadonlyMap<ServerId, ServerHealth>,
+): ReadonlyMap<ServerId, ServerHealth> {
+  const { configuration, replicas, nowMs } = view
+  return new Map(
+    configuration.servers.map(({ id }) => {
+      const replica = replicas.get(id) ?? unheard
+      const healthy = view.member(id)?.status === 'alive' && keepsUp(replica, view)
+      const old = before.get(id)
+      return [id, { ...replica, id, healthy, sinceMs: old?.healthy === healthy ? old.sinceMs : nowMs }]
+    }),
+  )
+}
+
+function keepsUp({ silentMs, lastIndex, lastTerm }: Replica, { leader, settings }: HealthView): boolean {
+  return (
+    silentMs <= settings.lastContactThresholdMs &&
+    lastTerm === leader.lastTerm &&
+    lastIndex + settings.maxTrailingLogs >= leader.commit
+  )
+}
+
+/** How many more servers may fail before the group loses its majority. */
+export function failureTolerance(
+  { servers }: Configuration,
+  health: ReadonlyMap<ServerId, ServerHealth>,
+): number {
+  const voters = servers.filter(({ voter }) => voter)
+  const healthy = voters.filter(({ id }) => health.get(id)?.healthy)
+  return Math.max(0, healthy.length - majorityOf(voters.length))
+}
+
+export function majorityOf(voters: number): number {
+  return Math.floor(voters / 2) + 1
+}

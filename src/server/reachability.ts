@@ -1,0 +1,118 @@
+/**
+ * Determines which servers in other datacenters are reachable. A request may take as long as it needs, but the server
+ * handling it must confirm within seconds that it is still reachable. Gossip needs a minute or more to detect the
+ * failure of a distant server.
+ */
+import type { Clock } from '../base/clock.ts'
+import { failure, isFailure } from '../base/failure.ts'
+import type { AgentLink } from '../agent/link/index.ts'
+import { LostServers } from '../agent/membership/lost-servers.ts'
+import { routedHeader } from '../ports/route.ts'
+import { apiRequest } from '../ports/request.ts'
+import type { ServerMember } from '../agent/membership/tags.ts'
+
+/** Most responses arrive within this time. */
+const probeDelayMs = 500
+/** Interval of probes during a request. */
+const probeIntervalMs = 2_000
+/** On a slow line, the first response over a new connection takes four round trips. */
+const silentMs = 2_500
+/** If this process was suspended, the whole time counts as one step. */
+const stepMs = 500
+/** Probe results are shared between requests for this long. */
+const keptMs = 500
+/** About the time that gossip needs to detect the failure of a distant server. */
+const avoidMs = 30_000
+
+interface Parts {
+  /** Carries the requests. */
+  readonly link: AgentLink
+  /** Carries only probes, so that they never wait behind a long body. */
+  readonly probes: AgentLink
+  readonly clock: Clock
+}
+
+export class Reachability {
+  readonly #parts: Parts
+  /** Includes unresponsive servers and servers without a leader. */
+  readonly lost: LostServers
+  /** Probes in progress or just finished, by address. They reject if the server did not respond. */
+  readonly #probes = new Map<string, Promise<void>>()
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+    this.lost = new LostServers(parts.clock, avoidMs)
+  }
+
+  /** Probes a server for the benefit of later requests. */
+  look(server: ServerMember, datacenter: string): void {
+    void this.#probe(server, datacenter).catch(() => {})
+  }
+
+  /** The first of these servers that responds to a probe; undefined if none does. */
+  async firstOf(servers: readonly ServerMember[], datacenter: string): Promise<ServerMember | undefined> {
+    const answers = servers.map(async (server) => {
+      await this.#probe(server, datacenter)
+      return server
+    })
+    return Promise.any(answers).catch(() => undefined)
+  }
+
+  /**
+   * Call when `server` receives a request. If it stops responding, its connection is closed. The returned function
+   * ends this. `others` are probed too, so that a replacement is known by then.
+   */
+  watch(server: ServerMember, others: readonly ServerMember[], datacenter: string): () => void {
+    const { clock, link } = this.#parts
+    let isOver = false
+    const check = async (): Promise<void> => {
+      for (const other of others) this.look(other, datacenter)
+      try {
+        await this.#probe(server, datacenter)
+      } catch (error) {
+        // A server that is shutting down rejects probes, but still finishes its requests.
+        if (isFailure(error, 'link.timeout')) return link.hangUp(server.address, datacenter)
+      }
+      if (!isOver) stop = clock.after(probeIntervalMs, () => void check())
+    }
+    let stop = clock.after(probeDelayMs, () => void check())
+    return () => {
+      isOver = true
+      stop()
+    }
+  }
+
+  #probe(server: ServerMember, datacenter: string): Promise<void> {
+    const { address } = server
+    const known = this.#probes.get(address)
+    if (known) return known
+    const call = this.#sendProbe(address, datacenter)
+    const forget = (): void => void this.#parts.clock.after(keptMs, () => this.#probes.delete(address))
+    call.then(forget, () => {
+      this.lost.add(address)
+      forget()
+    })
+    this.#probes.set(address, call)
+    return call
+  }
+
+  /** Any response will do. */
+  async #sendProbe(address: string, datacenter: string): Promise<void> {
+    const { probes, clock } = this.#parts
+    const question = { ...apiRequest('GET', '/v1/status/leader'), headers: { [routedHeader]: '1' } }
+    const { cancellation } = question
+    let stepsLeft = silentMs / stepMs
+    const step = (): void => {
+      stepsLeft--
+      if (stepsLeft === 0) cancellation.cancel()
+      else stop = clock.after(stepMs, step)
+    }
+    let stop = clock.after(stepMs, step)
+    try {
+      await probes.request(address, question, datacenter)
+    } finally {
+      stop()
+    }
+    if (cancellation.cancelled) throw failure('link.timeout', { seconds: silentMs / 1_000 })
+  }
+}

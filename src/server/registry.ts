@@ -1,0 +1,297 @@
+/** The replicated registry, as a server provides it to its HTTP handlers. */
+import { hash, randomUUID } from 'node:crypto'
+import type { Cancellation } from '../base/cancellation.ts'
+import type { Clock } from '../base/clock.ts'
+import { failure, isFailure } from '../base/failure.ts'
+import type { Meter, Metrics } from '../base/metrics.ts'
+import type { RaftServer } from '../raft/index.ts'
+import {
+  levelOf,
+  type Command,
+  type CommandResult,
+  type Adoption,
+  type NodeCoordinate,
+  type SessionRecord,
+  type StateStore,
+} from '../state/index.ts'
+import { withTimeout } from '../agent/client/with-timeout.ts'
+import type { AgentLink } from '../agent/link/index.ts'
+import type { Pools } from '../agent/membership/pools.ts'
+import type { NodeCondition } from '../ports/conditions.ts'
+import type { UserEvent } from '../ports/events.ts'
+import type { GroupOperator, RaftView, TimelineEntry } from '../ports/operator.ts'
+import type { Consistency, KeyedPool, Registry, StateSnapshot } from '../ports/registry.ts'
+import type { ApiReply, ApiRequest } from '../ports/request.ts'
+import type { ClassifiedRequest } from '../ports/route.ts'
+import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
+import type { ServerMember } from '../agent/membership/tags.ts'
+import type { ServerDirectory } from '../agent/membership/server-directory.ts'
+import type { Conditions } from '../agent/telemetry/conditions.ts'
+import { writeTimes } from '../agent/telemetry/registry.ts'
+import { fireEvent } from '../agent/membership/user-events.ts'
+import { CoordinateBatches } from './leader/coordinate-batches.ts'
+import type { DatacenterRouter } from './datacenter-router.ts'
+import { LeaderLoss } from './raft-group/leader-loss.ts'
+import { entryOf } from './machine.ts'
+import { StateQuota, type StateQuotaParts } from './quota/state-quota.ts'
+import type { FormatLevels } from './raft-group/format-levels.ts'
+import type { SessionKeeper } from './leader/session-keeper.ts'
+import type { Timeline } from './raft-group/timeline.ts'
+import { unchangedAt } from './unchanged.ts'
+
+/** How long a restore waits for the one before. The HTTP API closes connections that stall for a minute. */
+const restoreMsMax = 30_000
+
+/**
+ * The age of a state that no leader has confirmed since the server started. A year exceeds every `max_stale` that is
+ * meant as a limit, but not the default of DNS, which must keep answering.
+ */
+const unknownAgeMs = 365 * 86_400_000
+
+interface RegistryParts extends StateQuotaParts {
+  readonly raft: RaftServer
+  readonly state: StateStore
+  readonly servers: ServerDirectory
+  readonly datacenters: DatacenterDirectory
+  readonly router: DatacenterRouter
+  readonly operator: GroupOperator
+  readonly link: Pick<AgentLink, 'request'>
+  /** Of this server. */
+  readonly nodeId: string
+  readonly clock: Clock
+  readonly metrics: Metrics
+  readonly timeline: Timeline
+  readonly conditions: Pick<Conditions, 'current'>
+  readonly sessions: SessionKeeper
+  readonly levels: FormatLevels
+  readonly classify: (request: ApiRequest) => ClassifiedRequest
+}
+
+interface RegistrySettings {
+  /** How long a read waits for a leader (`rpc_hold_timeout`). */
+  readonly holdMs: number
+  readonly nodeName: string
+}
+
+export class ServerRegistry implements Registry {
+  readonly datacenter: string
+  readonly state: StateStore
+  readonly operator: GroupOperator
+  readonly quota: StateQuota
+  readonly #parts: RegistryParts
+  readonly #holdMs: number
+  readonly #nodeName: string
+  readonly #proposed: Meter
+  readonly #commitTime: Meter
+  readonly #written: ReturnType<typeof writeTimes>
+  readonly #coordinates: CoordinateBatches
+  readonly #leaderLoss: LeaderLoss
+  #pools: Pools | undefined
+  /** Resolves when the last restore is over. */
+  #restored: Promise<unknown> = Promise.resolve()
+
+  constructor(parts: RegistryParts, settings: RegistrySettings) {
+    this.#parts = parts
+    this.state = parts.state
+    this.operator = parts.operator
+    this.quota = new StateQuota(parts)
+    this.datacenter = parts.datacenters.here
+    this.#holdMs = settings.holdMs
+    this.#nodeName = settings.nodeName
+    this.#proposed = parts.metrics.meter('raft.apply')
+    this.#commitTime = parts.metrics.meter('raft.commitTime')
+    this.#written = writeTimes(parts.metrics)
+    this.#leaderLoss = new LeaderLoss(parts, { limitMs: settings.holdMs })
+    this.#coordinates = new CoordinateBatches({
+      clock: parts.clock,
+      state: parts.state,
+      write: (command) => this.write(command),
+    })
+  }
+
+  stop(): void {
+    this.#coordinates.stop()
+    this.#leaderLoss.stop()
+    this.quota.stop()
+  }
+
+  datacenters(): readonly string[] {
+    return this.#parts.datacenters.names()
+  }
+
+  inDatacenter(name: string, request: ApiRequest): Promise<ApiReply> {
+    const { router, classify } = this.#parts
+    return router.send(name, classify(request))
+  }
+
+  async fromOtherServers(request: ApiRequest): Promise<readonly ApiReply[]> {
+    const { servers, link, nodeId, clock, classify } = this.#parts
+    const others = servers.alive().filter(({ id }) => id !== nodeId)
+    const ask = ({ address }: ServerMember): Promise<ApiReply> =>
+      withTimeout((asked) => link.request(address, asked), classify(request), {
+        clock,
+        limitMs: this.#holdMs,
+      })
+    const asked = await Promise.allSettled(others.map(ask))
+    return asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []))
+  }
+
+  isUnreachable(datacenter: string): boolean {
+    return this.#parts.router.isUnreachable(datacenter)
+  }
+
+  meet(pools: Pools): void {
+    this.#pools = pools
+    this.quota.start(pools.lan)
+  }
+
+  fireEvent(event: UserEvent): void {
+    if (!this.#pools) throw failure('link.busy', { reason: 'this server is still starting' })
+    fireEvent(this.#pools.lan, event)
+  }
+
+  serverCoordinates(): readonly (NodeCoordinate & { readonly datacenter: string })[] {
+    return this.#parts.datacenters.coordinates()
+  }
+
+  updateCoordinate(update: NodeCoordinate): void {
+    this.#coordinates.note(update)
+  }
+
+  keyedPools(): readonly KeyedPool[] {
+    if (!this.#pools) return []
+    const { lan, wan } = this.#pools
+    const { datacenter } = this
+    return [...(wan ? [{ pool: wan, wan: true }] : []), { pool: lan, wan: false }].map((each) => ({
+      wan: each.wan,
+      datacenter,
+      manageKeys: (task) => each.pool.manageKeys(task),
+      withheldKeys: () => each.pool.withheldKeys(),
+    }))
+  }
+
+  isCaughtUp(): boolean {
+    return this.#parts.raft.isCaughtUp()
+  }
+
+  /**
+   * Both linearizable modes work the same way: each server gets the read index and answers from its own state.
+   * `stale` answers from the local state, however old.
+   */
+  readBarrier(mode: Consistency): Promise<void> | undefined {
+    return mode === 'stale' ? undefined : this.#parts.raft.readBarrier(this.#holdMs)
+  }
+
+  leaderLoss(): Cancellation {
+    return this.#leaderLoss.signal
+  }
+
+  contact(): { readonly knownLeader: boolean; readonly lastContactMs: number } {
+    const { leader, sinceLeaderMs } = this.#parts.raft.status()
+    return { knownLeader: leader !== undefined, lastContactMs: Math.round(sinceLeaderMs ?? unknownAgeMs) }
+  }
+
+  async write(command: Command): Promise<{ readonly index: number; readonly result: CommandResult }> {
+    const { raft, levels, clock } = this.#parts
+    const beganMs = clock.nowMs()
+    levels.require(levelOf(command.type))
+    const unchanged = unchangedAt(this.#parts, command, this.#holdMs)
+    const at = unchanged && (await unchanged)
+    if (at !== undefined) return { index: at, result: { done: true } }
+    const { index, result } = await this.quota.admit(command, () =>
+      raft.propose(entryOf(command, this.state)),
+    )
+    this.#proposed.add(1)
+    const tookMs = clock.nowMs() - beganMs
+    this.#commitTime.add(tookMs)
+    this.#written(command.type, tookMs)
+    return { index, result: result as CommandResult }
+  }
+
+  /** Only a confirmed leader may report that a session is still valid. */
+  async renewSession(id: string): Promise<SessionRecord | undefined> {
+    await this.readBarrier('consistent')
+    return this.#parts.sessions.renew(id)
+  }
+
+  nowMs(): number {
+    return Date.now()
+  }
+
+  newId(): string {
+    return randomUUID()
+  }
+
+  hashOf(text: string): string {
+    return hash('sha256', text, 'base64')
+  }
+
+  snapshot(): StateSnapshot {
+    const { applied, term } = this.#parts.raft.status()
+    return { index: applied, term, content: this.state.snapshot() }
+  }
+
+  /**
+   * An agent that loses the server it used sends its restore again, while the first one may still run here. Raft would
+   * refuse the second.
+   */
+  async restore(content: AsyncIterable<Buffer>): Promise<number> {
+    const { raft, clock } = this.#parts
+    await new Promise<void>((resolve) => {
+      const stopWaiting = clock.after(restoreMsMax, resolve)
+      void this.#restored.then(() => {
+        stopWaiting()
+        resolve()
+      })
+    })
+    const adoption = this.state.adoption(raft.status().applied)
+    const restored = raft.restoreSnapshot(adopt(content, adoption, this.quota))
+    this.#restored = restored.catch(() => {})
+    return restored
+  }
+
+  conditions(): readonly NodeCondition[] {
+    return this.#parts.conditions.current().map((condition) => ({ ...condition, node: this.#nodeName }))
+  }
+
+  timeline(): readonly TimelineEntry[] {
+    return this.#parts.timeline.entries()
+  }
+
+  raft(): RaftView {
+    const { servers } = this.#parts
+    const { configuration, leader, commit, lastIndex, id: self } = this.#parts.raft.status()
+    const replicas = this.#parts.raft.replicas()
+    const leading = configuration.servers.find(({ id }) => id === leader)
+    return {
+      leaderAddress: leading ? servers.addressOf(leading.id, leading.address) : '',
+      index: commit,
+      servers: configuration.servers.map(({ id, address, voter }) => ({
+        id,
+        node: servers.nameOf(id) ?? '(unknown)',
+        address: servers.addressOf(id, address),
+        leader: id === leader,
+        voter,
+        lastIndex: id === self ? lastIndex : replicas.get(id)?.lastIndex,
+      })),
+    }
+  }
+}
+
+async function* adopt(
+  content: AsyncIterable<Buffer>,
+  adoption: Adoption,
+  quota: StateQuota,
+): AsyncGenerator<Buffer> {
+  for await (const chunk of content) {
+    const adopted = adoption.add(chunk)
+    quota.admitRestore(adoption.recordBytes())
+    yield* adopted
+  }
+  adoption.end()
+}
+
+/** True if a write was rejected only because another server is the leader now. */
+export function leaderMoved(error: unknown): boolean {
+  return isFailure(error, 'raft.not-leader') || isFailure(error, 'raft.no-leader')
+}

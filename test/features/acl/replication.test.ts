@@ -1,0 +1,182 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { Replicator } from '../../../src/features/acl/replication.ts'
+import type { AclConfig } from '../../../src/config/acl.ts'
+import { failure } from '../../../src/base/failure.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import type { AccessKind, ChangeAccessCommand } from '../../../src/state/index.ts'
+import { aPolicy, aRole, aToken } from '../../state/builders.ts'
+import { tokens } from '../../support/access-control.ts'
+import { registryWorld, type RegistryWorld } from '../../support/api-world.ts'
+import { eventually } from '../../support/eventually.ts'
+import { LocalRegistry } from '../../support/local-registry.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+
+let primary: RegistryWorld
+let here: LocalRegistry
+let clock: ManualClock
+let secret: string
+let end: (() => void) | undefined
+
+beforeEach(() => {
+  const { access } = tokens({ copier: 'acl = "write"', reader: 'acl = "read"' })
+  primary = registryWorld({}, access)
+  here = new LocalRegistry()
+  here.others.set('primary', (request) => primary.api(request))
+  here.apply({ type: 'raise-format-level', level: 2 })
+  clock = new ManualClock()
+  secret = 'copier'
+  changePrimary({
+    policies: [aPolicy(), aPolicy({ id: 'policy-2', name: 'ops' })],
+    roles: [aRole({ policies: ['policy-1'] })],
+    tokens: [aToken({ policies: ['policy-2'] }), aToken({ accessorId: 'local', isLocal: true })],
+  })
+})
+afterEach(() => end?.())
+
+function changePrimary(set: ChangeAccessCommand['set'], remove: ChangeAccessCommand['remove'] = {}): void {
+  primary.registry.apply({ type: 'change-access', set, remove })
+}
+
+function lead(acl: Partial<AclConfig> = {}): Replicator {
+  const parts = { registry: here, tokens: { get: () => secret }, clock, log: silentLogger }
+  const replicator = new Replicator(parts, {
+    primaryDatacenter: 'primary',
+    acl: { replicatesTokens: true, ...acl } as AclConfig,
+  })
+  end = replicator.start()
+  return replicator
+}
+
+const idsOf = (kind: AccessKind): readonly string[] =>
+  here.state.access
+    .all(kind)
+    .run()
+    .value.map((record) =>
+      'accessorId' in record ? record.accessorId : 'id' in record ? record.id : record.name,
+    )
+
+/** Time passes until it is so. */
+const copied = (kind: AccessKind, ...ids: string[]): Promise<unknown> =>
+  eventually(`${kind} are ${ids.join()}`, () => {
+    clock.advance(1_000)
+    return idsOf(kind).join() === ids.join()
+  })
+
+test('policies, roles and global tokens are copied, and followed from then on', async () => {
+  here.apply({
+    type: 'change-access',
+    set: { policies: [aPolicy({ id: 'old' })], tokens: [aToken({ accessorId: 'own', isLocal: true })] },
+    remove: {},
+  })
+  const replicator = lead()
+  await copied('policies', 'policy-1', 'policy-2')
+  await copied('roles', 'role-1')
+  await copied('tokens', 'own', 'token-1')
+  expect(here.state.access.tokenBySecret('hash of secret of token-1')).toMatchObject({
+    policies: ['policy-2'],
+  })
+
+  changePrimary({
+    policies: [aPolicy({ rules: 'acl = "read"' })],
+    tokens: [aToken({ accessorId: 'token-2' })],
+  })
+  await copied('tokens', 'own', 'token-1', 'token-2')
+  await eventually('the policy has its new rules', () => {
+    clock.advance(1_000)
+    return here.state.access.one('policies', 'policy-1').run().value?.rules === 'acl = "read"'
+  })
+  changePrimary({ policies: [aPolicy({ id: 'policy-3', name: 'new' })] }, { policies: ['policy-2'] })
+  await copied('policies', 'policy-1', 'policy-3')
+  await eventually('its link is gone too', () => {
+    clock.advance(1_000)
+    return here.state.access.one('tokens', 'token-1').run().value?.policies.length === 0
+  })
+  expect(replicator.status()).toMatchObject({
+    isRunning: true,
+    source: 'primary',
+    kind: 'tokens',
+    policiesIndex: primary.registry.index,
+    error: '',
+  })
+})
+
+test('more than fits into one response is copied in pages', async () => {
+  const rules = `# ${'x'.repeat(500_000)}`
+  const ids = Array.from({ length: 20 }, (_, at) => `big-${at + 10}`)
+  for (const id of ids) changePrimary({ policies: [aPolicy({ id, name: id, rules })] })
+  lead()
+  await copied('policies', ...ids, 'policy-1', 'policy-2')
+  expect(here.state.access.one('policies', 'big-29').run().value?.rules).toBe(rules)
+  changePrimary({}, { policies: ids.slice(1) })
+  await copied('policies', 'big-10', 'policy-1', 'policy-2')
+})
+
+test('a new leader that finds everything copied writes nothing', async () => {
+  lead()
+  await copied('tokens', 'token-1')
+  await copied('roles', 'role-1')
+  end?.()
+  const { index } = here
+  const next = lead()
+  await eventually('everything was compared', () => {
+    clock.advance(1_000)
+    const { policiesIndex, rolesIndex, tokensIndex } = next.status()
+    return Math.min(policiesIndex, rolesIndex, tokensIndex) > 0
+  })
+  expect(here.index).toBe(index)
+})
+
+test('after a restore here, deleted tokens do not stay', async () => {
+  lead()
+  await copied('tokens', 'token-1')
+  const backup = [...here.state.snapshot()]
+  changePrimary({}, { tokens: ['token-1'] })
+  await copied('tokens')
+  const restored = here.state.restore()
+  for (const chunk of backup) restored.add(chunk)
+  restored.finish(++here.index)
+  expect(idsOf('tokens')).toEqual(['token-1'])
+  await eventually('the token is deleted again', () => {
+    clock.advance(1_000)
+    primary.clock.advance(10_000)
+    return idsOf('tokens').length === 0
+  })
+})
+
+test('tokens are copied only if that is configured', async () => {
+  const replicator = lead({ replicatesTokens: false })
+  await copied('roles', 'role-1')
+  expect(idsOf('tokens')).toEqual([])
+  expect(replicator.status()).toMatchObject({ kind: 'policies', tokensIndex: 0 })
+})
+
+test('the status contains the error, and replication continues when it is fixed', async () => {
+  secret = 'reader'
+  const replicator = lead()
+  await eventually('the replication token may not read tokens', () =>
+    replicator.status().error.startsWith("tokens: Permission denied: token with AccessorID 'reader' lacks"),
+  )
+  await copied('policies', 'policy-1', 'policy-2')
+  expect(idsOf('tokens')).toEqual([])
+  secret = 'copier'
+  await copied('tokens', 'token-1')
+  end?.()
+  expect(replicator.status().isRunning).toBe(false)
+})
+
+test('while the quota refuses new records, updates and removals are still copied', async () => {
+  lead()
+  await copied('policies', 'policy-1', 'policy-2')
+  here.write = async (command) => {
+    const isNew = command.type === 'change-access' && command.set.policies?.some(({ id }) => id === 'new')
+    if (isNew) throw failure('limits.state-quota', { reason: 'full' })
+    return here.apply(command)
+  }
+  changePrimary({ policies: [aPolicy({ id: 'new', name: 'new' })] })
+  changePrimary({ policies: [aPolicy({ rules: 'acl = "deny"' })] }, { policies: ['policy-2'] })
+  await eventually('the policy denies', () => {
+    clock.advance(1_000)
+    return here.state.access.one('policies', 'policy-1').run().value?.rules === 'acl = "deny"'
+  })
+  expect(idsOf('policies')).toEqual(['policy-1'])
+})

@@ -1,0 +1,206 @@
+import { beforeEach, expect, test } from 'vitest'
+import { LinkLost, type AgentLink } from '../../src/agent/link/index.ts'
+import type { DatacenterDirectory } from '../../src/agent/membership/datacenter-directory.ts'
+import { type ApiReply, type ApiRequest, apiRequest, replyOf } from '../../src/ports/request.ts'
+import { DatacenterRouter } from '../../src/server/datacenter-router.ts'
+import { Reachability } from '../../src/server/reachability.ts'
+import { classify } from '../../src/api/index.ts'
+import { failure } from '../../src/base/failure.ts'
+import { ManualClock } from '../support/manual-clock.ts'
+
+const text = (body: string): ApiReply => ({ status: 200, headers: {}, body: Buffer.from(body) })
+
+/** How the servers of dc2 break; those that are not here answer with their name. */
+let lost: Map<string, { readonly unsent: boolean }>
+/** Servers that take requests, and say nothing. */
+let silent: Set<string>
+/** A server that is cut off from its leader. */
+let leaderless: string | undefined
+let asked: string[]
+/** Servers of another cluster that has the same name. */
+let namesakes: string[]
+let noted: string[]
+let clock: ManualClock
+let router: DatacenterRouter
+let handler: ReturnType<DatacenterRouter['around']>
+
+/** Answers as the tests say; `take` learns who was asked. */
+function fakeLink(take: (address: string) => void): AgentLink {
+  const waiting = new Map<string, Set<() => void>>()
+  return {
+    async request(address: string, { cancellation }: ApiRequest) {
+      take(address)
+      if (silent.has(address)) {
+        const hungUp = Promise.withResolvers<ApiReply>()
+        const end = (): void => hungUp.reject(new LinkLost(address, { unsent: false }))
+        waiting.set(address, (waiting.get(address) ?? new Set()).add(end))
+        cancellation.onCancel(() => hungUp.resolve(replyOf(failure('api.cancelled'))))
+        return hungUp.promise
+      }
+      const loss = lost.get(address)
+      if (loss) throw new LinkLost(address, loss)
+      return leaderless === address ? replyOf(failure('raft.no-leader')) : text(address)
+    },
+    hangUp: (address: string) => waiting.get(address)?.forEach((end) => end()),
+  } as unknown as AgentLink
+}
+
+beforeEach(() => {
+  lost = new Map()
+  silent = new Set()
+  leaderless = undefined
+  asked = []
+  namesakes = []
+  noted = []
+  clock = new ManualClock()
+  const servers = (...addresses: string[]) => addresses.map((address) => ({ address }))
+  const link = fakeLink((address) => asked.push(address))
+  router = new DatacenterRouter({
+    datacenters: {
+      clusters: (name: string) =>
+        name === 'dc2'
+          ? [
+              { id: 'old', servers: servers('near', 'far') },
+              { id: 'new', servers: servers(...namesakes) },
+            ]
+          : undefined,
+      noteAnswer: (...words: string[]) => void noted.push(words.join(' ')),
+    } as unknown as DatacenterDirectory,
+    link,
+    reachability: new Reachability({ link, probes: fakeLink(() => {}), clock }),
+    elsewhere: ({ query }) => query || undefined,
+  })
+  handler = router.around(async () => text('here'))
+})
+
+async function ask(line: string, headers = {}): Promise<string> {
+  const [method = '', target = ''] = line.split(' ')
+  return (await handler(classify({ ...apiRequest(method, target), headers }))).body.toString()
+}
+
+/** The same, while time passes. */
+async function askPatiently(line: string): Promise<string> {
+  let answer: string | undefined
+  void ask(line).then((body) => (answer = body))
+  await clock.advanceUntil(() => answer !== undefined)
+  return answer as string
+}
+
+test('the nearest server in the other datacenter is used', async () => {
+  expect(await ask('GET /a')).toBe('here')
+  expect(await ask('GET /a?dc2')).toBe('near')
+  expect(await ask('GET /a?dc3')).toBe('No path to datacenter')
+})
+
+test('a request is routed between datacenters once', async () => {
+  expect(await ask('GET /a?dc2', { 'x-proconsul-routed': '1' })).toBe('No path to datacenter')
+  expect(asked).toEqual([])
+})
+
+test('a lost server is replaced by the next one, and tried last for a while', async () => {
+  lost.set('near', { unsent: false })
+  expect(await ask('GET /a?dc2')).toBe('far')
+  expect(await ask('GET /a?dc2')).toBe('far')
+  expect(asked).toEqual(['near', 'far', 'far'])
+  lost.delete('near')
+  clock.advance(60_000)
+  expect(await ask('GET /a?dc2')).toBe('near')
+})
+
+test('a write is sent to another server only if the first never had it', async () => {
+  lost.set('near', { unsent: true })
+  expect(await ask('PUT /a?dc2')).toBe('far')
+  lost.set('far', { unsent: false })
+  expect(await ask('PUT /a?dc2')).toMatch(/^connection to server far was lost \(EOF\).*may or may not/)
+  expect(asked).toEqual(['near', 'far', 'far'])
+})
+
+test('a server that cannot reach its leader costs one request', async () => {
+  leaderless = 'near'
+  expect(await ask('GET /a?dc2')).toBe('No cluster leader')
+  expect(await ask('GET /a?dc2')).toBe('far')
+})
+
+test('a datacenter without a server that answers is known, and unreachable', async () => {
+  lost.set('near', { unsent: true }).set('far', { unsent: true })
+  expect(await ask('GET /a?dc2')).toBe('Remote DC has no server currently reachable')
+})
+
+test('when a server stops responding, its pending reads go to the next one', async () => {
+  silent.add('near')
+  expect(await askPatiently('GET /a?dc2')).toBe('far')
+  expect(await ask('GET /a?dc2')).toBe('far')
+  expect(asked).toEqual(['near', 'far', 'far'])
+})
+
+test('an unresponsive server is detected, even if all callers give up early', async () => {
+  silent.add('near')
+  const impatient = async (): Promise<string> => {
+    const request = classify(apiRequest('GET', '/a?dc2'))
+    let answer: string | undefined
+    void handler(request).then(({ body }) => (answer = body.toString()))
+    const untilMs = clock.nowMs() + 400
+    await clock.advanceUntil(() => answer !== undefined || clock.nowMs() >= untilMs, 50)
+    request.cancellation.cancel()
+    await clock.advanceUntil(() => answer !== undefined, 0)
+    return answer as string
+  }
+  const answers: string[] = []
+  while (answers.length < 20) answers.push(await impatient())
+  expect(answers.at(-1)).toBe('far')
+  // Nobody had answered before.
+  expect(noted[0]).toBe('dc2 old old')
+  expect(noted).toHaveLength(answers.filter((answer) => answer === 'far').length)
+})
+
+test('a server that is there may take its time', async () => {
+  const answer = Promise.withResolvers<ApiReply>()
+  const link = {
+    request: () => answer.promise,
+    hangUp: () => expect.unreachable('it answered every call'),
+  } as unknown as AgentLink
+  // Before it stops, it refuses whatever is new.
+  const isStopping = (): boolean => clock.nowMs() > 500_000
+  const probes = fakeLink((address) => isStopping() && lost.set(address, { unsent: true }))
+  const reachability = new Reachability({ link, probes, clock })
+  const datacenters = {
+    clusters: () => [{ id: 'old', servers: [{ address: 'near' }] }],
+    noteAnswer: () => {},
+  } as unknown as DatacenterDirectory
+  const patient = new DatacenterRouter({ datacenters, link, reachability, elsewhere: () => 'dc2' })
+  const reply = patient.send('dc2', classify(apiRequest('GET', '/a?index=1')))
+  const untilMs = clock.nowMs() + 600_000
+  await clock.advanceUntil(() => clock.nowMs() >= untilMs, 1_000)
+  answer.resolve(text('news'))
+  expect((await reply).body.toString()).toBe('news')
+  expect(clock.pending).toBeLessThanOrEqual(1)
+})
+
+test('a write that a silent server has may have been carried out, and no other gets it', async () => {
+  silent.add('near').add('far')
+  expect(await askPatiently('PUT /a?dc2')).toMatch(
+    /^connection to server near was lost \(EOF\).*may or may not/,
+  )
+  // By now it is known that nobody is there, so the next write is not sent at all.
+  expect(router.isUnreachable('dc2')).toBe(true)
+  expect(await askPatiently('PUT /a?dc2')).toBe('Remote DC has no server currently reachable')
+  expect(asked).toEqual(['near'])
+
+  silent.clear()
+  clock.advance(1_000)
+  expect(await askPatiently('PUT /a?dc2')).toBe('near')
+  expect(router.isUnreachable('dc2')).toBe(false)
+})
+
+test('another cluster with the same name is only used if no server of the first is reachable', async () => {
+  namesakes = ['other']
+  expect(await ask('GET /a?dc2')).toBe('near')
+  lost.set('near', { unsent: true })
+  expect(await ask('GET /a?dc2')).toBe('far')
+  leaderless = 'far'
+  expect(await ask('GET /a?dc2')).toBe('No cluster leader')
+  expect(noted).toEqual(['dc2 old old', 'dc2 old old'])
+  lost.set('far', { unsent: true })
+  expect(await ask('GET /a?dc2')).toBe('other')
+  expect(noted.at(-1)).toBe('dc2 new old')
+})

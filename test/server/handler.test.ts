@@ -1,0 +1,139 @@
+import { expect, test } from 'vitest'
+import { LinkLost } from '../../src/agent/link/index.ts'
+import {
+  type ApiHandler,
+  type ApiReply,
+  type ApiRequest,
+  apiRequest,
+  replyOf,
+} from '../../src/ports/request.ts'
+import { ServerDirectory } from '../../src/agent/membership/server-directory.ts'
+import { serverHandler } from '../../src/server/handler.ts'
+import { classified } from '../../src/api/index.ts'
+import { failure } from '../../src/base/failure.ts'
+import { ManualClock } from '../support/manual-clock.ts'
+
+type Parts = Parameters<typeof serverHandler>[0]
+
+const done: ApiReply = { status: 200, headers: {}, body: Buffer.from('true') }
+
+/** A follower that cannot follow. The leader gives these replies, one after the other, or is lost. */
+function follower(...replies: (ApiReply | LinkLost)[]): { handler: ApiHandler; sent: ApiRequest[] } {
+  return followerWith(undefined, replies)
+}
+
+function followerWith(
+  whyNoLeader: string | undefined,
+  replies: readonly (ApiReply | LinkLost)[],
+): { handler: ApiHandler; sent: ApiRequest[] } {
+  const sent: ApiRequest[] = []
+  const handler = serverHandler(
+    {
+      raft: {
+        whyNoLeader: () => whyNoLeader,
+        status: () => ({ role: 'follower', leader: 'a', leaderAddress: 'a:8300' }),
+        waitApplied: () => Promise.reject(failure('raft.no-leader')),
+        onStatus(listener: () => void) {
+          setImmediate(listener)
+          return () => {}
+        },
+      } as unknown as Parts['raft'],
+      link: {
+        request(_: string, request: ApiRequest) {
+          sent.push(request)
+          const reply = replies[sent.length - 1]
+          return reply instanceof LinkLost ? Promise.reject(reply) : Promise.resolve(reply)
+        },
+      } as unknown as Parts['link'],
+      servers: new ServerDirectory(),
+      clock: new ManualClock(),
+      api: () => Promise.reject(new Error('a follower does not write')),
+    },
+    { holdMs: 7_000 },
+  )
+  return { handler: classified(handler), sent }
+}
+
+test('a write is not held if Raft knows why there is no leader', async () => {
+  const { handler } = followerWith('the disk is full', [replyOf(failure('raft.not-leader')), done])
+  const { body } = await handler(apiRequest('PUT', '/v1/kv/a'))
+  expect(body.toString()).toBe('No cluster leader: the disk is full')
+})
+
+test('a write that the leader has acknowledged is not sent again when this server cannot follow', async () => {
+  const acknowledged = { ...done, appliedIndex: 7 }
+  const { handler, sent } = follower(acknowledged, done)
+  expect(await handler(apiRequest('PUT', '/v1/kv/a'))).toEqual({ ...acknowledged, leader: 'a' })
+  expect(sent).toHaveLength(1)
+})
+
+test.each([
+  { what: 'can be read again goes to the next leader', isSpent: false, times: 2 },
+  { what: 'cannot be read again is not sent again', isSpent: true, times: 1 },
+])('a rejected request whose body $what', async ({ isSpent, times }) => {
+  const refused = replyOf(failure('raft.not-leader'))
+  const { handler, sent } = follower(refused, done)
+  const stream = { isSpent, async *[Symbol.asyncIterator]() {} }
+  const reply = await handler({ ...apiRequest('PUT', '/v1/snapshot'), stream })
+  expect(reply).toMatchObject(isSpent ? refused : done)
+  expect(sent).toHaveLength(times)
+})
+
+test.each([
+  {
+    what: 'a question goes to the next one',
+    method: 'GET',
+    path: '/v1/operator/raft/configuration',
+    times: 2,
+  },
+  {
+    what: 'a session that is renewed is renewed at the next one',
+    method: 'PUT',
+    path: '/v1/session/renew/x',
+    times: 2,
+  },
+  { what: 'a snapshot is restored at the next one', method: 'PUT', path: '/v1/snapshot', times: 2 },
+  {
+    what: 'nobody knows whether a key was written, and it is not written again',
+    method: 'PUT',
+    path: '/v1/kv/a',
+    times: 1,
+  },
+])('when the leader is lost before it answers, $what', async ({ method, path, times }) => {
+  const { handler, sent } = follower(new LinkLost('a:8300', { unsent: false }), done)
+  expect((await handler(apiRequest(method, path))).status).toBe(times === 2 ? 200 : 500)
+  expect(sent).toHaveLength(times)
+})
+
+test('a write that an unresponsive leader rejects late goes to its successor', async () => {
+  const clock = new ManualClock()
+  const sent: string[] = []
+  let leader = 'a'
+  const handler = serverHandler(
+    {
+      raft: {
+        whyNoLeader: () => undefined,
+        status: () => ({ role: 'follower', leader, leaderAddress: `${leader}:8300` }),
+        onStatus(listener: () => void) {
+          setImmediate(listener)
+          return () => {}
+        },
+      } as unknown as Parts['raft'],
+      link: {
+        async request(address: string) {
+          sent.push(address)
+          if (sent.length > 1) return done
+          clock.advance(10_000)
+          leader = 'b'
+          return replyOf(failure('raft.not-leader'))
+        },
+      } as unknown as Parts['link'],
+      servers: new ServerDirectory(),
+      clock,
+      api: () => Promise.reject(new Error('a follower does not write')),
+    },
+    { holdMs: 7_000 },
+  )
+  expect(await classified(handler)(apiRequest('PUT', '/v1/kv/a'))).toEqual({ ...done, leader: 'b' })
+  expect(sent).toEqual(['a:8300', 'b:8300'])
+})

@@ -1,0 +1,178 @@
+/** What the leader makes of the members of the gossip pool. */
+import { afterEach, expect, test } from 'vitest'
+import { LeaderDuties } from '../../../src/server/leader/leader.ts'
+import type { Autopilot } from '../../../src/server/raft-group/autopilot.ts'
+import type { ServerRegistry } from '../../../src/server/registry.ts'
+import type { SessionKeeper } from '../../../src/server/leader/session-keeper.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import type { PoolMember } from '../../../src/gossip/index.ts'
+import type { RaftServer, RaftStatus } from '../../../src/raft/index.ts'
+import type { Command } from '../../../src/state/index.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { aCheck, aNode, anAutopilot, aSession, Registry } from '../../state/builders.ts'
+import { FakePool, serverMember } from '../fake-pool.ts'
+
+let duties: LeaderDuties | undefined
+afterEach(() => duties?.stop())
+
+const nothingToDo = (): (() => void) => () => {}
+
+/** A leader whose writes are applied at once. */
+function lead(pool: FakePool, clock = new ManualClock()): Registry {
+  const log = new Registry()
+  const status = { role: 'leader', ready: true, applied: 1, configuration: { servers: [] } }
+  const registry: Partial<ServerRegistry> = {
+    state: log.store,
+    quota: { floorToRecord: () => undefined } as ServerRegistry['quota'],
+    newId: () => 'id',
+    nowMs: () => 0,
+    write: async (command: Command) => ({ result: log.write(command), index: log.index }),
+  }
+  const raft: Partial<RaftServer> = {
+    status: () => status as unknown as RaftStatus,
+    onStatus: nothingToDo,
+  }
+  duties = new LeaderDuties({
+    wan: undefined,
+    credentials: { isClosed: () => false },
+    issuesCertificates: false,
+    versionLimits: { perKey: 0, bytes: 0 },
+    raft: raft as RaftServer,
+    registry: registry as ServerRegistry,
+    autopilot: { start: nothingToDo, settings: anAutopilot() } as unknown as Autopilot,
+    sessions: { start: nothingToDo } as unknown as SessionKeeper,
+    keepAccess: nothingToDo,
+    pool: pool.pool,
+    clock,
+    log: silentLogger,
+  })
+  return log
+}
+
+const client = (name: string): PoolMember => ({
+  ...serverMember(name, 'dc1'),
+  tags: { role: 'node', id: name },
+})
+const nodesIn = ({ store }: Registry): string[] =>
+  store
+    .nodes()
+    .run()
+    .value.map(({ name }) => name)
+
+/** Resolves when the log grows no more. */
+async function settled(log: Registry): Promise<void> {
+  // Creating the root certificate takes several turns, during which nothing is written.
+  while (log.store.metadata('mesh-root') === undefined) await new Promise((resume) => setImmediate(resume))
+  for (let quiet = 0, index = 0; quiet < 10; quiet = log.index === index ? quiet + 1 : 0) {
+    index = log.index
+    await new Promise((resume) => setImmediate(resume))
+  }
+}
+
+test('thousands of members are reconciled without a linear search for each', async () => {
+  const names = Array.from({ length: 2_000 }, (_, at) => `client-${at}`)
+  const pool = new FakePool(serverMember('server', 'dc1'), ...names.map(client))
+  const log = lead(pool)
+  duties?.start()
+  await settled(log)
+  expect(nodesIn(log)).toHaveLength(2_001)
+  expect(pool.listed).toBeLessThan(10)
+})
+
+test('later changes in gossip are written too, also if the catalog has another case of the name', async () => {
+  const pool = new FakePool(serverMember('server', 'dc1'), client('one'))
+  const log = lead(pool)
+  log.register({
+    node: aNode({ id: 'one', name: 'ONE', address: 'one-host' }),
+    checks: [aCheck({ id: 'serfHealth' })],
+  })
+  duties?.start()
+  await settled(log)
+  pool.tell('join', client('two'))
+  pool.tell('failed', { ...client('one'), status: 'failed' })
+  await settled(log)
+  expect(nodesIn(log)).toEqual(['ONE', 'server', 'two'])
+  expect(log.store.nodeChecks('one').run().value).toMatchObject([{ status: 'critical' }])
+  pool.tell('reap', client('one'))
+  await settled(log)
+  expect(nodesIn(log)).toEqual(['server', 'two'])
+})
+
+test('a member that joins at the end of a run does not wait for the next full pass', async () => {
+  const pool = new FakePool(serverMember('server', 'dc1'))
+  const log = lead(pool)
+  duties?.start()
+  await settled(log)
+  for (let moments = 0; moments < 40; moments++) {
+    pool.tell('join', client(`early-${moments}`))
+    for (let moment = 0; moment < moments; moment++) await Promise.resolve()
+    pool.tell('join', client(`late-${moments}`))
+    await settled(log)
+    expect(nodesIn(log)).toContain(`late-${moments}`)
+  }
+})
+
+test('the last server that leaves stays in the catalog, with its sessions', async () => {
+  const self = serverMember('server', 'dc1')
+  const pool = new FakePool(self, client('one'))
+  const log = lead(pool)
+  duties?.start()
+  await settled(log)
+  log.createSession({ node: 'server' })
+  for (const member of [self, client('one')]) pool.tell('leave', { ...member, status: 'left' })
+  await settled(log)
+  expect(nodesIn(log)).toEqual(['server'])
+  expect(log.store.sessions().run().value).toMatchObject([aSession({ node: 'server' })])
+})
+
+test('a server that was started again ends no sessions while its gossip pool still gathers', async () => {
+  const pool = new FakePool(serverMember('server', 'dc1'))
+  const clock = new ManualClock()
+  const log = lead(pool, clock)
+  for (const name of ['one', 'two']) {
+    log.register({ node: aNode({ id: name, name }), checks: [aCheck({ id: 'serfHealth' })] })
+    log.createSession({ id: `of ${name}`, node: name })
+  }
+  duties?.start()
+  await settled(log)
+  pool.tell('join', client('one'))
+  await settled(log)
+  expect(log.store.sessions().run().value).toHaveLength(2)
+  clock.advance(10_000)
+  await settled(log)
+  expect(log.store.sessions().run().value).toMatchObject([{ node: 'one' }])
+  expect(log.store.nodeChecks('two').run().value).toMatchObject([{ status: 'critical' }])
+})
+
+test('all agents compare their services with a restored catalog at once', async () => {
+  const pool = new FakePool(serverMember('server', 'dc1'))
+  const log = lead(pool)
+  duties?.start()
+  await settled(log)
+  pool.orders.length = 0
+
+  const restoring = log.store.restore()
+  for (const chunk of log.store.snapshot()) restoring.add(chunk)
+  restoring.finish(1_000)
+  expect(pool.orders).toEqual(['fire consul:new-leader'])
+})
+
+test('versions of keys are kept until no server wants them any more', async () => {
+  const tags = { kv_versions: '50/1000' }
+  const other = serverMember('other', 'dc1', { tags })
+  const pool = new FakePool(serverMember('server', 'dc1'), { ...other, status: 'failed' })
+  const clock = new ManualClock()
+  const log = lead(pool, clock)
+  log.write({ type: 'raise-format-level', level: 3 })
+  log.write({ type: 'limit-key-versions', limits: { perKey: 100, bytes: 1_000 } })
+  duties?.start()
+  await settled(log)
+  // The server with the higher limit may still start.
+  expect(log.store.versionLimits.perKey).toBe(100)
+  clock.advance(20_000)
+  await settled(log)
+  expect(log.store.versionLimits.perKey).toBe(50)
+  pool.tell('update', serverMember('other', 'dc1', { tags: { kv_versions: '5/1000' } }))
+  await settled(log)
+  expect(log.store.versionLimits).toEqual({ perKey: 5, bytes: 1_000 })
+})

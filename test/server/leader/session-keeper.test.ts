@@ -1,0 +1,151 @@
+import { beforeEach, expect, test } from 'vitest'
+import { SessionKeeper } from '../../../src/server/leader/session-keeper.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { decodeCommand } from '../../../src/state/index.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { aCheck, aSession, Registry } from '../../state/builders.ts'
+
+const [first, second] = ['1', '2'].map((digit) => digit.repeat(36)) as [string, string]
+let registry: Registry
+let clock: ManualClock
+let keeper: SessionKeeper
+let isConnected: boolean
+
+beforeEach(() => {
+  registry = new Registry()
+  clock = new ManualClock()
+  isConnected = true
+  const propose = async (bytes: Buffer): Promise<{ index: number; result: unknown }> => {
+    if (!isConnected) throw new Error('no majority')
+    const result = registry.write(decodeCommand(bytes))
+    return { index: registry.index, result }
+  }
+  keeper = new SessionKeeper({ raft: { propose }, state: registry.store, clock, log: silentLogger })
+  registry.register({ checks: [aCheck({ id: 'serfHealth' })] })
+})
+
+const ids = (): string[] =>
+  registry.store
+    .sessions()
+    .run()
+    .value.map(({ id }) => id)
+
+/** What is due is written in later turns. */
+async function pass(ms: number): Promise<void> {
+  for (let passed = 0; passed < ms; passed += 500) {
+    clock.advance(500)
+    await new Promise((resume) => setImmediate(resume))
+  }
+}
+
+test('a session lives for twice its TTL after it was renewed, and then ends', async () => {
+  keeper.start()
+  registry.createSession({ id: first, ttl: '10s' })
+  await pass(15_000)
+  expect(keeper.renew(first)).toMatchObject(aSession({ id: first, ttl: '10s' }))
+  await pass(19_500)
+  expect(ids()).toEqual([first])
+  await pass(1_500)
+  expect(ids()).toEqual([])
+  expect(keeper.renew(first)).toBeUndefined()
+})
+
+test('a session without a TTL needs no renewal', async () => {
+  keeper.start()
+  registry.createSession({ id: first })
+  registry.createSession({ id: second, ttl: '0s' })
+  await pass(100_000)
+  expect(ids()).toEqual([first, second])
+})
+
+test('a new leader gives every session its full time again', async () => {
+  const stop = keeper.start()
+  registry.createSession({ id: first, ttl: '10s' })
+  await pass(19_000)
+  stop()
+  keeper.start()
+  await pass(19_000)
+  expect(ids()).toEqual([first])
+  await pass(2_000)
+  expect(ids()).toEqual([])
+})
+
+test('time during which the leader was suspended does not count, because no session could be renewed', async () => {
+  keeper.start()
+  registry.createSession({ id: first, ttl: '10s' })
+  await pass(5_000)
+  const asleep = clock.nowMs() + 3_600_000
+  clock.nowMs = () => asleep
+  clock.advance(1_000)
+  await pass(1_000)
+  expect(ids()).toEqual([first])
+})
+
+test('only the leader renews and counts sessions', () => {
+  registry.createSession({ id: first, ttl: '10s' })
+  registry.createSession({ id: second })
+  const stop = keeper.start()
+  expect(keeper.active).toBe(1)
+  stop()
+  expect(keeper.active).toBeUndefined()
+  const refused = expect.objectContaining({ code: 'raft.not-leader' })
+  expect(() => keeper.renew(first)).toThrow(refused)
+})
+
+test('a key stays unavailable for the lock delay of the session, and again after a change of leader', async () => {
+  const stop = keeper.start()
+  registry.createSession({ id: first, lockDelayMs: 5_000 })
+  registry.createSession({ id: second })
+  registry.lock('a', 'x', { session: first })
+  registry.endSession(first)
+  await pass(4_500)
+  expect(registry.lock('a', 'x', { session: second })).toEqual({ done: false })
+  stop()
+  keeper.start()
+  await pass(4_500)
+  expect(registry.lock('a', 'x', { session: second })).toEqual({ done: false })
+  await pass(1_000)
+  expect(registry.lock('a', 'x', { session: second })).toEqual({ done: true })
+})
+
+test('failed writes are retried', async () => {
+  keeper.start()
+  registry.createSession({ id: first, ttl: '10s' })
+  isConnected = false
+  await pass(30_000)
+  expect(ids()).toEqual([first])
+  isConnected = true
+  await pass(2_000)
+  expect(ids()).toEqual([])
+})
+
+test('hundreds that end at once take a few entries of the log', async () => {
+  keeper.start()
+  const many = Array.from({ length: 600 }, (_, at) => String(at).padStart(36, '0'))
+  for (const id of many) registry.createSession({ id, ttl: '10s' })
+  const { index } = registry
+  await pass(25_000)
+  expect(ids()).toEqual([])
+  expect(registry.index - index).toBe(3)
+})
+
+test('nothing is left running when it stops', async () => {
+  const stop = keeper.start()
+  registry.createSession({ id: first, ttl: '10s' })
+  await pass(1_000)
+  stop()
+  expect(clock.pending).toBe(0)
+})
+
+test('a restore restarts the TTLs, since sessions were renewed where the snapshot comes from', async () => {
+  keeper.start()
+  registry.createSession({ id: first, ttl: '10s' })
+  await pass(19_000)
+  const restoring = registry.store.restore()
+  for (const chunk of registry.store.snapshot()) restoring.add(chunk)
+  restoring.finish(registry.index)
+  await pass(19_000)
+  expect(ids()).toEqual([first])
+  await pass(2_500)
+  expect(ids()).toEqual([])
+})

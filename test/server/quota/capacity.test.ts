@@ -1,0 +1,99 @@
+import { expect, test } from 'vitest'
+import { capacityTag, formatCapacity, serverOf, type Capacity } from '../../../src/agent/membership/tags.ts'
+import {
+  capacityOf,
+  floorFor,
+  formatFloor,
+  isWorthAnnouncing,
+  noFloor,
+  parseFloor,
+  quotaOf,
+  type Voter,
+} from '../../../src/server/quota/capacity.ts'
+import { formatBytes, MiB } from '../../../src/base/syntax/bytes.ts'
+import { serverMember } from '../fake-pool.ts'
+
+const GiB = 1_024 * MiB
+const aCapacity = (bytes: number, more: Partial<Capacity> = {}): Capacity => {
+  return { bytes, source: 'memory', isDiskFull: false, ...more }
+}
+const aVoter = (name: string, capacity: Capacity | undefined, more: Partial<Voter> = {}): Voter => {
+  return { name, isLeader: false, isAlive: true, capacity, ...more }
+}
+const onDisk = (freeBytes: number, raftBytes: number, settingBytes?: number): Capacity =>
+  capacityOf({ settingBytes, memoryBytes: 6 * GiB, disk: { freeBytes, raftBytes, totalBytes: 20 * GiB } })
+
+test.each([
+  [152 * MiB, '38.4 MiB'],
+  [6 * GiB, '2.38 GiB'],
+  [40 * MiB, '4 MiB'],
+])('with %d bytes of memory, a server can hold %s', (memoryBytes, expected) => {
+  const { bytes, source } = capacityOf({ settingBytes: undefined, memoryBytes, disk: undefined })
+  expect([formatBytes(bytes), source]).toEqual([expected, 'memory'])
+})
+
+test('a small disk lowers the capacity, and the files of Raft on it do not', () => {
+  expect(onDisk(19 * GiB, 0).source).toBe('memory')
+  expect(onDisk(1_164 * MiB, 0)).toEqual(aCapacity(200 * MiB, { source: 'disk' }))
+  expect(onDisk(164 * MiB, 1_000 * MiB)).toEqual(aCapacity(200 * MiB, { source: 'disk' }))
+})
+
+test('the setting overrides memory and disk, and only "no quota" also ignores a full disk', () => {
+  expect(onDisk(GiB, 0, 9 * GiB)).toEqual(aCapacity(9 * GiB, { source: 'setting' }))
+  expect(onDisk(MiB, 0, 9 * GiB).isDiskFull).toBe(true)
+  expect(onDisk(MiB, 0, Infinity)).toEqual(aCapacity(Infinity, { source: 'setting' }))
+})
+
+test('small changes of free space are not gossiped', () => {
+  const announced = onDisk(GiB, 0)
+  expect(isWorthAnnouncing(onDisk(GiB - 20 * MiB, 0), announced)).toBe(false)
+  expect(isWorthAnnouncing(onDisk(GiB / 2, 0), announced)).toBe(true)
+  expect(isWorthAnnouncing(onDisk(MiB, 0), announced)).toBe(true)
+})
+
+test.each([
+  aCapacity(5 * GiB),
+  aCapacity(Infinity, { source: 'setting' }),
+  aCapacity(MiB, { isDiskFull: true }),
+])('other servers read the capacity %o from the tags', (capacity) => {
+  const member = serverMember('a', 'dc1')
+  const tags = { ...member.tags, [capacityTag]: formatCapacity(capacity) }
+  expect(serverOf({ ...member, tags })?.capacity).toEqual(capacity)
+  expect(serverOf(member)?.capacity).toBeUndefined()
+})
+
+test('the quota follows the smallest voter, even while it is down, and ignores older releases', () => {
+  const small = aVoter('small', aCapacity(GiB, { source: 'disk' }), { isAlive: false })
+  const voters = [aVoter('large', aCapacity(2 * GiB)), small, aVoter('old', undefined)]
+  expect(quotaOf(voters, noFloor)).toEqual({
+    bytes: GiB,
+    server: 'small',
+    source: 'disk',
+    fullServer: undefined,
+  })
+})
+
+test('a full disk stops growth only if its server leads, or is needed for a majority', () => {
+  const [roomy, full] = [aCapacity(GiB), aCapacity(GiB, { isDiskFull: true })]
+  const fullServer = (...voters: Voter[]): unknown => quotaOf(voters, noFloor).fullServer
+  expect(fullServer(aVoter('a', roomy), aVoter('b', roomy), aVoter('c', full))).toBeUndefined()
+  expect(fullServer(aVoter('a', roomy), aVoter('b', roomy), aVoter('c', full, { isLeader: true }))).toBe('c')
+  expect(fullServer(aVoter('a', roomy), aVoter('b', roomy, { isAlive: false }), aVoter('c', full))).toBe('c')
+})
+
+test('the floor of an upgrade holds on the same servers, shrinks on smaller ones, and yields to a setting', () => {
+  const floor = parseFloor(formatFloor(floorFor(200 * MiB, [aVoter('a', aCapacity(100 * MiB))])))
+  const quota = (capacity: Capacity): unknown => {
+    const { bytes, source } = quotaOf([aVoter('a', capacity)], floor)
+    return [bytes / MiB, source]
+  }
+  expect(quota(aCapacity(100 * MiB))).toEqual([250, 'upgrade'])
+  expect(quota(aCapacity(50 * MiB))).toEqual([125, 'upgrade'])
+  expect(quota(aCapacity(400 * MiB))).toEqual([400, 'memory'])
+  expect(quota(aCapacity(60 * MiB, { source: 'setting' }))).toEqual([60, 'setting'])
+})
+
+test('a cluster that fitted at its upgrade gets no floor on smaller servers', () => {
+  const floor = floorFor(40 * MiB, [aVoter('a', aCapacity(100 * MiB))])
+  expect(quotaOf([aVoter('a', aCapacity(20 * MiB))], floor).bytes).toBe(20 * MiB)
+})

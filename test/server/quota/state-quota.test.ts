@@ -1,0 +1,421 @@
+import { describe, expect, test } from 'vitest'
+import type { ServerMember } from '../../../src/agent/membership/tags.ts'
+import { StateQuota, type StateQuotaParts } from '../../../src/server/quota/state-quota.ts'
+import type { DiskUse } from '../../../src/agent/telemetry/disk-watch.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { silentMetrics } from '../../../src/base/metrics.ts'
+import { MiB } from '../../../src/base/syntax/bytes.ts'
+import type { PoolMember } from '../../../src/gossip/index.ts'
+import type { RaftStatus } from '../../../src/raft/index.ts'
+import type { Command, Operation, RegisterCommand } from '../../../src/state/index.ts'
+import {
+  aCheck,
+  aNode,
+  aPolicy,
+  aPreparedQuery,
+  aService,
+  aSession,
+  aToken,
+  Registry,
+} from '../../state/builders.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+
+const refused = { code: 'limits.state-quota', status: 507 }
+const put = (key: string, bytes: number, fill = 0): Command & { type: 'kv-set' } => {
+  return { type: 'kv-set', key, value: Buffer.alloc(bytes, fill), flags: 0, cas: undefined }
+}
+const remove = (key: string): Command => ({ type: 'kv-delete', key, recurse: true, cas: undefined })
+const register = (parts: Partial<RegisterCommand>): Command => {
+  return { type: 'register', node: aNode(), skipNodeUpdate: false, service: undefined, checks: [], ...parts }
+}
+const onKey = (verb: string, key: string, bytes = 0): Operation => {
+  return { on: 'key', verb, key, value: Buffer.alloc(bytes), flags: 0, session: '', index: 0 }
+}
+const txn = (...operations: Operation[]): Command => ({ type: 'transaction', operations })
+const lock = (key: string, bytes: number): Command => {
+  return { type: 'kv-lock', key, value: Buffer.alloc(bytes), flags: 0, session: aSession().id }
+}
+const session = (number: number): Command => {
+  return { type: 'create-session', session: aSession({ id: String(number).padStart(36, '0') }) }
+}
+const webCheck = aCheck({ serviceId: 'web-1' })
+
+/** The leader `a` of three servers. Its default quota is 4 MiB, and a write is applied in the next turn. */
+class Leader {
+  readonly log = new Registry()
+  readonly clock = new ManualClock()
+  readonly warnings: string[] = []
+  readonly disk: { use: DiskUse | undefined; warning: string | undefined } = {
+    use: undefined,
+    warning: undefined,
+  }
+  readonly status = { role: 'leader', ready: true, leader: 'a' }
+  readonly others: Partial<ServerMember>[] = ['b', 'c'].map((id) => ({ id, node: id, status: 'alive' }))
+  stateBytesMax: number | undefined
+  tags: PoolMember['tags'] = {}
+  quota = this.restart()
+
+  /** `isUpgraded`: the cluster was founded by a release without quotas. */
+  constructor({ isUpgraded = false } = {}) {
+    this.log.write({ type: 'raise-format-level', level: 3 })
+    if (!isUpgraded) this.log.write({ type: 'set-metadata', key: 'quota-floor', value: '0/1' })
+    this.log.register({ service: aService(), checks: [aCheck({ id: 'serfHealth' }), webCheck] })
+    this.log.createSession()
+    this.log.setAccess({ policies: [aPolicy()], tokens: [aToken()] })
+  }
+
+  restart(): StateQuota {
+    const configuration = { servers: ['a', 'b', 'c'].map((id) => ({ id, voter: true })) }
+    const parts: StateQuotaParts = {
+      raft: { status: () => ({ ...this.status, configuration }) as unknown as RaftStatus },
+      state: this.log.store,
+      servers: { all: () => [{ id: 'a', node: 'a' }, ...this.others] as ServerMember[] },
+      nodeId: 'a',
+      limits: () => this,
+      disk: this.disk,
+      memoryBytes: 0,
+      clock: this.clock,
+      log: { ...silentLogger, warn: (message) => void this.warnings.push(message) },
+      metrics: silentMetrics,
+    }
+    return (this.quota = new StateQuota(parts))
+  }
+
+  start(): this {
+    this.quota.start({
+      self: () => this as unknown as PoolMember,
+      setTags: (tags) => void (this.tags = tags),
+    })
+    return this
+  }
+
+  write(command: Command): Promise<unknown> {
+    return this.quota.admit(command, async () => {
+      await Promise.resolve()
+      return this.log.write(command)
+    })
+  }
+
+  /** Writes until the quota refuses. Returns how many writes it accepted. */
+  async repeat(command: (at: number) => Command): Promise<number> {
+    for (let at = 0; at < 100_000; at++) {
+      const error: unknown = await this.write(command(at)).then(
+        () => undefined,
+        (reason: unknown) => reason,
+      )
+      if (error === undefined) continue
+      expect(error).toMatchObject(refused)
+      return at
+    }
+    throw new Error('the quota never refused')
+  }
+
+  /** Until not even an empty key fits. */
+  async fill(): Promise<this> {
+    await this.repeat((at) => put(`big/${at}`, 100_000))
+    await this.repeat((at) => put(`small/${at}`, 0))
+    return this
+  }
+
+  get usedBytes(): number {
+    return this.quota.report().usedBytes
+  }
+
+  get codes(): readonly string[] {
+    return this.quota.conditions().map(({ code }) => code)
+  }
+}
+
+const full = (): Promise<Leader> => new Leader().start().fill()
+
+describe('at the quota', () => {
+  test('the error names the numbers, the server and the remedy', async () => {
+    const leader = await full()
+    await expect(leader.write(put('more', 200_000))).rejects.toThrow(
+      'state quota exceeded: the state uses 4 MiB of its quota of 4 MiB (0 bytes of them for versions of keys and ' +
+        'tombstones), and this write would add 196 KiB. The quota follows the memory of server a: give it more ' +
+        'memory, or set limits.state_max_size on all servers, or delete keys and services',
+    )
+    expect(leader.usedBytes).toBeLessThanOrEqual(4 * MiB)
+  })
+
+  test.each<[string, Command]>([
+    ['a longer value', put('big/0', 101_000)],
+    ['a service', register({ service: aService({ id: 'web-2' }) })],
+    [
+      'a service with a failing check',
+      register({ service: aService({ id: 'w' }), checks: [aCheck({ id: 'w', status: 'critical' })] }),
+    ],
+    ['a tag', register({ service: aService({ tags: ['x'.repeat(500)] }), checks: [webCheck] })],
+    ['a check', register({ checks: [aCheck({ id: 'new' })] })],
+    ['a node without an agent', register({ node: aNode({ name: 'external' }) })],
+    ['a token', { type: 'change-access', set: { tokens: [aToken({ accessorId: 'new' })] }, remove: {} }],
+    ['a query', { type: 'set-prepared-query', id: 'q', isNew: true, query: aPreparedQuery() }],
+    ['a lock with a large value', lock('hoard', 100_000)],
+    [
+      'a transaction that adds more than it deletes',
+      txn(onKey('delete', 'big/0'), onKey('set', 'new', 120_000)),
+    ],
+    [
+      'a transaction that deletes a key twice',
+      txn(onKey('delete', 'big/0'), onKey('delete', 'big/0'), onKey('set', 'new', 120_000)),
+    ],
+    ['a check-and-set that a pending delete could let pass', txn(onKey('cas', 'big/0', 400_000))],
+    [
+      'a service on a node that may be pending',
+      txn({ on: 'service', verb: 'set', node: 'x', service: aService(), index: 0 }),
+    ],
+  ])('%s is refused', async (_, command) => {
+    const leader = await full()
+    const hash = leader.log.store.hash()
+    await expect(leader.write(command)).rejects.toMatchObject(refused)
+    expect(leader.log.store.hash()).toBe(hash)
+  })
+
+  const longer = { ...webCheck, output: 'x'.repeat(4_000) }
+  test.each<[string, Command]>([
+    ['a value of the same size', put('big/0', 100_000, 1)],
+    ['a delete', remove('big/')],
+    ['an unchanged registration', register({ service: aService(), checks: [webCheck] })],
+    ['a new port', register({ service: aService({ port: 81 }) })],
+    ['a check result', register({ checks: [longer] })],
+    ['a check result with its unchanged service', register({ service: aService(), checks: [longer] })],
+    [
+      'a new status with a new tag',
+      register({ service: aService({ tags: ['a'] }), checks: [{ ...longer, status: 'critical' }] }),
+    ],
+    [
+      'a check result in a transaction',
+      txn({ on: 'check', verb: 'cas', node: 'host-1', check: longer, index: 4 }),
+    ],
+    ['maintenance mode', register({ checks: [aCheck({ id: '_node_maintenance', status: 'critical' })] })],
+    ['a new member', register({ node: aNode({ name: 'joined' }), checks: [aCheck({ id: 'serfHealth' })] })],
+    ['the metadata of an agent', register({ node: aNode({ meta: { rack: 'x'.repeat(500) } }) })],
+    ['a session', session(2)],
+    ['a lock', lock('leader', 500)],
+    ['a semaphore', { ...put('semaphore/.lock', 500), flags: 0xe0f69a2baa414de0n }],
+    [
+      'a login',
+      {
+        type: 'change-access',
+        set: { tokens: [aToken({ accessorId: 'new', authMethod: 'jwt' })] },
+        remove: {},
+      },
+    ],
+    ['a revocation', { type: 'change-access', set: {}, remove: { tokens: ['token-1'] } }],
+    [
+      'a policy that denies more',
+      { type: 'change-access', set: { policies: [aPolicy({ rules: 'deny'.repeat(500) })] }, remove: {} },
+    ],
+    ['a transaction that moves a value', txn(onKey('delete', 'big/0'), onKey('set', 'new/0', 100_000))],
+  ])('%s is written', async (_, command) => {
+    const leader = await full()
+    await expect(leader.write(command)).resolves.toMatchObject({ done: true })
+  })
+
+  test('sessions use up only half of the reserve, and check results the rest', async () => {
+    const leader = await full()
+    await leader.repeat(session)
+    expect(leader.usedBytes / MiB).toBeCloseTo(4.5, 1)
+    await expect(leader.write(session(-1))).rejects.toThrow(
+      'the reserve for locks, sessions and check results',
+    )
+    await leader.repeat((at) => register({ checks: [{ ...webCheck, output: 'x'.repeat(at * 10_000) }] }))
+    expect(leader.usedBytes / MiB).toBeCloseTo(5, 1)
+    const critical = register({ checks: [aCheck({ id: 'serfHealth', status: 'critical' })] })
+    await expect(leader.write(critical)).resolves.toEqual({ done: true })
+  })
+
+  test('a follower sends the caller to the leader', async () => {
+    const leader = await full()
+    leader.status.role = 'follower'
+    await expect(leader.write(put('more', 1_000))).rejects.toMatchObject({ code: 'raft.not-leader' })
+  })
+
+  test('a delete of thousands of keys makes room at once', async () => {
+    const leader = new Leader().start()
+    expect(await leader.repeat((at) => put(`small/${at}`, 0))).toBeGreaterThan(10_000)
+    await leader.write(remove('small/'))
+    await expect(leader.write(put('big', 500_000))).resolves.toEqual({ done: true })
+  })
+
+  test('deletes make room although their values remain as versions', async () => {
+    const leader = new Leader().start()
+    const { store } = leader.log
+    leader.log.write({ type: 'limit-key-versions', limits: { perKey: 20, bytes: 8 * MiB } })
+    leader.log.write = (command) => store.apply(++leader.log.index, command, 1)
+    await leader.fill()
+    await leader.write(remove(''))
+    expect(store.usage().historyBytes).toBeGreaterThan(3 * MiB)
+    await expect(leader.write(put('again', 500_000))).resolves.toEqual({ done: true })
+  })
+})
+
+test('concurrent writes do not overshoot the quota', async () => {
+  const leader = new Leader().start()
+  const writes = Array.from({ length: 500 }, (_, at) => leader.write(put(`big/${at}`, 100_000)))
+  const outcomes = await Promise.allSettled(writes)
+  expect(outcomes.filter(({ status }) => status === 'fulfilled')).toHaveLength(41)
+  expect(leader.usedBytes).toBeLessThanOrEqual(4 * MiB)
+})
+
+test('a write that fails gives its room back', async () => {
+  const leader = new Leader().start()
+  for (let at = 0; at < 10; at++) {
+    await expect(
+      leader.quota.admit(put('big', MiB), () => Promise.reject(new Error('lost'))),
+    ).rejects.toThrow('lost')
+  }
+})
+
+test('concurrent transactions that all claim the same freed bytes overshoot only once', async () => {
+  const leader = await full()
+  const race = (round: number): Promise<unknown> => {
+    const move = (at: number): Command =>
+      txn(onKey('delete', `big/${round}`), onKey('set', `${round}/${at}`, 99_000))
+    return Promise.allSettled(Array.from({ length: 20 }, (_, at) => leader.write(move(at))))
+  }
+  await race(0)
+  const { recordBytes } = leader.log.store.usage()
+  for (let round = 1; round < 10; round++) await race(round)
+  expect(leader.log.store.usage().recordBytes).toBeLessThanOrEqual(recordBytes)
+})
+
+test.each<[string, Command]>([
+  [
+    'a registration',
+    register({
+      service: aService({ tags: ['x'.repeat(100_000)] }),
+      checks: Array.from({ length: 1_000 }, (_, at) => aCheck({ id: `new-${at}`, serviceId: 'web-1' })),
+    }),
+  ],
+  ['new tags', register({ service: aService({ tags: ['x'.repeat(400_000)] }) })],
+  [
+    'a transaction',
+    txn({
+      on: 'service',
+      verb: 'set',
+      node: 'host-1',
+      service: aService({ tags: ['x'.repeat(400_000)] }),
+      index: 0,
+    }),
+  ],
+])('%s that checks would repeat a thousand times is too large even without a quota', async (_, command) => {
+  const leader = new Leader()
+  leader.stateBytesMax = Infinity
+  leader.log.register({
+    checks: Array.from({ length: 200 }, (_, at) => aCheck({ id: `${at}`, serviceId: 'web-1' })),
+  })
+  await expect(leader.start().write(command)).rejects.toMatchObject({ code: 'api.too-large' })
+})
+
+test('a node takes no more services or checks of its own once their product is too large', async () => {
+  const leader = new Leader().start()
+  for (let at = 1; at < 512; at++) leader.log.register({ service: aService({ id: `more-${at}` }) })
+  const checks = Array.from({ length: 511 }, (_, at) => aCheck({ id: `${at}` }))
+  await leader.write(register({ checks }))
+  const service = aService({ id: 'new' })
+  await expect(leader.write(register({ service }))).rejects.toThrow('513 services and 512 checks of its own')
+  const check: Operation = {
+    on: 'check',
+    verb: 'set',
+    node: 'HOST-1',
+    check: aCheck({ id: 'new' }),
+    index: 0,
+  }
+  await expect(leader.write(txn(check))).rejects.toMatchObject({ code: 'api.too-large' })
+  const allowed = [...checks, aCheck({ id: '_node_maintenance' }), aCheck({ id: 'new', serviceId: 'web-1' })]
+  await expect(leader.write(register({ service: aService(), checks: allowed }))).resolves.toEqual({
+    done: true,
+  })
+})
+
+test('the log warns before the quota is reached, once for each condition', async () => {
+  const leader = new Leader().start()
+  for (let at = 0; at < 35; at++) await leader.write(put(`big/${at}`, 100_000))
+  expect(leader.codes).toEqual(['quota-near'])
+  expect(leader.warnings).toEqual([expect.stringContaining('will be refused at the quota')])
+  await leader.fill()
+  leader.clock.advance(60_000)
+  expect(leader.codes).toEqual(['quota-exceeded'])
+  expect(leader.warnings.slice(1)).toEqual([expect.stringContaining('writes that add data are refused')])
+  await leader.write(remove('big/'))
+  expect(leader.codes).toEqual([])
+})
+
+test('a raised setting takes effect with the next write, and is announced', async () => {
+  const leader = await full()
+  expect(leader.tags['capacity']).toBe(`${4 * MiB}/memory`)
+  leader.stateBytesMax = 8 * MiB
+  await leader.write(put('more', 100_000))
+  expect(leader.tags['capacity']).toBe(`${8 * MiB}/setting`)
+})
+
+test('if a smaller voter lowers the quota far below the state, the reserve begins at the state', async () => {
+  const leader = await full()
+  leader.others[0] = {
+    id: 'b',
+    node: 'b',
+    status: 'alive',
+    capacity: { bytes: MiB, source: 'setting', isDiskFull: false },
+  }
+  await expect(leader.write(put('more', 1_000))).rejects.toThrow('limits.state_max_size of server b')
+  expect(await leader.repeat(session)).toBeGreaterThan(100)
+  expect(leader.usedBytes / MiB).toBeCloseTo(4.5, 1)
+})
+
+test('while the disk of the leader is nearly full, the state does not grow but sessions go on', async () => {
+  const leader = new Leader().start()
+  Object.assign(leader.disk, { use: { freeBytes: MiB, totalBytes: 999 * MiB, raftBytes: 0 }, warning: 'low' })
+  leader.clock.advance(5_000)
+  expect(leader.codes).toEqual(['quota-exceeded', 'disk-low'])
+  await expect(leader.write(put('a', 1))).rejects.toThrow('The disk of server a is nearly full')
+  await leader.write(session(2))
+  Object.assign(leader.disk, {
+    use: { freeBytes: 900 * MiB, totalBytes: 999 * MiB, raftBytes: 0 },
+    warning: undefined,
+  })
+  await expect(leader.write(put('a', 1))).resolves.toEqual({ done: true })
+})
+
+describe('after an upgrade', () => {
+  const upgraded = (): Leader => {
+    const leader = new Leader({ isUpgraded: true })
+    for (let at = 0; at < 8; at++) leader.log.write(put(`old/${at}`, MiB))
+    return leader.start()
+  }
+
+  test('a state above the default may grow by a quarter, and a restart grants no more', async () => {
+    const leader = await upgraded().fill()
+    expect(leader.usedBytes / MiB).toBeCloseTo(10, 1)
+    expect(leader.quota.floorToRecord()).toBeUndefined()
+    leader.log.write({ type: 'raise-format-level', level: 4 })
+    leader.log.write({ type: 'set-metadata', key: 'quota-floor', value: leader.quota.floorToRecord() ?? '' })
+    expect(leader.restart().floorToRecord()).toBeUndefined()
+    await expect(leader.start().write(put('more', 100_000))).rejects.toThrow('at an upgrade')
+  })
+
+  test('what a leader of the old release adds in between gets its headroom too', async () => {
+    const leader = upgraded()
+    Object.assign(leader.status, { role: 'follower', leader: 'b' })
+    leader.clock.advance(5_000)
+    for (let at = 8; at < 16; at++) leader.log.write(put(`old/${at}`, MiB))
+    Object.assign(leader.status, { role: 'leader', leader: 'a' })
+    await leader.fill()
+    expect(leader.usedBytes / MiB).toBeCloseTo(20, 1)
+  })
+})
+
+test('a backup of a full cluster fits into an empty one of the same size, and a larger one does not', async () => {
+  const source = await full()
+  await source.repeat(session)
+  const { quota, log } = new Leader().start()
+  const restore = (): void => {
+    const adoption = log.store.adoption(log.index)
+    for (const chunk of source.log.store.snapshot()) adoption.add(chunk)
+    quota.admitRestore(adoption.recordBytes())
+  }
+  expect(restore).not.toThrow()
+  source.log.write(put('more', MiB))
+  expect(restore).toThrow(/the snapshot needs at least 5\.\d+ MiB, and the quota is 4 MiB/)
+})
