@@ -5,6 +5,9 @@ import { serverCallers } from './features/acl/tokens/agent-callers.ts'
 import { startServer, type RunningServer, type ServerParts } from './server/server.ts'
 import { certificateIssuer } from './agent/tls/client-authority.ts'
 import type { Foundation } from './boot.ts'
+import { methodsOf } from './consul-rpc/index.ts'
+import { loadServerFeatures } from './features/feature.ts'
+import { features } from './features/features.ts'
 import { StateDirectory } from './dns/index.ts'
 import type { Callers } from './ports/access.ts'
 
@@ -45,7 +48,8 @@ export async function openServer(
       domain: config.dns.domain,
       verifiesServerHostname: () => shared.credentials.settings?.verifyServerHostname ?? false,
     })
-  const api = { classify, registryApi, certificateApi }
+  const serverFeatures = await loadServerFeatures(features)
+  const api = { methods: methodsOf(serverFeatures), classify, registryApi, certificateApi }
   const parts = { ...shared, ...api, elsewhere, onFatal: fail }
   const server = await startServer(parts, { config, nodeId, holdMs })
   return { server, access }

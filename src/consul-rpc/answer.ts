@@ -8,17 +8,15 @@ import { textOf, type Scope } from '../base/msgpack/value.ts'
 import type { ApiHandler, ApiReply } from '../ports/request.ts'
 import { foreignScopeIn, reportingUnread, scopeRefusal } from './arguments.ts'
 import type { Answer, Call, Outcome } from './calls.ts'
-import { methods } from './methods/index.ts'
-import { jsonOf, type Method } from './methods/method.ts'
+import { jsonOf, type Method, type Methods } from './methods/method.ts'
 
-const services = new Set(Object.keys(methods).map(serviceOf))
 const nothing = Buffer.alloc(0)
 
-export function answerWith(handler: ApiHandler, log: Logger): Answer {
+export function answerWith(methods: Methods, handler: ApiHandler, log: Logger): Answer {
   const reportUnread = reportingUnread(log)
   return async (call, cancellation) => {
     const method = Object.hasOwn(methods, call.method) ? methods[call.method] : undefined
-    if (!method) return { error: unknownMethod(call.method) }
+    if (!method) return { error: unknownMethod(call.method, methods) }
     const scope = foreignScopeIn(call.args)
     if (scope && !readsFromPeer(call, scope)) return { error: scopeRefusal(scope) }
     reportUnread(call)
@@ -72,6 +70,7 @@ function serviceOf(method: string): string {
 }
 
 /** These words make agents use an older method, if there is one. */
-function unknownMethod(name: string): string {
-  return `rpc: can't find ${services.has(serviceOf(name)) ? 'method' : 'service'} ${name}`
+function unknownMethod(name: string, methods: Methods): string {
+  const isKnownService = Object.keys(methods).some((known) => serviceOf(known) === serviceOf(name))
+  return `rpc: can't find ${isKnownService ? 'method' : 'service'} ${name}`
 }

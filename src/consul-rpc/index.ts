@@ -1,4 +1,6 @@
 export type { Authenticity } from './entrance.ts'
+export { methodsOf } from './methods/index.ts'
+export type { Methods } from './methods/method.ts'
 export { ConsulPort } from './port.ts'
 export { Subscriptions } from './subscribe/subscriptions.ts'
 export { CertificatePort } from './certificates/port.ts'

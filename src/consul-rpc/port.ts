@@ -12,6 +12,7 @@ import { Calls } from './calls.ts'
 import { withCertificates, type CertificateIssuer } from './certificates/answers.ts'
 import { Entrance, type EntranceParts } from './entrance.ts'
 import { consulLimits, type ConsulLimits } from './limits.ts'
+import type { Methods } from './methods/method.ts'
 import { relay } from './relay.ts'
 import { serveSnapshot } from './snapshots.ts'
 import { StoppableAnswers } from './stopping.ts'
@@ -25,6 +26,7 @@ const types = { yamux: 4, snapshot: 5, grpc: 8 } as const
 const typeMax = 15
 
 interface ConsulPortParts extends Omit<EntranceParts, 'admit'> {
+  readonly methods: Methods
   readonly handler: ApiHandler
   readonly log: Logger
   readonly limits?: ConsulLimits
@@ -65,7 +67,7 @@ export class ConsulPort implements OtherProtocol {
       'grpc.max_concurrent_streams': this.#limits.streamsMax,
     })
     addUnaryMethods(this.grpc, parts.handler)
-    const answer = answerWith(parts.handler, parts.log)
+    const answer = answerWith(parts.methods, parts.handler, parts.log)
     this.#answers = new StoppableAnswers(parts.issuer ? withCertificates(parts.issuer, answer) : answer)
     this.#entrance = new Entrance({ ...parts, admit: (socket, type) => this.#admit(socket, type) })
     const injector = this.grpc.createConnectionInjector(ServerCredentials.createInsecure())

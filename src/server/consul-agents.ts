@@ -15,7 +15,7 @@ import type { ServerParts } from './server.ts'
 /** After a restart, agents connect before gossip has found them again. */
 const patienceMs = 5_000
 
-interface ConsulAgentsParts extends Pick<ServerParts, 'certificateApi'> {
+interface ConsulAgentsParts extends Pick<ServerParts, 'certificateApi' | 'methods'> {
   readonly config: AgentConfig
   readonly limits: () => Limits
   readonly credentials: Credentials
@@ -36,10 +36,10 @@ export class ConsulAgents {
     const handshakeMs = parts.config.limits.rpcHandshakeMs
     const refusal = (host: string, caller: Authenticity): Promise<string | undefined> =>
       this.#refusal(host, caller)
-    const { credentials, log } = parts
+    const { methods, credentials, log } = parts
     const rule = (caller: Authenticity): string | undefined => this.#rule(caller)
     const issuer = consulIssuer(parts, parts.config)
-    this.port = new ConsulPort({ handler, credentials, log, handshakeMs, refusal, rule, issuer })
+    this.port = new ConsulPort({ methods, handler, credentials, log, handshakeMs, refusal, rule, issuer })
     const isRefused = (): string | undefined => (parts.limits().consulAgents ? undefined : notAccepted)
     this.entrance = issuer
       ? new CertificatePort(this.port, { issuer, credentials, log, handshakeMs, refusal: isRefused })

@@ -5,6 +5,7 @@ import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
+import type { Methods } from '../consul-rpc/index.ts'
 import type { RaftServer } from '../raft/index.ts'
 import { streamOptions } from '../rpc/outgoing-stream.ts'
 import { metadataTopic, StateStore } from '../state/index.ts'
@@ -69,6 +70,7 @@ export interface ServerParts {
   readonly onFatal: (error: Error) => void
   readonly registryApi: (registry: Registry, replicator: Replicator | undefined) => ClassifiedHandler
   readonly tokens: AgentTokens
+  readonly methods: Methods
   /** Answers clients that have no certificate yet. `provesKey`: they must prove that they have the gossip key. */
   readonly certificateApi: (registry: Registry, rules: { readonly provesKey: boolean }) => ApiHandler
   readonly classify: (request: ApiRequest) => ClassifiedRequest

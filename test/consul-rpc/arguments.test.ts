@@ -12,6 +12,7 @@ import { encodeValues } from '../../src/consul-rpc/encode.ts'
 import { readValue, textOf } from '../../src/base/msgpack/value.ts'
 import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'
 import { peered } from './peered.ts'
+import { methods } from './all-methods.ts'
 
 function decoded(bytes: Buffer): Call {
   const reader = new Reader(bytes)
@@ -35,7 +36,7 @@ beforeEach(async () => {
   world = registryWorld()
   await world.registry.write({ type: 'raise-format-level', level: newestLevel })
   warnings = []
-  answer = answerWith(exactly(world.api), {
+  answer = answerWith(methods, exactly(world.api), {
     ...silentLogger,
     warn: (_, fields) => void warnings.push(fields),
   })

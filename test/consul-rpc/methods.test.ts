@@ -10,8 +10,9 @@ import { encodeValues } from '../../src/consul-rpc/encode.ts'
 import type { Json } from '../../src/consul-rpc/methods/method.ts'
 import { fieldsOf, plain, readValue } from '../../src/base/msgpack/value.ts'
 import { registryWorld } from '../support/api-world.ts'
+import { methods } from './all-methods.ts'
 
-const answer = answerWith(exactly(registryWorld().api), silentLogger)
+const answer = answerWith(methods, exactly(registryWorld().api), silentLogger)
 
 /** The arguments as they arrive. */
 function call(method: string, args: object): Promise<Outcome> {

@@ -15,6 +15,7 @@ import type { ApiHandler, ApiRequest } from '../../src/ports/request.ts'
 import { eventually } from '../support/eventually.ts'
 import { credentialsOf, TestAuthority, TestCertificates } from '../rpc/secured.ts'
 import { Caller } from './caller.ts'
+import { methods } from './all-methods.ts'
 
 const host = '127.0.91.1'
 const endings: (() => unknown)[] = []
@@ -39,6 +40,7 @@ interface Rules {
 async function serve(handler: ApiHandler, { refusal, limits, tls }: Rules = {}): Promise<Caller> {
   const credentials = credentialsOf({ ...(tls && { tls }) })
   const port = new ConsulPort({
+    methods,
     handler,
     log,
     refusal: async () => refusal,

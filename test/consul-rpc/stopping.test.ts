@@ -9,6 +9,7 @@ import { kinds } from '../../src/consul-rpc/yamux/frames.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import { credentialsOf } from '../rpc/secured.ts'
 import { Caller } from './caller.ts'
+import { methods } from './all-methods.ts'
 
 const host = '127.0.91.4'
 const sockets: Socket[] = []
@@ -30,7 +31,15 @@ async function connection(): Promise<{ readonly agent: Socket; readonly server: 
 function portWith(handler: ApiHandler, refusal = async (): Promise<string | undefined> => undefined) {
   const credentials = credentialsOf({})
   const rule = (): undefined => undefined
-  return new ConsulPort({ handler, refusal, rule, credentials, log: silentLogger, handshakeMs: 60_000 })
+  return new ConsulPort({
+    methods,
+    handler,
+    refusal,
+    rule,
+    credentials,
+    log: silentLogger,
+    handshakeMs: 60_000,
+  })
 }
 
 const text = (body: string) => ({

@@ -5,7 +5,7 @@ import { Cancellation } from '../../src/base/cancellation.ts'
 import { answerWith } from '../../src/consul-rpc/answer.ts'
 import { callOf } from '../../src/consul-rpc/calls.ts'
 import { encodeValues } from '../../src/consul-rpc/encode.ts'
-import { methods } from '../../src/consul-rpc/methods/index.ts'
+import { methods } from '../consul-rpc/all-methods.ts'
 import { ValueReader } from '../../src/consul-rpc/value-reader.ts'
 import { encodeHead, flags, FrameReader, kinds, NotYamux } from '../../src/consul-rpc/yamux/frames.ts'
 import { registryWorld } from '../support/api-world.ts'
@@ -58,7 +58,7 @@ function readFrames(input: Buffer): void {
 
 /** A complete call is answered, whatever its arguments are. */
 function openAnswers(): (input: Buffer) => Promise<void> {
-  const answer = answerWith(registryWorld().api, silentLogger)
+  const answer = answerWith(methods, registryWorld().api, silentLogger)
   return async (input) => {
     const reader = new ValueReader(2)
     try {

@@ -1,4 +1,3 @@
-import { accessMethods } from '../../features/acl/consul-methods.ts'
 import { administrationMethods } from './administration.ts'
 import { catalogMethods } from './catalog.ts'
 import { clusterMethods } from './cluster.ts'
@@ -6,15 +5,18 @@ import { exactRecordMethods } from './exact-records.ts'
 import { keyMethods } from './keys.ts'
 import type { Methods } from './method.ts'
 import { meshMethods } from './mesh.ts'
-import { queryMethods } from '../../features/queries/consul-methods.ts'
 
-export const methods: Methods = {
+const coreMethods: Methods = {
   ...catalogMethods,
   ...clusterMethods,
   ...exactRecordMethods,
   ...keyMethods,
-  ...queryMethods,
   ...administrationMethods,
   ...meshMethods,
-  ...accessMethods,
+}
+
+/** Returns the methods of the core and those of `features`. */
+export function methodsOf(features: readonly { readonly consulMethods?: Methods }[]): Methods {
+  const added = features.flatMap(({ consulMethods = {} }) => Object.entries(consulMethods))
+  return { ...coreMethods, ...Object.fromEntries(added) }
 }

@@ -1,0 +1,2 @@
+/** What every server needs of access control, even if it is disabled. See `ServerFeature`. */
+export { accessMethods as consulMethods } from './consul-methods.ts'

@@ -1,0 +1,19 @@
+/** What a feature declares. The core receives these declarations as arguments and never imports a feature. */
+import type { Methods } from '../consul-rpc/methods/method.ts'
+
+/** Every agent and the command line load this part, so it imports only small tables. Code is behind `import()`. */
+export interface Feature {
+  readonly name: string
+  /** Loads the part that only servers need: the exports of the feature's `server.ts`. */
+  readonly server?: () => Promise<ServerFeature>
+}
+
+export interface ServerFeature {
+  /** The methods that Consul's agents call. */
+  readonly consulMethods?: Methods
+}
+
+/** Loads the server parts, in the order of `features`. */
+export function loadServerFeatures(features: readonly Feature[]): Promise<readonly ServerFeature[]> {
+  return Promise.all(features.flatMap(({ server }) => (server ? [server()] : [])))
+}
