@@ -1,0 +1,9 @@
+/** Ends what a function started. */
+export type Stop = () => void
+
+/** Combines several into one, which calls them in reverse order. */
+export function stopAll(stops: readonly (Stop | undefined)[]): Stop {
+  return () => {
+    for (const stop of stops.toReversed()) stop?.()
+  }
+}
