@@ -1,7 +1,17 @@
 /** Random log entries about a few names, so that they often affect the same records. */
 import fc from 'fast-check'
 import type { Command, Operation } from '../../src/state/index.ts'
-import { aCheck, aCoordinate, aNode, aPreparedQuery, aService, aSession } from './builders.ts'
+import {
+  aCheck,
+  aCoordinate,
+  aNode,
+  aPolicy,
+  aPreparedQuery,
+  aRole,
+  aService,
+  aSession,
+  aToken,
+} from './builders.ts'
 
 export const keys = ['a', 'a/', 'a/b', 'a/b/c', 'ab', '\uff5e', '\u{1f600}']
 const hosts = ['one', 'ONE', 'two']
@@ -136,6 +146,73 @@ const anyPreparedQuery: fc.Arbitrary<Command> = fc.record({
       ),
     rarely,
   ),
+})
+
+const few = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(arbitrary, { maxLength: 2 })
+const accessIds = ['id-1', 'id-2', 'ID-2', 'id-3']
+const [anyId, anyName] = [fc.constantFrom(...accessIds), fc.constantFrom('shop', 'Shop', 'ops', 'dev', 'qa')]
+const anyDatacenters = fc.subarray(['dc1', 'dc2'])
+const anyHash = fc.constantFrom('', 'aGFzaA==')
+const grants = {
+  policies: few(anyId),
+  serviceIdentities: few(fc.record({ serviceName: anyName, datacenters: anyDatacenters })),
+  nodeIdentities: few(fc.record({ nodeName: anyName, datacenter: fc.constant('dc1') })),
+  templatedPolicies: few(
+    fc.record({ templateName: anyName, name: fc.constantFrom('', 'web'), datacenters: anyDatacenters }),
+  ),
+}
+export const anyToken = fc
+  .record({
+    accessorId: anyId,
+    secretId: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'),
+    roles: few(anyId),
+    isLocal: fc.boolean(),
+    authMethod: fc.constantFrom('', '', 'SHOP', 'ops'),
+    expiresAtMs: fc.option(fc.constant(1_800_000_000_500), { freq: 2, nil: undefined }),
+    createdAtMs: fc.constantFrom(0, 1_700_000_000_000),
+    hash: anyHash,
+    ...grants,
+  })
+  .map(aToken)
+const anyAuthMethod = fc.record({
+  name: anyName,
+  type: fc.constantFrom('jwt', 'kubernetes'),
+  displayName: fc.constantFrom('', 'Login'),
+  description: fc.constantFrom('', 'text'),
+  maxTokenTtlMs: fc.constantFrom(0, 90_000),
+  tokenLocality: fc.constantFrom('' as const, 'global' as const),
+  config: fc.constantFrom({}, { Host: 'h', Keys: ['k'], Leeway: 5 }),
+})
+const anyBindingRule = fc.record({
+  id: anyId,
+  description: fc.constant(''),
+  authMethod: anyName,
+  selector: fc.constantFrom('', 'value.a == b'),
+  bindType: fc.constantFrom('service' as const, 'templated-policy' as const),
+  bindName: anyName,
+  bindVariable: fc.constantFrom(undefined, '', 'web'),
+})
+const anySet = {
+  policies: few(
+    fc.record({ id: anyId, name: anyName, datacenters: anyDatacenters, hash: anyHash }).map(aPolicy),
+  ),
+  roles: few(fc.record({ id: anyId, name: anyName, hash: anyHash, ...grants }).map(aRole)),
+  tokens: few(anyToken),
+  authMethods: few(anyAuthMethod),
+  bindingRules: few(anyBindingRule),
+}
+const anyIds = few(anyId)
+const anyRemoval = {
+  policies: anyIds,
+  roles: anyIds,
+  tokens: anyIds,
+  authMethods: few(anyName),
+  bindingRules: anyIds,
+}
+export const anyAccessChange: fc.Arbitrary<Command> = fc.record({
+  type: fc.constant('change-access' as const),
+  set: fc.record(anySet, { requiredKeys: [] }),
+  remove: fc.oneof(fc.constant({}), fc.record(anyRemoval, { requiredKeys: [] })),
 })
 
 const anyRegistration = fc.record({

@@ -1,0 +1,74 @@
+/** Applies a log with the code of any release, and describes everything that other servers and programs can observe. */
+import { hash } from 'node:crypto'
+import type { Command, StateStore } from '../../src/state/index.ts'
+
+/** The parts of a release that read and write its formats. */
+export interface Formats {
+  newStore(): StateStore
+  decode(entry: Buffer): Command
+  encode(command: Command, writtenAt: number | undefined, formatLevel: number): Buffer
+  timeOf(entry: Buffer): number | undefined
+  toConsul(snapshot: Iterable<Buffer>): Iterable<Buffer>
+  fromConsul(state: AsyncIterable<Buffer>): AsyncIterable<Buffer>
+  list(state: AsyncIterable<Buffer>): AsyncIterable<{ readonly type: string; json(): string }>
+}
+
+export interface RecordedLog {
+  /** In base64. */
+  readonly entries: readonly string[]
+  readonly observations: readonly string[]
+}
+
+const snapshotEvery = 25
+/** The store goes on from its own snapshot, so that later entries also test the restore. */
+const restoreEvery = 200
+
+const digest = (data: string | Buffer): string => hash('sha256', data, 'base64').slice(0, 12)
+const jsonOf = (value: unknown): string =>
+  JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? `${each}` : each))
+
+async function* streamOf(bytes: Buffer): AsyncGenerator<Buffer> {
+  yield await Promise.resolve(bytes)
+}
+
+export async function replay(entries: readonly string[], formats: Formats): Promise<readonly string[]> {
+  const store = formats.newStore()
+  const observations: string[] = []
+  for (const [at, text] of entries.entries()) {
+    const [entry, index] = [Buffer.from(text, 'base64'), at + 2]
+    const [command, writtenAt] = [formats.decode(entry), formats.timeOf(entry)]
+    const bytes = digest(formats.encode(command, writtenAt, store.formatLevel))
+    const result = store.apply(index, command, writtenAt)
+    const outcome = 'outcome' in result ? digest(jsonOf(result)) : jsonOf(result)
+    observations.push(`${index} ${command.type}: bytes ${bytes}, result ${outcome}, hash ${store.hash()}`)
+    store.flush()
+    if (index % snapshotEvery !== 0) continue
+    const snapshot = Buffer.concat([...store.snapshot()])
+    for (const [name, content] of Object.entries(await formsOf(snapshot, store, formats))) {
+      observations.push(`${index} ${name}: ${digest(content)}`)
+    }
+    if (index % restoreEvery !== 0) continue
+    const restore = store.restore()
+    restore.add(snapshot)
+    restore.finish(index)
+  }
+  return observations
+}
+
+async function formsOf(
+  snapshot: Buffer,
+  store: StateStore,
+  formats: Formats,
+): Promise<Record<string, string | Buffer>> {
+  const consul = Buffer.concat([...formats.toConsul([snapshot])])
+  const back = Buffer.concat(await Array.fromAsync(formats.fromConsul(streamOf(consul))))
+  const listed = await Array.fromAsync(formats.list(streamOf(snapshot)))
+  return {
+    snapshot,
+    adopted: Buffer.concat([...store.adoption(10).add(snapshot)]),
+    decoded: listed.map((record) => `${record.type} ${record.json()}`).join('\n'),
+    'for Consul': consul,
+    // The head has the newest format level of the release.
+    'from Consul': back.subarray(5 + back.readUInt32BE(1)),
+  }
+}
