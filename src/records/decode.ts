@@ -1,0 +1,287 @@
+/**
+ * Reads JSON as Consul does: null is the same as absent, and absent is the type's zero value. There are two modes:
+ *
+ * - strict, for requests and configuration: wrong types and unknown fields are rejected; names match in any case
+ * - lenient, for responses of other agents, possibly of another release: a value of the wrong type counts as absent,
+ *   and unknown fields are ignored
+ */
+import { parseDurationMs } from '../base/duration.ts'
+import { exactText } from '../base/syntax/exact-json.ts'
+import { jsonExcess } from '../base/syntax/json-limits.ts'
+import { mergeMembers, parseMerging, type Member } from '../base/syntax/members.ts'
+import { failure } from '../base/failure.ts'
+import { looksLikeUtf16 } from '../base/text.ts'
+
+/**
+ * Converts a parsed JSON value to our type. `at` is its path, such as `Service.Port`, for the `Refusal` that strict
+ * mode throws. Without it, the mode is lenient.
+ */
+export type Reader<T> = (value: unknown, at?: string) => T
+
+class Refusal extends Error {}
+
+/**
+ * Reads the first value of a body in strict mode and ignores the rest. Throws `api.bad-request` with a message that
+ * names the field and begins like Consul's at this endpoint.
+ */
+export function decodeBody<T>(body: Buffer, read: Reader<T>, trouble = 'Request decode failed'): T {
+  const excess = jsonExcess(body)
+  if (excess === undefined) return decodeTrusted(body, read, trouble)
+  throw failure('api.bad-request', { reason: `${trouble}: ${excess}; send less in one request` })
+}
+
+/** The same without limits, for configuration files and stored data, which must stay usable. */
+export function decodeTrusted<T>(body: Buffer, read: Reader<T>, trouble: string): T {
+  try {
+    if (looksLikeUtf16(body)) throw new Refusal('this is UTF-16 text; send UTF-8')
+    const json = body.toString()
+    return read(parse(json.startsWith('\uFEFF') ? json.slice(1) : json), '')
+  } catch (error) {
+    if (!(error instanceof Refusal || error instanceof SyntaxError)) throw error
+    throw failure('api.bad-request', { reason: `${trouble}: ${error.message}` })
+  }
+}
+
+export const text: Reader<string> = (value, at) => {
+  if (typeof value === 'string') return value
+  return orAbsent(value, at, { zero: '', kind: 'a string' })
+}
+
+/** A port or a weight: both have 16 bits in DNS answers. */
+export const small: Reader<number> = (value, at) => {
+  if (Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 65_535) return value as number
+  return orAbsent(value, at, { zero: 0, kind: 'a whole number from 0 to 65535' })
+}
+
+export const count: Reader<number> = (value, at) => {
+  if (Number.isSafeInteger(value) && (value as number) >= 0) return value as number
+  return orAbsent(value, at, { zero: 0, kind: 'a whole number, at least 0' })
+}
+
+export const real: Reader<number> = (value, at) => {
+  if (Number.isFinite(value)) return value as number
+  return orAbsent(value, at, { zero: 0, kind: 'a number' })
+}
+
+export const integer: Reader<number> = (value, at) => {
+  if (Number.isSafeInteger(value)) return value as number
+  return orAbsent(value, at, { zero: 0, kind: 'a whole number' })
+}
+
+export const flag: Reader<boolean> = (value, at) => {
+  if (typeof value === 'boolean') return value
+  return orAbsent(value, at, { zero: false, kind: 'true or false' })
+}
+
+/** `"10s"` or nanoseconds; milliseconds. */
+export const duration: Reader<number> = (value, at) => {
+  if (Number.isFinite(value) || typeof value === 'bigint') return Number(value) / 1e6
+  const ms = typeof value === 'string' && value !== '' ? parseDurationMs(value) : undefined
+  if (ms !== undefined || !value || at === undefined) return ms ?? 0
+  // Clients look for the words "invalid duration".
+  throw new Refusal(`${at}: invalid duration: expected one such as "10s", got ${shown(value)}`)
+}
+
+/** The first one stands for an absent value. */
+export function oneOf<T extends string>(known: readonly [T, ...T[]]): Reader<T> {
+  const kind = `one of ${known.map((name) => JSON.stringify(name)).join(', ')}`
+  return (value, at) =>
+    known.find((name) => name === value) ?? orAbsent(value || undefined, at, { zero: known[0], kind })
+}
+
+/** As RFC 3339 writes it; milliseconds since 1970. */
+export const time: Reader<number | undefined> = (value, at) => {
+  // oxlint-disable-next-line no-restricted-globals -- converts a given time, and reads no clock
+  const ms = typeof value === 'string' ? Date.parse(value) : Number.NaN
+  if (!Number.isNaN(ms)) return value === '0001-01-01T00:00:00Z' ? undefined : ms
+  return orAbsent(value, at, { zero: undefined, kind: 'a time such as "2030-01-31T12:00:00Z"' })
+}
+
+/** For fields of responses that clients send back in requests. */
+export const ignored: Reader<undefined> = () => undefined
+
+/**
+ * Consul Enterprise has namespaces and partitions, and services in different ones may have the same id. Here only the
+ * default exists.
+ */
+export const onlyDefault: Reader<undefined> = (value, at) => {
+  if (!value || value === 'default' || at === undefined) return undefined
+  throw new Refusal(`${at} is not supported by this version: there is only "default"; got ${shown(value)}`)
+}
+
+/** For features of Consul that this version lacks. Rejects values that are not empty. */
+export const unsupported: Reader<undefined> = (value, at) => {
+  if (at === undefined || isVoid(value)) return undefined
+  throw new Refusal(`${at} is not supported by this version; got ${shown(value)}`)
+}
+
+/** The same for fields whose presence has an effect, even if they are empty. */
+export const meshOnly: Reader<undefined> = (value, at) => {
+  if (value === undefined || value === null || at === undefined) return undefined
+  throw new Refusal(`${at} is not supported by this version: there is no service mesh; leave it out`)
+}
+
+/** For old fields that Consul now rejects. `remedy`: what to write instead. */
+export function replaced(remedy: string): Reader<undefined> {
+  return (value, at) => {
+    if (value === undefined || at === undefined) return undefined
+    throw new Refusal(`json: unknown field ${JSON.stringify(at.split('.').at(-1))}; ${remedy}`)
+  }
+}
+
+function isVoid(value: unknown): boolean {
+  return typeof value === 'object' && value !== null ? Object.values(value).every(isVoid) : !value
+}
+
+export function list<T>(item: Reader<T>): Reader<readonly T[]> {
+  return (value, at) => {
+    if (Array.isArray(value))
+      return value.map((entry, index) => item(entry, at === undefined ? undefined : `${at}[${index}]`))
+    return orAbsent(value, at, { zero: [], kind: 'a list' })
+  }
+}
+
+/** Undefined if absent, because Consul treats an empty object differently. */
+export function dictionary<T>(item: Reader<T>): Reader<Readonly<Record<string, T>> | undefined> {
+  return (value, at) => {
+    if (!isObject(value)) return orAbsent(value, at, { zero: undefined, kind: 'an object' })
+    // The library that writes the log would store it as `__proto_`.
+    if (at !== undefined && Object.hasOwn(value, '__proto__'))
+      throw new Refusal(`${at}: "__proto__" cannot be a key in it`)
+    const read: Record<string, T> = {}
+    for (const key of Object.keys(value)) read[key] = item(value[key], within(at, key))
+    return read
+  }
+}
+
+export function optional<T>(read: Reader<T>): Reader<T | undefined> {
+  return (value, at) => (value === undefined || value === null ? undefined : read(value, at))
+}
+
+/** `several`: the field that accepts a list. */
+export function single<T>(read: Reader<T>, several: string): Reader<T | undefined> {
+  return (value, at) => {
+    if (Array.isArray(value) && at !== undefined)
+      throw new Refusal(`${at}: expected one, got a list; a list goes into ${several}`)
+    return optional(read)(value, at)
+  }
+}
+
+/** Several fields with the same reader. */
+export function each<T, Name extends string>(
+  read: Reader<T>,
+  ...names: readonly Name[]
+): Readonly<Record<Name, Reader<T>>> {
+  return Object.fromEntries(names.map((name) => [name, read])) as Record<Name, Reader<T>>
+}
+
+type Shape = Readonly<Record<string, Reader<unknown>>>
+type Fields<S extends Shape> = { readonly [Name in keyof S]: ReturnType<S[Name]> }
+
+export interface ObjectRules {
+  /** Consul ignores unknown fields in some objects. */
+  readonly unknown?: 'ignored'
+  /** Also accepts names as in configuration files, such as `enable_tag_override`. */
+  readonly snakeCase?: true
+}
+
+export function object<S extends Shape>(shape: S, rules: ObjectRules = {}): Reader<Fields<S>> {
+  const fields = Object.entries(shape)
+  const readers = new Map(fields)
+  // Most clients use the exact names.
+  const names = new Map(
+    fields.flatMap(([name]) => [[name, name] as const, [name.toLowerCase(), name] as const]),
+  )
+  /** What each field is if it is absent, as most are. */
+  let absent: Record<string, unknown> | undefined
+  const fold = (key: string): string => (rules.snakeCase ? key.replaceAll('_', '') : key).toLowerCase()
+  const namedAsHere = (members: Members): Members => {
+    if (Object.keys(members).every((key) => names.get(key) === key)) return members
+    const known: Member[] = []
+    for (const [key, entry] of Object.entries(members)) {
+      const name = names.get(key) ?? names.get(fold(key))
+      if (name !== undefined) known.push([name, entry])
+      else if (rules.unknown !== 'ignored') throw new Refusal(`json: unknown field ${JSON.stringify(key)}`)
+    }
+    const given = Object.fromEntries(known)
+    return Object.keys(given).length === known.length ? given : mergeMembers(known)
+  }
+  return (value, at) => {
+    const members = isObject(value) ? value : orAbsent(value, at, { zero: nothing, kind: 'an object' })
+    const given = at === undefined ? members : namedAsHere(members)
+    absent ??= Object.fromEntries(fields.map(([name, readField]) => [name, readField(undefined, '')]))
+    const read = { ...absent }
+    for (const name of Object.keys(given)) {
+      const [readField, entry] = [readers.get(name), given[name]]
+      if (readField === undefined || entry === undefined) continue
+      // Most are text, which is always right, so the path for an error is not needed.
+      const isText = readField === text && typeof entry === 'string'
+      read[name] = isText ? entry : readField(entry, within(at, name))
+    }
+    return read as Fields<S>
+  }
+}
+
+type Members = Readonly<Record<string, unknown>>
+const nothing: Members = {}
+
+/** JSON that should have these fields. */
+export type Json<Field extends string> = { readonly [Name in Field]?: unknown }
+/** JSON that has them all: what a writer forgets does not compile. */
+export type WholeJson<Field extends string> = { readonly [Name in Field]: unknown }
+
+export function membersOf(value: unknown): Members {
+  return isObject(value) ? value : nothing
+}
+
+function within(at: string | undefined, name: string): string | undefined {
+  return at ? `${at}.${name}` : at === undefined ? undefined : name
+}
+
+/** The zero value if there is none. Any other value has the wrong type, because callers handle the right one. */
+function orAbsent<T>(
+  value: unknown,
+  at: string | undefined,
+  { zero, kind }: { readonly zero: T; readonly kind: string },
+): T {
+  if (value === undefined || value === null || at === undefined) return zero
+  throw new Refusal(`${at || 'the body'}: expected ${kind}, got ${shown(value)}`)
+}
+
+function isObject(value: unknown): value is Members {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** In messages. */
+const shownMax = 200
+
+function shown(value: unknown): string {
+  const text = exactText(value)
+  return text.length > shownMax ? `${text.slice(0, shownMax)}…` : text
+}
+
+/** Parses the first value of the text and ignores the rest. */
+function parse(body: string): unknown {
+  try {
+    return parseMerging(body)
+  } catch (error) {
+    const end = firstValueEnd(body)
+    if (end === body.length) throw error
+    return parseMerging(body.slice(0, end))
+  }
+}
+
+/** The end of the object or list at the start of the text. */
+function firstValueEnd(body: string): number {
+  if (body.trim() === '') throw new Refusal('EOF')
+  if (!/^\s*[[{]/.test(body)) return body.length
+  let depth = 0
+  // An unterminated string extends to the end of the body. Otherwise, each quote in it would be tried as the start of
+  // another, which takes quadratic time.
+  for (const { 0: token, index } of body.matchAll(/"(?:[^"\\]+|\\.?)*"?|[[\]{}]/gs)) {
+    if (token === '{' || token === '[') depth++
+    else if (token === '}' || token === ']') depth--
+    if (depth === 0) return index + 1
+  }
+  throw new Refusal('unexpected EOF')
+}
