@@ -31,6 +31,12 @@ async function* streamOf(bytes: Buffer): AsyncGenerator<Buffer> {
   yield await Promise.resolve(bytes)
 }
 
+async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = []
+  for await (const item of items) all.push(item)
+  return all
+}
+
 export async function replay(entries: readonly string[], formats: Formats): Promise<readonly string[]> {
   const store = formats.newStore()
   const observations: string[] = []
@@ -61,8 +67,8 @@ async function formsOf(
   formats: Formats,
 ): Promise<Record<string, string | Buffer>> {
   const consul = Buffer.concat([...formats.toConsul([snapshot])])
-  const back = Buffer.concat(await Array.fromAsync(formats.fromConsul(streamOf(consul))))
-  const listed = await Array.fromAsync(formats.list(streamOf(snapshot)))
+  const back = Buffer.concat(await collect(formats.fromConsul(streamOf(consul))))
+  const listed = await collect(formats.list(streamOf(snapshot)))
   return {
     snapshot,
     adopted: Buffer.concat([...store.adoption(10).add(snapshot)]),
