@@ -5,13 +5,13 @@
  *
  *     node scripts/run.mjs bench/pauses.ts [--keys=1000000] [--instances=100000] [--rounds=5] [PART OF A REQUEST ...]
  */
-import { classify } from '../src/api/index.ts'
 import { Cancellation } from '../src/base/cancellation.ts'
 import { dnsWorld } from '../test/dns/dns-world.ts'
 import { tokens } from '../test/support/access-control.ts'
 import { registryWorld } from '../test/support/api-world.ts'
 import { encodeQuestion, type Question } from '../test/support/dns-client.ts'
 import { option } from './option.ts'
+import { classify } from '../test/support/routes.ts'
 
 const keys = option('keys', 1_000_000)
 const instances = option('instances', 100_000)

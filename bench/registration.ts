@@ -5,13 +5,13 @@
  *     node scripts/run.mjs bench/registration.ts
  */
 import { elsewhere } from '../src/api/elsewhere.ts'
-import { classify } from '../src/api/classify.ts'
 import type { RegistryContext } from '../src/api/reading/registry-context.ts'
 import { allRights } from '../src/api/rights.ts'
 import { register } from '../src/api/v1/registration.ts'
 import { newestLevel } from '../src/base/format-level.ts'
 import { apiRequest } from '../src/ports/request.ts'
 import { decodeCommand, encodeCommand, StateStore, type Command } from '../src/state/index.ts'
+import { classify } from '../test/support/routes.ts'
 
 const atOnce = 1_000
 const rounds = 40

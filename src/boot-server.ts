@@ -1,6 +1,7 @@
 /** Assembles what only servers have. Client agents never load this file, which saves them memory. */
-import { classify, createRegistryApi, type AccessControl } from './api/index.ts'
+import { createRegistryApi, type AccessControl, type RouteTable } from './api/index.ts'
 import { aclSettings } from './features/acl/acl-settings.ts'
+import { queryHandlers } from './features/queries/api.ts'
 import { serverCallers } from './features/acl/tokens/agent-callers.ts'
 import { startServer, type RunningServer, type ServerParts } from './server/server.ts'
 import { certificateIssuer } from './agent/tls/client-authority.ts'
@@ -14,6 +15,7 @@ import type { Callers } from './ports/access.ts'
 export { readRemains, writePeersFile } from './server/raft-group/recovery.ts'
 
 interface Surroundings extends Pick<ServerParts, 'elsewhere'> {
+  readonly routes: RouteTable
   readonly callersParts: Parameters<typeof serverCallers>[1]
   /** Undefined if access control is disabled. */
   readonly controlAccess: (callers: Callers) => AccessControl | undefined
@@ -26,18 +28,29 @@ export interface OpenServer {
 
 export async function openServer(
   shared: Foundation,
-  { elsewhere, callersParts, controlAccess }: Surroundings,
+  { routes, elsewhere, callersParts, controlAccess }: Surroundings,
 ): Promise<OpenServer> {
   const { config, nodeId, clock, fail } = shared
   const { holdMs, limits, queries, checksKeyNames, sessionTtlMinMs, coordinates } = config
-  const settings = { ...limits, queries, checksKeyNames, sessionTtlMinMs, coordinates }
+  const settings = {
+    ...limits,
+    queries,
+    checksKeyNames,
+    sessionTtlMinMs,
+    coordinates,
+    defaultPolicy: config.acl.defaultPolicy,
+  }
+  const aclApi = config.acl.enabled ? await import('./features/acl/handlers.ts') : undefined
   let access: AccessControl | undefined
   const registryApi: ServerParts['registryApi'] = (registry, replicator) => {
     access = controlAccess(serverCallers(registry, callersParts))
     const names = new StateDirectory(registry.state, clock)
     const residentAt = (address: string) => names.addressOwner(address).run().value
-    const acl = config.acl.enabled ? aclSettings(config, { ...shared, replicator }) : undefined
-    return createRegistryApi({ ...shared, registry, residentAt, access, acl }, settings)
+    const acl = aclApi ? [aclApi.aclHandlers(aclSettings(config, { ...shared, replicator }))] : []
+    return createRegistryApi(
+      { ...shared, registry, residentAt, access, routes, features: [queryHandlers, ...acl] },
+      settings,
+    )
   }
   const certificateApi: ServerParts['certificateApi'] = (registry, { provesKey }) =>
     certificateIssuer({
@@ -49,7 +62,7 @@ export async function openServer(
       verifiesServerHostname: () => shared.credentials.settings?.verifyServerHostname ?? false,
     })
   const serverFeatures = await loadServerFeatures(features)
-  const api = { methods: methodsOf(serverFeatures), classify, registryApi, certificateApi }
+  const api = { methods: methodsOf(serverFeatures), classify: routes.classify, registryApi, certificateApi }
   const parts = { ...shared, ...api, elsewhere, onFatal: fail }
   const server = await startServer(parts, { config, nodeId, holdMs })
   return { server, access }

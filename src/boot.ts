@@ -3,7 +3,6 @@ import type { RunningAgent, StartAgent } from './cli/world.ts'
 import { openAuditFiles } from './log/audit-files.ts'
 import {
   auditLog,
-  classified,
   createAgentApi,
   elsewhere,
   fromNode,
@@ -12,13 +11,16 @@ import {
   logged,
   measured,
   startListener,
-  withoutAcl,
+  RouteTable,
   withOwnNode,
   withWanAddresses,
   type AccessControl,
   type Audit,
 } from './api/index.ts'
 import { clientCallers, observeTokens } from './features/acl/tokens/agent-callers.ts'
+import { aclAgentHandlers } from './features/acl/agent-token.ts'
+import { withoutAcl } from './features/acl/without-acl.ts'
+import { features } from './features/features.ts'
 import { OwnTokens } from './features/acl/tokens/own-tokens.ts'
 import { withToken } from './features/acl/tokens/with-token.ts'
 import { Forwarder } from './agent/client/forwarder.ts'
@@ -73,6 +75,9 @@ import type { Metrics } from './base/metrics.ts'
 import { seededRandom, type Random } from './base/random.ts'
 import { startDns, type RunningDns } from './dns/index.ts'
 import type { GossipPool } from './gossip/index.ts'
+
+const routes = new RouteTable(features.flatMap((feature) => feature.routes ?? []))
+const { classified } = routes
 
 /** How long a client agent uses one server, plus up to half as long again. */
 const rebalanceMs = 120_000
@@ -181,7 +186,8 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
     ...membershipsOf(pools, config.datacenter),
     local,
     events,
-    tokens,
+    routes,
+    features: [aclAgentHandlers(tokens)],
     clock,
     telemetry: { report: () => telemetry.report(), prometheus: config.telemetry.prometheus },
     logFeed: log,
@@ -374,7 +380,12 @@ async function openRegistry(shared: Foundation, endings: Endings): Promise<OpenR
   }
   const { openServer } = await import('./boot-server.ts')
   const controlAccess = (callers: Callers) => accessControl(config, callers)
-  const { server, access } = await openServer(shared, { elsewhere: meantFor, callersParts, controlAccess })
+  const { server, access } = await openServer(shared, {
+    routes,
+    elsewhere: meantFor,
+    callersParts,
+    controlAccess,
+  })
   endings.push(() => server.stop(), unmapStart(clock))
   return { server, registry: server.handler, access }
 }
@@ -425,7 +436,7 @@ async function listen(api: ClassifiedHandler, shared: Listening, endings: Ending
   ]
   for (const place of places) {
     const settings = { ...place, bodyBytesMax, rules, clients }
-    const listener = await startListener({ handler, audit, ...ui }, settings)
+    const listener = await startListener({ handler, routes, audit, ...ui }, settings)
     endings.push(() => listener.stop())
   }
 }

@@ -1,19 +1,24 @@
 /** Handles requests about one agent, and forwards all others. */
 import type { ClassifiedHandler } from '../ports/route.ts'
-import type { Logger } from '../base/logger.ts'
 import type { AgentContext } from './agent-context.ts'
-import { dispatcher } from './dispatch.ts'
-import type { AccessControl } from './rights.ts'
-import { agentRoutes } from './routes.ts'
+import { agentRoutes } from './routing/agent-routes.ts'
+import { dispatcher, type DispatchParts } from './dispatch.ts'
+import { bindRoutes, type Handlers } from './routing/route.ts'
 
-interface AgentApiParts extends AgentContext {
-  readonly log: Logger
-  /** Undefined: access control is disabled. */
-  readonly access?: AccessControl | undefined
+interface AgentApiParts extends AgentContext, DispatchParts {
+  /** The handlers of the features that run on this agent. */
+  readonly features?: readonly Handlers<AgentContext>[]
 }
 
-export function createAgentApi({ log, access, ...context }: AgentApiParts): ClassifiedHandler {
-  return dispatcher(agentRoutes, context, { log, access })
+export function createAgentApi({
+  routes,
+  log,
+  access,
+  features = [],
+  ...context
+}: AgentApiParts): ClassifiedHandler {
+  const bound = [...bindRoutes(agentRoutes, context), ...features.flatMap((handlers) => handlers(context))]
+  return dispatcher(bound, { routes, log, access })
 }
 
 /** Combines both APIs: requests about this agent are handled here, all others by the registry. */

@@ -1,4 +1,3 @@
-import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { EventFeed } from '../ports/events.ts'
 import type { Membership } from '../ports/membership.ts'
 import type { MetricReport } from '../ports/metrics.ts'
@@ -15,7 +14,6 @@ export interface AgentContext {
   readonly wan: Membership | undefined
   readonly local: LocalAgent
   readonly events: EventFeed
-  readonly tokens: AgentTokens
   readonly clock: Clock
   readonly logFeed: LogFeed
   readonly telemetry: {

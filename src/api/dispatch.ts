@@ -1,36 +1,41 @@
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
-import type { ClassifiedHandler, RouteFacts } from '../ports/route.ts'
+import type { ClassifiedHandler } from '../ports/route.ts'
 import { failure, RegistryError } from '../base/failure.ts'
 import { InvariantViolation } from '../base/invariant.ts'
 import type { Logger } from '../base/logger.ts'
 import { callOf } from './call.ts'
-import { routeTable } from './classify.ts'
 import { refuseEnterprise } from './enterprise.ts'
 import { loggableUrl } from './loggable-url.ts'
 import { emptyReply, errorReply, movedReply, notAllowed } from './replies.ts'
-import { rightsOf, type AccessControl } from './rights.ts'
-import type { Route, Run } from './route-table.ts'
-import { aclDisabled } from './v1/acl.ts'
+import { aclDisabled, rightsOf, type AccessControl } from './rights.ts'
+import type { BoundRoute } from './routing/route.ts'
+import type { RouteTable } from './routing/route-table.ts'
+
+export interface DispatchParts {
+  readonly routes: RouteTable
+  readonly log: Logger
+  /** Undefined if access control is disabled. */
+  readonly access?: AccessControl | undefined
+}
 
 /**
  * Handles requests with the handlers of these routes, if the caller has permission. Without `access`, everything is
  * allowed.
  */
-export function dispatcher<Context>(
-  routes: readonly Route<Context>[],
-  context: Context,
-  { log, access }: { readonly log: Logger; readonly access?: AccessControl | undefined },
+export function dispatcher(
+  bound: readonly BoundRoute[],
+  { routes, log, access }: DispatchParts,
 ): ClassifiedHandler {
-  const runs = new Map(routes.map((route): [RouteFacts, Run<Context>] => [route, route.run]))
+  const answers = new Map(bound)
   return async (request) => {
-    const run = runs.get(request.route)
     try {
-      if (!run) return noRoute(request)
       if (request.route.needsAccessControl && !access) throw aclDisabled()
+      const answer = answers.get(request.route)
+      if (!answer) return noRoute(routes, request)
       const found = access && rightsOf(access, request)
       const call = callOf(request, found instanceof Promise ? await found : found)
       refuseEnterprise(request, call.query)
-      const reply = await run(context, call)
+      const reply = await answer(call)
       return reply.stream ? { ...reply, stream: withLog(reply.stream, log, request) } : reply
     } catch (error) {
       return failureReply(error, log, request)
@@ -57,15 +62,15 @@ async function* withLog(
   }
 }
 
-function noRoute({ method, path, query }: ApiRequest): ApiReply {
-  const methods = routeTable.methodsOf(path)
+function noRoute(routes: RouteTable, { method, path, query }: ApiRequest): ApiReply {
+  const methods = routes.methodsOf(path)
   if (methods) {
     const allowed = ['OPTIONS', ...methods]
     if (method === 'OPTIONS') return { ...emptyReply, headers: { Allow: allowed.join(',') } }
     return notAllowed(method, allowed)
   }
   const below = `${path}/`
-  if (routeTable.has(below)) return movedReply(below, query)
+  if (routes.has(below)) return movedReply(below, query)
   const reason = 'Invalid URL path: not a recognized HTTP API endpoint\n'
   return errorReply(failure('api.not-found', { reason }))
 }

@@ -2,29 +2,25 @@
 import type { Registry } from '../ports/registry.ts'
 import type { ClassifiedHandler } from '../ports/route.ts'
 import type { Clock } from '../base/clock.ts'
-import type { Logger } from '../base/logger.ts'
 import type { Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
-import type { AclSettings } from '../ports/acl.ts'
 import { Answers } from './reading/answers.ts'
 import { BlockingQueries } from './reading/blocking-queries.ts'
-import { dispatcher } from './dispatch.ts'
+import { dispatcher, type DispatchParts } from './dispatch.ts'
 import { usualDefaults, type ReadDefaults } from './reading/read-options.ts'
 import type { RegistryContext } from './reading/registry-context.ts'
 import { recentCallers } from './recent-callers.ts'
-import type { AccessControl } from './rights.ts'
-import { registryRoutes } from './routes.ts'
+import { bindRoutes, type Handlers } from './routing/route.ts'
+import { registryRoutes } from './routing/routes.ts'
 
-export interface RegistryApiParts {
+export interface RegistryApiParts extends DispatchParts {
   readonly registry: Registry
   readonly clock: Clock
   readonly random: Random
-  readonly log: Logger
   readonly metrics: Metrics
   readonly residentAt: RegistryContext['residentAt']
-  /** Undefined if access control is disabled; then `acl` is too. */
-  readonly access?: AccessControl | undefined
-  readonly acl?: AclSettings | undefined
+  /** The handlers of the features that run on this server. */
+  readonly features?: readonly Handlers<RegistryContext>[]
 }
 
 export interface RegistryApiSettings {
@@ -40,10 +36,12 @@ export interface RegistryApiSettings {
   readonly queries?: ReadDefaults
   /** True: rejects key names that could mislead a proxy. */
   readonly checksKeyNames?: boolean
+  /** Only counts while access control is enabled. */
+  readonly defaultPolicy?: 'allow' | 'deny'
 }
 
 export function createRegistryApi(parts: RegistryApiParts, settings: RegistryApiSettings): ClassifiedHandler {
-  const { registry, clock, random, log, metrics, residentAt, access, acl } = parts
+  const { registry, clock, random, log, metrics, residentAt, routes, access, features = [] } = parts
   const {
     kvValueBytesMax,
     answerBytesMax = 64 * 1_048_576,
@@ -70,7 +68,7 @@ export function createRegistryApi(parts: RegistryApiParts, settings: RegistryApi
     transactionBytesMax: settings.transactionBytesMax ?? 524_288,
     sessionTtlMinMs: settings.sessionTtlMinMs ?? 10_000,
     residentAt,
-    acl,
+    defaultPolicy: (access && settings.defaultPolicy) ?? 'allow',
   }
   const { answers, blocking } = context
   metrics.gauge('answers.bytes', () => answers.counters.bytes)
@@ -81,7 +79,9 @@ export function createRegistryApi(parts: RegistryApiParts, settings: RegistryApi
   metrics.gauge('rpc.queries_woken', () => blocking.woken)
   const reads = metrics.meter('rpc.query')
   const applied = (): number => registry.state.applied
-  const answer = dispatcher(registryRoutes, context, {
+  const bound = [...bindRoutes(registryRoutes, context), ...features.flatMap((handlers) => handlers(context))]
+  const answer = dispatcher(bound, {
+    routes,
     log,
     access: access && { ...access, applied, callers: recentCallers(access.callers, { clock, applied }) },
   })

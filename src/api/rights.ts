@@ -2,7 +2,7 @@
 import type { Access, Authorizer, Caller, Callers, Permission, Resource } from '../ports/access.ts'
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
 import { omissionsHeader, type ClassifiedRequest, type RoutePermission } from '../ports/route.ts'
-import { anonymousAccessorId, failure } from '../base/failure.ts'
+import { anonymousAccessorId, failure, type RegistryError } from '../base/failure.ts'
 import { nameInPath } from './name-in-path.ts'
 
 /** The secret of the caller's token; no header for callers without one. */
@@ -27,6 +27,9 @@ export interface AccessControl {
   /** Index of the last log entry that the rights are based on; undefined if they come from another agent. */
   readonly applied?: () => number
 }
+
+/** Programs that can work without access control go on after this answer. */
+export const aclDisabled = (): RegistryError => failure('api.disabled', { reason: 'ACL support disabled' })
 
 /** Go's spelling. */
 const omission = { 'X-Consul-Results-Filtered-By-Acls': 'true' }

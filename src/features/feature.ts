@@ -1,9 +1,12 @@
 /** What a feature declares. The core receives these declarations as arguments and never imports a feature. */
+import type { Endpoint } from '../api/routing/route.ts'
 import type { Methods } from '../consul-rpc/methods/method.ts'
 
 /** Every agent and the command line load this part, so it imports only small tables. Code is behind `import()`. */
 export interface Feature {
   readonly name: string
+  /** Every agent knows them, also while the feature is disabled. They import no handler: see `FeatureRoute`. */
+  readonly routes?: readonly Endpoint[]
   /** Loads the part that only servers need: the exports of the feature's `server.ts`. */
   readonly server?: () => Promise<ServerFeature>
 }

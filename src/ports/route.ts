@@ -66,8 +66,8 @@ export interface RouteFacts {
   readonly hasAddresses?: boolean
   /** Answers 401 while access control is disabled on the agent that received the request. */
   readonly needsAccessControl?: boolean
-  /** The reply may contain the datacenter in which its rows were found. */
-  readonly hasDatacenterInReply?: boolean
+  /** Reads from a reply in which datacenter its rows were found, if that may differ from the one that was asked. */
+  readonly datacenterInReply?: (body: Buffer) => string | undefined
 }
 
 /** A request with its route. Each agent determines the route once, when the request arrives. */

@@ -10,9 +10,9 @@ import { type LogFeed, type LogOptions, silentLogger as log } from '../../src/ba
 import { seededRandom } from '../../src/base/random.ts'
 import { aCoordinate } from '../state/builders.ts'
 import { nothingDefined, usualChecks } from '../agent/local/builders.ts'
-import { memoryTokens } from '../support/agent-tokens.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import type { ManualClock } from '../support/manual-clock.ts'
+import { routes } from '../support/routes.ts'
 
 const member: Member = {
   name: 'n1',
@@ -92,13 +92,12 @@ beforeEach(async () => {
     reload: async () => void orders.push('reload'),
   }
   const events = { recent: () => [], onUserEvent: () => () => {} }
-  const tokens = memoryTokens()
   const telemetry = {
     prometheus: false,
     report: () => ({ beganMs: 0, intervalMs: 1, gauges: [], meters: [] }),
   }
   api = joinApis({
-    agent: createAgentApi({ self, membership, wan, local, events, tokens, clock, telemetry, logFeed, log }),
+    agent: createAgentApi({ routes, self, membership, wan, local, events, clock, telemetry, logFeed, log }),
     registry,
   })
 })

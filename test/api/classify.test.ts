@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { apiRequest } from '../../src/ports/request.ts'
-import { classify } from '../../src/api/index.ts'
 import { ask } from '../support/api-world.ts'
 import { agentWorld } from '../support/agent-world.ts'
+import { classify } from '../support/routes.ts'
 
 test.each([
   ['GET /v1/kv/a', 'any-server', '/v1/kv/'],

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { apiRequest } from '../../src/ports/request.ts'
 import { dispatcher } from '../../src/api/dispatch.ts'
 import { emptyReply } from '../../src/api/replies.ts'
-import { get } from '../../src/api/route-table.ts'
+import { bindRoutes, get } from '../../src/api/routing/route.ts'
+import { routes } from '../support/routes.ts'
 import { failure } from '../../src/base/failure.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { agentWorld } from '../support/agent-world.ts'
@@ -19,7 +20,7 @@ test.each([
   const told: string[] = []
   const log = { ...silentLogger, error: (sentence: string) => told.push(sentence) }
   const route = get('/v1/broken', () => ({ ...emptyReply, stream: broken() }))
-  const answer = dispatcher([route], undefined, { log })
+  const answer = dispatcher(bindRoutes([route], undefined), { routes, log })
   const { stream } = await answer({ ...apiRequest('GET', '/v1/broken'), route })
   const read = async (): Promise<void> => {
     for await (const chunk of stream ?? []) expect(String(chunk)).toBe('begun')

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { apiRequest } from '../../src/ports/request.ts'
-import { classify, elsewhere } from '../../src/api/index.ts'
+import { elsewhere } from '../../src/api/index.ts'
+import { classify } from '../support/routes.ts'
 
 test.each<[string, string | undefined, unknown?]>([
   ['GET /v1/kv/a', undefined],

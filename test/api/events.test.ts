@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import type { EventFeed, ReceivedEvent } from '../../src/ports/events.ts'
 import { callOf } from '../../src/api/call.ts'
-import { classify } from '../../src/api/index.ts'
 import { list } from '../../src/api/v1/events.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { ask, isForLeader, registryWorld } from '../support/api-world.ts'
 import { ManualClock } from '../support/manual-clock.ts'
+import { classify } from '../support/routes.ts'
 
 test('an event is fired with its filters, and answered as Consul shows it', async () => {
   const { api, registry } = registryWorld()

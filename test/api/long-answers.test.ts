@@ -5,6 +5,7 @@ import { ApiClient } from '../../src/api/client/client.ts'
 import { startListener } from '../../src/api/index.ts'
 import type { LocalRegistry } from '../support/local-registry.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
+import { routes } from '../support/routes.ts'
 
 const endings: (() => unknown)[] = []
 afterEach(async () => {
@@ -22,7 +23,7 @@ function set({ registry }: { readonly registry: LocalRegistry }, key: string): v
 async function longWorld() {
   const world = registryWorld()
   for (let key = 0; key < keys; key++) set(world, `long/${key}`)
-  const listener = await startListener({ handler: world.api }, { host: '127.0.88.2', port: 0 })
+  const listener = await startListener({ routes, handler: world.api }, { host: '127.0.88.2', port: 0 })
   endings.push(() => listener.stop())
   const { host, port } = listener.address
   return { ...world, client: new ApiClient({ address: `http://${host}:${port}` }) }

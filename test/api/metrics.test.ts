@@ -3,6 +3,7 @@ import { Telemetry } from '../../src/agent/telemetry/telemetry.ts'
 import { createAgentApi, joinApis, measured } from '../../src/api/index.ts'
 import { silentLogger as log } from '../../src/base/logger.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
+import { routes } from '../support/routes.ts'
 
 /** An agent of which only the metrics are there. */
 function agentWith(prometheus: boolean) {
@@ -11,7 +12,7 @@ function agentWith(prometheus: boolean) {
     { clock, wallNowMs: () => Date.UTC(2026, 0, 2, 3, 4, 5) },
     { prefix: 'consul' },
   )
-  const parts = { clock, log, telemetry: { prometheus, report: () => telemetry.report() } }
+  const parts = { routes, clock, log, telemetry: { prometheus, report: () => telemetry.report() } }
   const agent = createAgentApi(parts as object as Parameters<typeof createAgentApi>[0])
   return { telemetry, api: measured(joinApis({ agent, registry }), { clock, metrics: telemetry }) }
 }

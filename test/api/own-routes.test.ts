@@ -1,7 +1,6 @@
 /** An operator who blocks an endpoint of Consul does not know which of our own serve the same data. */
 import { expect, test } from 'vitest'
-import { routeTable } from '../../src/api/classify.ts'
-import { agentRoutes, registryRoutes } from '../../src/api/routes.ts'
+import { routes } from '../support/routes.ts'
 
 /** Add a pattern only if Consul has it too. All other routes need `exposes`. */
 const consulPatterns = new Set(
@@ -32,7 +31,7 @@ const consulPatterns = new Set(
     .map((pattern) => `/v1/${pattern}`),
 )
 
-const ownRoutes = [...registryRoutes, ...agentRoutes].filter(({ pattern }) => !consulPatterns.has(pattern))
+const ownRoutes = routes.all.filter(({ pattern }) => !consulPatterns.has(pattern))
 
 test("every route that Consul lacks names the paths in Consul's API whose data it serves", () => {
   expect(ownRoutes.filter(({ exposes = [] }) => exposes.length === 0).map(({ pattern }) => pattern)).toEqual(
@@ -44,7 +43,7 @@ test('these paths exist in Consul', () => {
   const exposed = ownRoutes.flatMap(({ exposes = [] }) => exposes)
   const isUnknown = (path: string): boolean =>
     !consulPatterns.has(
-      routeTable.find({ method: path.endsWith('authorize') ? 'POST' : 'GET', path })?.pattern ?? '',
+      routes.find({ method: path.endsWith('authorize') ? 'POST' : 'GET', path })?.pattern ?? '',
     )
   expect(exposed.map((path) => path.replace('*', 'tokens')).filter(isUnknown)).toEqual([])
 })

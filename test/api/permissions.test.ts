@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { agentRoutes, registryRoutes } from '../../src/api/routes.ts'
 import { ask } from '../support/api-world.ts'
 import { tokens } from '../support/access-control.ts'
 import { guardedWorld } from '../support/agent-world.ts'
+import { routes as routeTable } from '../support/routes.ts'
 
-const routes = [...registryRoutes, ...agentRoutes]
+const routes = routeTable.all
 
 test('every route declares the permission that it needs', () => {
   expect(routes.length).toBeGreaterThan(100)
@@ -32,6 +32,7 @@ async function secretWorld() {
   const write = async (line: string, body: object): Promise<void> => {
     expect(await ask(world.api, line, { ...root, body })).toMatchObject({ status: 200 })
   }
+  await write('PUT /v1/acl/bootstrap', {})
   const Service = { ID: 'secret', Service: 'secret', Tags: ['secret'] }
   const Check = { CheckID: 'secret', Name: 'secret', ServiceID: 'secret', Status: 'passing' }
   await write('PUT /v1/catalog/register', { Node: 'secret', Address: '10.0.0.1', Service, Check })

@@ -10,6 +10,7 @@ import { usualRules } from '../../src/api/http/http-rules.ts'
 import type { ListenerSettings } from '../../src/api/http/listener.ts'
 import { ClientConnections } from '../../src/base/net/client-connections.ts'
 import { eventually } from '../support/eventually.ts'
+import { routes } from '../support/routes.ts'
 
 const host = '127.0.88.1'
 const endings: (() => unknown)[] = []
@@ -37,7 +38,7 @@ const reply = (body: string | Buffer): ApiReply => ({ status: 200, headers: {}, 
 const answerOk: ApiHandler = async () => reply('ok')
 
 async function serve(handler: ApiHandler, settings: Partial<ListenerSettings> = {}): Promise<Listener> {
-  const listener = await startListener({ handler }, { ...settings, host, port: 0 })
+  const listener = await startListener({ routes, handler }, { ...settings, host, port: 0 })
   endings.push(() => listener.stop())
   return listener
 }

@@ -7,6 +7,7 @@ import { blockBytes, paddingOf, readTarHeader, tarEnd, tarHeader } from '../../s
 import { ApiClient, type ApiResponse } from '../../src/api/client/client.ts'
 import { startListener, type Listener } from '../../src/api/index.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
+import { routes } from '../support/routes.ts'
 
 let world = registryWorld()
 let listener: Listener
@@ -14,7 +15,10 @@ let client: ApiClient
 
 beforeEach(async () => {
   world = registryWorld()
-  listener = await startListener({ handler: world.api }, { host: '127.0.13.2', port: 0, bodyBytesMax: 1_000 })
+  listener = await startListener(
+    { routes, handler: world.api },
+    { host: '127.0.13.2', port: 0, bodyBytesMax: 1_000 },
+  )
   client = new ApiClient({ address: `127.0.13.2:${listener.address.port}` })
 })
 afterEach(() => listener.stop())

@@ -1,7 +1,7 @@
 /** Many wait and much changes: only those wake who have news, and the news is encoded once. */
 import { describe, expect, test } from 'vitest'
 import type { ApiHandler } from '../../src/ports/request.ts'
-import { classified, createRegistryApi } from '../../src/api/index.ts'
+import { createRegistryApi } from '../../src/api/index.ts'
 import { BlockingQueries } from '../../src/api/reading/blocking-queries.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -10,6 +10,7 @@ import { seededRandom } from '../../src/base/random.ts'
 import { ask } from '../support/api-world.ts'
 import { LocalRegistry } from '../support/local-registry.ts'
 import { ManualClock } from '../support/manual-clock.ts'
+import { classified, routes } from '../support/routes.ts'
 
 interface World {
   readonly api: ApiHandler
@@ -24,7 +25,7 @@ function measuredWorld(): World {
   const parts = { registry: new LocalRegistry(), clock: new ManualClock(), random: seededRandom(1) }
   const api = classified(
     createRegistryApi(
-      { ...parts, log: silentLogger, metrics, residentAt: () => undefined },
+      { ...parts, routes, log: silentLogger, metrics, residentAt: () => undefined },
       { kvValueBytesMax: 1_000 },
     ),
   )

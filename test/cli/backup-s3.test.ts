@@ -10,11 +10,12 @@ import { storeOf } from '../../src/cli/backup/agent-flags.ts'
 import { bucketUrl } from '../../src/cli/backup/s3-client.ts'
 import { registryWorld } from '../support/api-world.ts'
 import { runWith } from './fake-world.ts'
+import { routes } from '../support/routes.ts'
 
 const host = '127.0.15.4'
 let listener: Listener
 beforeAll(async () => {
-  listener = await startListener({ handler: registryWorld().api }, { host, port: 0 })
+  listener = await startListener({ routes, handler: registryWorld().api }, { host, port: 0 })
 })
 afterAll(() => listener.stop())
 

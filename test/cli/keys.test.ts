@@ -8,13 +8,14 @@ import type { RegistryApiSettings } from '../../src/api/registry-api.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { runWith } from './fake-world.ts'
+import { routes } from '../support/routes.ts'
 
 let listener: Listener
 let world: ReturnType<typeof registryWorld>
 
 async function serve(settings: Omit<RegistryApiSettings, 'kvValueBytesMax'> = {}): Promise<void> {
   world = registryWorld(settings)
-  listener = await startListener({ handler: world.api }, { host: '127.0.0.1', port: 0 })
+  listener = await startListener({ routes, handler: world.api }, { host: '127.0.0.1', port: 0 })
 }
 beforeEach(() => serve())
 afterEach(() => listener.stop())
@@ -129,7 +130,7 @@ test('an import sends only a few large values at once, because servers reject mo
     done += 1
     return { status: 200, headers: {}, body: Buffer.from('true') }
   }
-  listener = await startListener({ handler }, { host: '127.0.0.1', port: 0 })
+  listener = await startListener({ routes, handler }, { host: '127.0.0.1', port: 0 })
   const list = Array.from({ length: count }, (_, at) => ({ key: `k${at}`, value: value.toString('base64') }))
   expect(await kv('import', JSON.stringify(list))).toMatchObject({ code: 0 })
   expect(done).toBe(count)

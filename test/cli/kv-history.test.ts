@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startListener, type Listener } from '../../src/api/http/listener.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { runWith } from './fake-world.ts'
+import { routes } from '../support/routes.ts'
 
 let listener: Listener
 let world: ReturnType<typeof registryWorld>
@@ -17,7 +18,7 @@ beforeEach(async () => {
     interrupt(request)
     return world.api(request)
   }
-  listener = await startListener({ handler }, { host: '127.0.0.1', port: 0 })
+  listener = await startListener({ routes, handler }, { host: '127.0.0.1', port: 0 })
 })
 afterEach(() => listener.stop())
 

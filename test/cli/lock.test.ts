@@ -14,6 +14,7 @@ import { aCheck, aNode } from '../state/builders.ts'
 import { eventually } from '../support/eventually.ts'
 import { LocalRegistry } from '../support/local-registry.ts'
 import { RecordedAgent, runWith, type Outcome } from './fake-world.ts'
+import { routes } from '../support/routes.ts'
 
 let registry: LocalRegistry
 let listener: Listener
@@ -30,6 +31,7 @@ beforeEach(async () => {
     log: silentLogger,
     metrics: silentMetrics,
     residentAt: () => undefined,
+    routes,
   }
   const api = createRegistryApi(parts, { kvValueBytesMax: 1_000, sessionTtlMinMs: 1 })
   const handler = fromNode('n1', (request) =>
@@ -37,7 +39,7 @@ beforeEach(async () => {
       ? Promise.resolve({ status: 200, headers: {}, body: Buffer.from('{}') })
       : api(request),
   )
-  listener = await startListener({ handler }, { host: '127.0.15.1', port: 0 })
+  listener = await startListener({ routes, handler }, { host: '127.0.15.1', port: 0 })
 })
 afterEach(async () => {
   for (const { programs, outcome } of started.splice(0)) {

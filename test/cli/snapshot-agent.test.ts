@@ -8,6 +8,7 @@ import { startListener, type Listener } from '../../src/api/index.ts'
 import { nameAt } from '../../src/cli/backup/store.ts'
 import { registryWorld } from '../support/api-world.ts'
 import { runWith, type Outcome } from './fake-world.ts'
+import { routes } from '../support/routes.ts'
 
 let folder: string
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'proconsul-backups-'))))
@@ -22,7 +23,7 @@ beforeAll(async () => {
     if (isAlone) return { status: 500, headers: {}, body: Buffer.from('No known Consul servers') }
     return damage ? { status: 200, headers: {}, body: Buffer.from('not an archive') } : api(request)
   }
-  listener = await startListener({ handler }, { host: '127.0.15.3', port: 0 })
+  listener = await startListener({ routes, handler }, { host: '127.0.15.3', port: 0 })
   set('before')
 })
 afterAll(() => listener.stop())

@@ -13,6 +13,7 @@ import type { ApiReply } from '../../src/ports/request.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'
 import { registryWorld } from '../support/api-world.ts'
 import { runWith, type Outcome } from './fake-world.ts'
+import { routes } from '../support/routes.ts'
 
 let folder: string
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'proconsul-snapshot-'))))
@@ -34,7 +35,7 @@ beforeAll(async () => {
     if (request.path === '/v1/agent/self') return { status: 200, headers: {}, body }
     return (request.method === 'PUT' && interruptions.shift()) || api(request)
   }
-  listener = await startListener({ handler }, { host: '127.0.15.2', port: 0 })
+  listener = await startListener({ routes, handler }, { host: '127.0.15.2', port: 0 })
   const service = aService()
   const check = aCheck({ serviceId: service.id })
   registry.apply({ type: 'register', node: aNode(), skipNodeUpdate: false, service, checks: [check] })

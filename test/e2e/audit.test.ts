@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { agentRoutes, registryRoutes } from '../../src/api/routes.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { routes as routeTable } from '../support/routes.ts'
 
 const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-audit-'))
@@ -74,9 +74,7 @@ test('a secret in place of an ID reaches no log, at any endpoint for tokens', as
   const { AccessorID } = JSON.parse(
     await server.put(`/v1/acl/token?token=${management}`, { SecretID: secret }),
   ) as { AccessorID: string }
-  const routes = [...registryRoutes, ...agentRoutes].filter(({ pattern }) =>
-    /\/(acl|token)\/(.*\/)?$/.test(pattern),
-  )
+  const routes = routeTable.all.filter(({ pattern }) => /\/(acl|token)\/(.*\/)?$/.test(pattern))
   expect(routes.length).toBeGreaterThan(15)
   for (const { method, pattern } of routes) {
     for (const each of [method, 'OPTIONS']) await ask(client, each, `${pattern}${secret}`)

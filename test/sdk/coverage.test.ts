@@ -4,8 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
 import type { Endpoints } from '../../sdk/src/api/endpoints.ts'
-import { routeTable } from '../../src/api/classify.ts'
-import { agentRoutes, registryRoutes } from '../../src/api/routes.ts'
+import { routes } from '../support/routes.ts'
 
 type Groups = { [Name in keyof Client as Client[Name] extends Endpoints ? Name : never]: Client[Name] }
 type Calls<Group> = {
@@ -203,12 +202,12 @@ afterAll(() => void agent.close())
 
 const routeOf = (line: string) => {
   const [method = '', path = ''] = line.split(' ')
-  return routeTable.find({ method, path })
+  return routes.find({ method, path })
 }
 
 test('every endpoint has a method', () => {
   const called = new Set([...requests.values()].flat().map(routeOf))
-  const missing = [...registryRoutes, ...agentRoutes]
+  const missing = routes.all
     // The agents and the web page use these. They change without notice.
     .filter(({ pattern }) => !pattern.startsWith('/v1/internal/'))
     .filter((route) => !called.has(route as never))

@@ -4,9 +4,9 @@ import type { DatacenterDirectory } from '../../src/agent/membership/datacenter-
 import { type ApiReply, type ApiRequest, apiRequest, replyOf } from '../../src/ports/request.ts'
 import { DatacenterRouter } from '../../src/server/datacenter-router.ts'
 import { Reachability } from '../../src/server/reachability.ts'
-import { classify } from '../../src/api/index.ts'
 import { failure } from '../../src/base/failure.ts'
 import { ManualClock } from '../support/manual-clock.ts'
+import { classify } from '../support/routes.ts'
 
 const text = (body: string): ApiReply => ({ status: 200, headers: {}, body: Buffer.from(body) })
 

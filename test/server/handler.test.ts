@@ -9,9 +9,9 @@ import {
 } from '../../src/ports/request.ts'
 import { ServerDirectory } from '../../src/agent/membership/server-directory.ts'
 import { serverHandler } from '../../src/server/handler.ts'
-import { classified } from '../../src/api/index.ts'
 import { failure } from '../../src/base/failure.ts'
 import { ManualClock } from '../support/manual-clock.ts'
+import { classified } from '../support/routes.ts'
 
 type Parts = Parameters<typeof serverHandler>[0]
 

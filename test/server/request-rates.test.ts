@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import type { Limits } from '../../src/config/limits.ts'
 import { type ApiHandler, apiRequest } from '../../src/ports/request.ts'
 import { withinRates } from '../../src/server/request-rates.ts'
-import { classify } from '../../src/api/index.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { ManualClock } from '../support/manual-clock.ts'
+import { classify } from '../support/routes.ts'
 
 function server(first: Limits['requests']) {
   const world = { requests: first, leads: false, warnings: 0, clock: new ManualClock() }

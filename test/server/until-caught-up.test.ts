@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { LinkLost } from '../../src/agent/link/index.ts'
 import { untilCaughtUp } from '../../src/server/until-caught-up.ts'
-import { classified } from '../../src/api/index.ts'
 import { failure } from '../../src/base/failure.ts'
 import { type ApiReply, type ApiRequest, apiRequest, replyOf } from '../../src/ports/request.ts'
 import { ManualClock } from '../support/manual-clock.ts'
+import { classified } from '../support/routes.ts'
 
 const from = (name: string): ApiReply => ({ status: 200, headers: {}, body: Buffer.from(name) })
 const noLeader = replyOf(failure('raft.no-leader'))

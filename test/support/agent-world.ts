@@ -1,16 +1,19 @@
 import { openLocalAgent } from '../../src/agent/local/local-services.ts'
+import type { AclSettings } from '../../src/ports/acl.ts'
 import type { ReceivedEvent } from '../../src/ports/events.ts'
 import type { LocalAgent } from '../../src/ports/local-services.ts'
 import type { Member } from '../../src/ports/membership.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import type { AccessControl } from '../../src/api/rights.ts'
-import { classified, createAgentApi, joinApis } from '../../src/api/index.ts'
+import { createAgentApi, joinApis } from '../../src/api/index.ts'
 import { type LogFeed, silentLogger as log } from '../../src/base/logger.ts'
+import { aclAgentHandlers } from '../../src/features/acl/agent-token.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { nothingDefined, usualChecks } from '../agent/local/builders.ts'
 import { memoryTokens } from './agent-tokens.ts'
 import type { LocalRegistry } from './local-registry.ts'
 import { registryWorld } from './api-world.ts'
+import { classified, routes } from './routes.ts'
 
 const node = {
   nodeName: 'n1',
@@ -19,6 +22,15 @@ const node = {
   address: '127.0.0.1',
   taggedAddresses: {},
   nodeMeta: {},
+}
+
+const acl: AclSettings = {
+  primaryDatacenter: node.datacenter,
+  replicatesTokens: false,
+  nodeName: node.nodeName,
+  defaultPolicy: 'deny',
+  downPolicy: 'extend-cache',
+  resetFile: { read: async () => undefined, remove: async () => {} },
 }
 
 interface Surroundings {
@@ -45,7 +57,7 @@ export async function guardedWorld({
   readonly registry: LocalRegistry
   readonly local: LocalAgent
 }> {
-  const { api, clock, registry } = registryWorld({}, access)
+  const { api, clock, registry } = registryWorld({}, access, access && acl)
   let ids = 0
   registry.newId = () => `00000000-0000-4000-8000-${String(++ids).padStart(12, '0')}`
   const local = await openLocalAgent(
@@ -67,11 +79,12 @@ export async function guardedWorld({
   const membership = { members: () => members, join: async () => 1, forceLeave: done }
   const report = () => ({ beganMs: 0, intervalMs: 1, gauges: [], meters: [] })
   const agent = createAgentApi({
+    routes,
     self,
     membership,
     wan: undefined,
     local,
-    tokens: memoryTokens(),
+    features: [aclAgentHandlers(memoryTokens())],
     events: { recent: () => events, onUserEvent: () => () => {} },
     clock,
     log,

@@ -1,6 +1,6 @@
 import type { ApiHandler, ApiReply, ApiRequest } from '../../src/ports/request.ts'
 import { type ClassifiedHandler, needsLeader } from '../../src/ports/route.ts'
-import { classified, classify, createRegistryApi } from '../../src/api/index.ts'
+import { createRegistryApi } from '../../src/api/index.ts'
 import type { AclSettings } from '../../src/ports/acl.ts'
 import type { AccessControl } from '../../src/api/rights.ts'
 import type { RegistryApiSettings } from '../../src/api/registry-api.ts'
@@ -8,9 +8,12 @@ import { Cancellation } from '../../src/base/cancellation.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { StateDirectory } from '../../src/dns/index.ts'
+import { aclHandlers } from '../../src/features/acl/handlers.ts'
+import { queryHandlers } from '../../src/features/queries/api.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { LocalRegistry } from './local-registry.ts'
 import { ManualClock } from './manual-clock.ts'
+import { classified, classify, routes } from './routes.ts'
 
 interface Asked {
   readonly body?: string | Buffer | object
@@ -73,8 +76,15 @@ export function registryWorld(
     metrics: silentMetrics,
     residentAt: (address: string) => names.addressOwner(address).run().value,
     access,
-    acl,
+    routes,
+    features: acl ? [queryHandlers, aclHandlers(acl)] : [queryHandlers],
   }
-  const api = classified(createRegistryApi(parts, { kvValueBytesMax: 1_000, ...settings }))
+  const api = classified(
+    createRegistryApi(parts, {
+      kvValueBytesMax: 1_000,
+      defaultPolicy: acl?.defaultPolicy ?? 'allow',
+      ...settings,
+    }),
+  )
   return { registry, clock, api }
 }

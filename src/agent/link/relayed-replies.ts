@@ -20,7 +20,7 @@ export function withRelayMark({
   caller,
   route,
 }: ApiRequest & { readonly route?: RouteFacts }): Headers {
-  return caller && !route?.hasDatacenterInReply ? { ...headers, [relayedHeader]: '1' } : headers
+  return caller && !route?.datacenterInReply ? { ...headers, [relayedHeader]: '1' } : headers
 }
 
 /** Reverses `withRelayMark`. */

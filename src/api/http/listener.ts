@@ -9,7 +9,8 @@ import { Cancellation } from '../../base/cancellation.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
-import { isApiPath, routeOf } from '../classify.ts'
+import { isApiPath } from '../routing/classify.ts'
+import type { RouteTable } from '../routing/route-table.ts'
 import type { Audit } from './audit.ts'
 import { takeToken } from './caller-token.ts'
 import { closeWith, Connections, type UnderWay } from './connections.ts'
@@ -27,6 +28,7 @@ import { isOfPage, uiReply, type UiFiles } from './ui-files.ts'
 export interface ListenerParts {
   /** Handles everything under `/v1/`. */
   readonly handler: ClassifiedHandler
+  readonly routes: RouteTable
   readonly ui?: UiFiles
   readonly audit?: Audit | undefined
 }
@@ -184,7 +186,9 @@ class HttpListener implements Listener {
     const path = mark < 0 ? target : target.slice(0, mark)
     const query = mark < 0 ? '' : target.slice(mark + 1)
     const cancellation = new Cancellation()
-    const route = isApiPath(path) ? routeOf({ method: incoming.method ?? 'GET', path }) : undefined
+    const route = isApiPath(path)
+      ? this.#parts.routes.routeOf({ method: incoming.method ?? 'GET', path })
+      : undefined
     const asked = { response, path, route, query, underWay, cancellation }
     const turn = (this.#turn ??= this.#endOfTurn())
     const record = this.#parts.audit?.(auditedOf(incoming, asked))
@@ -246,7 +250,7 @@ class HttpListener implements Listener {
       if (!isPage && this.#rules.refuseUnprintable && isUnprintable(path))
         return { ...emptyReply, status: 400 }
       if (!isPage && clean !== path) {
-        refuseLostName(method, path, clean)
+        refuseLostName(this.#parts.routes, { method, path }, clean)
         return movedReply(clean, query)
       }
       // A disconnected client has no address any more, but its request may still take effect.

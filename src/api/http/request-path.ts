@@ -1,7 +1,8 @@
 /** Checks paths before their endpoint is known. */
 import { failure } from '../../base/failure.ts'
+import type { ApiRequest } from '../../ports/request.ts'
 import { decodePath } from '../name-in-path.ts'
-import { routeOf } from '../classify.ts'
+import type { RouteTable } from '../routing/route-table.ts'
 
 /** Unprintable according to Go: control and format characters, and all spaces except the normal one. */
 const unprintable = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/u
@@ -32,9 +33,13 @@ export function cleanPath(path: string): string {
  * a name. A script with an empty `$KEY` requests to delete `/v1/kv//?recurse`, and would be redirected to a request
  * that deletes all keys.
  */
-export function refuseLostName(method: string, path: string, clean: string): void {
+export function refuseLostName(
+  routes: RouteTable,
+  { method, path }: Pick<ApiRequest, 'method' | 'path'>,
+  clean: string,
+): void {
   const folder = clean.endsWith('/') ? clean : `${clean}/`
-  const { pattern, isAllWithoutName } = routeOf({ method, path: folder })
+  const { pattern, isAllWithoutName } = routes.routeOf({ method, path: folder })
   if (!isAllWithoutName || pattern !== folder) return
   if (!new RegExp(`^${pattern.replaceAll('/', '/+')}.`).test(path)) return
   throw failure('api.bad-request', { reason: `Missing key name; to delete all keys, use ${pattern}?recurse` })

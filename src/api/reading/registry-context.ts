@@ -5,7 +5,6 @@ import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
 import type { Command } from '../../state/commands/command.ts'
-import type { AclSettings } from '../../ports/acl.ts'
 import type { Answers, Question } from './answers.ts'
 import type { BlockingQueries } from './blocking-queries.ts'
 import type { Call } from '../call.ts'
@@ -34,8 +33,8 @@ export interface RegistryContext {
   readonly checksKeyNames: boolean
   readonly transactionBytesMax: number
   readonly sessionTtlMinMs: number
-  /** Undefined if access control is disabled. */
-  readonly acl: AclSettings | undefined
+  /** `allow` while access control is disabled. */
+  readonly defaultPolicy: 'allow' | 'deny'
   /** The node or service with this IP address, given as hexadecimal digits; undefined if there is none. */
   readonly residentAt: (address: string) => Resident | undefined
 }

@@ -1,7 +1,5 @@
 /** Decides which parts of a result callers may see. Each query names one of these, and `read` removes the rest. */
 import type { Authorizer } from '../../ports/access.ts'
-import { hiddenToken } from '../../features/queries/json.ts'
-import type { PreparedQueryRecord } from '../../state/prepared-query.ts'
 import type { ListQuery, NodeWithServices, StateReader } from '../../state/reader.ts'
 import type {
   CheckRecord,
@@ -228,33 +226,4 @@ export function visibleFoldersBelow(
       return part.length === folders.length ? folders : part
     },
   }
-}
-
-/** Whether it is so decides what is shown, not what the caller needs. */
-const managesTokens = (authorizer: Authorizer): boolean => authorizer.allowsAllBelow('acl', 'write', '')
-
-export function withoutToken(query: PreparedQueryRecord, authorizer: Authorizer): PreparedQueryRecord {
-  return query.token === '' || managesTokens(authorizer) ? query : { ...query, token: hiddenToken }
-}
-
-/** Those without a name are for callers who know their ids. */
-export function hasName({ name, template }: Pick<PreparedQueryRecord, 'name' | 'template'>): boolean {
-  return name !== '' || template.type !== ''
-}
-
-export const visibleQueries: Visibility<readonly PreparedQueryRecord[]> = {
-  isOpenTo: managesTokens,
-  lacksRows: (queries, part) => part.length < queries.filter(hasName).length,
-  partFor(queries, authorizer) {
-    const part = queries
-      .filter((query) => hasName(query) && authorizer.allows('query', 'read', query.name))
-      .map((query) => withoutToken(query, authorizer))
-    return part.length === queries.length && part.every((query, at) => query === queries[at]) ? queries : part
-  },
-}
-
-export const visibleQuery: Visibility<PreparedQueryRecord | undefined> = {
-  isOpenTo: managesTokens,
-  lacksRows: () => false,
-  partFor: (query, authorizer) => query && withoutToken(query, authorizer),
 }

@@ -31,14 +31,10 @@ async function collected(reply: ApiReply): Promise<ApiReply> {
   return buffer(stream).then((body) => ({ ...rest, headers, body }), replyOf)
 }
 
-/** The datacenter of the rows. A prepared query may find them in another datacenter, which its answer names. */
+/** The datacenter in which the rows were found. */
 function originOf(request: ClassifiedRequest, { body }: ApiReply, here: string): string {
-  const named = request.route.hasDatacenterInReply && datacenterIn(body)
+  const named = request.route.datacenterInReply?.(body)
   return named || (elsewhere(request, here) ?? here)
-}
-
-function datacenterIn(body: Buffer): string | undefined {
-  return (JSON.parse(body.toString()) as { readonly Datacenter?: string }).Datacenter
 }
 
 /** False for a stream: those that were not collected are about this datacenter. */

@@ -8,7 +8,7 @@ import { encodeJson, encodeRows } from '../../consul-json/encode.ts'
 import { coordinateFields, coordinateJson, coordinateOf } from '../../consul-json/coordinate.ts'
 import { read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleCoordinates } from '../reading/visibility.ts'
-import type { Run } from '../route-table.ts'
+import type { Run } from '../routing/route.ts'
 import { emptyReply, errorReply, jsonReply } from '../replies.ts'
 import { nodeNameIn } from './catalog-rights.ts'
 

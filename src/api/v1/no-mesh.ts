@@ -9,7 +9,7 @@ import type { Call } from '../call.ts'
 import { checkOptions, read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleToAll } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
-import type { Run } from '../route-table.ts'
+import type { Run } from '../routing/route.ts'
 import { nameOf } from './catalog.ts'
 
 type Handler = Run<RegistryContext>
@@ -76,7 +76,7 @@ export const matchIntentions: Handler = (context, call) => {
 export const checkIntention: Handler = (context, call) => {
   checkOptions(context, call)
   need(call, 'source', 'destination')
-  return jsonReply({ Allowed: context.acl?.defaultPolicy !== 'deny' })
+  return jsonReply({ Allowed: context.defaultPolicy === 'allow' })
 }
 
 const refusing =

@@ -1,86 +1,91 @@
 /**
  * The endpoints of access control. While it is disabled on the agent that receives the request, they return status 401.
  */
-import type { NeededPermission } from '../../ports/route.ts'
-import { del, get, post, put, sharing, type Route } from '../../api/route-table.ts'
-import type { RegistryContext } from '../../api/reading/registry-context.ts'
-import * as authMethods from './api/auth-methods.ts'
-import * as bindingRules from './api/binding-rules.ts'
-import { bootstrap } from './api/bootstrap.ts'
-import { login, logout } from './api/login.ts'
-import * as policies from './api/policies.ts'
-import { authorize, explainAccess } from './api/questions.ts'
-import { readReplication } from './api/replication.ts'
-import { readAclRecords } from './api/records.ts'
-import * as roles from './api/roles.ts'
-import * as templates from './api/templates.ts'
-import * as tokens from './api/tokens.ts'
-import { listDenials, noteUsage, readOwnUsage, suggestRules } from './api/usage.ts'
+import { aclRead, aclWrite, agentWrite } from '../../api/routing/permissions.ts'
+import { answeredHere, featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
+import type { AgentTokenApi, AgentTokenContext } from './agent-token.ts'
+import type { AclContext } from './api/context.ts'
+import type { AclApi } from './handlers.ts'
 
-const aclRead: NeededPermission = { resource: 'acl', access: 'read' }
-const aclWrite: NeededPermission = { resource: 'acl', access: 'write' }
+const { get, put, post, del } = featureRoutes<AclApi, AclContext>()
+const onAgent = featureRoutes<AgentTokenApi, AgentTokenContext>()
 
 /** Any server can handle these without the leader, although they have a body. */
 const question = { answeredBy: 'any-server', isRepeatable: true, permission: 'by-record' } as const
 
-export const aclRoutes: readonly Route<RegistryContext>[] = sharing({ needsAccessControl: true }, [
+export const aclAgentRoutes: readonly FeatureRoute<AgentTokenApi, AgentTokenContext>[] = answeredHere([
+  onAgent.put('/v1/agent/token/', (api) => api.setAgentToken, {
+    permission: agentWrite,
+    needsAccessControl: true,
+  }),
+])
+
+export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ needsAccessControl: true }, [
   ...sharing({ permission: 'none' }, [
-    put('/v1/acl/bootstrap', bootstrap),
-    post('/v1/acl/login', login),
-    get('/v1/acl/replication', readReplication, { answeredBy: 'leader' }),
-    get('/v1/acl/token/self', tokens.readOwnToken),
+    put('/v1/acl/bootstrap', (api) => api.bootstrap),
+    post('/v1/acl/login', (api) => api.login),
+    get('/v1/acl/replication', (api) => api.readReplication, { answeredBy: 'leader' }),
+    get('/v1/acl/token/self', (api) => api.readOwnToken),
   ]),
-  post('/v1/acl/logout', logout, { permission: 'by-record' }),
-  post('/v1/internal/acl/authorize', authorize, question),
-  post('/v1/internal/acl/explain', explainAccess, {
+  post('/v1/acl/logout', (api) => api.logout, { permission: 'by-record' }),
+  post('/v1/internal/acl/authorize', (api) => api.authorize, question),
+  post('/v1/internal/acl/explain', (api) => api.explainAccess, {
     ...question,
     exposes: ['/v1/internal/acl/authorize', '/v1/acl/policy/'],
   }),
-  put('/v1/internal/acl/usage', noteUsage, { ...question, exposes: ['/v1/acl/token/self'] }),
-  get('/v1/internal/acl/records/', readAclRecords, { exposes: ['/v1/acl/*'], permission: 'by-record' }),
+  put('/v1/internal/acl/usage', (api) => api.noteUsage, { ...question, exposes: ['/v1/acl/token/self'] }),
+  get('/v1/internal/acl/rights', (api) => api.readTokenRights, {
+    exposes: ['/v1/acl/token/self', '/v1/acl/policy/'],
+    permission: 'by-record',
+    failsFast: true,
+  }),
+  get('/v1/internal/acl/records/', (api) => api.readAclRecords, {
+    exposes: ['/v1/acl/*'],
+    permission: 'by-record',
+  }),
 
   ...sharing({ permission: aclRead }, [
-    get('/v1/internal/acl/usage/', readOwnUsage, {
+    get('/v1/internal/acl/usage/', (api) => api.readOwnUsage, {
       exposes: ['/v1/acl/token/*'],
       needsNoState: true,
       failsFast: true,
     }),
-    get('/v1/internal/acl/suggest/', suggestRules, { exposes: ['/v1/acl/token/*'] }),
-    get('/v1/internal/acl/denials', listDenials, { exposes: ['/v1/acl/tokens'] }),
-    get('/v1/acl/tokens', tokens.listTokens),
-    get('/v1/acl/token/', tokens.readToken),
-    get('/v1/acl/policies', policies.listPolicies),
-    get('/v1/acl/policy/', policies.readPolicyById),
-    get('/v1/acl/policy/name/', policies.readPolicyByName),
-    get('/v1/acl/roles', roles.listRoles),
-    get('/v1/acl/role/', roles.readRoleById),
-    get('/v1/acl/role/name/', roles.readRoleByName),
-    get('/v1/acl/auth-methods', authMethods.listAuthMethods),
-    get('/v1/acl/auth-method/', authMethods.readAuthMethod),
-    get('/v1/acl/binding-rules', bindingRules.listBindingRules),
-    get('/v1/acl/binding-rule/', bindingRules.readBindingRule),
-    get('/v1/acl/templated-policies', templates.listTemplates),
-    get('/v1/acl/templated-policy/name/', templates.readTemplate),
-    post('/v1/acl/templated-policy/preview/', templates.previewTemplate, {
+    get('/v1/internal/acl/suggest/', (api) => api.suggestRules, { exposes: ['/v1/acl/token/*'] }),
+    get('/v1/internal/acl/denials', (api) => api.listDenials, { exposes: ['/v1/acl/tokens'] }),
+    get('/v1/acl/tokens', (api) => api.listTokens),
+    get('/v1/acl/token/', (api) => api.readToken),
+    get('/v1/acl/policies', (api) => api.listPolicies),
+    get('/v1/acl/policy/', (api) => api.readPolicyById),
+    get('/v1/acl/policy/name/', (api) => api.readPolicyByName),
+    get('/v1/acl/roles', (api) => api.listRoles),
+    get('/v1/acl/role/', (api) => api.readRoleById),
+    get('/v1/acl/role/name/', (api) => api.readRoleByName),
+    get('/v1/acl/auth-methods', (api) => api.listAuthMethods),
+    get('/v1/acl/auth-method/', (api) => api.readAuthMethod),
+    get('/v1/acl/binding-rules', (api) => api.listBindingRules),
+    get('/v1/acl/binding-rule/', (api) => api.readBindingRule),
+    get('/v1/acl/templated-policies', (api) => api.listTemplates),
+    get('/v1/acl/templated-policy/name/', (api) => api.readTemplate),
+    post('/v1/acl/templated-policy/preview/', (api) => api.previewTemplate, {
       answeredBy: 'any-server',
       isRepeatable: true,
     }),
   ]),
   ...sharing({ permission: aclWrite }, [
-    put('/v1/acl/token', tokens.createToken),
-    put('/v1/acl/token/', tokens.writeToken),
-    del('/v1/acl/token/', tokens.deleteToken),
-    put('/v1/acl/policy', policies.createPolicy),
-    put('/v1/acl/policy/', policies.updatePolicy),
-    del('/v1/acl/policy/', policies.deletePolicy),
-    put('/v1/acl/role', roles.writeRole),
-    put('/v1/acl/role/', roles.writeRole),
-    del('/v1/acl/role/', roles.deleteRole),
-    put('/v1/acl/auth-method', authMethods.writeAuthMethod),
-    put('/v1/acl/auth-method/', authMethods.writeAuthMethod),
-    del('/v1/acl/auth-method/', authMethods.deleteAuthMethod),
-    put('/v1/acl/binding-rule', bindingRules.writeBindingRule),
-    put('/v1/acl/binding-rule/', bindingRules.writeBindingRule),
-    del('/v1/acl/binding-rule/', bindingRules.deleteBindingRule),
+    put('/v1/acl/token', (api) => api.createToken),
+    put('/v1/acl/token/', (api) => api.writeToken),
+    del('/v1/acl/token/', (api) => api.deleteToken),
+    put('/v1/acl/policy', (api) => api.createPolicy),
+    put('/v1/acl/policy/', (api) => api.updatePolicy),
+    del('/v1/acl/policy/', (api) => api.deletePolicy),
+    put('/v1/acl/role', (api) => api.writeRole),
+    put('/v1/acl/role/', (api) => api.writeRole),
+    del('/v1/acl/role/', (api) => api.deleteRole),
+    put('/v1/acl/auth-method', (api) => api.writeAuthMethod),
+    put('/v1/acl/auth-method/', (api) => api.writeAuthMethod),
+    del('/v1/acl/auth-method/', (api) => api.deleteAuthMethod),
+    put('/v1/acl/binding-rule', (api) => api.writeBindingRule),
+    put('/v1/acl/binding-rule/', (api) => api.writeBindingRule),
+    del('/v1/acl/binding-rule/', (api) => api.deleteBindingRule),
   ]),
 ])

@@ -4,12 +4,12 @@ import { LinkLost, type AgentLink } from '../../../src/agent/link/index.ts'
 import { type ApiReply, type ApiRequest, replyOf } from '../../../src/ports/request.ts'
 import type { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { Telemetry } from '../../../src/agent/telemetry/telemetry.ts'
-import { classified } from '../../../src/api/index.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { classified } from '../../support/routes.ts'
 
 const request: ApiRequest = {
   method: 'GET',

@@ -4,12 +4,13 @@ import { Server, ServerCredentials } from '@grpc/grpc-js'
 import { expect, onTestFinished, test } from 'vitest'
 import { IncomingBody } from '../../../src/agent/link/incoming-body.ts'
 import { AgentLink, LinkService } from '../../../src/agent/link/index.ts'
-import { classify, withWanAddresses } from '../../../src/api/index.ts'
+import { withWanAddresses } from '../../../src/api/index.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { apiRequest, type ApiHandler, type ApiRequest } from '../../../src/ports/request.ts'
 import { plainText } from '../../../src/rpc/credentials.ts'
 import { streamOptions } from '../../../src/rpc/outgoing-stream.ts'
 import { eventually } from '../../support/eventually.ts'
+import { classify } from '../../support/routes.ts'
 
 /** A handler that relays to a server, which answers everything with `body`. */
 async function relayTo(body: Buffer): Promise<{ readonly relay: ApiHandler; readonly seen: ApiRequest[] }> {

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import { isComplete, withExplanation } from '../../../src/agent/membership/formation.ts'
 import { type ApiReply, apiRequest, replyOf } from '../../../src/ports/request.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
-import { classify } from '../../../src/api/index.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { FakePool, serverMember } from '../../server/fake-pool.ts'
+import { classify } from '../../support/routes.ts'
 
 function directory(...tags: readonly Record<string, string>[]): ServerDirectory {
   const servers = new ServerDirectory()

@@ -7,6 +7,7 @@ import { emptyReply } from '../../../src/api/replies.ts'
 import type { ClassifiedHandler } from '../../../src/ports/route.ts'
 import { tokens } from '../../support/access-control.ts'
 import { eventually } from '../../support/eventually.ts'
+import { routes } from '../../support/routes.ts'
 
 const listeners: Listener[] = []
 afterEach(async () => {
@@ -35,7 +36,7 @@ async function audited(handler: ClassifiedHandler = async () => emptyReply, rule
     newId: () => 'id',
   })
   const settings = { host: '127.0.66.9', port: 0, bodyBytesMax: 10, rules: { ...usualRules, ...rules } }
-  const listener = await startListener({ handler, audit }, settings)
+  const listener = await startListener({ routes, handler, audit }, settings)
   listeners.push(listener)
   /** Resolves with the only event, after the response has begun. */
   const send = async (text: string): Promise<Event> => {

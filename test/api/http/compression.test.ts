@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { gzippedText } from '../../../src/api/http/compression.ts'
 import { indented, indentJson } from '../../../src/api/http/indent.ts'
 import { startListener } from '../../../src/api/index.ts'
+import { routes } from '../../support/routes.ts'
 
 /** A text that cannot be compressed. */
 function aText(pieces: number) {
@@ -49,7 +50,7 @@ test('a client that stops reading a compressed text holds only a small part of i
     stream,
   }
   const settings = { host: '127.0.13.7', port: 0, timeLimits: { headMs: 60_000, stalledMs: 200 } }
-  const listener = await startListener({ handler: async () => reply }, settings)
+  const listener = await startListener({ routes, handler: async () => reply }, settings)
   onTestFinished(() => listener.stop())
   const request = get({
     ...listener.address,

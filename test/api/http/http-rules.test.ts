@@ -7,6 +7,7 @@ import type { ApiReply } from '../../../src/ports/request.ts'
 import { ApiClient } from '../../../src/api/client/client.ts'
 import { usualRules, type HttpRules } from '../../../src/api/http/http-rules.ts'
 import { loadUiFiles, startListener, type Listener, type ListenerSettings } from '../../../src/api/index.ts'
+import { routes } from '../../support/routes.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-http-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -18,7 +19,7 @@ afterEach(async () => {
 const done: ApiReply = { status: 200, headers: { 'Content-Type': 'text/plain' }, body: Buffer.from('done') }
 
 async function serve(settings: ListenerSettings, ui = loadUiFiles()): Promise<ApiClient> {
-  const listener = await startListener({ handler: async () => done, ui: await ui }, settings)
+  const listener = await startListener({ routes, handler: async () => done, ui: await ui }, settings)
   listeners.push(listener)
   const { host, port } = listener.address
   return new ApiClient({ address: port === 0 ? `unix://${host}` : `${host}:${port}` })

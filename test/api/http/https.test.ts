@@ -13,6 +13,7 @@ import { silentLogger, type Fields } from '../../../src/base/logger.ts'
 import type { TlsSettings, TlsSource } from '../../../src/ports/tls.ts'
 import { eventually } from '../../support/eventually.ts'
 import { OpensslAuthority, type Pair } from '../../support/openssl.ts'
+import { routes } from '../../support/routes.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-https-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -70,7 +71,7 @@ async function serve(source: TlsSource, { handshakeMs = 60_000, most = Infinity 
   const tls = { source, handshakeMs, log: { ...silentLogger, warn } }
   const handler = async () => ({ status: 200, headers: {}, body: Buffer.from('1') })
   const clients = new ClientConnections(() => most)
-  const listener = await startListener({ handler }, { host: '127.0.13.2', port: 0, tls, clients })
+  const listener = await startListener({ routes, handler }, { host: '127.0.13.2', port: 0, tls, clients })
   endings.push(() => listener.stop())
   return { listener, refusals }
 }

@@ -7,6 +7,7 @@ import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../
 import { ApiClient } from '../../../src/api/client/client.ts'
 import { startListener, type Listener } from '../../../src/api/index.ts'
 import { registryWorld } from '../../support/api-world.ts'
+import { routes } from '../../support/routes.ts'
 
 const host = '127.0.13.1'
 const endings: (() => unknown)[] = []
@@ -23,7 +24,7 @@ async function serve(
   handler: ApiHandler,
   more: { ui?: Map<string, { type: string; body: Buffer }> } = {},
 ): Promise<Served> {
-  const listener = await startListener({ handler, ...more }, { host, port: 0, bodyBytesMax: 10_000 })
+  const listener = await startListener({ routes, handler, ...more }, { host, port: 0, bodyBytesMax: 10_000 })
   endings.push(() => listener.stop())
   return { listener, client: new ApiClient({ address: `${host}:${listener.address.port}` }) }
 }
@@ -406,14 +407,14 @@ test('a port in use causes an error with the remedy', async () => {
   endings.push(() => other.close())
   await once(other, 'listening')
   const { port } = other.address() as { port: number }
-  await expect(startListener({ handler: async () => reply('') }, { host, port })).rejects.toThrow(
+  await expect(startListener({ routes, handler: async () => reply('') }, { host, port })).rejects.toThrow(
     `the HTTP API cannot listen on ${host}:${port}: another program uses it`,
   )
 })
 
 test('a socket in a missing folder causes an error that does not mention ports', async () => {
   const place = { file: '/nowhere/agent.sock', rights: {} }
-  await expect(startListener({ handler: async () => reply('') }, place)).rejects.toThrow(
+  await expect(startListener({ routes, handler: async () => reply('') }, place)).rejects.toThrow(
     'the HTTP API cannot listen on /nowhere/agent.sock: its folder must exist and be writable by this user',
   )
 })

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import type { ClassifiedRequest } from '../../../src/ports/route.ts'
-import { classify } from '../../../src/api/index.ts'
 import { logged } from '../../../src/api/http/request-log.ts'
 import { emptyReply } from '../../../src/api/replies.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { openLog } from '../../../src/log/log.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { classify } from '../../support/routes.ts'
 
 const clock = new ManualClock()
 

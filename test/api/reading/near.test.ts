@@ -1,9 +1,10 @@
 import { beforeEach, expect, test } from 'vitest'
 import { routedHeader, type ClassifiedHandler } from '../../../src/ports/route.ts'
-import { classify, withOwnNode } from '../../../src/api/index.ts'
+import { withOwnNode } from '../../../src/api/index.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { aCheck, aCoordinate, aNode, aService } from '../../state/builders.ts'
 import { ask, registryWorld, type RegistryWorld } from '../../support/api-world.ts'
+import { classify } from '../../support/routes.ts'
 
 let world: RegistryWorld
 let api: ClassifiedHandler

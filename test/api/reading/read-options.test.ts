@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { apiRequest } from '../../../src/ports/request.ts'
 import { callOf } from '../../../src/api/call.ts'
-import { classify } from '../../../src/api/index.ts'
 import { readOptions, usualDefaults } from '../../../src/api/reading/read-options.ts'
+import { classify } from '../../support/routes.ts'
 
 const optionsOf = (line: string, lastContactMs = 0, defaults = usualDefaults) => {
   const request = classify(apiRequest('GET', line))

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { classify, withWanAddresses } from '../../../src/api/index.ts'
+import { withWanAddresses } from '../../../src/api/index.ts'
 import { apiRequest } from '../../../src/ports/request.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
+import { classify } from '../../support/routes.ts'
 
 const tagged = { wan: { Address: '8.8.0.2', Port: 8080 }, lan: { Address: '10.0.0.2', Port: 80 } }
 

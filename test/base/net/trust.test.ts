@@ -21,6 +21,7 @@ import { tlsOf } from '../../../src/cli/tls.ts'
 import type { TlsSettings } from '../../../src/ports/tls.ts'
 import { httpCheck } from '../../agent/local/probes/result-of.ts'
 import { TestAuthority, TestCertificates } from '../../rpc/secured.ts'
+import { routes } from '../../support/routes.ts'
 
 const host = '127.0.13.7'
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-trust-'))
@@ -81,7 +82,7 @@ async function check(url: string, ownTls: TlsSettings | undefined): Promise<void
 test('the HTTPS port', async () => {
   const tls = { source: new TestCertificates(own), handshakeMs: 60_000, log: silentLogger }
   const handler = async () => ({ status: 200, headers: {}, body: Buffer.from('1') })
-  const listener = await startListener({ handler }, { host, port: 0, tls })
+  const listener = await startListener({ routes, handler }, { host, port: 0, tls })
   onTestFinished(() => listener.stop())
   const address = `https://${host}:${listener.address.port}`
   await expectOnlyOurs(({ certificate: cert, key }) =>

@@ -12,6 +12,7 @@ import { registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { LocalRegistry } from '../../support/local-registry.ts'
 import { type Outcome, runWith } from '../fake-world.ts'
+import { routes } from '../../support/routes.ts'
 
 const json = (value: unknown): ApiReply => ({
   status: 200,
@@ -53,7 +54,7 @@ class Side {
       return this.#world.api(request)
     }
     const handler: ApiHandler = (request) => this.intercept(answer)(request)
-    this.#listener = await startListener({ handler }, { host, port: 0 })
+    this.#listener = await startListener({ routes, handler }, { host, port: 0 })
   }
 
   get address(): string {

@@ -7,12 +7,21 @@ import { formatDurationMs } from '../../../base/duration.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { AuthMethodData, AuthMethodRecord } from '../../../state/access.ts'
 import { newAuthMethod } from '../login/auth-methods.ts'
-import { badRequest, deletes, isPrimary, missing, orNotFound, refusal, save } from './context.ts'
+import {
+  badRequest,
+  deletes,
+  isPrimary,
+  missing,
+  orNotFound,
+  refusal,
+  save,
+  type AclContext,
+} from './context.ts'
 import type { Call } from '../../../api/call.ts'
-import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll, type Visibility } from '../../../api/reading/visibility.ts'
 
-export function listAuthMethods(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function listAuthMethods(context: AclContext, call: Call): Promise<ApiReply> {
   return read(context, call, {
     query: context.registry.state.access.all('authMethods'),
     form: '',
@@ -33,7 +42,7 @@ const visibleMethod: Visibility<AuthMethodRecord | undefined> = {
       : method,
 }
 
-export async function readAuthMethod(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function readAuthMethod(context: AclContext, call: Call): Promise<ApiReply> {
   if (call.rest === '') throw missing('auth method name')
   const reply = await read(context, call, {
     query: context.registry.state.access.one('authMethods', call.rest),
@@ -44,7 +53,7 @@ export async function readAuthMethod(context: RegistryContext, call: Call): Prom
   return orNotFound(reply, 'auth method')
 }
 
-export async function writeAuthMethod(context: RegistryContext, { request, rest }: Call): Promise<ApiReply> {
+export async function writeAuthMethod(context: AclContext, { request, rest }: Call): Promise<ApiReply> {
   const body = readAuthMethodBody(request.body)
   const path = request.route.pattern.endsWith('/') ? rest : ''
   if (path !== '' && body.Name !== '' && body.Name !== path) {
@@ -71,7 +80,7 @@ export async function writeAuthMethod(context: RegistryContext, { request, rest 
   return save(context, { kind: 'authMethods', id: name, data }, authMethodJson)
 }
 
-async function check(context: RegistryContext, data: AuthMethodData): Promise<void> {
+async function check(context: AclContext, data: AuthMethodData): Promise<void> {
   const prefix = 'Invalid Auth Method: '
   try {
     await (await newAuthMethod(data, context)).check()
@@ -90,7 +99,7 @@ function checkedTtl(ttlMs: number): number {
   throw refusal(`MaxTokenTTL ${formatDurationMs(ttlMs)} cannot be ${bound} than ${formatDurationMs(limitMs)}`)
 }
 
-function localityOf(context: RegistryContext, locality: string): AuthMethodData['tokenLocality'] {
+function localityOf(context: AclContext, locality: string): AuthMethodData['tokenLocality'] {
   if (locality !== '' && locality !== 'local' && locality !== 'global') {
     throw refusal("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'")
   }

@@ -7,7 +7,7 @@ import type { ApiReply } from '../../../ports/request.ts'
 import type { BindingRuleData } from '../../../state/access.ts'
 import { authMethodOf } from '../login/auth-methods.ts'
 import { checkRule } from '../login/binding.ts'
-import { badRequest, deletes, missing, orNotFound, refusal, save } from './context.ts'
+import { badRequest, deletes, missing, orNotFound, refusal, save, type AclContext } from './context.ts'
 import type { Call } from '../../../api/call.ts'
 import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
@@ -39,7 +39,7 @@ export async function readBindingRule(context: RegistryContext, call: Call): Pro
 
 const types = ['service', 'node', 'role', 'policy', 'templated-policy'] as const
 
-export async function writeBindingRule(context: RegistryContext, { request, rest }: Call): Promise<ApiReply> {
+export async function writeBindingRule(context: AclContext, { request, rest }: Call): Promise<ApiReply> {
   const { registry } = context
   const { access } = registry.state
   const body = readBindingRuleBody(request.body)

@@ -8,16 +8,15 @@ import { uuidFault } from '../../../consul-json/uuid.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { failure } from '../../../base/failure.ts'
-import { isPrimary, refusal, settingsOf } from './context.ts'
+import { isPrimary, refusal, type AclContext } from './context.ts'
 import { nameOf } from './names.ts'
 import type { Call } from '../../../api/call.ts'
-import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { jsonReply } from '../../../api/replies.ts'
 
-export async function bootstrap(context: RegistryContext, { request }: Call): Promise<ApiReply> {
+export async function bootstrap(context: AclContext, { request }: Call): Promise<ApiReply> {
   const { registry } = context
   const { access } = registry.state
-  const { primaryDatacenter } = settingsOf(context)
+  const { primaryDatacenter } = context.acl
   if (!isPrimary(context)) {
     const reason = `ACL support disabled: bootstrap the primary datacenter, ${primaryDatacenter}`
     throw failure('api.disabled', { reason })
@@ -29,7 +28,7 @@ export async function bootstrap(context: RegistryContext, { request }: Call): Pr
   const secretId = BootstrapSecret === '' ? registry.newId() : checkedSecret(BootstrapSecret, registry)
   // The leader of a new cluster may not have written them yet, and the token would have no rights meanwhile.
   await writeMissingBuiltIns(registry)
-  if (resetIndex > 0) await settingsOf(context).resetFile.remove()
+  if (resetIndex > 0) await context.acl.resetFile.remove()
   const token = tokenWithPolicies(
     {
       accessorId: registry.newId(),
@@ -53,10 +52,10 @@ const noLongerAllowed = (index: number): Error =>
   failure('access.refused', { reason: `ACL bootstrap no longer allowed (reset index: ${index})` })
 
 /** The index of the bootstrap that an operator wants to repeat; 0 for the first. */
-async function allowedReset(context: RegistryContext): Promise<number> {
+async function allowedReset(context: AclContext): Promise<number> {
   const { bootstrappedAt } = context.registry.state.access
   if (bootstrappedAt === 0) return 0
-  const { resetFile } = settingsOf(context)
+  const { resetFile } = context.acl
   const index = await resetFile.read()
   if (index === undefined) throw noLongerAllowed(bootstrappedAt)
   if (index !== bootstrappedAt) {

@@ -7,31 +7,28 @@ import type { AccessData, AccessKind, AccessRecord, ChangeAccessCommand } from '
 import type { Call } from '../../../api/call.ts'
 import { doneReply, errorReply, jsonReply } from '../../../api/replies.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
-import type { Run } from '../../../api/route-table.ts'
-import { aclDisabled } from '../../../api/v1/acl.ts'
+import type { Run } from '../../../api/routing/route.ts'
 
-/** Throws `api.disabled` while access control is disabled. */
-export function settingsOf({ acl }: RegistryContext): AclSettings {
-  if (acl) return acl
-  throw aclDisabled()
+export interface AclContext extends RegistryContext {
+  readonly acl: AclSettings
 }
 
 /** Whether this datacenter has its own tokens. */
-export function hasLocalTokens(context: RegistryContext): boolean {
-  return isPrimary(context) || settingsOf(context).replicatesTokens
+export function hasLocalTokens(context: AclContext): boolean {
+  return isPrimary(context) || context.acl.replicatesTokens
 }
 
-export function isPrimary(context: RegistryContext): boolean {
-  return settingsOf(context).primaryDatacenter === context.registry.datacenter
+export function isPrimary(context: AclContext): boolean {
+  return context.acl.primaryDatacenter === context.registry.datacenter
 }
 
 /** In other datacenters, forwards the request to the servers of the primary one. */
-export function inPrimary(run: Run<RegistryContext>): Run<RegistryContext> {
+export function inPrimary(run: Run<AclContext>): Run<AclContext> {
   return (context, call) => (isPrimary(context) ? run(context, call) : askPrimary(context, call))
 }
 
-export async function askPrimary(context: RegistryContext, { request }: Call): Promise<ApiReply> {
-  const { primaryDatacenter } = settingsOf(context)
+export async function askPrimary(context: AclContext, { request }: Call): Promise<ApiReply> {
+  const { primaryDatacenter } = context.acl
   const { status, headers, body } = await context.registry.inDatacenter(
     primaryDatacenter,
     withoutCaller(fromHere(request)),
@@ -62,7 +59,7 @@ export const missing = (what: string): RegistryError => badRequest(`Missing ${wh
 export const badRequest = (reason: string): RegistryError => failure('api.bad-request', { reason })
 
 export async function change(
-  { registry }: RegistryContext,
+  { registry }: AclContext,
   command: Omit<ChangeAccessCommand, 'type'>,
 ): Promise<number> {
   const { index, result } = await registry.write({ type: 'change-access', ...command })
@@ -78,7 +75,7 @@ interface Saved<K extends AccessKind> {
 
 /** Writes one record and returns it. */
 export async function save<K extends AccessKind>(
-  context: RegistryContext,
+  context: AclContext,
   { kind, id, data }: Saved<K>,
   toJson: (record: AccessRecord<K>) => object,
 ): Promise<ApiReply> {
@@ -95,7 +92,7 @@ interface Named {
 }
 
 /** Handles the deletion of the record that the path names. */
-export function deletes<K extends AccessKind>(kind: K, { noun, id }: Named): Run<RegistryContext> {
+export function deletes<K extends AccessKind>(kind: K, { noun, id }: Named): Run<AclContext> {
   return async (context, { rest }) => {
     if (rest === '') throw missing(id)
     if (!context.registry.state.access.one(kind, rest).run().value) throw cannotDelete(noun)

@@ -7,10 +7,18 @@ import { failure } from '../../../base/failure.ts'
 import type { TokenData } from '../../../state/access.ts'
 import { authMethodOf } from '../login/auth-methods.ts'
 import { allowsNothing, bindingsFor, matchingRules } from '../login/binding.ts'
-import { askPrimary, badRequest, change, hasLocalTokens, isPrimary, refusal, save } from './context.ts'
+import {
+  askPrimary,
+  badRequest,
+  change,
+  hasLocalTokens,
+  isPrimary,
+  refusal,
+  save,
+  type AclContext,
+} from './context.ts'
 import { nameOf } from './names.ts'
 import type { Call } from '../../../api/call.ts'
-import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { doneReply } from '../../../api/replies.ts'
 import { tokenOf } from '../../../api/rights.ts'
 import { tokenBySecret } from './tokens.ts'
@@ -18,7 +26,7 @@ import { tokenBySecret } from './tokens.ts'
 /** A JWT contains JSON, which is parsed before its signature is verified. */
 const bearerTokenMax = 131_072
 
-export async function login(context: RegistryContext, { request }: Call): Promise<ApiReply> {
+export async function login(context: AclContext, { request }: Call): Promise<ApiReply> {
   requireLocalTokens(context)
   const { AuthMethod, BearerToken, Meta } = readLoginBody(request.body)
   if (BearerToken.length > bearerTokenMax) {
@@ -41,7 +49,7 @@ interface Login {
 }
 
 async function tokenFor(
-  context: RegistryContext,
+  context: AclContext,
   methodName: string,
   { bearerToken, note }: Login,
 ): Promise<TokenData> {
@@ -75,7 +83,7 @@ async function tokenFor(
   return withHashes(token, registry)
 }
 
-export async function logout(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function logout(context: AclContext, call: Call): Promise<ApiReply> {
   requireLocalTokens(context)
   const secret = tokenOf(call.request)
   if (secret === '') throw failure('api.disabled', { reason: 'Supplied token does not exist' })
@@ -87,6 +95,6 @@ export async function logout(context: RegistryContext, call: Call): Promise<ApiR
   return doneReply(true, await change(context, { set: {}, remove: { tokens: [token.accessorId] } }))
 }
 
-function requireLocalTokens(context: RegistryContext): void {
+function requireLocalTokens(context: AclContext): void {
   if (!hasLocalTokens(context)) throw refusal('Token replication is required for auth methods to function')
 }

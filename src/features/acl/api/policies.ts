@@ -9,13 +9,23 @@ import { failure } from '../../../base/failure.ts'
 import { jsonExcess } from '../../../base/syntax/json-limits.ts'
 import type { PolicyRecord } from '../../../state/access.ts'
 import type { Query } from '../../../state/reader.ts'
-import { badRequest, cannotDelete, change, inPrimary, missing, orNotFound, refusal, save } from './context.ts'
+import {
+  badRequest,
+  cannotDelete,
+  change,
+  inPrimary,
+  missing,
+  orNotFound,
+  refusal,
+  save,
+  type AclContext,
+} from './context.ts'
 import type { Call } from '../../../api/call.ts'
-import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
 import { doneReply } from '../../../api/replies.ts'
 
-export function listPolicies(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function listPolicies(context: AclContext, call: Call): Promise<ApiReply> {
   return read(context, call, {
     query: context.registry.state.access.all('policies'),
     form: '',
@@ -24,18 +34,18 @@ export function listPolicies(context: RegistryContext, call: Call): Promise<ApiR
   })
 }
 
-export function readPolicyById(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function readPolicyById(context: AclContext, call: Call): Promise<ApiReply> {
   if (call.rest === '') throw missing('policy ID')
   return readOne(context, call, context.registry.state.access.one('policies', call.rest))
 }
 
-export function readPolicyByName(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function readPolicyByName(context: AclContext, call: Call): Promise<ApiReply> {
   if (call.rest === '') throw missing('policy Name')
   return readOne(context, call, context.registry.state.access.named('policies', call.rest))
 }
 
 async function readOne(
-  context: RegistryContext,
+  context: AclContext,
   call: Call,
   query: Query<PolicyRecord | undefined>,
 ): Promise<ApiReply> {
@@ -62,7 +72,7 @@ export const updatePolicy = inPrimary((context, { request, rest }) => {
 
 type Body = ReturnType<typeof readPolicyBody>
 
-function savePolicy(context: RegistryContext, body: Body): Promise<ApiReply> {
+function savePolicy(context: AclContext, body: Body): Promise<ApiReply> {
   const { registry } = context
   const { ID, Name: name, Description: description, Rules: rules, Datacenters: datacenters } = body
   const existing = ID === '' ? undefined : registry.state.access.one('policies', ID).run().value

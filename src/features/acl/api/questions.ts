@@ -7,9 +7,8 @@ import type { Access, Permission, Resource } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { failure } from '../../../base/failure.ts'
 import type { TokenRecord } from '../../../state/access.ts'
-import { askPrimary, badRequest, hasLocalTokens, settingsOf } from './context.ts'
+import { askPrimary, badRequest, hasLocalTokens, type AclContext } from './context.ts'
 import type { Call } from '../../../api/call.ts'
-import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import type { Rights } from '../../../api/rights.ts'
 import { tokenOf } from '../../../api/rights.ts'
@@ -39,7 +38,7 @@ export interface Asked {
 }
 
 /** Returns for each of these accesses whether the caller has it. */
-export async function authorize(_: RegistryContext, { request, rights }: Call): Promise<ApiReply> {
+export async function authorize(_: AclContext, { request, rights }: Call): Promise<ApiReply> {
   const questions = readAuthorizations(request.body)
   if (questions.length > questionsMax) {
     throw badRequest(`Refusing to process more than ${questionsMax} authorizations at once`)
@@ -73,7 +72,7 @@ export function permissionOf({ Resource: typed, Access: level, Segment: name }: 
 }
 
 /** Returns the rule that decides. Callers need no permission to query their own token. */
-export async function explainAccess(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function explainAccess(context: AclContext, call: Call): Promise<ApiReply> {
   const { registry } = context
   const { request, query } = call
   if (!hasLocalTokens(context)) {
@@ -89,7 +88,7 @@ export async function explainAccess(context: RegistryContext, call: Call): Promi
   const policies = granted.map(readable)
   const unreadable = policies.find((policy) => 'fault' in policy)
   if (unreadable) return jsonReply({ Allow: false, Policy: unreadable.name, Rule: unreadable.fault })
-  const { defaultPolicy } = settingsOf(context)
+  const { defaultPolicy } = context.acl
   const { allowed, decidedBy } = explain(permission, policies as readonly NamedPolicy[], defaultPolicy)
   return jsonReply({ Allow: allowed, Policy: decidedBy?.policy, Rule: decidedBy?.rule })
 }
@@ -107,7 +106,7 @@ function readable({
   }
 }
 
-function otherToken({ registry }: RegistryContext, { rights }: Call, accessorId: string): TokenRecord {
+function otherToken({ registry }: AclContext, { rights }: Call, accessorId: string): TokenRecord {
   rights.require('acl', 'read')
   const token = registry.state.access.one('tokens', accessorId).run().value
   if (token) return token

@@ -1,17 +1,17 @@
 /** The progress of copying policies, roles and tokens from the primary datacenter. */
 import type { ApiReply } from '../../../ports/request.ts'
-import { settingsOf } from './context.ts'
 import type { Call } from '../../../api/call.ts'
-import { checkOptions, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { checkOptions } from '../../../api/reading/registry-context.ts'
 import { jsonReply } from '../../../api/replies.ts'
+import type { AclContext } from './context.ts'
 
 /** Go's zero time, which means never. */
 const never = '0001-01-01T00:00:00Z'
 const time = (ms: number | undefined): string => (ms === undefined ? never : new Date(ms).toISOString())
 
-export function readReplication(context: RegistryContext, call: Call): ApiReply {
+export function readReplication(context: AclContext, call: Call): ApiReply {
   checkOptions(context, call)
-  const status = settingsOf(context).replication?.()
+  const status = context.acl.replication?.()
   return jsonReply({
     Enabled: status !== undefined,
     Running: status?.isRunning ?? false,

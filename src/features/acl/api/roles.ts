@@ -6,14 +6,14 @@ import type { ApiReply } from '../../../ports/request.ts'
 import { failure } from '../../../base/failure.ts'
 import type { RoleRecord } from '../../../state/access.ts'
 import type { Query } from '../../../state/reader.ts'
-import { deletes, inPrimary, missing, orNotFound, refusal, save } from './context.ts'
+import { deletes, inPrimary, missing, orNotFound, refusal, save, type AclContext } from './context.ts'
 import { checkedGrants } from './grants.ts'
 import { nameOf, withNames } from './names.ts'
 import type { Call } from '../../../api/call.ts'
-import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
 
-export function listRoles(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function listRoles(context: AclContext, call: Call): Promise<ApiReply> {
   const { access } = context.registry.state
   const policy = call.query.first('policy')?.toLowerCase() ?? ''
   return read(context, call, {
@@ -27,18 +27,18 @@ export function listRoles(context: RegistryContext, call: Call): Promise<ApiRepl
   })
 }
 
-export function readRoleById(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function readRoleById(context: AclContext, call: Call): Promise<ApiReply> {
   if (call.rest === '') throw missing('role ID')
   return readOne(context, call, context.registry.state.access.one('roles', call.rest))
 }
 
-export function readRoleByName(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function readRoleByName(context: AclContext, call: Call): Promise<ApiReply> {
   if (call.rest === '') throw missing('role Name')
   return readOne(context, call, context.registry.state.access.named('roles', call.rest))
 }
 
 async function readOne(
-  context: RegistryContext,
+  context: AclContext,
   call: Call,
   query: Query<RoleRecord | undefined>,
 ): Promise<ApiReply> {

@@ -7,10 +7,9 @@ import {
 } from '../../../access/templates.ts'
 import { readVariablesBody } from '../json/bodies.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import { badRequest } from './context.ts'
+import { badRequest, type AclContext } from './context.ts'
 import { impliedPolicy } from './token-expanded.ts'
 import type { Call } from '../../../api/call.ts'
-import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { jsonReply } from '../../../api/replies.ts'
 
 const templateJson = ({ name, schema, template, description }: PolicyTemplate): object => ({
@@ -24,11 +23,11 @@ export function listTemplates(): ApiReply {
   return jsonReply(Object.fromEntries(policyTemplates.map((each) => [each.name, templateJson(each)])))
 }
 
-export function readTemplate(_: RegistryContext, { rest }: Call): ApiReply {
+export function readTemplate(_: AclContext, { rest }: Call): ApiReply {
   return jsonReply(templateJson(templateCalled(rest)))
 }
 
-export function previewTemplate(context: RegistryContext, { rest, request }: Call): ApiReply {
+export function previewTemplate(context: AclContext, { rest, request }: Call): ApiReply {
   const template = templateCalled(rest)
   const { Name } = readVariablesBody(request.body)
   const fault = unfitVariables(template, Name)

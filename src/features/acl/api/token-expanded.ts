@@ -2,12 +2,11 @@
 import { fillIn, policyTemplate } from '../../../access/templates.ts'
 import { policyJson, roleJson, tokenJson } from '../json/records.ts'
 import type { Grants, TokenRecord } from '../../../state/access.ts'
-import type { RegistryContext } from '../../../api/reading/registry-context.ts'
-import { settingsOf } from './context.ts'
 import { nameOf } from './names.ts'
+import type { AclContext } from './context.ts'
 
-export function expandedToken(token: TokenRecord, context: RegistryContext): object {
-  const { defaultPolicy, downPolicy, nodeName } = settingsOf(context)
+export function expandedToken(token: TokenRecord, context: AclContext): object {
+  const { defaultPolicy, downPolicy, nodeName } = context.acl
   const { access } = context.registry.state
   const roles = token.roles.flatMap((id) => access.one('roles', id).run().value ?? [])
   const holders: readonly Grants[] = [token, ...roles]
@@ -28,7 +27,7 @@ export function expandedToken(token: TokenRecord, context: RegistryContext): obj
   }
 }
 
-function impliedPolicies(holder: Grants, context: RegistryContext): object[] {
+function impliedPolicies(holder: Grants, context: AclContext): object[] {
   const services = holder.serviceIdentities.map(({ serviceName, datacenters }) =>
     impliedPolicy('builtin/service', serviceName, { context, datacenters }),
   )
@@ -42,7 +41,7 @@ function impliedPolicies(holder: Grants, context: RegistryContext): object[] {
 }
 
 interface Place {
-  readonly context: Pick<RegistryContext, 'registry'>
+  readonly context: Pick<AclContext, 'registry'>
   readonly datacenters: readonly string[]
 }
 

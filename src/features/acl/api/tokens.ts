@@ -21,13 +21,14 @@ import {
   orNotFound,
   refusal,
   save,
+  type AclContext,
 } from './context.ts'
 import { nameOf, withNames } from './names.ts'
 import { changedToken, isExpired, newToken } from './token-data.ts'
 import { expandedToken } from './token-expanded.ts'
 import type { Call } from '../../../api/call.ts'
 import type { QueryString } from '../../../api/query-string.ts'
-import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { read } from '../../../api/reading/registry-context.ts'
 import type { Visibility } from '../../../api/reading/visibility.ts'
 import { doneReply } from '../../../api/replies.ts'
 import { tokenOf } from '../../../api/rights.ts'
@@ -51,7 +52,7 @@ const visibleTokens: Visibility<readonly TokenRecord[]> = {
   partFor: (tokens) => tokens.map(withoutSecret),
 }
 
-export async function listTokens(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function listTokens(context: AclContext, call: Call): Promise<ApiReply> {
   if (!hasLocalTokens(context)) return askPrimary(context, call)
   const { registry } = context
   const { access } = registry.state
@@ -90,7 +91,7 @@ function filterOf(query: QueryString): (token: TokenRecord) => boolean {
 }
 
 /** The secret is sufficient to read the token. */
-export async function readOwnToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function readOwnToken(context: AclContext, call: Call): Promise<ApiReply> {
   const secret = tokenOf(call.request)
   // Programs ask this to find out whether they have a token.
   if (secret === '') throw failure('access.unknown-token')
@@ -116,14 +117,14 @@ export async function readOwnToken(context: RegistryContext, call: Call): Promis
 }
 
 /** Throws `access.unknown-token`, also for expired tokens. */
-export function tokenBySecret({ registry }: RegistryContext, secret: string): TokenRecord {
+export function tokenBySecret({ registry }: AclContext, secret: string): TokenRecord {
   const hashOf = (text: string): string => registry.hashOf(text)
   const token = findToken(registry.state.access, secret, { hashOf, nowMs: registry.nowMs() })
   if (token) return token
   throw failure('access.unknown-token')
 }
 
-export async function readToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function readToken(context: AclContext, call: Call): Promise<ApiReply> {
   if (call.rest === '') throw missing('token AccessorID')
   if (!hasLocalTokens(context)) return askPrimary(context, call)
   const { registry } = context
@@ -144,7 +145,7 @@ export async function readToken(context: RegistryContext, call: Call): Promise<A
   return orNotFound(reply, 'token')
 }
 
-export async function createToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function createToken(context: AclContext, call: Call): Promise<ApiReply> {
   const body = readTokenBody(call.request.body)
   if (body.Local && !hasLocalTokens(context)) throw refusal('Local tokens are disabled')
   if (!body.Local && !isPrimary(context)) return askPrimary(context, call)
@@ -152,7 +153,7 @@ export async function createToken(context: RegistryContext, call: Call): Promise
 }
 
 /** `PUT /v1/acl/token/:id`, and `…/clone`. */
-export async function writeToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function writeToken(context: AclContext, call: Call): Promise<ApiReply> {
   const [, id = call.rest, verb] = /^(.*)(\/clone)$/s.exec(call.rest) ?? []
   const body = readTokenBody(call.request.body)
   if (verb === undefined && body.AccessorID !== '' && body.AccessorID !== id) {
@@ -170,7 +171,7 @@ export async function writeToken(context: RegistryContext, call: Call): Promise<
   )
 }
 
-function copyOf({ registry }: RegistryContext, token: TokenRecord, description: string): TokenData {
+function copyOf({ registry }: AclContext, token: TokenRecord, description: string): TokenData {
   if (token.authMethod !== '') throw refusal('Cannot clone a token created from an auth method')
   const { createIndex: _, modifyIndex: _modified, ...data } = token
   const fresh = {
@@ -182,14 +183,14 @@ function copyOf({ registry }: RegistryContext, token: TokenRecord, description: 
   return withHashes({ ...data, ...fresh }, registry)
 }
 
-function saveToken(context: RegistryContext, data: TokenData): Promise<ApiReply> {
+function saveToken(context: AclContext, data: TokenData): Promise<ApiReply> {
   const { access } = context.registry.state
   return save(context, { kind: 'tokens', id: data.accessorId, data }, (token) =>
     tokenJson(token, nameOf(access)),
   )
 }
 
-export async function deleteToken(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function deleteToken(context: AclContext, call: Call): Promise<ApiReply> {
   const { rest: id, request } = call
   if (id === '') throw missing('token AccessorID')
   if (uuidFault(id) !== undefined) throw refusal('Token ID is missing or an invalid UUID')

@@ -5,12 +5,11 @@ import { readUsageBody } from '../json/bodies.ts'
 import type { Denial, Use, UsageRecord } from '../../../ports/access.ts'
 import { apiRequest, type ApiReply } from '../../../ports/request.ts'
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
-import { settingsOf } from './context.ts'
 import type { Call } from '../../../api/call.ts'
-import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { emptyReply, jsonReply } from '../../../api/replies.ts'
 import { tokenOf } from '../../../api/rights.ts'
 import { permissionOf } from './questions.ts'
+import type { AclContext } from './context.ts'
 
 /** From one server. */
 interface Seen {
@@ -18,13 +17,13 @@ interface Seen {
   readonly denials: readonly Denial[]
 }
 
-export function readOwnUsage(context: RegistryContext, { rest }: Call): ApiReply {
+export function readOwnUsage(context: AclContext, { rest }: Call): ApiReply {
   const usage = usageOf(context)
   return jsonReply({ uses: usage.usesOf(rest), denials: usage.denials() } satisfies Seen)
 }
 
 /** Client agents report here what they recorded about the caller's token. */
-export function noteUsage(context: RegistryContext, { request }: Call): ApiReply {
+export function noteUsage(context: AclContext, { request }: Call): ApiReply {
   const { registry } = context
   const token = findToken(registry.state.access, tokenOf(request), {
     hashOf: (text) => registry.hashOf(text),
@@ -40,12 +39,12 @@ export function noteUsage(context: RegistryContext, { request }: Call): ApiReply
 }
 
 /** The smallest policy that allows everything the token did. */
-export async function suggestRules(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function suggestRules(context: AclContext, call: Call): Promise<ApiReply> {
   const seen = await seenEverywhere(context, call)
   return jsonReply({ Rules: suggestPolicy(seen.flatMap(({ uses }) => uses)) })
 }
 
-export async function listDenials(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function listDenials(context: AclContext, call: Call): Promise<ApiReply> {
   const seen = await seenEverywhere(context, call)
   const same = Map.groupBy(
     seen.flatMap(({ denials }) => denials),
@@ -60,7 +59,7 @@ export async function listDenials(context: RegistryContext, call: Call): Promise
 }
 
 /** Leaves out servers that do not respond or are not in trial mode. */
-async function seenEverywhere(context: RegistryContext, { rest, request }: Call): Promise<readonly Seen[]> {
+async function seenEverywhere(context: AclContext, { rest, request }: Call): Promise<readonly Seen[]> {
   const usage = usageOf(context)
   const asked = apiRequest('GET', `/v1/internal/acl/usage/${encodeURIComponent(rest)}`)
   const replies = await context.registry.fromOtherServers({ ...asked, headers: request.headers })
@@ -70,8 +69,8 @@ async function seenEverywhere(context: RegistryContext, { rest, request }: Call)
   ]
 }
 
-function usageOf(context: RegistryContext): UsageRecord {
-  const { usage } = settingsOf(context)
+function usageOf(context: AclContext): UsageRecord {
+  const { usage } = context.acl
   if (usage) return usage
   const reason = 'what tokens do is recorded in trial mode only: set acl.trial = true on the servers'
   throw failure('api.failed', { reason })

@@ -1,15 +1,14 @@
 /** Returns the rights of a token to client agents and to the servers of other datacenters. */
-import { awaitsCopies, findToken, policiesOf } from '../../access/token-policies.ts'
-import { anonymousAccessorId, failure } from '../../base/failure.ts'
-import type { ApiReply } from '../../ports/request.ts'
-import { askPrimary, hasLocalTokens, isPrimary } from '../../features/acl/api/context.ts'
-import type { Call } from '../call.ts'
-import type { RegistryContext } from '../reading/registry-context.ts'
-import { jsonReply } from '../replies.ts'
-import { tokenOf } from '../rights.ts'
+import { awaitsCopies, findToken, policiesOf } from '../../../access/token-policies.ts'
+import { anonymousAccessorId, failure } from '../../../base/failure.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { askPrimary, hasLocalTokens, isPrimary, type AclContext } from '../api/context.ts'
+import type { Call } from '../../../api/call.ts'
+import { jsonReply } from '../../../api/replies.ts'
+import { tokenOf } from '../../../api/rights.ts'
 
 /** The policies of the caller's own token that are valid in `?datacenter=`. */
-export async function readTokenRights(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function readTokenRights(context: AclContext, call: Call): Promise<ApiReply> {
   const { registry } = context
   const { request, query } = call
   if (query.has('consistent')) await registry.readBarrier('default')

@@ -1,0 +1,59 @@
+/** The endpoints that each agent answers itself. */
+import type { AgentContext } from '../agent-context.ts'
+import { agentRead, agentWrite, nodeWrite, operatorRead, operatorWrite, serviceRead } from './permissions.ts'
+import { answeredHere, get, post, put, sharing, type Route } from './route.ts'
+import * as checks from '../v1/agent-checks.ts'
+import * as localHealth from '../v1/agent-health.ts'
+import * as members from '../v1/agent-members.ts'
+import * as metrics from '../v1/agent-metrics.ts'
+import { monitor } from '../v1/agent-monitor.ts'
+import * as self from '../v1/agent-self.ts'
+import * as services from '../v1/agent-services.ts'
+import * as events from '../v1/events.ts'
+import * as mesh from '../v1/mesh.ts'
+
+/** About one agent: itself, its services and checks, the members that it sees. */
+export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
+  ...sharing({ scope: 'cluster', permission: agentRead }, [
+    get('/v1/agent/self', self.readSelf),
+    get('/v1/agent/version', self.readVersion, { permission: 'none' }),
+    get('/v1/agent/host', self.readHost, { permission: operatorRead }),
+    get('/v1/agent/metrics', metrics.read),
+    get('/v1/agent/metrics/stream', metrics.stream),
+    get('/v1/agent/monitor', monitor),
+    put('/v1/agent/leave', self.leave, { permission: agentWrite }),
+    put('/v1/agent/reload', self.reload, { permission: agentWrite }),
+    put('/v1/agent/maintenance', services.setNodeMaintenance, { permission: nodeWrite }),
+    get('/v1/event/list', events.list, { permission: 'by-record' }),
+    post('/v1/agent/connect/authorize', mesh.refuseConnect, { permission: 'none' }),
+    get('/v1/agent/connect/ca/leaf/', mesh.refuseConnect, { permission: 'none' }),
+  ]),
+  ...sharing({ scope: 'partition' }, [
+    get('/v1/agent/members', members.list, { permission: 'by-record' }),
+    get('/v1/internal/consul-agents', members.listConsulAgents, {
+      exposes: ['/v1/agent/members'],
+      permission: 'by-record',
+    }),
+    put('/v1/agent/join/', members.join, { permission: agentWrite }),
+    put('/v1/agent/force-leave/', members.forceLeave, { permission: operatorWrite }),
+  ]),
+  ...sharing({ permission: 'by-record' }, [
+    get('/v1/agent/services', services.list),
+    get('/v1/agent/service/', services.read),
+    put('/v1/agent/service/register', services.register),
+    put('/v1/agent/service/deregister/', services.deregister),
+    put('/v1/agent/service/maintenance/', services.setMaintenance),
+    get('/v1/agent/checks', checks.list),
+    put('/v1/agent/check/register', checks.register),
+    put('/v1/agent/check/deregister/', checks.deregister),
+    put('/v1/agent/check/pass/', checks.pass),
+    put('/v1/agent/check/warn/', checks.warn),
+    put('/v1/agent/check/fail/', checks.fail),
+    put('/v1/agent/check/update/', checks.update),
+    get('/v1/agent/health/service/id/', localHealth.readById),
+    get('/v1/agent/health/service/name/', localHealth.readByName, { permission: serviceRead }),
+  ]),
+])
+
+/** What is below these is never passed on to a server, whether there is such an endpoint or not. */
+export const agentFolders: readonly string[] = ['/v1/agent/']

@@ -1,0 +1,89 @@
+/** Declares routes. Patterns are Consul's: one that ends in `/` matches every path below it. */
+import type { ApiReply } from '../../ports/request.ts'
+import { isWriteMethod, type AnsweredBy, type RouteFacts } from '../../ports/route.ts'
+import type { Call } from '../call.ts'
+
+export type Run<Context> = (context: Context, call: Call) => ApiReply | Promise<ApiReply>
+
+type Method = 'GET' | 'PUT' | 'POST' | 'DELETE'
+
+/** What every agent knows about an endpoint, whether it has the handler or not. */
+export interface Endpoint extends RouteFacts {
+  readonly method: Method
+}
+
+interface WithHandler<Handler> extends Endpoint {
+  readonly handler: Handler
+}
+
+export type Route<Context> = WithHandler<Run<Context>>
+
+/**
+ * The route of a feature picks its handler from a module, of which it imports only the type:
+ * `get('/v1/things', (api) => api.listThings)`. So agents that do not answer it do not load the handler.
+ */
+export type FeatureRoute<Module, Context> = WithHandler<(module: Module) => Run<Context>>
+
+type Exceptions = Partial<Omit<RouteFacts, 'pattern' | 'isWrite'>>
+
+type Declare<Handler> = (pattern: string, handler: Handler, exceptions?: Exceptions) => WithHandler<Handler>
+
+function routes(method: Method) {
+  const isWrite = isWriteMethod(method)
+  const answeredBy: AnsweredBy = isWrite ? 'leader' : 'any-server'
+  return <Handler>(pattern: string, handler: Handler, exceptions: Exceptions = {}): WithHandler<Handler> => ({
+    method,
+    pattern,
+    handler,
+    isWrite,
+    answeredBy,
+    ...exceptions,
+  })
+}
+
+/** `put('/v1/session/renew/', renewSession, { isRepeatable: true })`: only deviations from the defaults are listed. */
+export const get = routes('GET')
+export const put = routes('PUT')
+export const post = routes('POST')
+export const del = routes('DELETE')
+
+/** The same four for a feature, so that the compiler knows what its routes pick from. */
+export function featureRoutes<Module, Context>(): Readonly<
+  Record<'get' | 'put' | 'post' | 'del', Declare<FeatureRoute<Module, Context>['handler']>>
+> {
+  return { get, put, post, del }
+}
+
+/** Adds common facts to several routes. */
+export function sharing<R extends Endpoint>(
+  facts: Omit<Exceptions, 'answeredBy'>,
+  group: readonly R[],
+): readonly R[] {
+  return group.map((route) => ({ ...facts, ...route }))
+}
+
+/** The same routes, handled by the agent that receives the request. */
+export function answeredHere<R extends Endpoint>(group: readonly R[]): readonly R[] {
+  return group.map((route) => ({ ...route, answeredBy: 'this-agent' }))
+}
+
+/** A route with its handler, which already has its context. */
+export type BoundRoute = readonly [route: RouteFacts, answer: (call: Call) => ApiReply | Promise<ApiReply>]
+
+/** The handlers of a running feature. It adds its own parts and settings to the context of the core. */
+export type Handlers<CoreContext> = (core: CoreContext) => readonly BoundRoute[]
+
+export function bindRoutes<Context>(all: readonly Route<Context>[], context: Context): readonly BoundRoute[] {
+  return all.map((route) => [route, (call) => route.handler(context, call)])
+}
+
+export function bindFeatureRoutes<Module, Context>(
+  all: readonly FeatureRoute<Module, Context>[],
+  module: NoInfer<Module>,
+  context: NoInfer<Context>,
+): readonly BoundRoute[] {
+  return all.map((route) => {
+    const run = route.handler(module)
+    return [route, (call) => run(context, call)]
+  })
+}

@@ -1,0 +1,190 @@
+/**
+ * The endpoints of the replicated registry; agent-routes.ts and the features have the others. A route holds every fact
+ * about its endpoint. Only exceptions are written down: usually any server answers reads and the leader answers writes.
+ */
+import type { ApiRequest } from '../../ports/request.ts'
+import type { AnsweredBy } from '../../ports/route.ts'
+import type { RegistryContext } from '../reading/registry-context.ts'
+import {
+  aclWrite,
+  eventWrite,
+  keyWrite,
+  keyringRead,
+  keyringWrite,
+  nodeRead,
+  operatorRead,
+  operatorWrite,
+  peeringRead,
+  peeringWrite,
+  serviceRead,
+} from './permissions.ts'
+import { del, get, post, put, sharing, type Route } from './route.ts'
+import * as catalog from '../v1/catalog.ts'
+import * as cluster from '../v1/cluster.ts'
+import { listConditions } from '../v1/conditions.ts'
+import * as coordinates from '../v1/coordinates.ts'
+import * as events from '../v1/events.ts'
+import * as health from '../v1/health.ts'
+import * as internalUi from '../v1/internal-ui.ts'
+import { keyring } from '../v1/keyring.ts'
+import * as kv from '../v1/kv.ts'
+import * as mesh from '../v1/mesh.ts'
+import * as noMesh from '../v1/no-mesh.ts'
+import * as operator from '../v1/operator.ts'
+import * as registration from '../v1/registration.ts'
+import { readResident } from '../v1/residents.ts'
+import * as session from '../v1/session.ts'
+import * as snapshot from '../v1/snapshot.ts'
+import * as txn from '../v1/txn.ts'
+import { readUsage } from '../v1/usage.ts'
+import * as watch from '../v1/watch.ts'
+
+/** Transactions that only read need no leader. */
+const leaderIfChanging = (request: ApiRequest): AnsweredBy =>
+  txn.changesState(request) ? 'leader' : 'any-server'
+
+/** Only the leader knows how much of the log the others hold. */
+const leaderUnlessStale = ({ query }: ApiRequest): AnsweredBy =>
+  /(^|&)stale\b/.test(query) ? 'any-server' : 'leader'
+
+/** Keys and events are not in the log: any server can pass them on, also while none leads. */
+const withoutLeader = { answeredBy: 'any-server', needsNoState: true } as const
+
+/** Answered from the replicated state, here or on another agent. */
+export const registryRoutes: readonly Route<RegistryContext>[] = [
+  ...sharing({ permission: 'by-record' }, [
+    get('/v1/kv/', kv.readKv),
+    put('/v1/kv/', kv.writeKv, { permission: keyWrite }),
+    del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
+    put('/v1/txn', txn.runTransaction, { answeredBy: leaderIfChanging, scope: 'cluster' }),
+    put('/v1/session/create', session.createSession, { wantsNodeName: true }),
+    put('/v1/session/destroy/', session.destroySession),
+    put('/v1/session/renew/', session.renewSession, { isRepeatable: true }),
+    get('/v1/session/info/', session.readOneSession),
+    get('/v1/session/node/', session.listNodeSessions),
+    get('/v1/session/list', session.listSessions),
+  ]),
+
+  ...sharing({ isDiscovery: true, hasAddresses: true, permission: 'by-record' }, [
+    get('/v1/health/service/', health.readService),
+    get('/v1/health/node/', health.readNodeChecks),
+    get('/v1/health/checks/', health.readServiceChecks),
+    get('/v1/health/state/', health.readChecksInState),
+    get('/v1/health/connect/', noMesh.listNothingOf('service name')),
+    get('/v1/health/ingress/', noMesh.listNothingOf('service name')),
+    put('/v1/catalog/register', registration.register, { hasDatacenterInBody: true }),
+    put('/v1/catalog/deregister', registration.deregister, { hasDatacenterInBody: true }),
+    get('/v1/catalog/datacenters', catalog.listDatacenters, {
+      needsNoState: true,
+      coversAllDatacenters: true,
+      scope: 'cluster',
+      permission: 'none',
+    }),
+    get('/v1/catalog/nodes', catalog.listNodes, { scope: 'partition' }),
+    get('/v1/catalog/services', catalog.listServices),
+    get('/v1/catalog/service/', catalog.readService),
+    get('/v1/catalog/node/', catalog.readNode),
+    get('/v1/catalog/node-services/', catalog.readNodeServices),
+    get('/v1/catalog/connect/', noMesh.listNothingOf('service name')),
+    get('/v1/catalog/gateway-services/', noMesh.listNothingOf('gateway name'), { permission: serviceRead }),
+  ]),
+
+  ...sharing({ scope: 'partition' }, [
+    get('/v1/coordinate/datacenters', coordinates.ifKept(coordinates.listDatacenters), {
+      needsNoState: true,
+      coversAllDatacenters: true,
+      permission: 'none',
+    }),
+    get('/v1/coordinate/nodes', coordinates.ifKept(coordinates.listNodes), { permission: 'by-record' }),
+    get('/v1/coordinate/node/', coordinates.ifKept(coordinates.readNode), { permission: nodeRead }),
+    put('/v1/coordinate/update', coordinates.ifKept(coordinates.update), { permission: 'by-record' }),
+  ]),
+
+  put('/v1/event/fire/', events.fire, { ...withoutLeader, scope: 'cluster', permission: eventWrite }),
+  ...sharing({ permission: 'by-record' }, [
+    get('/v1/watch/kv/', watch.watchKeys, { exposes: ['/v1/kv/*'] }),
+    get('/v1/watch/service/', watch.watchInstances, { exposes: ['/v1/health/service/*'] }),
+    get('/v1/watch/services', watch.watchServices, { exposes: ['/v1/catalog/services'] }),
+  ]),
+
+  ...sharing({ scope: 'cluster', isRateExempt: true }, [
+    get('/v1/status/leader', cluster.readLeader, { needsNoState: true, failsFast: true, permission: 'none' }),
+    get('/v1/status/peers', cluster.readPeers, { needsNoState: true, permission: 'none' }),
+    ...sharing({ permission: operatorRead }, [
+      get('/v1/operator/raft/configuration', cluster.readRaftConfiguration, {
+        answeredBy: leaderUnlessStale,
+        needsNoState: true,
+      }),
+      get('/v1/operator/autopilot/configuration', operator.readAutopilot),
+      get('/v1/operator/autopilot/health', operator.readServerHealth, { answeredBy: 'leader' }),
+      get('/v1/operator/autopilot/state', operator.readAutopilotState, { answeredBy: 'leader' }),
+      get('/v1/operator/usage', readUsage),
+    ]),
+    ...sharing({ permission: operatorWrite }, [
+      del('/v1/operator/raft/peer', operator.removePeer),
+      post('/v1/operator/raft/transfer-leader', operator.transferLeader),
+      put('/v1/operator/autopilot/configuration', operator.writeAutopilot),
+    ]),
+    ...sharing({ coversAllDatacenters: true, permission: keyringWrite }, [
+      get('/v1/operator/keyring', keyring('list'), { needsNoState: true, permission: keyringRead }),
+      post('/v1/operator/keyring', keyring('install'), withoutLeader),
+      put('/v1/operator/keyring', keyring('use'), withoutLeader),
+      del('/v1/operator/keyring', keyring('remove'), withoutLeader),
+    ]),
+  ]),
+
+  // There is no service mesh: nothing can be seen or changed here, whoever asks.
+  ...sharing({ scope: 'cluster', permission: 'none' }, [
+    get('/v1/connect/ca/roots', mesh.listRoots),
+    get('/v1/agent/connect/ca/roots', mesh.listRoots),
+    get('/v1/connect/intentions', noMesh.listNothing),
+    post('/v1/connect/intentions', noMesh.refuseIntention),
+    get('/v1/connect/intentions/', noMesh.readIntention),
+    put('/v1/connect/intentions/', noMesh.refuseIntention),
+    del('/v1/connect/intentions/', noMesh.refuseIntention),
+    get('/v1/connect/intentions/match', noMesh.matchIntentions),
+    get('/v1/connect/intentions/check', noMesh.checkIntention),
+  ]),
+  ...sharing({ permission: 'none' }, [
+    get('/v1/exported-services', noMesh.listNothing),
+    get('/v1/config/', noMesh.readEntries),
+    put('/v1/config', noMesh.refuseEntry),
+    del('/v1/config/', noMesh.refuseEntry),
+  ]),
+  ...sharing({ permission: peeringWrite }, [
+    get('/v1/peerings', noMesh.listNothing, { permission: peeringRead }),
+    get('/v1/peering/', noMesh.readPeering, { permission: peeringRead }),
+    del('/v1/peering/', noMesh.refusePeering),
+    post('/v1/peering/token', noMesh.refusePeering),
+    post('/v1/peering/establish', noMesh.refusePeering),
+  ]),
+
+  ...sharing({ isFile: true, scope: 'cluster', permission: aclWrite }, [
+    get('/v1/snapshot', snapshot.saveSnapshot),
+    // Only the last of two restores matters.
+    put('/v1/snapshot', snapshot.restoreSnapshot, { isRepeatable: true }),
+  ]),
+
+  ...sharing({ hasAddresses: true, permission: 'by-record' }, [
+    get('/v1/internal/ui/services', internalUi.listServices),
+    get('/v1/internal/ui/nodes', internalUi.listNodes),
+    get('/v1/internal/ui/node/', internalUi.readNode),
+  ]),
+  get('/v1/internal/raft/timeline', cluster.readTimeline, {
+    exposes: ['/v1/operator/raft/configuration'],
+    needsNoState: true,
+    scope: 'cluster',
+    permission: operatorRead,
+  }),
+  get('/v1/internal/conditions', listConditions, {
+    exposes: ['/v1/operator/autopilot/health'],
+    needsNoState: true,
+    isRateExempt: true,
+    scope: 'cluster',
+    permission: operatorRead,
+  }),
+  get('/v1/internal/dns/resident/', readResident, {
+    exposes: ['/v1/catalog/nodes', '/v1/catalog/service/'],
+    permission: 'by-record',
+  }),
+]

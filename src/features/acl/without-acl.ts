@@ -1,0 +1,9 @@
+import { errorReply } from '../../api/replies.ts'
+import { aclDisabled } from '../../api/rights.ts'
+import type { ClassifiedHandler } from '../../ports/route.ts'
+
+/** For client agents with access control off. They answer themselves: servers may be older and not know the endpoints. */
+export function withoutAcl(handler: ClassifiedHandler): ClassifiedHandler {
+  return (request) =>
+    request.route.needsAccessControl ? Promise.resolve(errorReply(aclDisabled())) : handler(request)
+}

@@ -1,0 +1,32 @@
+/** The endpoints of prepared queries. */
+import type { RegistryContext } from '../../api/reading/registry-context.ts'
+import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
+import type { QueryApi } from './api.ts'
+
+const { get, put, post, del } = featureRoutes<QueryApi, RegistryContext>()
+
+/** A query may find its instances in another datacenter, which its answer names. */
+function datacenterInReply(body: Buffer): string | undefined {
+  return (JSON.parse(body.toString()) as { readonly Datacenter?: string }).Datacenter
+}
+
+export const queryRoutes: readonly FeatureRoute<QueryApi, RegistryContext>[] = sharing(
+  { scope: 'cluster', permission: 'by-record' },
+  [
+    get('/v1/query', (api) => api.listQueries),
+    post('/v1/query', (api) => api.createQuery),
+    get('/v1/query/', (api) => api.readQuery, {
+      wantsCallerAddress: true,
+      wantsNodeName: true,
+      hasAddresses: true,
+      datacenterInReply,
+    }),
+    put('/v1/query/', (api) => api.updateQuery),
+    del('/v1/query/', (api) => api.deleteQuery),
+    get('/v1/internal/query/', (api) => api.followQuery, {
+      wantsNodeName: true,
+      exposes: ['/v1/query/*/execute'],
+    }),
+    get('/v1/internal/search', (api) => api.answerSearch, { exposes: ['/v1/query/', '/v1/health/service/'] }),
+  ],
+)
