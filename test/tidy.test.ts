@@ -9,7 +9,7 @@ const sources = globSync('src/**/*.ts', { cwd: root }).toSorted()
 const read = (file: string): string => readFileSync(join(root, file), 'utf8')
 
 const cores = ['src/access/', 'src/consul-json/', 'src/ports/', 'src/state/']
-const hosts = [...cores, 'src/config/', 'src/gossip/index.ts', 'src/rpc/', 'src/watch/']
+const hosts = [...cores, 'src/config/', 'src/follow/', 'src/gossip/index.ts', 'src/rpc/', 'src/watch/']
 const servers = [...hosts, 'src/agent/', 'src/consul-rpc/index.ts', 'src/raft/index.ts']
 /** Everything that a feature may build on. None of it knows a feature. */
 const belowFeatures = [...servers, 'src/api/', 'src/archive/', 'src/consul-rpc/', 'src/dns/', 'src/server/']
@@ -21,11 +21,12 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/records/': [],
   'src/state/': [],
   'src/ports/': ['src/state/'],
+  'src/follow/': ['src/ports/'],
   'src/consul-json/': ['src/ports/', 'src/state/'],
   'src/access/': ['src/ports/', 'src/state/access.ts'],
   'src/archive/': cores,
   'src/rpc/': ['src/ports/tls.ts'],
-  'src/consul-rpc/': ['src/ports/', 'src/rpc/'],
+  'src/consul-rpc/': ['src/follow/', 'src/ports/', 'src/rpc/'],
   'src/raft/core/': [],
   'src/raft/': ['src/rpc/'],
   'src/gossip/core/': ['src/gossip/wire/', 'src/gossip/ports.ts'],
@@ -40,7 +41,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/state/records.ts',
   ],
   'src/log/': ['src/config/log.ts'],
-  'src/watch/': ['src/config/watches.ts'],
+  'src/watch/': ['src/follow/', 'src/ports/', 'src/config/watches.ts'],
   'src/api/': [
     ...cores,
     'src/archive/',
@@ -48,7 +49,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/rpc/refusals.ts',
     'src/rpc/tls-options.ts',
   ],
-  'src/dns/': ['src/consul-json/', 'src/ports/', 'src/state/', 'src/config/dns.ts'],
+  'src/dns/': ['src/consul-json/', 'src/follow/', 'src/ports/', 'src/state/', 'src/config/dns.ts'],
   'src/agent/': hosts,
   'src/server/': servers,
   'src/features/': belowFeatures,
