@@ -8,24 +8,20 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiClient } from '../src/api/client/client.ts'
 import { eventually } from '../test/support/eventually.ts'
 import { findProgram } from '../test/support/find-program.ts'
+import { memoryOf } from './memory.ts'
 import { processorTime } from './processor-time.ts'
 
 const given = process.argv.find((argument) => argument.startsWith('--seconds='))
 const seconds = Number(given?.slice('--seconds='.length) ?? 60)
 const ours = process.argv[2] ?? join(import.meta.dirname, '../bin/proconsul')
 const rounds = 3
-
-function megabytes(pid: number, kind: 'Rss' | 'Anonymous'): number {
-  const table = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8')
-  return Number(new RegExp(`^${kind}: +(\\d+)`, 'm').exec(table)?.[1]) / 1_024
-}
 
 const median = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN
@@ -71,7 +67,8 @@ async function measure(name: string, program: string, net: number): Promise<void
     const before = processorTime(pid)
     await sleep(seconds * 1_000)
     const percent = (100 * (processorTime(pid) - before)) / seconds
-    const memory = (['Rss', 'Anonymous'] as const).map((kind) => `${megabytes(pid, kind).toFixed(0)} MB`)
+    const { resident, unshared } = memoryOf(pid)
+    const memory = [resident, unshared].map((megabytes) => `${megabytes.toFixed(0)} MB`)
     console.log(
       `| ${name} | ${median(startTimes).toFixed(2)} s | ${memory.join(' | ')} | ${percent.toFixed(2)} % |`,
     )

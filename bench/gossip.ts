@@ -13,6 +13,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiClient } from '../src/api/client/client.ts'
 import { findProgram } from '../test/support/find-program.ts'
+import { memoryOf } from './memory.ts'
 
 const option = (name: string, usual: string): string =>
   process.argv.find((argument) => argument.startsWith(`--${name}=`))?.slice(name.length + 3) ?? usual
@@ -27,7 +28,7 @@ interface Measured {
   readonly startSeconds: number
   readonly cpuPercent: number
   readonly bytesPerSecond: number
-  readonly residentMegabytes: number
+  readonly unsharedMegabytes: number
   readonly failedAfterSeconds: readonly number[]
   /** How often a member that was suspended for two seconds was marked as failed. */
   readonly falseAlarms: number
@@ -78,9 +79,8 @@ class Agent {
     return (Number(fields[11]) + Number(fields[12])) / 100
   }
 
-  residentMegabytes(): number {
-    const status = readFileSync(`/proc/${this.#process?.pid}/status`, 'utf8')
-    return Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1_024
+  unsharedMegabytes(): number {
+    return memoryOf(this.#process?.pid).unshared
   }
 }
 
@@ -118,7 +118,7 @@ async function atRest(
   return {
     cpuPercent: (100 * (cpu() - before.cpu)) / restSeconds,
     bytesPerSecond: (sentBytes() - before.bytes) / restSeconds / count,
-    residentMegabytes: mean(clients.map((agent) => agent.residentMegabytes())),
+    unsharedMegabytes: mean(clients.map((agent) => agent.unsharedMegabytes())),
   }
 }
 
@@ -198,7 +198,7 @@ async function compare(): Promise<void> {
   row('False alarms after 2 s of SIGSTOP', ({ falseAlarms }) => String(falseAlarms))
   row('CPU of a client at rest', ({ cpuPercent }) => `${cpuPercent.toFixed(2)} % of a core`)
   row('Sent by an agent at rest', ({ bytesPerSecond }) => `${bytesPerSecond.toFixed(0)} bytes/s`)
-  row('Memory of a client', ({ residentMegabytes }) => `${residentMegabytes.toFixed(0)} MB`)
+  row('Memory of a client', ({ unsharedMegabytes }) => `${unsharedMegabytes.toFixed(0)} MB`)
 }
 
 const program = option('inside', '')

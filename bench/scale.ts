@@ -5,11 +5,12 @@
  *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
  *     node scripts/run.mjs bench/scale.ts /tmp/proconsul [--nodes=10000] [--instances=20] [--watchers=4000]
  */
-import { readFileSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../test/support/eventually.ts'
 import { BenchCluster, type BenchAgent } from './clusters.ts'
 import { failoverMs } from './failover.ts'
+import { memoryOf } from './memory.ts'
 import { option } from './option.ts'
 import { processorTime } from './processor-time.ts'
 import { steadyProduct } from './products.ts'
@@ -68,10 +69,8 @@ async function fill({ api }: BenchAgent): Promise<void> {
 
 /** Of a process, in megabytes. */
 function memory(agent: BenchAgent): { readonly now: number; readonly most: number } {
-  const status = readFileSync(`/proc/${agent.process?.pid}/status`, 'utf8')
-  const read = (name: string): number =>
-    Math.round(Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)?.[1]) / 1_024)
-  return { now: read('VmRSS'), most: read('VmHWM') }
+  const { unshared, residentPeak } = memoryOf(agent.process?.pid)
+  return { now: Math.round(unshared), most: Math.round(residentPeak) }
 }
 
 const print = (...cells: readonly string[]): void => console.log(`| ${cells.join(' | ')} |`)

@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DnsClient } from '../test/support/dns-client.ts'
 import { type BenchAgent, BenchCluster } from './clusters.ts'
+import { memoryOf } from './memory.ts'
 import { option } from './option.ts'
 import { processorTime } from './processor-time.ts'
 import { steadyProduct } from './products.ts'
@@ -129,7 +130,7 @@ async function use(agent: BenchAgent): Promise<number[]> {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
   const bytesOf = (file: string): number => statSync(join(folder, file), { throwIfNoEntry: false })?.size ?? 0
   return [
-    Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1_024,
+    memoryOf(pid).unshared,
     // What is left after a collection, where the agent knows it.
     Number(metric('live_bytes') ?? metric('alloc_bytes')) / 1_048_576,
     readdirSync(`/proc/${pid}/fd`).length,

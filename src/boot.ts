@@ -24,7 +24,7 @@ import { features } from './features/features.ts'
 import { OwnTokens } from './features/acl/tokens/own-tokens.ts'
 import { withToken } from './features/acl/tokens/with-token.ts'
 import { Forwarder } from './agent/client/forwarder.ts'
-import { collectStartGarbage, unmapStart } from './agent/start-garbage.ts'
+import { collectStartGarbage } from './agent/start-garbage.ts'
 import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
 import { reloaded } from './config/reload.ts'
@@ -386,7 +386,7 @@ async function openRegistry(shared: Foundation, endings: Endings): Promise<OpenR
     callersParts,
     controlAccess,
   })
-  endings.push(() => server.stop(), unmapStart(clock))
+  endings.push(() => server.stop())
   return { server, registry: server.handler, access }
 }
 

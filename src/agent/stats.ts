@@ -6,6 +6,7 @@ import type { Pools } from './membership/pools.ts'
 import type { QuotaReport, StateQuota } from '../server/quota/state-quota.ts'
 import type { Conditions } from './telemetry/conditions.ts'
 import type { DiskWatch } from './telemetry/disk-watch.ts'
+import { unsharedBytes } from './telemetry/unshared-memory.ts'
 import type { Certificates } from './tls/certificates.ts'
 import { version } from '../base/version.ts'
 
@@ -46,7 +47,7 @@ export function statsOf(sources: StatsSources): Readonly<Record<string, Section>
       arch: process.arch,
       os: process.platform,
       version: process.version,
-      memory_bytes: String(process.memoryUsage.rss()),
+      memory_bytes: String(unsharedBytes() ?? 'unknown'),
     },
     serf_lan: pools.lan.stats(),
     ...(pools.wan && { serf_wan: pools.wan.stats() }),

@@ -174,7 +174,7 @@ export const metricTable = {
     kind: 'gauge',
     help: 'A server ends when its objects need more memory than this',
   },
-  'runtime.sys_bytes': { kind: 'gauge', help: 'Memory used by the process' },
+  'runtime.sys_bytes': { kind: 'gauge', help: 'Memory of the process, without shared files' },
   'runtime.gc_pause_ns': { kind: 'sample', help: 'Pauses for garbage collection' },
   'runtime.total_gc_pause_ns': {
     kind: 'gauge',

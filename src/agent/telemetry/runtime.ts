@@ -2,6 +2,7 @@ import { PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
 import type { Clock } from '../../base/clock.ts'
 import type { Metrics } from '../../base/metrics.ts'
+import { unsharedBytes } from './unshared-memory.ts'
 
 /** How often the event loop delay is measured. */
 const sampleIntervalMs = 1_000
@@ -12,7 +13,7 @@ const idleDelayMs = 10
 /** Measures memory, garbage collection and the event loop. The returned function stops this. */
 export function measureRuntime(metrics: Metrics, clock: Clock): () => void {
   metrics.gauge('runtime.alloc_bytes', () => getHeapStatistics().used_heap_size)
-  metrics.gauge('runtime.sys_bytes', residentBytes)
+  metrics.gauge('runtime.sys_bytes', unsharedBytes)
 
   const pauses = metrics.meter('runtime.gc_pause_ns')
   let pausedNs = 0
@@ -39,14 +40,5 @@ export function measureRuntime(metrics: Metrics, clock: Clock): () => void {
   return () => {
     cancelTimer()
     collections.disconnect()
-  }
-}
-
-/** Read from a file of the kernel; undefined while this process cannot open more files. */
-function residentBytes(): number | undefined {
-  try {
-    return process.memoryUsage.rss()
-  } catch {
-    return undefined
   }
 }

@@ -1,3 +1,5 @@
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
@@ -62,13 +64,25 @@ test('only the names of gauges contain the host name, and gauges without a value
 })
 
 test('an agent that cannot open more files continues without its memory usage', () => {
-  const rss = vi.spyOn(process.memoryUsage, 'rss').mockImplementation(() => {
-    throw new Error('EMFILE: too many open files, uv_resident_set_memory')
-  })
+  const fail = (): never => {
+    throw new Error('EMFILE: too many open files')
+  }
+  const spies = [vi.spyOn(process.memoryUsage, 'rss'), vi.spyOn(fs, 'readFileSync')]
+  for (const spy of spies) spy.mockImplementation(fail)
+  syncBuiltinESMExports()
   const stop = measureRuntime(telemetry, clock)
   expect(telemetry.report().gauges.map(({ name }) => name)).not.toContain('consul.runtime.sys_bytes')
   stop()
-  rss.mockRestore()
+  for (const spy of spies) spy.mockRestore()
+  syncBuiltinESMExports()
+})
+
+test.runIf(process.platform === 'linux')('the memory of an agent does not include its program file', () => {
+  const stop = measureRuntime(telemetry, clock)
+  const bytes = telemetry.report().gauges.find(({ name }) => name === 'consul.runtime.sys_bytes')?.value
+  stop()
+  expect(bytes).toBeGreaterThan(10_000_000)
+  expect(bytes).toBeLessThan(process.memoryUsage.rss() - 10_000_000)
 })
 
 test('quantiles are right to a sixteenth, whatever the size of the values', () => {
