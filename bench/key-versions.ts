@@ -10,7 +10,7 @@ import { option } from './option.ts'
 import { withAndWithoutKeyVersions, type Product } from './products.ts'
 
 const pairs = option('pairs', 10)
-/** Long enough to include a snapshot, even if it is postponed. */
+/** Long enough to include several snapshots. */
 const seconds = option('seconds', 120)
 /** Until V8 has compiled what is used often, and the versions have reached their limit. */
 const warmUpSeconds = 20

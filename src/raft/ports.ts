@@ -100,8 +100,6 @@ export interface SnapshotStore {
   write(meta: SnapshotMeta, content: Chunks): Promise<StoredSnapshot>
   /** Fails during reading if a checksum is wrong. A snapshot is not removed while it is being read. */
   read(snapshot: SnapshotMeta): Chunks
-  /** Whether the last `write` left so much space that a longer log does no harm. */
-  hasSpareSpace(): boolean
   /** If the disk is nearly full, removes all snapshots but the newest and returns true. Never rejects. */
   makeRoom(): Promise<boolean>
 }

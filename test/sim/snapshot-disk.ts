@@ -30,10 +30,6 @@ export class SnapshotDisk implements SnapshotStore {
     return this.isFull
   }
 
-  hasSpareSpace(): boolean {
-    return false
-  }
-
   async newest(): Promise<StoredSnapshot | undefined> {
     return this.#kept[0]?.stored
   }

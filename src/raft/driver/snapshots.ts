@@ -19,9 +19,6 @@ import { chunksInSlices } from './time-slices.ts'
 import type { SnapshotSettings } from './types.ts'
 
 const repeatLogMs = 600_000
-/** For this long after a snapshot, the next one waits for so many times `everyBytesMin`, if the disk has the space. */
-const postponedMs = 120_000
-const postponedFactor = 4
 /** How long reading a received snapshot may block the event loop, and how much is read between two looks at the clock. */
 const sliceMs = 5
 const sliceBytes = 16_384
@@ -56,7 +53,6 @@ export class Snapshots {
   #takenAtBytes = 0
   /** When the last attempt began. */
   #takenAtMs = Number.NEGATIVE_INFINITY
-  #postponedUntilMs = 0
   #taking: Promise<void> | undefined
   #retryAtMs = 0
   /** The last logged failure, and until when it is not logged again. */
@@ -93,12 +89,11 @@ export class Snapshots {
   }
 
   #isDue(): boolean {
-    const { applier, clock, settings } = this.#parts
+    const { applier, settings } = this.#parts
     if (this.#damage && (this.#damage.isUrgent || applier.applied >= this.#damage.upTo)) return true
     if (this.#wantsRoom) return true
     const grownBytes = applier.bytes - this.#takenAtBytes
-    if (grownBytes < Math.max(settings.everyBytesMin, this.#newest?.size ?? 0)) return false
-    return grownBytes >= postponedFactor * settings.everyBytesMin || clock.nowMs() >= this.#postponedUntilMs
+    return grownBytes >= Math.max(settings.everyBytesMin, this.#newest?.size ?? 0)
   }
 
   async #take(meta: SnapshotMeta): Promise<void> {
@@ -117,7 +112,6 @@ export class Snapshots {
       return
     }
     this.#loggedFailure.reason = ''
-    this.#postponedUntilMs = snapshots.hasSpareSpace() ? clock.nowMs() + postponedMs : 0
     const before = this.#newest
     const isNewest = this.#adopt(taken, bytes)
     try {

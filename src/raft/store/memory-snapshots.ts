@@ -35,10 +35,6 @@ export class MemorySnapshotStore implements SnapshotStore {
   async makeRoom(): Promise<boolean> {
     return false
   }
-
-  hasSpareSpace(): boolean {
-    return false
-  }
 }
 
 async function* eachOf(content: readonly Buffer[]): Chunks {

@@ -12,18 +12,12 @@ const partialEnding = '.partial'
 /** Name of the damaged snapshot that was moved aside last. Only one is kept. */
 const damagedName = 'damaged'
 const keptMax = 2
-/** Far more than postponed snapshots add to the log, and than the space at which a server begins to warn. */
-const spareBytes = 1_073_741_824
 
 /** Returns how much space is reserved for the log if a snapshot must not grow any more, else undefined. */
 export function reservedForLog(stats: DiskStats): number | undefined {
   const { freeBytes, totalBytes } = spaceOf(stats)
   const reserved = reservedBytes(totalBytes)
   return freeBytes < reserved ? reserved : undefined
-}
-
-export function hasSpareSpace(stats: DiskStats): boolean {
-  return spaceOf(stats).freeBytes >= spareBytes
 }
 
 /**
@@ -37,7 +31,6 @@ export class FileSnapshotStore implements SnapshotStore {
   /** The newest snapshot that was checked and is intact. */
   #newest: StoredSnapshot | undefined
   #writes = 0
-  #hasSpareSpace = false
 
   constructor(folder: string, log: Logger) {
     this.#folder = folder
@@ -86,10 +79,6 @@ export class FileSnapshotStore implements SnapshotStore {
     } finally {
       await file?.close()
     }
-  }
-
-  hasSpareSpace(): boolean {
-    return this.#hasSpareSpace
   }
 
   async makeRoom(): Promise<boolean> {
@@ -144,7 +133,6 @@ export class FileSnapshotStore implements SnapshotStore {
     let bytes = 0
     for await (const block of blocks) {
       const stats = await statfs(this.#folder)
-      this.#hasSpareSpace = hasSpareSpace(stats)
       const reservedBytes = reservedForLog(stats)
       bytes += block.length
       if (reservedBytes !== undefined && bytes > spaceOf(stats).freeBytes - block.length) {

@@ -71,7 +71,6 @@ export function measuredSnapshots(snapshots: SnapshotStore, { metrics, clock }: 
     newest: () => snapshots.newest(),
     read: (snapshot) => snapshots.read(snapshot),
     makeRoom: () => snapshots.makeRoom(),
-    hasSpareSpace: () => snapshots.hasSpareSpace(),
     write: (meta, content) => timed(writes, clock, () => snapshots.write(meta, content)),
   }
 }

@@ -37,12 +37,6 @@ class DamagedDisk extends MemorySnapshotStore {
   }
 }
 
-class LargeDisk extends MemorySnapshotStore {
-  override hasSpareSpace(): boolean {
-    return true
-  }
-}
-
 class HungDisk extends MemoryLogStore {
   hangs = false
 
@@ -64,7 +58,7 @@ function metaOf(index: number, term: number): SnapshotMeta {
 }
 
 describe('under heavy load', () => {
-  /** More than `everyBytesMin`, and less than a third of four times that. */
+  /** With its header, more than `everyBytesMin`. */
   const long = 'x'.repeat(250)
   const newestIndex = async (server: AServer): Promise<number> =>
     (await server.snapshots.newest())?.index ?? 0
@@ -80,22 +74,7 @@ describe('under heavy load', () => {
     return taken
   }
 
-  test('snapshots wait until the log has grown four times as much', async () => {
-    const server = await AServer.alone({ snapshots: new LargeDisk() }, often)
-    expect(await takenAfter(server, 5)).toEqual([true, false, false, false, true])
-  })
-
-  test('a postponed snapshot is taken after two minutes, without a further command', async () => {
-    const server = await AServer.alone({ snapshots: new LargeDisk() }, often)
-    await takenAfter(server, 3)
-    const first = await newestIndex(server)
-    await server.pass(119_000)
-    expect(await newestIndex(server)).toBe(first)
-    await server.pass(2_000)
-    expect(await newestIndex(server)).toBe(first + 2)
-  })
-
-  test('no snapshot is postponed on a disk with little space', async () => {
+  test('a snapshot follows whenever the log has grown enough', async () => {
     const server = await AServer.alone({}, often)
     expect(await takenAfter(server, 2)).toEqual([true, true])
   })

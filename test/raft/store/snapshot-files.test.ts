@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { Chunks, SnapshotMeta } from '../../../src/raft/ports.ts'
 import { encodeMeta } from '../../../src/raft/snapshot-meta.ts'
-import { FileSnapshotStore, hasSpareSpace, reservedForLog } from '../../../src/raft/store/snapshot-files.ts'
+import { FileSnapshotStore, reservedForLog } from '../../../src/raft/store/snapshot-files.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { serversOf } from './log-entries.ts'
 
@@ -148,11 +148,4 @@ test.each([
   ],
 ])('space is reserved for the log on %s', (_, space, expected) => {
   expect(reservedForLog(space)).toBe(expected)
-})
-
-test.each([
-  [1_023, false],
-  [1_024, true],
-])('with %i MiB free, the log may grow longer: %s', (free, expected) => {
-  expect(hasSpareSpace({ bsize: MiB, blocks: 100_000, bavail: free })).toBe(expected)
 })
