@@ -79,7 +79,7 @@ function printMemory(): void {
   const each = cluster.servers.map((server) => memory(server))
   const [least, most] = [Math.min, Math.max].map((pick) => pick(...each.map(({ now }) => now)))
   const ever = Math.max(...each.map((server) => server.most))
-  print('Memory of a server', `${least} to ${most} MB, at most ${ever} MB`)
+  print('Memory of a server', `${least} to ${most} MB, at most ${ever} MB with the program file`)
 }
 
 const workedOf = ({ process }: BenchAgent): number => processorTime(process?.pid ?? 0)
