@@ -1,30 +1,30 @@
 import type { Cancellation } from '../base/cancellation.ts'
-import type { WatchUpdate, WatchAnswer, WatchPlan } from './plan.ts'
+import type { Follow } from '../follow/follow.ts'
+import { retryMsOf, WatchPlan, type WatchUpdate } from './plan.ts'
+import { targetOf, type WatchQuery } from './subject.ts'
 
-export interface FollowOptions {
+export interface WatchOptions {
+  readonly follow: Follow
+  readonly token?: string | undefined
   readonly cancellation: Cancellation
-  /** Rejects if there is no answer. */
-  query(target: string): Promise<WatchAnswer>
   /** The next query starts when this resolves, so changes in the meantime are reported together. */
   report(update: WatchUpdate): Promise<void>
   failed(error: Error, retryMs: number): void
-  /** Resolves early if cancelled. */
-  pause(ms: number): Promise<void>
 }
 
 /** Reports the current data, then every change, until cancelled. */
-export async function followPlan(plan: WatchPlan, options: FollowOptions): Promise<void> {
-  const { cancellation } = options
-  while (!cancellation.cancelled) {
-    let update: WatchUpdate | undefined
-    try {
-      update = plan.take(await options.query(plan.target))
-    } catch (error) {
-      const retryMs = plan.fail()
-      if (cancellation.cancelled) return
-      options.failed(error as Error, retryMs)
-      await options.pause(retryMs)
-    }
-    if (update && !cancellation.cancelled) await options.report(update)
-  }
+export async function followWatch(query: WatchQuery, options: WatchOptions): Promise<void> {
+  const { follow, token, cancellation } = options
+  const plan = new WatchPlan(query.subject)
+  const updates = follow(
+    {
+      target: () => targetOf(query),
+      token: () => token,
+      retry: { delayMs: retryMsOf, onFailure: (error, { delayMs }) => options.failed(error, delayMs) },
+      cancellation,
+    },
+    ({ status, headers, body }) =>
+      plan.take({ status, index: headers['X-Consul-Index'], body: body.toString() }),
+  )
+  for await (const update of updates) if (update) await options.report(update)
 }

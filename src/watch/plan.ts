@@ -2,7 +2,8 @@
  * Compares the answers to repeated queries and returns the changes.
  * Pure: the caller sends the queries and waits.
  */
-import { payloadOf, targetOf, type WatchQuery } from './subject.ts'
+import type { Subject } from '../config/watches.ts'
+import { payloadOf } from './subject.ts'
 
 export interface WatchAnswer {
   readonly status: number
@@ -21,57 +22,38 @@ export interface WatchUpdate {
 const retryMs = 5_000
 const retryMsMax = 180_000
 
+/** Returns the delay after this many failures in a row. */
+export function retryMsOf(failures: number): number {
+  return Math.min(retryMs * failures ** 2, retryMsMax)
+}
+
 interface EventJson {
   readonly ID: string
 }
 
 export class WatchPlan {
-  readonly #query: WatchQuery
-  /** A string, because the indexes of events have 64 bits and no order. */
-  #index: string | undefined
+  readonly #subject: Subject
   #payload: string | undefined
   /** The last event that was reported. */
   #lastEvent: string | undefined
-  #failures = 0
 
-  constructor(query: WatchQuery) {
-    this.#query = query
-  }
-
-  /** The path and query of the next request. */
-  get target(): string {
-    return targetOf(this.#query, this.#index)
+  constructor(subject: Subject) {
+    this.#subject = subject
   }
 
   /** Returns undefined if nothing changed. Throws if the answer is an error. */
   take({ status, index, body }: WatchAnswer): WatchUpdate | undefined {
-    const { subject } = this.#query
+    const subject = this.#subject
     const isAbsent = status === 404 && (subject.type === 'key' || subject.type === 'keyprefix')
     if (status !== 200 && !isAbsent) {
       throw new Error(`Unexpected response code: ${status}${body && ` (${body.trim()})`}`)
     }
     if (index === undefined) throw new Error('the answer has no X-Consul-Index')
     const payload = payloadOf(subject, isAbsent ? '' : body)
-    this.#failures = 0
-    const previous = this.#index
-    // After a snapshot was restored, indexes may be lower than the known one, and
-    // waiting for a higher one could take forever.
-    const hasDecreased =
-      subject.type !== 'event' && previous !== undefined && Number(index) < Number(previous)
-    this.#index = hasDecreased ? undefined : index
-    if (subject.type === 'event') return previous === index ? undefined : this.#takeEvents(index, payload)
+    if (subject.type === 'event') return this.#takeEvents(index, payload)
     if (payload === this.#payload) return undefined
     this.#payload = payload
     return { index, payload }
-  }
-
-  /**
-   * Called after a failed query. Returns how long to wait before the next one, which reads everything again.
-   */
-  fail(): number {
-    this.#failures += 1
-    this.#index = undefined
-    return Math.min(retryMs * this.#failures ** 2, retryMsMax)
   }
 
   /** Every answer contains all events that the agent remembers. */

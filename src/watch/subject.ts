@@ -5,13 +5,12 @@ import { keyPath } from '../base/rules/key-path.ts'
 
 export type WatchQuery = Pick<Watch, 'subject' | 'datacenter' | 'stale'>
 
-/** Returns the path and query. With an `index`, the request waits for a newer one. */
-export function targetOf({ subject, datacenter, stale }: WatchQuery, index: string | undefined): string {
+/** Returns the path and query. */
+export function targetOf({ subject, datacenter, stale }: WatchQuery): string {
   const [path, ...flags] = requestOf(subject)
   const query = [...flags]
   if (datacenter !== undefined) query.push(`dc=${encodeURIComponent(datacenter)}`)
   if (stale) query.push('stale')
-  if (index !== undefined) query.push(`index=${index}`)
   return query.length > 0 ? `${path}?${query.join('&')}` : path
 }
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import type { Subject } from '../../src/config/watches.ts'
-import { WatchPlan } from '../../src/watch/plan.ts'
+import { retryMsOf, WatchPlan } from '../../src/watch/plan.ts'
+import { targetOf } from '../../src/watch/subject.ts'
 
-const planFor = (subject: Subject, more = {}): WatchPlan =>
-  new WatchPlan({ subject, datacenter: undefined, stale: false, ...more })
+const planFor = (subject: Subject): WatchPlan => new WatchPlan(subject)
 const answer = (index: number | string, body: unknown, status = 200) => {
   return { status, index: String(index), body: typeof body === 'string' ? body : JSON.stringify(body) }
 }
@@ -23,7 +23,7 @@ test('each type of watch sends its own request', () => {
       { type: 'event', name: undefined },
       { type: 'event', name: 'deploy' },
     ] satisfies Subject[]
-  ).map((subject) => planFor(subject).target)
+  ).map((subject) => targetOf({ subject, datacenter: undefined, stale: false }))
   expect(targets).toEqual([
     '/v1/kv/a%20b/c',
     '/v1/kv/a/?recurse',
@@ -36,7 +36,7 @@ test('each type of watch sends its own request', () => {
     '/v1/event/list',
     '/v1/event/list?name=deploy',
   ])
-  expect(planFor(services, { datacenter: 'west', stale: true }).target).toBe(
+  expect(targetOf({ subject: services, datacenter: 'west', stale: true })).toBe(
     '/v1/catalog/services?dc=west&stale',
   )
 })
@@ -44,27 +44,20 @@ test('each type of watch sends its own request', () => {
 test('the first answer is reported, then only answers that differ', () => {
   const plan = planFor(services)
   expect(plan.take(answer(5, { web: [] }))).toEqual({ index: '5', payload: '{"web":[]}' })
-  expect(plan.target).toBe('/v1/catalog/services?index=5')
   expect(plan.take(answer(6, { web: [] }))).toBeUndefined()
   expect(plan.take(answer(7, {}))).toEqual({ index: '7', payload: '{}' })
 })
 
-test('after an index decreases, the watch reads everything again, but does not report the same content', () => {
+test('after an index decreases, the watch does not report the same content', () => {
   const plan = planFor(services)
   plan.take(answer(50, {}))
   expect(plan.take(answer(7, {}))).toBeUndefined()
-  expect(plan.target).toBe('/v1/catalog/services')
 })
 
-test('pauses after failures grow up to three minutes, until there is an answer', () => {
-  const plan = planFor(services)
-  plan.take(answer(5, {}))
-  expect([1, 2, 3, 4, 5, 6, 7].map(() => plan.fail())).toEqual([
+test('pauses after failures grow up to three minutes', () => {
+  expect([1, 2, 3, 4, 5, 6, 7].map(retryMsOf)).toEqual([
     5_000, 20_000, 45_000, 80_000, 125_000, 180_000, 180_000,
   ])
-  expect(plan.target).toBe('/v1/catalog/services')
-  expect(plan.take(answer(5, {}))).toBeUndefined()
-  expect(plan.fail()).toBe(5_000)
 })
 
 test('an error status is treated as a failure', () => {
@@ -90,6 +83,5 @@ test('each event is reported once', () => {
   expect(plan.take(answer(900, [one]))?.payload).toBe('[{"ID":"1"}]')
   expect(plan.take(answer(900, [one]))).toBeUndefined()
   expect(plan.take(answer(30, [one, two, three]))?.payload).toBe('[{"ID":"2"},{"ID":"3"}]')
-  plan.fail()
   expect(plan.take(answer(30, [one, two, three]))).toBeUndefined()
 })

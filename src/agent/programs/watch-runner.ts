@@ -2,11 +2,11 @@
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { pause } from '../../base/pause.ts'
-import { followPlan } from '../../watch/follow.ts'
-import { WatchPlan, type WatchUpdate, type WatchAnswer } from '../../watch/plan.ts'
+import { createFollow, type Follow } from '../../follow/follow.ts'
+import { followWatch } from '../../watch/follow.ts'
+import type { WatchUpdate } from '../../watch/plan.ts'
 import type { Watch } from '../../config/watches.ts'
-import { type ApiHandler, apiRequest } from '../../ports/request.ts'
+import type { ApiHandler } from '../../ports/request.ts'
 import { runHandler } from './watch-handlers.ts'
 
 interface RunnerParts {
@@ -17,12 +17,14 @@ interface RunnerParts {
 }
 
 export class WatchRunner {
-  readonly #parts: RunnerParts
+  readonly #follow: Follow
+  readonly #log: Logger
   /** By definition. A watch that is unchanged after a reload continues, and does not run its handler again. */
   readonly #running = new Map<string, Cancellation>()
 
-  constructor(parts: RunnerParts) {
-    this.#parts = parts
+  constructor({ api, clock, log }: RunnerParts) {
+    this.#follow = createFollow({ handler: api, clock })
+    this.#log = log
   }
 
   /** Handlers that are already running are not interrupted. */
@@ -37,27 +39,20 @@ export class WatchRunner {
       if (this.#running.has(name)) continue
       const cancellation = new Cancellation()
       this.#running.set(name, cancellation)
-      void this.#follow(watch, cancellation)
+      void this.#start(watch, cancellation)
     }
   }
 
-  #follow(watch: Watch, cancellation: Cancellation): Promise<void> {
-    const { clock } = this.#parts
-    const log = this.#parts.log.child({ area: 'watch', watch: watch.subject.type })
-    return followPlan(new WatchPlan(watch), {
+  #start(watch: Watch, cancellation: Cancellation): Promise<void> {
+    const log = this.#log.child({ area: 'watch', watch: watch.subject.type })
+    return followWatch(watch, {
+      follow: this.#follow,
+      token: watch.token,
       cancellation,
-      query: (target) => this.#ask(watch, target, cancellation),
       report: (update) => run(watch, update, log),
       failed: ({ message }, retryMs) =>
         log.warn('a watch could not read its data', { reason: message, retryMs }),
-      pause: (ms) => pause(clock, ms, cancellation),
     })
-  }
-
-  async #ask({ token }: Watch, target: string, cancellation: Cancellation): Promise<WatchAnswer> {
-    const headers = token === undefined ? {} : { 'x-consul-token': token }
-    const reply = await this.#parts.api({ ...apiRequest('GET', target), headers, cancellation })
-    return { status: reply.status, index: reply.headers['X-Consul-Index'], body: reply.body.toString() }
   }
 }
 

@@ -2,11 +2,13 @@ import type { FlagValues } from '../../config/flags.ts'
 import { readSubject, type Subject } from '../../config/watches.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
-import { followPlan } from '../../watch/follow.ts'
-import { WatchPlan, type WatchUpdate, type WatchAnswer } from '../../watch/plan.ts'
+import { createFollow } from '../../follow/follow.ts'
+import type { ApiReply, ApiRequest } from '../../ports/request.ts'
+import { followWatch } from '../../watch/follow.ts'
+import type { WatchUpdate } from '../../watch/plan.ts'
+import type { WatchQuery } from '../../watch/subject.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
-import { pause } from '../lock/pause.ts'
 import { passSignals, programFor, type RunningProgram } from '../program.ts'
 import { Refusal } from '../refusal.ts'
 import type { World } from '../world.ts'
@@ -48,10 +50,10 @@ export const watch = agentCommand({
   trouble: 'Error querying Consul agent',
   async run({ flags, args, api, world }) {
     // The API client adds the datacenter and staleness to every request.
-    const plan = new WatchPlan({ subject: subjectFrom(flags), datacenter: undefined, stale: false })
+    const query = { subject: subjectFrom(flags), datacenter: undefined, stale: false }
     await api.get('/v1/agent/self')
     const handlers = new Handlers(world, args, flags.shell ?? true)
-    return handlers.follow(plan, api)
+    return handlers.follow(query, api)
   },
 })
 
@@ -86,17 +88,17 @@ class Handlers {
   }
 
   /** Resolves with the exit code. */
-  async follow(plan: WatchPlan, api: AgentApi): Promise<number> {
+  async follow(query: WatchQuery, api: AgentApi): Promise<number> {
     const stopped = new AbortController()
     this.#cancellation.onCancel(() => stopped.abort())
     const stop = (): void => this.#cancellation.cancel()
     void passSignals(this.#world, () => this.#running, stop)
-    await followPlan(plan, {
+    await followWatch(query, {
+      follow: createFollow({ handler: (request) => ask(api, request, stopped.signal) }),
       cancellation: this.#cancellation,
-      query: (target) => ask(api, target, stopped.signal),
       report: (update) => (this.#words.length === 0 ? this.#print(update) : this.#run(update)),
-      failed: ({ message }, retryMs) => this.#world.complain(`${message}; retrying in ${retryMs / 1_000} s`),
-      pause: (ms) => pause(ms, stopped.signal),
+      failed: ({ message }, retryMs) =>
+        this.#world.complain(`${message}; retrying in ${Math.round(retryMs / 1_000)} s`),
     })
     return this.#exitCode
   }
@@ -119,10 +121,10 @@ class Handlers {
   }
 }
 
-async function ask(api: AgentApi, target: string, signal: AbortSignal): Promise<WatchAnswer> {
-  const [path = '', text = ''] = target.split('?')
+async function ask(api: AgentApi, { path, query: text }: ApiRequest, signal: AbortSignal): Promise<ApiReply> {
   const parameters = new URLSearchParams(text)
   const query = Object.fromEntries([...parameters.keys()].map((name) => [name, parameters.getAll(name)]))
   const { status, headers, body } = await api.send('GET', path, { query, accept: 404, signal })
-  return { status, index: headers['x-consul-index'] as string | undefined, body: body.toString() }
+  const index = headers['x-consul-index']
+  return { status, headers: typeof index === 'string' ? { 'X-Consul-Index': index } : {}, body }
 }

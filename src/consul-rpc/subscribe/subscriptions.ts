@@ -5,8 +5,9 @@ import { codeOf } from '../../base/error-code.ts'
 import { InvariantViolation } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
 import { foreignScopeOf, type Scope } from '../../base/msgpack/value.ts'
+import { createFollow, type Follow } from '../../follow/follow.ts'
 import type { Question__Output as Question } from '../../gen/subscribe/Question.ts'
-import { isBehind, type ApiHandler, type ApiReply } from '../../ports/request.ts'
+import { apiRequest, isBehind, type ApiHandler, type ApiReply } from '../../ports/request.ts'
 import { omissionsHeader } from '../../ports/route.ts'
 import { scopeRefusal } from '../arguments.ts'
 import { encodeEvent, subscriptionService } from './contract.ts'
@@ -27,10 +28,11 @@ class Refusal extends Error {
 }
 
 /** After this time, rights are checked again even if nothing has changed. */
-const waitTime = '1m'
+const waitMs = 60_000
 
 export class Subscriptions {
   readonly #handler: ApiHandler
+  readonly #follow: Follow
   readonly #log: Logger
   readonly #feeds = new Feeds()
   readonly #stopping = new Cancellation()
@@ -38,6 +40,7 @@ export class Subscriptions {
 
   constructor(handler: ApiHandler, log: Logger) {
     this.#handler = handler
+    this.#follow = createFollow({ handler })
     this.#log = log
   }
 
@@ -57,7 +60,7 @@ export class Subscriptions {
     const forget = this.#stopping.onCancel(() => cancellation.cancel())
     call.on('cancelled', () => cancellation.cancel())
     try {
-      await this.#follow(call, cancellation)
+      await this.#subscribe(call, cancellation)
       if (!call.cancelled) throw new Refusal(status.UNAVAILABLE, 'this server is stopping')
     } catch (error) {
       if (error instanceof InvariantViolation) throw error
@@ -73,7 +76,7 @@ export class Subscriptions {
   }
 
   /** Returns when the subscription is cancelled. */
-  async #follow(call: Subscriber, cancellation: Cancellation): Promise<void> {
+  async #subscribe(call: Subscriber, cancellation: Cancellation): Promise<void> {
     const { Topic: number = 0, Key = '', NamedSubject, Datacenter = '' } = call.request
     const topic = topics.get(number)
     if (!topic)
@@ -85,52 +88,48 @@ export class Subscriptions {
     const key = scope ? `peer ${target}` : target
     const feed = this.#feeds.join(key, scope ? { ...topic, rows: () => [] } : topic)
     try {
-      await this.#send(call, feed, (options) => this.#ask(call, target + options, cancellation))
+      await this.#send(call, feed, target, cancellation)
     } finally {
       this.#feeds.leave(key, feed)
     }
   }
 
-  async #send(
-    call: Subscriber,
-    feed: Feed,
-    ask: (options: string) => Promise<ApiReply | undefined>,
-  ): Promise<void> {
-    const first = await ask('')
-    if (!first) return
-    if (isBehind(first, call.request.Index ?? 0))
+  async #send(call: Subscriber, feed: Feed, target: string, cancellation: Cancellation): Promise<void> {
+    const { Token: token = '', Index: known = 0 } = call.request
+    const headers = { [omissionsHeader]: '1', ...(token !== '' && { 'x-consul-token': token }) }
+    const ask = (options: string): Promise<ApiReply> =>
+      this.#handler({ ...apiRequest('GET', target + options), headers, cancellation })
+    let first = await ask('')
+    if (codeOf(first) === 'raft.no-leader' && !cancellation.cancelled) first = await ask('&stale')
+    if (cancellation.cancelled) return
+    if (isBehind(accepted(first), known))
       throw new Refusal(status.UNAVAILABLE, 'this server has no leader, and older data than the agent')
     let view = viewIn(feed, first)
-    for (const event of await opening(view, first, call.request.Index ?? 0)) await write(call, event)
-    for (;;) {
-      // Without a leader, agents keep what they have, so this server may be behind.
-      const reply = await ask(`&index=${view.index}&wait=${waitTime}&stale`)
-      if (!reply) return
-      if (isBehind(reply, view.index)) continue
+    for (const event of await opening(view, first, known)) await write(call, event)
+    // Without a leader, agents keep what they have, so this server may be behind.
+    const request = {
+      target: () => `${target}&stale`,
+      headers,
+      waitMs,
+      knownIndex: () => view.index,
+      cancellation,
+    }
+    for await (const reply of this.#follow(request, accepted)) {
       // The index does not rise if the rights of the token changed, or the cluster was rebuilt.
       const next = viewIn(feed, reply, view)
       if (next !== view) for (const event of next.changesSince(view)) await write(call, event)
       view = next
     }
   }
+}
 
-  /** Undefined if the subscription was cancelled in the meantime. */
-  async #ask(call: Subscriber, target: string, cancellation: Cancellation): Promise<ApiReply | undefined> {
-    const [path = '', query = ''] = target.split('?')
-    const { Token: token = '' } = call.request
-    const headers = { [omissionsHeader]: '1', ...(token !== '' && { 'x-consul-token': token }) }
-    const request = { method: 'GET', path, query, headers, body: Buffer.alloc(0), cancellation }
-    const reply = await this.#handler(request)
-    if (cancellation.cancelled) return undefined
-    if (reply.status === 200) return reply
-    if (codeOf(reply) === 'raft.no-leader' && !query.endsWith('&stale')) {
-      return this.#ask(call, `${target}&stale`, cancellation)
-    }
-    throw new Refusal(
-      reply.status === 403 ? status.PERMISSION_DENIED : status.UNAVAILABLE,
-      reply.body.toString(),
-    )
-  }
+/** Returns the reply, or throws the refusal that ends the subscription. */
+function accepted(reply: ApiReply): ApiReply {
+  if (reply.status === 200) return reply
+  throw new Refusal(
+    reply.status === 403 ? status.PERMISSION_DENIED : status.UNAVAILABLE,
+    reply.body.toString(),
+  )
 }
 
 function scopeOf({

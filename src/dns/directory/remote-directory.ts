@@ -8,6 +8,8 @@ import { codeOf } from '../../base/error-code.ts'
 import { failure } from '../../base/failure.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Metrics } from '../../base/metrics.ts'
+import type { Random } from '../../base/random.ts'
+import { createFollow, decodeJson, type Follow } from '../../follow/follow.ts'
 import type { Query, Topic } from '../../state/reader.ts'
 import {
   pending,
@@ -25,27 +27,26 @@ import type { DnsConfig } from '../../config/dns.ts'
 interface RemoteParts {
   readonly handler: ApiHandler
   readonly clock: Clock
+  readonly random?: Random
   readonly metrics: Metrics
 }
 
 /** Queries for random names must not fill the memory, nor burden the servers with blocking queries. */
 const subjectsMax = 2_048
 /** Duration of a blocking query. */
-const waitS = 300
+const waitMs = 300_000
 /** Must be longer than a blocking query, because cached answers hide further use until it ends. */
-const idleMsMax = 2 * waitS * 1_000
+const idleMsMax = 2 * waitMs
 /** Time between attempts after an error. */
-const pauseMs = 1_000
+const retryMs = 1_000
 /** A server that has just started knows no other datacenter until it has joined them again. */
 const rejoinMs = 60_000
-/** Endpoints without blocking queries are polled at this interval, and for this long after their last use. */
-const pollMs = 10_000
+/** Endpoints without blocking queries are polled for this long after their last use. */
 const pollIdleMsMax = 20_000
 
 /** A result that is kept up to date. */
 interface Followed {
   readonly topic: Topic
-  readonly read: (json: unknown) => unknown
   readonly ended: Cancellation
   value: unknown
   /** Of the value; 0 if it has none. */
@@ -63,6 +64,7 @@ interface Followed {
 
 export class RemoteDirectory implements Directory {
   readonly #parts: RemoteParts
+  readonly #follow: Follow
   #settings: DnsConfig
   /** Oldest first. */
   readonly #followed = new Map<Topic, Followed>()
@@ -70,6 +72,7 @@ export class RemoteDirectory implements Directory {
 
   constructor(parts: RemoteParts, settings: DnsConfig) {
     this.#parts = parts
+    this.#follow = createFollow(parts)
     this.#settings = settings
     parts.metrics.gauge('dns.followed', () => this.#followed.size)
     parts.metrics.gauge('dns.unconfirmed', () => this.#unconfirmedMs())
@@ -143,7 +146,7 @@ export class RemoteDirectory implements Directory {
   /** `topic` is the URL of the result. Throws if its datacenter is unreachable. */
   #query<T>(topic: Topic, read: (json: unknown) => T): Query<T | Pending> {
     const run = (): { index: number; value: T | Pending } => {
-      const followed = this.#followed.get(topic) ?? this.#follow(topic, read)
+      const followed = this.#followed.get(topic) ?? this.#start(topic, read)
       followed.askedMs = this.#parts.clock.nowMs()
       if (followed.isUnreachable && followed.value === pending) throw failure('dc.unreachable')
       return { index: 1, value: followed.value as T | Pending }
@@ -151,23 +154,21 @@ export class RemoteDirectory implements Directory {
     return { key: topic, topics: [topic], run }
   }
 
-  #follow(topic: Topic, read: (json: unknown) => unknown): Followed {
+  #start(topic: Topic, read: (json: unknown) => unknown): Followed {
     if (this.#followed.size >= subjectsMax) this.#giveUp(this.#leastUseful())
     const nowMs = this.#parts.clock.nowMs()
-    const ended = new Cancellation()
-    const lost = { isLost: false, isUnreachable: false }
-    const followed = {
+    const followed: Followed = {
       topic,
-      read,
-      ended,
+      ended: new Cancellation(),
       value: pending,
       index: 0,
       confirmedMs: nowMs,
-      ...lost,
+      isLost: false,
+      isUnreachable: false,
       askedMs: nowMs,
     }
     this.#followed.set(topic, followed)
-    void this.#keepUpdated(followed)
+    void this.#keepUpdated(followed, read)
     return followed
   }
 
@@ -178,38 +179,35 @@ export class RemoteDirectory implements Directory {
     return others.find(isUnknown) ?? (oldest as Followed)
   }
 
-  async #keepUpdated(followed: Followed): Promise<void> {
-    const { ended, read } = followed
-    let index = '0'
-    while (!ended.cancelled) {
-      const reply = await this.#ask(followed, index)
+  async #keepUpdated(followed: Followed, read: (json: unknown) => unknown): Promise<void> {
+    const { topic, ended } = followed
+    const target = (): string =>
+      this.#settings.allowStale ? `${topic}${topic.includes('?') ? '&' : '?'}stale` : topic
+    const retry = { delayMs: () => retryMs, onFailure: () => this.#lose(followed) }
+    const answers = this.#follow({ target, waitMs, retry, cancellation: ended }, (reply) => {
+      followed.isUnreachable = codeOf(reply) === 'dc.unreachable'
+      if (this.#isDoubtful(followed, reply)) throw new Error('the server may know less than this agent')
+      const value = read(isNowhere(reply) ? undefined : decodeJson(reply))
+      return { value, index: Number(reply.headers['X-Consul-Index'] ?? 0) }
+    })
+    for await (const { value, index } of answers) {
       if (ended.cancelled) return
-      const json = reply.status === 200 ? parseJson(reply.body) : undefined
-      followed.isLost = (json === undefined && !isNowhere(reply)) || this.#isDoubtful(followed, reply)
-      followed.isUnreachable = followed.isLost && codeOf(reply) === 'dc.unreachable'
-      if (followed.isLost) {
-        this.#forgetIfTooOld(followed)
-        if (followed.isUnreachable && followed.value === pending) {
-          this.#wake(followed.topic)
-          if (this.#parts.clock.nowMs() - followed.askedMs > pollIdleMsMax) return this.#giveUp(followed)
-        }
-        // The next server then answers immediately instead of waiting for a change.
-        index = '0'
-        await this.#pause(pauseMs, ended)
-        continue
-      }
-      followed.value = read(json)
-      followed.confirmedMs = this.#parts.clock.nowMs()
-      index = reply.headers['X-Consul-Index'] ?? '0'
-      followed.index = Number(index)
-      followed.unknownSinceMs = undefined
-      const idleMs = followed.confirmedMs - followed.askedMs
+      const confirmedMs = this.#parts.clock.nowMs()
+      Object.assign(followed, { value, index, confirmedMs, isLost: false, unknownSinceMs: undefined })
       // Reverse lookups concern addresses anywhere, most of them only once.
-      if (idleMs > (index === '0' ? pollIdleMsMax : idleMsMax)) return this.#giveUp(followed)
+      if (confirmedMs - followed.askedMs > (index === 0 ? pollIdleMsMax : idleMsMax))
+        return this.#giveUp(followed)
       // Even if nothing changed, because new lookups then show that the value is still in use.
-      this.#wake(followed.topic)
-      if (index === '0') await this.#pause(pollMs, ended)
+      this.#wake(topic)
     }
+  }
+
+  #lose(followed: Followed): void {
+    followed.isLost = true
+    this.#forgetIfTooOld(followed)
+    if (!followed.isUnreachable || followed.value !== pending) return
+    this.#wake(followed.topic)
+    if (this.#parts.clock.nowMs() - followed.askedMs > pollIdleMsMax) this.#giveUp(followed)
   }
 
   /** Whether the server that answered may know less than we do. */
@@ -218,19 +216,6 @@ export class RemoteDirectory implements Directory {
     if (codeOf(reply) !== 'dc.unknown') return isBehind(reply, followed.index)
     followed.unknownSinceMs ??= this.#parts.clock.nowMs()
     return this.#parts.clock.nowMs() - followed.unknownSinceMs < rejoinMs
-  }
-
-  #ask({ topic, ended }: Followed, index: string): Promise<ApiReply> {
-    const [path = '', scope = ''] = topic.split('?')
-    const consistency = this.#settings.allowStale ? '&stale' : ''
-    return this.#parts.handler({
-      method: 'GET',
-      path,
-      query: `${scope}&index=${index}&wait=${waitS}s${consistency}`,
-      headers: {},
-      body: noBody,
-      cancellation: ended,
-    })
   }
 
   /**
@@ -262,19 +247,7 @@ export class RemoteDirectory implements Directory {
     this.#watchers.delete(topic)
     if (watchers) for (const run of watchers) run()
   }
-
-  #pause(ms: number, ended: Cancellation): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const cancelTimer = this.#parts.clock.after(ms, resolve)
-    const forget = ended.onCancel(resolve)
-    return promise.finally(() => {
-      cancelTimer()
-      forget()
-    })
-  }
 }
-
-const noBody = Buffer.alloc(0)
 
 /** Distinguishes the topics of this directory from those of a state. */
 export function isRemote(topic: Topic): boolean {
@@ -293,12 +266,4 @@ function scope(datacenter: string | undefined, caller?: string): string {
  */
 function isNowhere(reply: ApiReply): boolean {
   return reply.status === 404 || reply.status === 403 || codeOf(reply) === 'dc.unknown'
-}
-
-function parseJson(body: Buffer): unknown {
-  try {
-    return JSON.parse(body.toString())
-  } catch {
-    return undefined
-  }
 }

@@ -3,11 +3,11 @@ import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import { isFailure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
-import { pause } from '../../base/pause.ts'
+import { createFollow, decodeJson, exponentialBackoff, type Retry } from '../../follow/follow.ts'
 import type { Replication } from '../../ports/acl.ts'
 import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { Registry } from '../../ports/registry.ts'
-import { apiRequest } from '../../ports/request.ts'
+import { apiRequest, type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import { levelOf, type AccessRecord } from '../../state/index.ts'
 import type { AgentConfig } from '../../config/config.ts'
 
@@ -33,11 +33,10 @@ interface Page {
   readonly next?: number
 }
 
+const recordsPath = '/v1/internal/acl/records/'
 /** Maximum time that a request waits for a change. */
 const waitMs = 60_000
-/** Delay after a failure. It doubles with each further one. */
-const retryMsMin = 1_000
-const retryMsMax = 60_000
+const backoff = exponentialBackoff({ min: 1_000, max: 60_000 })
 /** While new records exceed the quota, each attempt still copies the revocations. */
 const overQuotaRetryMsMax = 4_000
 /** Changes within this time are copied together. */
@@ -98,57 +97,54 @@ export class Replicator {
   }
 
   async #follow(kind: Kind, end: Cancellation): Promise<void> {
-    const { clock, log, registry, tokens } = this.#parts
-    let retryMs = retryMsMin
-    while (!end.cancelled) {
-      const secret = tokens.get('replication')
-      try {
-        await this.#copy(kind, end)
-        this.#outcome = { ...this.#outcome, succeededAtMs: registry.nowMs() }
-        retryMs = retryMsMin
-        await pause(clock, roundMs, end)
-      } catch (error) {
-        if (end.cancelled) return
-        const reason = error instanceof Error ? error.message : String(error)
-        if (isFailure(error, 'limits.state-quota')) retryMs = Math.min(retryMs, overQuotaRetryMsMax)
-        this.#outcome = { ...this.#outcome, failedAtMs: registry.nowMs(), error: `${kind}: ${reason}` }
-        log.warn(`${kind} are not copied from the primary datacenter, trying again`, { reason, retryMs })
-        // A new token is tried without delay.
-        const isUnchanged = (): boolean => !end.cancelled && secret === tokens.get('replication')
-        for (let ms = 0; ms < retryMs && isUnchanged(); ms += retryMsMin) await pause(clock, retryMsMin, end)
-        retryMs = Math.min(2 * retryMs, retryMsMax)
-      }
+    const { clock, registry, tokens } = this.#parts
+    let restores = 0
+    const since = (): number => (this.#restores[kind] === registry.state.restores ? this.#indexes[kind] : 0)
+    const target = (): string => {
+      restores = registry.state.restores
+      return `${recordsPath}${kind}?since=${since()}`
+    }
+    const token = (): string => tokens.get('replication')
+    const retry = this.#retry(kind)
+    const rounds = createFollow({ handler: this.#askPrimary, clock })(
+      { target, token, knownIndex: since, waitMs, intervalMs: roundMs, retry, cancellation: end },
+      (reply) => this.#copy(kind, pageOf(reply), end),
+    )
+    for await (const index of rounds) {
+      this.#indexes[kind] = index
+      this.#restores[kind] = restores
+      this.#outcome = { ...this.#outcome, succeededAtMs: registry.nowMs() }
     }
   }
 
-  /** Resolves when the next change has been copied, or if there is none for a while. */
-  async #copy(kind: Kind, end: Cancellation): Promise<void> {
-    const { restores } = this.#parts.registry.state
-    const since = this.#restores[kind] === restores ? this.#indexes[kind] : 0
-    const first = await this.#fetch(kind, `since=${since}&index=${since}&wait=${waitMs}ms`, end)
+  #retry(kind: Kind): Retry {
+    const { log, registry } = this.#parts
+    return {
+      delayMs: (failures, error) =>
+        Math.min(backoff(failures), isFailure(error, 'limits.state-quota') ? overQuotaRetryMsMax : Infinity),
+      onFailure: ({ message: reason }, { delayMs: retryMs }) => {
+        this.#outcome = { ...this.#outcome, failedAtMs: registry.nowMs(), error: `${kind}: ${reason}` }
+        log.warn(`${kind} are not copied from the primary datacenter, trying again`, { reason, retryMs })
+      },
+    }
+  }
+
+  /** Copies all pages, and returns the index of the first: the next round includes what changed since then. */
+  async #copy(kind: Kind, first: Page, cancellation: Cancellation): Promise<number> {
     const records = new Map(first.records.map((record) => [idOf(record), record]))
     for (let { next } = first; next !== undefined;) {
-      const page = await this.#fetch(kind, `after=${next}`, end)
+      const headers = { 'x-consul-token': this.#parts.tokens.get('replication') }
+      const request = { ...apiRequest('GET', `${recordsPath}${kind}?after=${next}`), headers, cancellation }
+      const page = pageOf(await this.#askPrimary(request))
       for (const record of page.records) records.set(idOf(record), record)
       next = page.next
     }
     await this.#write(kind, records, first)
-    // The next round includes what changed since the first page.
-    this.#indexes[kind] = first.index
-    this.#restores[kind] = restores
+    return first.index
   }
 
-  async #fetch(kind: Kind, query: string, end: Cancellation): Promise<Page> {
-    const { registry, tokens } = this.#parts
-    const reply = await registry.inDatacenter(this.#primary, {
-      ...apiRequest('GET', `/v1/internal/acl/records/${kind}?${query}`),
-      headers: { 'x-consul-token': tokens.get('replication') },
-      cancellation: end,
-    })
-    const text = reply.body.toString()
-    if (reply.status !== 200) throw new Error(text)
-    return { ...(JSON.parse(text) as Omit<Page, 'index'>), index: Number(reply.headers['X-Consul-Index']) }
-  }
+  readonly #askPrimary = (request: ApiRequest): Promise<ApiReply> =>
+    this.#parts.registry.inDatacenter(this.#primary, request)
 
   /** The local copies, without the tokens that exist only here. */
   #copied(kind: Kind): ReadonlyMap<string, Copied> {
@@ -179,6 +175,10 @@ export class Replicator {
       if ('refused' in result) throw new Error(result.refused)
     }
   }
+}
+
+function pageOf(reply: ApiReply): Page {
+  return { ...(decodeJson(reply) as Omit<Page, 'index'>), index: Number(reply.headers['X-Consul-Index']) }
 }
 
 /** Splits items so that each piece fits into one log entry. */

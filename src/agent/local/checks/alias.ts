@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { CheckData } from '../../../state/records.ts'
 import type { ApiHandler } from '../../../ports/request.ts'
 import { type Alias, type Report, aliasResult } from './alias-result.ts'
-import { followRemote } from './remote-alias.ts'
+import { RemoteAliases } from './remote-alias.ts'
 
 export interface AliasParts {
   readonly clock: Clock
@@ -22,17 +22,19 @@ export interface AliasParts {
 export class Aliases {
   readonly #parts: AliasParts
   readonly #looks = new Set<() => void>()
+  readonly #remote: RemoteAliases
   #due = false
 
   constructor(parts: AliasParts) {
     this.#parts = parts
+    this.#remote = new RemoteAliases(parts)
   }
 
   /** The returned function stops following. `checkId` is the alias itself, which must not depend on itself. */
   follow(checkId: string, alias: Alias, report: Report): () => void {
     const isRemote = alias.node !== '' && alias.node.toLowerCase() !== this.#parts.nodeName.toLowerCase()
     const token = (): string => this.#parts.tokenOf(checkId)
-    if (isRemote) return followRemote({ ...this.#parts, token }, alias, report)
+    if (isRemote) return this.#remote.follow(alias, token, report)
     const look = (): void => {
       const { local } = this.#parts
       // Also ignores aliases of the node itself. They would wait for each other to pass, and they affect the node

@@ -1,86 +1,72 @@
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { pause } from '../../../base/pause.ts'
-import { type ApiHandler, apiRequest } from '../../../ports/request.ts'
-import { type Alias, type Report, aliasResult } from './alias-result.ts'
+import type { Stop } from '../../../base/stop.ts'
 import { readCheck } from '../../../consul-json/check.ts'
 import { membersOf } from '../../../consul-json/decode.ts'
+import {
+  createFollow,
+  decodeJson,
+  exponentialBackoff,
+  type Follow,
+  type Retry,
+} from '../../../follow/follow.ts'
+import { type ApiHandler, type ApiReply, apiRequest } from '../../../ports/request.ts'
 import { answerWithin } from '../sync/answer-within.ts'
+import { type Alias, type Report, aliasResult } from './alias-result.ts'
 
 const waitMs = 60_000
 const answerMsMax = waitMs + 10_000
-const retryMsMin = 1_000
-const retryMsMax = 60_000
+const delayMs = exponentialBackoff({ min: 1_000, max: 60_000 })
 /** Failures that are not reported: a restart of a server says nothing about the service. */
 const quietFailures = 3
 
-interface Sources {
-  readonly clock: Clock
-  readonly catalog: ApiHandler
-  /** Of the registration, which must not see more than its caller. If empty, the token of the agent. */
-  readonly token: () => string
-}
+/** Follows the health of services on other nodes in the catalog. */
+export class RemoteAliases {
+  readonly #handler: ApiHandler
+  readonly #follow: Follow
 
-/** Reports the health of a service on another node according to the catalog, initially and after every change. */
-export function followRemote(sources: Sources, alias: Alias, report: Report): () => void {
-  const watch = new RemoteAlias(sources, alias, report)
-  void watch.keepLooking()
-  return () => watch.stopped.cancel()
-}
-
-class RemoteAlias {
-  readonly stopped = new Cancellation()
-  readonly #sources: Sources
-  readonly #alias: Alias
-  readonly #report: Report
-  #index = '0'
-
-  constructor(sources: Sources, alias: Alias, report: Report) {
-    this.#sources = sources
-    this.#alias = alias
-    this.#report = report
+  constructor(parts: { readonly clock: Clock; readonly catalog: ApiHandler }) {
+    this.#handler = (request) => answerWithin(answerMsMax, parts, request)
+    this.#follow = createFollow({ handler: this.#handler, clock: parts.clock })
   }
 
-  async keepLooking(): Promise<void> {
-    for (let failures = 0; !this.stopped.cancelled;) {
-      try {
-        await this.#look()
-        failures = 0
-      } catch (error) {
-        if (this.stopped.cancelled) return
-        failures += 1
-        const output = `Failure checking aliased node or service: ${(error as Error).message}`
-        if (failures > quietFailures) this.#report({ status: 'critical', output })
-        const delayMs = Math.min(retryMsMax, retryMsMin * 2 ** (failures - 1))
-        await pause(this.#sources.clock, delayMs, this.stopped)
-      }
+  /**
+   * Reports at the start and after every change. `secret` is that of the registration, which must not see more than its
+   * caller. If it is empty, the token of the agent applies.
+   */
+  follow(alias: Alias, secret: () => string, report: Report): Stop {
+    const cancellation = new Cancellation()
+    const token = (): string | undefined => secret() || undefined
+    const onFailure: Retry['onFailure'] = ({ message }, { failures }) => {
+      const output = `Failure checking aliased node or service: ${message}`
+      if (failures > quietFailures) report({ status: 'critical', output })
     }
+    const decode = async (reply: ApiReply): Promise<Parameters<Report>[0]> => {
+      const json = decodeJson(reply)
+      const checks = (Array.isArray(json) ? json : []).map(readCheck).filter((check) => check !== undefined)
+      const isMentioned = checks.some(({ serviceId }) => serviceId === alias.service)
+      return aliasResult(alias, checks, isMentioned || (await this.#exists(alias, token(), cancellation)))
+    }
+    const target = (): string => `/v1/health/node/${encodeURIComponent(alias.node)}?stale`
+    const results = this.#follow(
+      { target, token, waitMs, retry: { delayMs, onFailure }, cancellation },
+      decode,
+    )
+    void (async () => {
+      for await (const result of results) if (!cancellation.cancelled) report(result)
+    })()
+    return () => cancellation.cancel()
   }
 
-  async #look(): Promise<void> {
-    const { node, service } = this.#alias
-    const json = await this.#ask(`/v1/health/node/${encodeURIComponent(node)}`, { sinceIndex: true })
-    const checks = (Array.isArray(json) ? json : []).map(readCheck).filter((check) => check !== undefined)
-    const mentioned = checks.some(({ serviceId }) => serviceId === service)
-    const exists =
-      mentioned || holds(await this.#ask(`/v1/catalog/node/${encodeURIComponent(node)}`), service)
-    if (!this.stopped.cancelled) this.#report(aliasResult(this.#alias, checks, exists))
+  async #exists(
+    { node, service }: Alias,
+    token: string | undefined,
+    stopped: Cancellation,
+  ): Promise<boolean> {
+    const headers = token === undefined ? {} : { 'x-consul-token': token }
+    const request = { ...apiRequest('GET', `/v1/catalog/node/${encodeURIComponent(node)}?stale`), headers }
+    const forget = stopped.onCancel(() => request.cancellation.cancel())
+    const json = decodeJson(await this.#handler(request).finally(forget))
+    return service === '' ? json !== null : Object.hasOwn(membersOf(membersOf(json)['Services']), service)
   }
-
-  async #ask(path: string, { sinceIndex = false } = {}): Promise<unknown> {
-    const waits = sinceIndex ? `&index=${this.#index}&wait=${waitMs}ms` : ''
-    const token = this.#sources.token()
-    const headers = token === '' ? {} : { 'x-consul-token': token }
-    const request = { ...apiRequest('GET', `${path}?stale${waits}`), headers }
-    const forget = this.stopped.onCancel(() => request.cancellation.cancel())
-    const reply = await answerWithin(answerMsMax, this.#sources, request)
-    forget()
-    if (reply.status !== 200) throw new Error(reply.body.toString())
-    if (sinceIndex) this.#index = reply.headers['X-Consul-Index'] ?? '1'
-    return JSON.parse(reply.body.toString())
-  }
-}
-
-function holds(json: unknown, service: string): boolean {
-  return service === '' ? json !== null : Object.hasOwn(membersOf(membersOf(json)['Services']), service)
 }
