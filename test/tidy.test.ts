@@ -162,7 +162,12 @@ test('folders hold about fifteen files, apart from lists of similar ones', () =>
 })
 
 test('pure folders import nothing from node: but types', () => {
-  const impure = ['src/base/files/', 'src/base/net/proxy-agent.ts', 'src/base/version.ts']
+  const impure = [
+    'src/base/files/',
+    'src/base/net/proxy-agent.ts',
+    'src/base/steps.ts',
+    'src/base/version.ts',
+  ]
   const files = sources.filter(
     (file) => pure.some((folder) => file.startsWith(folder)) && !impure.some((path) => file.startsWith(path)),
   )

@@ -1,0 +1,107 @@
+/** Long work in steps, so that heartbeats and short requests need not wait for it. */
+import { performance } from 'node:perf_hooks'
+import { setImmediate } from 'node:timers'
+import type { Clock } from './clock.ts'
+
+/** Work that may be paused wherever it yields. No step should take more than a millisecond. */
+export type Steps<T = unknown> = Iterable<unknown, T>
+
+export type Turns = Pick<Clock, 'nowMs' | 'soon'>
+
+/** How long work may block the event loop. */
+const sliceMs = 2
+/** Work on more items waits for its first turn too, so that many long requests together delay others no more than one. */
+const shortItemsMax = 1_000
+
+const waiting: (() => void)[] = []
+
+/** All requests share these turns, and only one of them continues in each. */
+const sharedTurns: Turns = {
+  nowMs: () => performance.now(),
+  soon(run) {
+    if (waiting.push(run) === 1) setImmediate(continueOne)
+  },
+}
+
+function continueOne(): void {
+  waiting.shift()?.()
+  if (waiting.length > 0) setImmediate(continueOne)
+}
+
+/** The time that one piece of work has left in this turn. Loops that also await other things use it directly. */
+export class TimeSlice {
+  readonly #turns: Turns
+  readonly #shareOfWait: number
+  #endMs: number
+
+  /** `shareOfWait` lengthens a slice after a long turn, for work that must also end under full load. */
+  constructor(turns = sharedTurns, shareOfWait = 0) {
+    this.#turns = turns
+    this.#shareOfWait = shareOfWait
+    this.#endMs = turns.nowMs() + sliceMs
+  }
+
+  get isUsedUp(): boolean {
+    return this.#turns.nowMs() >= this.#endMs
+  }
+
+  /** Resolves in a later turn of the event loop, with new time. */
+  async renew(): Promise<void> {
+    const pausedMs = this.#turns.nowMs()
+    await new Promise<void>((resolve) => this.#turns.soon(resolve))
+    const nowMs = this.#turns.nowMs()
+    this.#endMs = nowMs + Math.max(sliceMs, (nowMs - pausedMs) * this.#shareOfWait)
+  }
+}
+
+export const isShort = (items: number): boolean => items <= shortItemsMax
+
+/**
+ * Takes all steps, and pauses whenever its time is used up. Returns a promise only if it has paused. Work whose number of
+ * `items` is large or unknown pauses after its first step.
+ */
+export function runSteps<T>(steps: Steps<T>, items = Infinity): T | Promise<T> {
+  const rest = steps[Symbol.iterator]()
+  const slice = new TimeSlice()
+  const last = isShort(items) ? advance(rest, slice) : rest.next()
+  return last.done ? last.value : finish(rest, slice)
+}
+
+async function finish<T>(rest: Iterator<unknown, T>, slice: TimeSlice): Promise<T> {
+  for (;;) {
+    await slice.renew()
+    const last = advance(rest, slice)
+    if (last.done) return last.value
+  }
+}
+
+function advance<T>(rest: Iterator<unknown, T>, slice: TimeSlice): IteratorResult<unknown, T> {
+  let last = rest.next()
+  while (!last.done && !slice.isUsedUp) last = rest.next()
+  return last
+}
+
+/** Calls `visit` for each item, as one step each. */
+export function forEachInSteps<Item>(
+  items: readonly Item[],
+  visit: (item: Item) => void,
+): void | Promise<void> {
+  const steps = function* (): Steps<void> {
+    for (let at = 0; at < items.length; at++) {
+      if (at > 0) yield
+      visit(items[at] as Item)
+    }
+  }
+  return runSteps(steps(), items.length)
+}
+
+/** Returns the same list if every item is kept. */
+export function filterInSteps<Item>(
+  items: readonly Item[],
+  isKept: (item: Item) => boolean,
+): readonly Item[] | Promise<readonly Item[]> {
+  const kept: Item[] = []
+  const result = (): readonly Item[] => (kept.length === items.length ? items : kept)
+  const paused = forEachInSteps(items, (item) => isKept(item) && kept.push(item))
+  return paused ? paused.then(result) : result()
+}
