@@ -15,13 +15,14 @@ import type {
 import { shortageOf, withDamage } from '../store-errors.ts'
 import type { Applier } from './applier.ts'
 import type { Conditions } from './health/conditions.ts'
-import { chunksInSlices } from './time-slices.ts'
+import { TimeSlice } from '../../base/steps.ts'
 import type { SnapshotSettings } from './types.ts'
 
 const repeatLogMs = 600_000
-/** How long reading a received snapshot may block the event loop, and how much is read between two looks at the clock. */
-const sliceMs = 5
-const sliceBytes = 16_384
+/** Under load, turns of the event loop are long and rare. A snapshot gets this share of each, or it would never end. */
+const shareOfTurn = 1 / 4
+/** How much of a received snapshot is read between two looks at the clock. */
+const stepBytes = 16_384
 /** The disk is checked for space after so many times `retryMs`. */
 const roomRetries = 3
 
@@ -104,7 +105,7 @@ export class Snapshots {
     this.#takenAtMs = clock.nowMs()
     let taken: StoredSnapshot
     try {
-      const content = chunksInSlices(machine.snapshot(), clock, settings.chunkBytes)
+      const content = inChunks(machine.snapshot(), settings.chunkBytes, new TimeSlice(clock, shareOfTurn))
       taken = await snapshots.write(meta, this.#whileRunning(content))
     } catch (error) {
       if (!this.#isStopped) this.#logFailure(String(error))
@@ -280,13 +281,10 @@ export class Snapshots {
   }
 
   async #read(chunk: Buffer, restore: StateRestore): Promise<void> {
-    const { clock } = this.#parts
-    let untilMs = clock.nowMs() + sliceMs
-    for (let at = 0; at < chunk.length; at += sliceBytes) {
-      restore.add(chunk.subarray(at, at + sliceBytes))
-      if (clock.nowMs() < untilMs) continue
-      await new Promise<void>((resolve) => clock.soon(resolve))
-      untilMs = clock.nowMs() + sliceMs
+    const slice = new TimeSlice(this.#parts.clock, shareOfTurn)
+    for (let at = 0; at < chunk.length; at += stepBytes) {
+      restore.add(chunk.subarray(at, at + stepBytes))
+      if (slice.isUsedUp) await slice.renew()
     }
   }
 
@@ -300,4 +298,21 @@ export class Snapshots {
 export interface Received {
   readonly meta: SnapshotMeta
   readonly restore: StateRestore
+}
+
+/** Joins small buffers into chunks of about `chunkBytes`. */
+async function* inChunks(small: Iterable<Buffer>, chunkBytes: number, slice: TimeSlice): Chunks {
+  let parts: Buffer[] = []
+  let bytes = 0
+  for (const part of small) {
+    if (bytes > 0 && bytes + part.length > chunkBytes) {
+      yield Buffer.concat(parts, bytes)
+      parts = []
+      bytes = 0
+    }
+    parts.push(part)
+    bytes += part.length
+    if (slice.isUsedUp) await slice.renew()
+  }
+  if (bytes > 0) yield Buffer.concat(parts, bytes)
 }
