@@ -3,6 +3,7 @@
  * only say which member to check. Each write is derived from the current state when it is made, so that nothing is
  * lost or applied in the wrong order.
  */
+import { TimeSlice } from '../../base/steps.ts'
 import type { Clock } from '../../base/clock.ts'
 import { isFailure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -47,8 +48,6 @@ const fullPassMs = 60_000
 const memberGraceMs = 10_000
 /** Delay after a failed write. */
 const retryMs = 500
-/** Members compared in one turn of the event loop, which takes about a millisecond. */
-const comparedAtOnce = 256
 
 export class LeaderDuties {
   readonly #parts: LeaderParts
@@ -175,13 +174,13 @@ export class LeaderDuties {
       await this.#foundCluster()
       await this.#recordQuotaFloor()
       await this.#limitVersions()
-      let compared = 0
+      const slice = new TimeSlice(clock)
       // Includes members that are added during the loop.
       for (const name of this.#pending) {
         if (!this.#leading) break
         this.#pending.delete(name)
         await this.#reconcile(name)
-        if (++compared % comparedAtOnce === 0) await new Promise<void>((resume) => clock.soon(resume))
+        if (slice.isUsedUp) await slice.renew()
       }
       if (!this.#isStarting) await noteAllUseTls(this.#parts)
       return fullPassMs
