@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { pipeline } from 'node:stream/promises'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { TimeSlice } from '../base/steps.ts'
 import { constants, createGzip } from 'node:zlib'
 import { files, type ArchiveMeta } from './archive-meta.ts'
 import { chunkBytes, paddingOf, tarEnd, tarHeader } from './tar.ts'
@@ -22,10 +22,11 @@ export async function* writeArchive(parts: ArchiveParts): AsyncGenerator<Buffer>
 }
 
 async function* tar({ meta, state, nowMs }: ArchiveParts): AsyncGenerator<Buffer> {
+  const slice = new TimeSlice()
   let Size = 0
   for (const chunk of state) {
     Size += chunk.length
-    await nextTurn()
+    if (slice.isUsedUp) await slice.renew()
   }
   const metaBytes = Buffer.from(JSON.stringify({ ...meta, Size } satisfies ArchiveMeta))
   yield* file(files.meta, metaBytes, nowMs)
@@ -33,9 +34,8 @@ async function* tar({ meta, state, nowMs }: ArchiveParts): AsyncGenerator<Buffer
   const hash = createHash('sha256')
   for (const chunk of state) {
     hash.update(chunk)
-    // Compression makes the others wait for a turn.
-    if (chunk.length === 0) await nextTurn()
-    else yield chunk
+    if (chunk.length > 0) yield chunk
+    if (slice.isUsedUp) await slice.renew()
   }
   yield Buffer.alloc(paddingOf(Size))
   const sums = [

@@ -1,10 +1,10 @@
 /** An answer that subscribers have, and the events that lead to it. All of them share the encoded events. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { TimeSlice } from '../../base/steps.ts'
 import { encodeEvent } from './contract.ts'
 import type { Topic } from './topics.ts'
 
 /** Characters of JSON that are encoded at once, which takes about a millisecond. */
-const textAtOnce = 65_536
+const batchLength = 65_536
 
 /** Agents accept messages of 4 MiB, and an event is shorter than its JSON of up to three bytes a character. */
 const textPerEventMax = 1_000_000
@@ -53,8 +53,9 @@ export class View {
 
   async #encodeAll(): Promise<readonly Buffer[]> {
     const events: Buffer[] = []
-    for (const batch of inBatches(this.#allRows.map(present), textAtOnce)) {
-      if (events.length > 0) await nextTurn()
+    const slice = new TimeSlice()
+    for (const batch of inBatches(this.#allRows.map(present), batchLength)) {
+      if (events.length > 0 && slice.isUsedUp) await slice.renew()
       events.push(this.#encode(batch, this.index))
     }
     return events
