@@ -1,4 +1,4 @@
-import type { ApiReply, ApiRequest } from '../ports/request.ts'
+import { unknownLength, type ApiReply, type ApiRequest } from '../ports/request.ts'
 import { codeHeader } from '../base/error-code.ts'
 import { failure, type RegistryError } from '../base/failure.ts'
 import { type Encoded, wholeOf } from '../consul-json/encode.ts'
@@ -34,8 +34,7 @@ export async function encodedReply(
 ): Promise<ApiReply> {
   const head = { ...headers, ...jsonType }
   if (Buffer.isBuffer(encoded) || !caller) return { status: 200, headers: head, body: await wholeOf(encoded) }
-  const length = { 'Content-Length': String(encoded.length) }
-  return { status: 200, headers: { ...head, ...length }, body: emptyReply.body, stream: encoded }
+  return { status: 200, headers: { ...head, ...unknownLength }, body: emptyReply.body, stream: encoded }
 }
 
 export function textReply(status: number, text: string, headers: Headers = {}): ApiReply {

@@ -55,6 +55,14 @@ export interface ApiReply {
   readonly leader?: string
 }
 
+/** Marks a stream as a text that ends, although its length is not known yet. */
+export const unknownLength = { 'Transfer-Encoding': 'chunked' } as const
+
+/** Whether the reply is a long text in pieces, and not a file or an endless stream. */
+export function isStreamedText({ stream, headers }: ApiReply): boolean {
+  return stream !== undefined && ('Content-Length' in headers || 'Transfer-Encoding' in headers)
+}
+
 /** Never rejects: every failure becomes a reply with a status and an error message. */
 export type ApiHandler = (request: ApiRequest) => Promise<ApiReply>
 

@@ -3,9 +3,13 @@ import { gunzipSync } from 'node:zlib'
 import { afterEach, expect, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { startListener } from '../../src/api/index.ts'
+import { encodedReply } from '../../src/api/replies.ts'
+import { encodeRows } from '../../src/consul-json/encode.ts'
+import { apiRequest, type ApiHandler } from '../../src/ports/request.ts'
+import { tokens } from '../support/access-control.ts'
 import type { LocalRegistry } from '../support/local-registry.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
-import { routes } from '../support/routes.ts'
+import { classify, routes } from '../support/routes.ts'
 
 const endings: (() => unknown)[] = []
 afterEach(async () => {
@@ -38,7 +42,7 @@ test('clients and other agents receive the same long list, with the same headers
   const whole = await wholeAnswer(world, 'GET /v1/kv/long/?recurse')
   expect(whole.json).toHaveLength(keys)
   const { status, headers, body } = await world.client.request('GET', '/v1/kv/long/', { query: 'recurse' })
-  expect([status, headers['content-length']]).toEqual([200, String(whole.body.length)])
+  expect([status, headers['transfer-encoding']]).toEqual([200, 'chunked'])
   expect(headers).toMatchObject({
     'x-consul-index': whole.headers['X-Consul-Index'],
     'content-type': 'application/json',
@@ -84,6 +88,43 @@ test('a transaction returns a long tree in its place between other keys', async 
   expect([0, 1, keys + 1].map((at) => Results[at]?.KV.Key)).toEqual(['short', 'long/0', 'long/7'])
   expect(new Set(Results.map(({ KV }) => KV.Value))).toEqual(new Set([value.toString('base64')]))
   const { headers, body: sent } = await world.client.request('PUT', '/v1/txn', { body })
-  expect(headers['content-length']).toBe(String(whole.body.length))
+  expect(headers['transfer-encoding']).toBe('chunked')
   expect(sent.equals(whole.body)).toBe(true)
+})
+
+test.each([{}, { 'Accept-Encoding': 'gzip' }])(
+  'a client notices an error within a long list: %o',
+  async (headers) => {
+    const rows = Array.from({ length: 30 }, (_, at) => at)
+    const rowText = (row: number): string => {
+      if (row === 25) throw new Error('broken')
+      return JSON.stringify('x'.repeat(1_000_000))
+    }
+    const handler: ApiHandler = async (request) => encodedReply(request, await encodeRows(rows, rowText), {})
+    const listener = await startListener({ handler, routes }, { host: '127.0.88.2', port: 0 })
+    endings.push(() => listener.stop())
+    const client = new ApiClient({ address: `http://127.0.88.2:${listener.address.port}` })
+    const { status, body } = await client.open('GET', '/v1/kv/', { query: 'recurse', headers })
+    expect(status).toBe(200)
+    await expect(Array.fromAsync(body as AsyncIterable<Buffer>)).rejects.toThrow('aborted')
+  },
+)
+
+test('the header about hidden rows also covers the end of a long list', async () => {
+  const rules = 'key_prefix "" { policy = "read" } key "z" { policy = "deny" }'
+  const world = registryWorld({}, tokens({ reader: rules }).access)
+  for (let key = 0; key < keys; key++) set(world, `long/${key}`)
+  const request = {
+    ...apiRequest('GET', '/v1/kv/?recurse'),
+    headers: { 'x-consul-token': 'reader' },
+    caller: {},
+  }
+  const isFiltered = async (): Promise<boolean> => {
+    const { headers, stream } = await world.api(classify(request))
+    expect(stream).toBeDefined()
+    return 'X-Consul-Results-Filtered-By-Acls' in headers
+  }
+  expect(await isFiltered()).toBe(false)
+  set(world, 'z')
+  expect(await isFiltered()).toBe(true)
 })

@@ -9,11 +9,9 @@ export interface Filter {
   readonly form: string
   /** Whether a row matches, given in its JSON form. */
   keep(row: object): boolean
-  /** Number of rows that can be tested in a few milliseconds. */
-  readonly rowsAtOnce: number
 }
 
-const none: Filter = { form: '', keep: () => true, rowsAtOnce: Infinity }
+const none: Filter = { form: '', keep: () => true }
 
 /** Watchers repeat their requests. Oldest first. */
 const compiled = new WeakMap<Fields, Map<string, Filter>>()
@@ -35,14 +33,10 @@ export function filterOf(query: QueryString, fields: Fields): Filter {
   return filter
 }
 
-/** Number of expression characters that can be evaluated in a few milliseconds. */
-const workAtOnce = 50_000
-
 function makeFilter(expression: string, fields: Fields): Filter {
   try {
     const keep = compile(parse(expression), fields)
-    const rowsAtOnce = Math.ceil(workAtOnce / (expression.length + 50))
-    return { form: `filter ${JSON.stringify(expression)}`, keep, rowsAtOnce }
+    return { form: `filter ${JSON.stringify(expression)}`, keep }
   } catch (error) {
     if (!(error instanceof SyntaxFault || error instanceof Unfit)) throw error
     throw failure('api.failed', {

@@ -1,7 +1,4 @@
-import { nextTurn } from '../../consul-json/next-turn.ts'
-
-/** Processing them takes a millisecond or two. */
-const tokensAtOnce = 8_192
+import { TimeSlice } from '../../base/steps.ts'
 
 /** Indentation grows with the square of the depth, so a short text with deeply nested values could fill the memory. */
 const indentedCharactersMax = 8_388_608
@@ -34,6 +31,7 @@ export async function indentJson(text: string): Promise<string> {
   const done: string[] = []
   let pieces: string[] = []
   let depth = 0
+  const slice = new TimeSlice()
   let characters = text.length
   const line = (): string => {
     characters += 1 + 4 * depth
@@ -49,10 +47,10 @@ export async function indentJson(text: string): Promise<string> {
     } else if (token === ',') pieces.push(token, line())
     else pieces.push(token === ':' ? ': ' : token)
     if (characters > indentedCharactersMax) return text
-    if (pieces.length < tokensAtOnce) continue
+    if (token !== ',' || !slice.isUsedUp) continue
     done.push(pieces.join(''))
     pieces = []
-    await nextTurn()
+    await slice.renew()
   }
   return `${done.join('')}${pieces.join('')}\n`
 }

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Server as SocketServer, type AddressInfo, type Socket } from 'node:net'
-import type { ApiReply, ApiRequest } from '../../ports/request.ts'
+import { isStreamedText, type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import type { ClassifiedHandler, RouteFacts } from '../../ports/route.ts'
 import { formatAddress, type Address } from '../../base/net/address.ts'
 import { Cancellation } from '../../base/cancellation.ts'
@@ -195,7 +195,7 @@ class HttpListener implements Listener {
     const reply = this.#refusal(incoming, asked) ?? (await this.#reply(incoming, asked))
     record?.(reply.status)
     // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
-    const ends = route?.isFile || 'Content-Length' in reply.headers
+    const ends = route?.isFile || isStreamedText(reply)
     if (reply.stream) underWay.set(cancellation, ends ? 'read' : 'long')
     else underWay.delete(cancellation)
     if (turn === this.#turn) await turn

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { ApiReply } from '../../ports/request.ts'
+import { isStreamedText, type ApiReply } from '../../ports/request.ts'
 import { acceptsGzip, gzipBytesMin, gzipped, gzippedText } from './compression.ts'
 import { indented } from './indent.ts'
 import { endIfStalled } from './stalled.ts'
@@ -26,12 +26,14 @@ export async function sendReply(
 ): Promise<void> {
   const { status, headers } = reply
   const head = ['Vary', 'Accept-Encoding', 'X-Consul-Default-Acl-Policy', options.defaultPolicy]
-  for (const name in headers) head.push(name, headers[name] as string)
+  // Node.js chooses the transfer encoding, because HTTP/1.0 has no chunks.
+  for (const name in headers) if (name !== 'Transfer-Encoding') head.push(name, headers[name] as string)
   if (reply.stream) {
-    // Only texts have a known length. Snapshots are compressed already, and events must not wait in a compressor.
+    // Snapshots are compressed already, and events must not wait in a compressor.
+    const compresses = isStreamedText(reply) && acceptsGzip(options.acceptEncoding)
     const length = head.indexOf('Content-Length')
-    const compresses = length >= 0 && acceptsGzip(options.acceptEncoding)
-    if (compresses) head.splice(length, 2, 'Content-Encoding', 'gzip')
+    if (compresses && length >= 0) head.splice(length, 2)
+    if (compresses) head.push('Content-Encoding', 'gzip')
     const stream = compresses ? gzippedText(reply.stream) : reply.stream
     return sendStream(response.writeHead(status, head), stream, options)
   }

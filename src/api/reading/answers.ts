@@ -2,6 +2,7 @@
  * Encodes each answer once. The bytes are kept while the index is unchanged, and are sent to every reader and every
  * blocking query. The state guarantees that a query has one answer per index.
  */
+import { runSteps, type Steps } from '../../base/steps.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
 import type { Authorizer, Permission } from '../../ports/access.ts'
 import { encodePages, type Encoded } from '../../consul-json/encode.ts'
@@ -228,5 +229,15 @@ async function encodePart<T>(
     isEmpty = false
     return rowText(row)
   })
+  // The header that says so goes out before the rest of a long text is encoded.
+  if (!Buffer.isBuffer(body)) isPartial ||= await runSteps(hasAny(pages, (row) => !isShown(row, viewer)))
   return { body: isEmpty ? await encode([] as T) : body, isPartial }
+}
+
+function* hasAny<Row>(pages: Iterable<readonly Row[]>, isWanted: (row: Row) => boolean): Steps<boolean> {
+  for (const page of pages) {
+    if (page.some(isWanted)) return true
+    yield
+  }
+  return false
 }

@@ -6,7 +6,7 @@ import type { Random } from '../../base/random.ts'
 import { failure } from '../../base/failure.ts'
 import type { Query, StateReader, Topic } from '../../state/reader.ts'
 import { BatchedWakes } from './batched-wakes.ts'
-import { inTurns } from '../turns.ts'
+import { runSteps } from '../../base/steps.ts'
 
 interface BlockingQueryParts {
   readonly state: StateReader
@@ -70,7 +70,7 @@ export class BlockingQueries {
         if (ended) return
         unwatch()
         const steps = query.prepare?.()
-        if (steps) return void inTurns(steps).then(look)
+        if (steps) return void Promise.resolve(runSteps(steps)).then(look)
         this.woken++
         if (query.run().index > index || state.restores !== restores) end()
         else unwatch = this.#watch(query, wake)

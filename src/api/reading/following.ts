@@ -1,5 +1,5 @@
 /** Streams of changes: first the current state, then every change until the client disconnects. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { TimeSlice } from '../../base/steps.ts'
 import { findToken } from '../../access/token-policies.ts'
 import type { Consistency } from '../../ports/registry.ts'
 import type { Authorizer, Permission } from '../../ports/access.ts'
@@ -26,10 +26,8 @@ export interface Subject<Change extends { readonly index: number }> {
 
 /** Proxies often close connections that are silent for half a minute. */
 const heartbeatMs = 15_000
-/** Characters that are combined into one write. */
-const textAtOnce = 65_536
-/** Handled in one turn of the event loop; many of them may be hidden. */
-const itemsAtOnce = 500
+/** In characters. Events are sent in pieces of about this length. */
+const pieceLength = 65_536
 
 /**
  * Responds with a stream. Clients have no buffers of their own: each reads the state's history at its own speed. A
@@ -169,14 +167,13 @@ class Follower<Change extends { readonly index: number }> {
 
 async function* inPieces(events: Iterable<StreamEvent | undefined>): AsyncGenerator<Buffer> {
   let text = ''
-  let count = 0
+  const slice = new TimeSlice()
   for (const event of events) {
     if (event) text += eventText(event)
-    count += 1
-    if (text.length < textAtOnce && count % itemsAtOnce > 0) continue
+    if (text.length < pieceLength && !slice.isUsedUp) continue
     if (text !== '') yield Buffer.from(text)
     text = ''
-    await nextTurn()
+    if (slice.isUsedUp) await slice.renew()
   }
   if (text !== '') yield Buffer.from(text)
 }

@@ -5,7 +5,7 @@ import { roundTripMs } from '../../base/coordinate.ts'
 import type { StateReader } from '../../state/reader.ts'
 import type { EncodedAnswer, Question } from './answers.ts'
 import type { Call } from '../call.ts'
-import { eachInTurns } from '../turns.ts'
+import { forEachInSteps } from '../../base/steps.ts'
 
 const agentItself = /(^|&)near=_agent(?=&|$)/
 
@@ -53,7 +53,7 @@ export async function nearestFirst<Row>(
   distanceOf: (row: Row) => number,
 ): Promise<readonly Row[]> {
   const byDistance = new Map<number, Row[]>()
-  await eachInTurns(rows, (row) => {
+  await forEachInSteps(rows, (row) => {
     const distance = distanceOf(row)
     const others = byDistance.get(distance)
     if (others) others.push(row)

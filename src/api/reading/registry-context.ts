@@ -11,7 +11,7 @@ import type { Call } from '../call.ts'
 import { answerNear, nearOf } from './near.ts'
 import { readOptions, refuseForeign, type ReadDefaults } from './read-options.ts'
 import type { Rights } from '../rights.ts'
-import { inTurns } from '../turns.ts'
+import { runSteps } from '../../base/steps.ts'
 import { doneReply, encodedReply } from '../replies.ts'
 
 export interface Resident {
@@ -62,7 +62,7 @@ export async function read<T>(
     if (rights.areOutdated) await rights.renew()
   }
   const steps = question.query.prepare?.()
-  if (steps) await inTurns(steps)
+  if (steps) await runSteps(steps)
   requirePermission(question, rights)
   const present = options.index > 0 ? question.query.run().index : Infinity
   if (present <= options.index) {

@@ -10,10 +10,7 @@ import type {
   ServiceRecord,
   SessionRecord,
 } from '../../state/records.ts'
-import { inTurns, keptInTurns, rowsAtOnce } from '../turns.ts'
-
-/** Nodes with few services. */
-const nodesAtOnce = 500
+import { filterInSteps, forEachInSteps, runSteps } from '../../base/steps.ts'
 
 export interface Visibility<T> {
   /** Whether the caller may see every result of the query. Then rows need no check. */
@@ -39,11 +36,7 @@ function rows<Row>(
   return {
     isOpenTo,
     isShown,
-    partFor(all, authorizer) {
-      if (all.length > rowsAtOnce) return keptInTurns(all, (row) => isShown(row, authorizer))
-      const shown = all.filter((row) => isShown(row, authorizer))
-      return shown.length === all.length ? all : shown
-    },
+    partFor: (all, authorizer) => filterInSteps(all, (row) => isShown(row, authorizer)),
   }
 }
 
@@ -116,25 +109,9 @@ export function visibleOnNodes<T extends Place>(): Visibility<readonly T[]> {
         if (part) shown.push(part)
         isWhole &&= part === place
       }
-      await inTurns(portions(places, look))
+      await forEachInSteps(places, look)
       return isWhole ? places : shown
     },
-  }
-}
-
-/** Steps of a few milliseconds. Long lists wait for their first turn too. */
-function* portions<T extends NodeWithServices>(
-  places: readonly T[],
-  look: (place: T) => void,
-): Generator<undefined> {
-  if (places.length > nodesAtOnce) yield
-  let count = 0
-  for (const place of places) {
-    look(place)
-    count += 1 + place.services.length
-    if (count < rowsAtOnce) continue
-    count = 0
-    yield
   }
 }
 
@@ -156,23 +133,16 @@ export function visibleTags(state: StateReader): Visibility<Tags> {
   }
 }
 
-/**
- * The tags of the services that match, by name. Both are sorted, like all lists. `atOnce`: services to look at in one turn,
- * because a single node may have thousands.
- */
+/** The tags of the services that match, by name. Both are sorted, like all lists. */
 export async function tagsOn(
   places: readonly NodeWithServices[],
   isWanted: (node: NodeRecord, service: ServiceRecord) => boolean = () => true,
-  atOnce = rowsAtOnce,
 ): Promise<Tags> {
   const found = new Map<string, Set<string>>()
   const steps = function* (): Generator<undefined> {
-    if (places.length > nodesAtOnce) yield
-    let count = 0
     for (const { node, services } of places) {
       for (const service of services) {
-        if (count > 0 && count % atOnce === 0) yield
-        count += 1
+        yield
         if (!isWanted(node, service)) continue
         const tags = found.get(service.name) ?? new Set()
         found.set(service.name, tags)
@@ -180,7 +150,7 @@ export async function tagsOn(
       }
     }
   }
-  await inTurns(steps())
+  await runSteps(steps(), places.length)
   const byName = [...found].toSorted(([a], [b]) => (a < b ? -1 : 1))
   return new Map(byName.map(([name, tags]) => [name, [...tags].toSorted()]))
 }
@@ -209,7 +179,7 @@ export function visibleFoldersBelow(
     isOpenTo: seesKeysBelow(prefix),
     async partFor(folders, authorizer) {
       const steps = keys.prepare?.()
-      if (steps) await inTurns(steps)
+      if (steps) await runSteps(steps)
       const shown = new Set<string>()
       const look = function* () {
         for (const page of keys.pages() ?? [keys.run().value]) {
@@ -221,7 +191,7 @@ export function visibleFoldersBelow(
           yield
         }
       }
-      await inTurns(look())
+      await runSteps(look())
       const part = folders.filter((folder) => shown.has(folder))
       return part.length === folders.length ? folders : part
     },

@@ -1,6 +1,6 @@
 /** `translate_wan_addrs`: answers about another datacenter contain addresses that are reachable from here. */
 import { buffer } from 'node:stream/consumers'
-import { replyOf, type ApiReply } from '../../ports/request.ts'
+import { isStreamedText, replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
 import { elsewhere } from '../elsewhere.ts'
 
@@ -26,8 +26,8 @@ export function withWanAddresses(handler: ClassifiedHandler, here: string): Clas
 /** Other agents stream long replies, but translating needs the whole text. */
 async function collected(reply: ApiReply): Promise<ApiReply> {
   const { stream, headers: all, ...rest } = reply
-  const { 'Content-Length': length, ...headers } = all
-  if (!stream || length === undefined) return reply
+  const { 'Content-Length': _length, 'Transfer-Encoding': _encoding, ...headers } = all
+  if (!stream || !isStreamedText(reply)) return reply
   return buffer(stream).then((body) => ({ ...rest, headers, body }), replyOf)
 }
 

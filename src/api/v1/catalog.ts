@@ -23,7 +23,6 @@ import {
   visibleTags,
 } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
-import { rowsAtOnce } from '../turns.ts'
 
 /** Every server can answer without the leader. In Consul the answer may come from a cache. */
 export function listDatacenters({ registry }: RegistryContext, { query, request }: Call): ApiReply {
@@ -70,8 +69,7 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
     form: form + filter.form,
     visible: visibleOnNodes(),
     cacheable: !isFiltered,
-    encode: async (places) =>
-      encodeTags(await tagsOn(places, isWanted, Math.min(rowsAtOnce, filter.rowsAtOnce))),
+    encode: async (places) => encodeTags(await tagsOn(places, isWanted)),
   })
 }
 

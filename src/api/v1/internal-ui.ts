@@ -6,7 +6,7 @@ import type { Call } from '../call.ts'
 import { instanceFields, nodeInfoFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
 import { encodeJson, encodeKept, encodeRows } from '../../consul-json/encode.ts'
-import { nextTurn } from '../../consul-json/next-turn.ts'
+import { runSteps, type Steps } from '../../base/steps.ts'
 import { checkJson } from '../../consul-json/check.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { nodeJson } from '../../consul-json/node.ts'
@@ -20,13 +20,8 @@ import {
   visibleTags,
   type Visibility,
 } from '../reading/visibility.ts'
-import { inTurns } from '../turns.ts'
 import { nameOf } from './catalog.ts'
 
-/** Services whose instances can be put together in a few milliseconds, unless there are very many. */
-const servicesAtOnce = 50
-/** Instances that can be handled in a few milliseconds. */
-const countedAtOnce = 1_000
 /** Of a search; more are ignored. */
 const wordsMax = 20
 
@@ -50,19 +45,19 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
     visible: visibleServices(state),
     encode: async ({ services, isShown }) => {
       const asked = Array.from(services, ([name, tags]) => ({ name, tags, instances: state.instances(name) }))
-      await inTurns(putTogether(asked))
+      await runSteps(putTogether(asked))
       // All instances are read at once, because they may change while they are counted. Their tags may have changed too.
       const latest = isShown ? services : state.services().run().value
       const listed = asked.map(({ name, tags, instances }) => {
         return { name, tags: latest.get(name) ?? tags, all: instances.run().value }
       })
-      const texts = await summariesOf(listed, {
+      const steps = summariesOf(listed, {
         datacenter,
         withHealth,
         tests: isShown ? [isShown, ...tests] : tests,
-        atOnce: Math.min(countedAtOnce, filter.rowsAtOnce),
       })
-      return encodeRows(texts, (text) => text)
+      const count = listed.reduce((sum, { all: instances }) => sum + instances.length, 0)
+      return encodeRows(await runSteps(steps, count), (text) => text)
     },
   })
 }
@@ -82,17 +77,15 @@ interface SummaryOptions {
   readonly datacenter: string
   readonly withHealth: boolean
   readonly tests: readonly Test[]
-  readonly atOnce: number
 }
 
 /** The JSON of each service with instances that pass all tests. */
-async function summariesOf(
+function* summariesOf(
   listed: readonly Listed[],
-  { datacenter, withHealth, tests, atOnce }: SummaryOptions,
-): Promise<readonly string[]> {
+  { datacenter, withHealth, tests }: SummaryOptions,
+): Steps<readonly string[]> {
   const summaries = withHealth ? healthSummaries : plainSummaries
   const texts: string[] = []
-  let count = 0
   for (const { name, tags, all } of listed) {
     const known = tests.length === 0 ? summaries.get(all) : undefined
     if (known?.name === name) {
@@ -102,8 +95,7 @@ async function summariesOf(
     const summary = new Summary()
     for (const found of all) {
       if (found.service.name === name && tests.every((test) => test(found))) summary.add(found)
-      count += 1
-      if (count % atOnce === 0) await nextTurn()
+      yield
     }
     if (summary.instances === 0) continue
     const text = JSON.stringify(summary.json({ name, tags, datacenter, withHealth }))
@@ -147,12 +139,10 @@ function visibleServices(state: StateReader): Visibility<Services> {
 
 /** The state caches the instances of each service until they change. */
 function* putTogether(services: Iterable<Asked>): Generator<unknown> {
-  let count = 0
   for (const { instances } of services) {
     yield* instances.prepare?.() ?? []
     instances.run()
-    count += 1
-    if (count % servicesAtOnce === 0) yield
+    yield
   }
 }
 

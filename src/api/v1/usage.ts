@@ -8,7 +8,7 @@ import { encodeJson } from '../../consul-json/encode.ts'
 import { read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleToAll } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
-import { inTurns } from '../turns.ts'
+import { forEachInSteps } from '../../base/steps.ts'
 
 /** Kinds of services in a service mesh. `connect-native` is a property, not a kind, and no service has it here. */
 const meshKinds = [
@@ -42,26 +42,18 @@ export async function readUsage(context: RegistryContext, call: Call): Promise<A
   return jsonReply({ Usage: Object.fromEntries(usage), ...metaOf(reply) }, 200, reply.headers)
 }
 
-/** Counting them takes a millisecond or two. */
-const instancesAtOnce = 5_000
-
 async function countsOf(nodes: readonly NodeWithServices[]): Promise<object> {
   const names = new Set<string>()
   const ofKind = new Map<string, number>()
   const counts = { all: 0, consul: 0 }
-  const count = function* (): Generator<undefined> {
-    for (const { services } of nodes) {
-      const before = counts.all
-      for (const { name, kind } of services) {
-        names.add(name.toLowerCase())
-        ofKind.set(kind, (ofKind.get(kind) ?? 0) + 1)
-        if (kind === '' && name === 'consul') counts.consul += 1
-      }
-      counts.all += services.length
-      if (Math.floor(before / instancesAtOnce) < Math.floor(counts.all / instancesAtOnce)) yield
+  await forEachInSteps(nodes, ({ services }) => {
+    for (const { name, kind } of services) {
+      names.add(name.toLowerCase())
+      ofKind.set(kind, (ofKind.get(kind) ?? 0) + 1)
+      if (kind === '' && name === 'consul') counts.consul += 1
     }
-  }
-  await inTurns(count())
+    counts.all += services.length
+  })
   return {
     Services: names.size,
     ServiceInstances: counts.all,

@@ -14,7 +14,7 @@ import { instanceJson } from '../../consul-json/instance.ts'
 import { healthyInstancesWanted } from '../reading/narrowing.ts'
 import type { RegistryContext } from '../reading/registry-context.ts'
 import { seesNode, seesNodes, seesService, visibleInstances } from '../reading/visibility.ts'
-import { inTurns } from '../turns.ts'
+import { runSteps } from '../../base/steps.ts'
 import { nameOf } from './catalog.ts'
 import { refuseBadKey, requireKey } from './kv.ts'
 
@@ -27,7 +27,7 @@ export async function watchKeys(context: RegistryContext, call: Call): Promise<A
   const { state } = context.registry
   const list = state.kvList(key)
   const steps = recurse ? list.prepare?.() : undefined
-  if (steps) await inTurns(steps)
+  if (steps) await runSteps(steps)
   const present = (): Iterable<readonly KvRecord[]> => {
     if (recurse) return list.pages() ?? [list.run().value]
     const one = state.kv(key).run().value
@@ -87,7 +87,7 @@ export async function watchInstances(context: RegistryContext, call: Call): Prom
     const json = wanted.keep(instance) ? instanceJson(instance, datacenter) : undefined
     return json && filter.keep(json) ? { name: 'put', data: JSON.stringify(json) } : undefined
   }
-  await inTurns(state.instances(service).prepare?.() ?? [])
+  await runSteps(state.instances(service).prepare?.() ?? [])
   return follow<InstanceChange>(context, call, {
     changes: state.instanceChanges(service),
     present: (viewer) =>

@@ -22,7 +22,7 @@ import { freshness, read, type RegistryContext } from '../../api/reading/registr
 import { hasName, visibleQueries, visibleQuery, withoutToken } from './visibility.ts'
 import { tokenHeader, type Rights } from '../../api/rights.ts'
 import { emptyReply, encodedReply, errorReply, jsonReply, notAllowed } from '../../api/replies.ts'
-import { inTurns } from '../../api/turns.ts'
+import { runSteps } from '../../base/steps.ts'
 import { askingNode } from '../../api/v1/session.ts'
 
 export function listQueries(context: RegistryContext, call: Call): Promise<ApiReply> {
@@ -179,7 +179,7 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   const options = readOptions(call, context)
   await catchUp(context, call, options)
   const before = sourceOf(context, call.rest)
-  await inTurns(before.prepare?.() ?? [])
+  await runSteps(before.prepare?.() ?? [])
   const { index: known, value: isHere } = before.run()
   if (options.index > 0 && known <= options.index) {
     const waitMs = isHere ? options.waitMs : Math.min(options.waitMs, pollIntervalMs)

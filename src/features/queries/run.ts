@@ -11,7 +11,7 @@ import { readOptions } from '../../api/reading/read-options.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { visibleInstances } from '../../api/reading/visibility.ts'
 import type { Rights } from '../../api/rights.ts'
-import { inTurns, keptInTurns } from '../../api/turns.ts'
+import { filterInSteps, runSteps } from '../../base/steps.ts'
 import { arranged, wanted, type Order } from './choice.ts'
 import { searchElsewhere } from './failover.ts'
 
@@ -53,10 +53,10 @@ async function find(
   { rights: { authorizer } }: Pick<Asked, 'rights'>,
 ): Promise<Matches> {
   const query = registry.state.instances(search.service)
-  await inTurns(query.prepare?.() ?? [])
+  await runSteps(query.prepare?.() ?? [])
   const all = query.run().value
   const shown = authorizer ? await visibleInstances.partFor(all, authorizer) : all
-  return { instances: await keptInTurns(shown, wanted(search)), isPartial: shown !== all }
+  return { instances: await filterInSteps(shown, wanted(search)), isPartial: shown !== all }
 }
 
 function encoded(

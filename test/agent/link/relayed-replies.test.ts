@@ -5,7 +5,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import { IncomingBody } from '../../../src/agent/link/incoming-body.ts'
 import { AgentLink, LinkService } from '../../../src/agent/link/index.ts'
 import { withWanAddresses } from '../../../src/api/index.ts'
+import { encodedReply } from '../../../src/api/replies.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import type { Encoded } from '../../../src/consul-json/encode.ts'
 import { apiRequest, type ApiHandler, type ApiRequest } from '../../../src/ports/request.ts'
 import { plainText } from '../../../src/rpc/credentials.ts'
 import { streamOptions } from '../../../src/rpc/outgoing-stream.ts'
@@ -13,12 +15,12 @@ import { eventually } from '../../support/eventually.ts'
 import { classify } from '../../support/routes.ts'
 
 /** A handler that relays to a server, which answers everything with `body`. */
-async function relayTo(body: Buffer): Promise<{ readonly relay: ApiHandler; readonly seen: ApiRequest[] }> {
+async function relayTo(body: Encoded): Promise<{ readonly relay: ApiHandler; readonly seen: ApiRequest[] }> {
   const seen: ApiRequest[] = []
   const server = new Server(streamOptions)
   const answer: ApiHandler = async (request) => {
     seen.push(request)
-    return { status: 200, headers: { 'Content-Type': 'application/json' }, body }
+    return encodedReply(request, body, {})
   }
   new LinkService(answer, 'dc1').addTo(server)
   const port = await new Promise<number>((resolve, reject) => {
@@ -62,6 +64,39 @@ test('the addresses in a long reply of another datacenter are translated', async
   const { headers, body } = await withWanAddresses(relay, 'dc2')(ofClient('/v1/catalog/nodes?dc=dc1'))
   expect((JSON.parse(body.toString()) as (typeof node)[]).at(-1)?.Address).toBe('8.8.0.1')
   expect(headers['Content-Length']).toBeUndefined()
+})
+
+/** A text of unknown length, which may end with an error. */
+const inPieces = (text: Buffer, error?: Error): Encoded => ({
+  async *[Symbol.asyncIterator]() {
+    yield text.subarray(0, 5)
+    yield text.subarray(5)
+    if (error) throw error
+  },
+})
+
+test('a text of unknown length is streamed for HTTP clients, and whole for agents that do not ask for that', async () => {
+  const { relay } = await relayTo(inPieces(long))
+  const { headers, stream } = await relay(ofClient('/v1/kv/?recurse'))
+  expect(headers['Transfer-Encoding']).toBe('chunked')
+  expect((await buffer(stream as AsyncIterable<Buffer>)).equals(long)).toBe(true)
+  const whole = await relay(apiRequest('GET', '/v1/kv/?recurse'))
+  expect([whole.body.equals(long), whole.headers['Transfer-Encoding']]).toEqual([true, undefined])
+})
+
+test('an error within a text of unknown length reaches the other agent', async () => {
+  const { relay } = await relayTo(inPieces(long, new Error('broken')))
+  const { stream } = await relay(ofClient('/v1/kv/?recurse'))
+  await expect(buffer(stream as AsyncIterable<Buffer>)).rejects.toBeInstanceOf(Error)
+})
+
+test('the addresses in a text of unknown length are translated', async () => {
+  const { relay } = await relayTo(inPieces(Buffer.from('[{"Address":"a","TaggedAddresses":{"wan":"b"}}]')))
+  const { headers, body } = await withWanAddresses(relay, 'dc2')(ofClient('/v1/catalog/nodes?dc=dc1'))
+  expect([JSON.parse(body.toString()), headers['Transfer-Encoding']]).toMatchObject([
+    [{ Address: 'b' }],
+    undefined,
+  ])
 })
 
 test('the more bodies arrive at once, the less of each may wait for its reader', () => {

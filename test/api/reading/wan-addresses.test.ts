@@ -73,6 +73,6 @@ test('a prepared query may find more than fits into memory at once', async () =>
   const { status, headers, stream } = await agent(question)
   let length = 0
   for await (const { length: more } of stream ?? []) length += more
-  expect([status, headers['Content-Length']]).toEqual([200, String(length)])
+  expect([status, headers['Transfer-Encoding']]).toEqual([200, 'chunked'])
   expect(length).toBeGreaterThan(20_000_000)
 })
