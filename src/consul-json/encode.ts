@@ -64,7 +64,13 @@ export function enclosed(before: string, encoded: Encoded, after: string): Encod
 
 /** For readers that need all of it at once. */
 export function wholeOf(encoded: Encoded): Buffer | Promise<Buffer> {
-  return Buffer.isBuffer(encoded) ? encoded : Array.fromAsync(encoded).then(joined)
+  return Buffer.isBuffer(encoded) ? encoded : readAll(encoded)
+}
+
+async function readAll(text: LongText): Promise<Buffer> {
+  const pieces: Buffer[] = []
+  for await (const piece of text) pieces.push(piece)
+  return joined(pieces)
 }
 
 const withComma = (row: string | undefined): string => (row === undefined ? '' : `,${row}`)

@@ -1,4 +1,5 @@
 /** Lists that are too long to be in memory at once. */
+import { buffer } from 'node:stream/consumers'
 import { gunzipSync } from 'node:zlib'
 import { afterEach, expect, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
@@ -106,7 +107,7 @@ test.each([{}, { 'Accept-Encoding': 'gzip' }])(
     const client = new ApiClient({ address: `http://127.0.88.2:${listener.address.port}` })
     const { status, body } = await client.open('GET', '/v1/kv/', { query: 'recurse', headers })
     expect(status).toBe(200)
-    await expect(Array.fromAsync(body as AsyncIterable<Buffer>)).rejects.toThrow('aborted')
+    await expect(buffer(body)).rejects.toThrow('aborted')
   },
 )
 
