@@ -38,7 +38,7 @@ export function serviceRegistration(
   const name = body.Name || body.Service
   if (name === '') throw failure('api.bad-request', { reason: 'Missing service name' })
   refuseAnyAddress(body, 'api.bad-request')
-  if (body.Weights?.Passing === 0) {
+  if (body.Weights?.passing === 0) {
     throw failure('api.bad-request', { reason: 'Invalid Weights: Passing must be greater than 0' })
   }
   refuseBadMeta(body.Meta)
@@ -61,7 +61,8 @@ export function serviceRegistration(
 /** Removes what `withLiteralAddress` added to a service that was read, so that the old address does not stay there. */
 function withoutOwnNames(body: ServiceBody, { address, port }: ServiceData): ServiceBody {
   const given = Object.entries(body.TaggedAddresses ?? {}).filter(
-    ([name, { Address, Port }]) => !/^(lan|wan)_ipv[46]$/.test(name) || Address !== address || Port !== port,
+    ([name, tagged]) =>
+      !/^(lan|wan)_ipv[46]$/.test(name) || tagged.address !== address || tagged.port !== port,
   )
   return { ...body, TaggedAddresses: Object.fromEntries(given) }
 }

@@ -1,56 +1,11 @@
-/** A check as JSON. */
-import { formatDurationMs } from '../base/duration.ts'
-import type { CheckData, CheckRecord, CheckStatus, ServiceData } from '../state/records.ts'
-import {
-  dictionary,
-  duration,
-  each,
-  flag,
-  ignored,
-  type Json,
-  list,
-  membersOf,
-  object,
-  onlyDefault,
-  text,
-  type Reader,
-  unsupported,
-  type WholeJson,
-} from './decode.ts'
+/** A check in requests and answers. The writers are hand-written for speed, and a test compares them with the record. */
+import { checkFields, status, type CheckData, type CheckRecord, type CheckStatus } from '../records/check.ts'
+import { each, ignored, object, onlyDefault, text, unsupported, type WholeJson } from '../records/decode.ts'
+import { bodyFields, fromBody, type BodyOf } from '../records/record.ts'
+import type { ServiceData } from '../records/service.ts'
 
-const readDefinition = object(
-  {
-    ...each(duration, 'Interval', 'Timeout', 'DeregisterCriticalServiceAfter'),
-    ...each(text, 'HTTP', 'Method', 'Body', 'TLSServerName'),
-    Header: dictionary(list(text)),
-    ...each(text, 'TCP', 'UDP', 'GRPC', 'OSService', 'H2PING'),
-    ...each(flag, 'TLSSkipVerify', 'DisableRedirects', 'TCPUseTLS', 'GRPCUseTLS', 'H2PingUseTLS'),
-  },
-  { unknown: 'ignored' },
-)
-
-/**
- * Instructions for an external monitor. The catalog stores them and does nothing else with them. Omits missing fields,
- * and writes durations as text.
- */
-const definition: Reader<CheckData['definition']> = (value, at) => {
-  // Checks of agents have none, and there are many.
-  if (value === undefined || value === null || (membersOf(value) === value && isEmpty(value))) return {}
-  const given = Object.entries(readDefinition(value, at)).filter(([, entry]) => entry)
-  return Object.fromEntries(
-    given.map(([name, entry]) => [name, typeof entry === 'number' ? formatDurationMs(entry) : entry]),
-  )
-}
-
-function isEmpty(value: object): boolean {
-  return Object.keys(value).length === 0
-}
-
-const checkFields = {
-  ...each(text, 'CheckID', 'Name', 'Status', 'Notes', 'Output', 'ServiceID'),
-  ...each(text, 'Type', 'Interval', 'Timeout'),
-  Definition: definition,
-}
+/** Each endpoint has its own message for an unknown status. */
+const ownFields = { ...bodyFields(checkFields), Status: text }
 
 /** The fields of a check in a request. */
 export const checkBodyFields = {
@@ -58,28 +13,17 @@ export const checkBodyFields = {
   PeerName: unsupported,
   ...each(onlyDefault, 'Namespace', 'Partition'),
   Node: text,
-  ...checkFields,
+  ...ownFields,
   ...each(ignored, 'ServiceName', 'ServiceTags', 'ExposedPort'),
 }
 
-type Field = keyof typeof checkFields
+const readBody = object(ownFields)
+const dataOf = fromBody(checkFields)
 
-export function checkOf(json: Json<Field>): CheckData {
-  const read = checkFields
-  const name = read.Name(json.Name)
-  const definition = read.Definition(json.Definition)
-  return {
-    id: read.CheckID(json.CheckID) || name,
-    name,
-    status: readStatus(json.Status),
-    notes: read.Notes(json.Notes),
-    output: read.Output(json.Output),
-    serviceId: read.ServiceID(json.ServiceID),
-    type: read.Type(json.Type) || typeOf(definition),
-    interval: read.Interval(json.Interval),
-    timeout: read.Timeout(json.Timeout),
-    definition,
-  }
+/** Fills in the id and the type if the body has none. */
+export function checkOf(body: ReturnType<typeof readBody>): CheckData {
+  const check = dataOf({ ...body, Status: readStatus(body.Status) })
+  return { ...check, id: check.id || check.name, type: check.type || typeOf(check.definition) }
 }
 
 export function parseStatus(text: string): CheckStatus | undefined {
@@ -88,7 +32,7 @@ export function parseStatus(text: string): CheckStatus | undefined {
 
 /** Critical if another agent sent an unknown status. */
 export function readStatus(json: unknown): CheckStatus {
-  return parseStatus(text(json)) ?? 'critical'
+  return status.fromJson(json)
 }
 
 const typesByField = Object.entries({
@@ -106,14 +50,14 @@ function typeOf(definition: CheckData['definition']): string {
 
 /** Undefined if there is no check. */
 export function readCheck(json: unknown): CheckData | undefined {
-  const members = membersOf(json)
-  return text(members['CheckID']) === '' ? undefined : checkOf(members)
+  const body = readBody(json)
+  return body.CheckID === '' ? undefined : checkOf(body)
 }
 
 /** Fields without a value only exist in catalog records. They are here to keep the order. */
 export function checkDataJson(
   check: CheckData,
-): WholeJson<Field | 'Node' | 'ServiceName' | 'ServiceTags' | 'ExposedPort'> {
+): WholeJson<keyof BodyOf<typeof checkFields> | 'Node' | 'ServiceName' | 'ServiceTags' | 'ExposedPort'> {
   return {
     Node: undefined,
     CheckID: check.id,

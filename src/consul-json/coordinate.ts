@@ -1,21 +1,7 @@
-/** A network coordinate as JSON. */
-import type { Coordinate } from '../base/coordinate.ts'
-import { each, type Json, list, real, type WholeJson } from './decode.ts'
+/** A network coordinate in requests and answers. */
+import { coordinate, coordinateFields as declared } from '../records/coordinate.ts'
+import { bodyFields, fromBody } from '../records/record.ts'
 
-export const coordinateFields = { Vec: list(real), ...each(real, 'Error', 'Adjustment', 'Height') }
-
-type Field = keyof typeof coordinateFields
-
-export function coordinateOf(json: Json<Field>): Coordinate {
-  const read = coordinateFields
-  return {
-    vec: read.Vec(json.Vec),
-    error: read.Error(json.Error),
-    adjustment: read.Adjustment(json.Adjustment),
-    height: read.Height(json.Height),
-  }
-}
-
-export function coordinateJson({ vec, error, adjustment, height }: Coordinate): WholeJson<Field> {
-  return { Vec: vec, Error: error, Adjustment: adjustment, Height: height }
-}
+export const coordinateFields = bodyFields(declared)
+export const coordinateOf = fromBody(declared)
+export const coordinateJson = coordinate.toJson

@@ -1,32 +1,21 @@
-/** A node as JSON. */
-import type { NodeData, NodeRecord } from '../state/records.ts'
-import { dictionary, each, type Json, membersOf, text } from './decode.ts'
+/** A node in requests and answers. The writers are hand-written for speed, and a test compares them with the record. */
+import { object } from '../records/decode.ts'
+import { nodeFields as declared, type NodeData, type NodeRecord } from '../records/node.ts'
+import { bodyFields, fromBody } from '../records/record.ts'
 
-export const nodeFields = {
-  ...each(text, 'ID', 'Node', 'Address'),
-  ...each(dictionary(text), 'TaggedAddresses', 'Meta'),
-}
+/** The fields of a node in a request. */
+export const nodeFields = bodyFields(declared)
+export const nodeOf = fromBody(declared)
 
-type Field = keyof typeof nodeFields
-
-export function nodeOf(json: Json<Field>): NodeData {
-  const read = nodeFields
-  return {
-    id: read.ID(json.ID),
-    name: read.Node(json.Node),
-    address: read.Address(json.Address),
-    taggedAddresses: read.TaggedAddresses(json.TaggedAddresses),
-    meta: read.Meta(json.Meta),
-  }
-}
+const readBody = object(nodeFields)
 
 /** Undefined if there is no node. */
 export function readNode(json: unknown): NodeData | undefined {
-  const node = nodeOf(membersOf(json))
+  const node = nodeOf(readBody(json))
   return node.name === '' ? undefined : node
 }
 
-function addressJson(node: NodeData, datacenter: string): Json<Field | 'Datacenter'> {
+function addressJson(node: NodeData, datacenter: string): object {
   return {
     ID: node.id,
     Node: node.name,

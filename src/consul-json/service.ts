@@ -1,38 +1,29 @@
 /**
- * A service as JSON. `serviceFields` lists the fields of a record; `serviceOf` and `serviceJson` turn them into ours and
- * back. The order of fields and the choice between null, empty and absent are Consul's, because clients compare them.
+ * A service in requests and answers. The writers are hand-written for speed, and a test compares them with the record. The
+ * order of fields and the choice between null, empty and absent are Consul's, because clients compare them.
  */
 import { failure } from '../base/failure.ts'
-import type { ServiceAddress, ServiceData, ServiceRecord } from '../state/records.ts'
 import {
-  dictionary,
   each,
   flag,
-  type Json,
   list,
-  membersOf,
   meshOnly,
   object,
   onlyDefault,
   optional,
   type Reader,
   small,
-  text,
   unsupported,
   type WholeJson,
-} from './decode.ts'
-
-const serviceFields = {
-  ...each(text, 'ID', 'Service', 'Kind', 'Address'),
-  Tags: list(text),
-  Port: small,
-  TaggedAddresses: dictionary(object({ Address: text, Port: small }, { snakeCase: true })),
-  Meta: dictionary(text),
-  Weights: optional(object({ Passing: small, Warning: small })),
-  EnableTagOverride: flag,
-  SocketPath: text,
-  Locality: optional(object({ Region: text, Zone: text }, { snakeCase: true })),
-}
+} from '../records/decode.ts'
+import { bodyFields, fromBody, type BodyOf, type PartialBody } from '../records/record.ts'
+import {
+  serviceFields,
+  weights,
+  type ServiceAddress,
+  type ServiceData,
+  type ServiceRecord,
+} from '../records/service.ts'
 
 const connect = object(
   { Native: unsupported, SidecarService: meshOnly },
@@ -41,49 +32,22 @@ const connect = object(
 
 /** The fields of a service in a request or a file. */
 export const serviceBodyFields = {
-  ...serviceFields,
+  ...bodyFields(serviceFields),
+  // Agents refuse a weight of 0, but not absent weights.
+  Weights: optional(weights.fromJson),
   ...each(unsupported, 'Ports', 'Proxy'),
   Connect: optional(connect),
   ...each(onlyDefault, 'Namespace', 'Partition'),
 }
 
-type Field = keyof typeof serviceFields
+const dataOf = fromBody(serviceFields)
 
-/**
- * From the body of a request, whose types were checked, or from what another agent wrote, where a field of the wrong
- * type counts as absent.
- */
-export function serviceOf(json: Json<Field>): ServiceData {
-  const read = serviceFields
-  const name = read.Service(json.Service)
-  const socketPath = read.SocketPath(json.SocketPath)
-  const locality = read.Locality(json.Locality)
-  const taggedAddresses = read.TaggedAddresses(json.TaggedAddresses)
-  const weights = read.Weights(json.Weights)
-  const weighted = weights !== undefined && (weights.Passing !== 0 || weights.Warning !== 0)
-  return {
-    id: read.ID(json.ID) || name,
-    name,
-    kind: read.Kind(json.Kind),
-    tags: read.Tags(json.Tags),
-    address: read.Address(json.Address),
-    port: read.Port(json.Port),
-    ...(socketPath && { socketPath }),
-    ...(locality && { locality: { region: locality.Region, zone: locality.Zone } }),
-    taggedAddresses: taggedAddresses && addressesOf(taggedAddresses),
-    meta: read.Meta(json.Meta),
-    weights: weighted ? { passing: weights.Passing, warning: weights.Warning } : { passing: 1, warning: 1 },
-    enableTagOverride: read.EnableTagOverride(json.EnableTagOverride),
-  }
-}
-
-function addressesOf(
-  tagged: Readonly<Record<string, { readonly Address: string; readonly Port: number }>>,
-): Readonly<Record<string, ServiceAddress>> {
-  const addresses: Record<string, ServiceAddress> = {}
-  for (const [name, { Address, Port }] of Object.entries(tagged))
-    addresses[name] = { address: Address, port: Port }
-  return addresses
+/** Fills in the id and the weights if the body has none. */
+export function serviceOf(body: PartialBody<typeof serviceFields>): ServiceData {
+  const service = dataOf(body)
+  const { id, name, weights } = service
+  const isWeighted = weights.passing !== 0 || weights.warning !== 0
+  return { ...service, id: id || name, weights: isWeighted ? weights : { passing: 1, warning: 1 } }
 }
 
 const namedPorts = list(object({ Port: small, Default: flag }, { unknown: 'ignored' }))
@@ -94,14 +58,16 @@ export const defaultPort: Reader<number> = (value, at) => {
   return (ports.find(({ Default }) => Default) ?? ports[0])?.Port ?? 0
 }
 
-/** Undefined if there is no service. */
+const readBody = object(bodyFields(serviceFields))
+
+/** From what another agent wrote, where a field of the wrong type counts as absent. Undefined if there is no service. */
 export function readService(json: unknown): ServiceData | undefined {
-  const members = membersOf(json)
-  return text(members['ID']) === '' ? undefined : serviceOf(members)
+  const body = readBody(json)
+  return body.ID === '' ? undefined : serviceOf(body)
 }
 
 /** Omits empty fields, except `Meta`. */
-export function serviceJson(service: ServiceData): WholeJson<Field> {
+export function serviceJson(service: ServiceData): WholeJson<keyof BodyOf<typeof serviceFields>> {
   const { taggedAddresses, locality, weights } = service
   return {
     Kind: service.kind || undefined,

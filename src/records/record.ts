@@ -13,35 +13,39 @@ import { count, isObject, type Shape, type Type } from './types.ts'
 export interface FieldOptions {
   /** What JSON shows for undefined, `''`, 0, false and an empty list or dictionary, instead of that value. */
   readonly empty?: 'omitted' | 'null'
-  /** The name in JSON, if it differs from that in msgpack. */
-  readonly jsonName?: string
   /** The server sets the field. Requests may contain it, without effect. */
   readonly isAssigned?: true
 }
 
-export interface Field<T> extends FieldOptions {
+export interface Field<T, Name = string | undefined> extends FieldOptions {
   /** Consul's name. Undefined for a field that only we store. */
-  readonly name: string | undefined
+  readonly name: Name
   readonly type: Type<T>
   readonly isOptional?: true
 }
 
-export function field<T>(name: string, type: Type<T>, options: FieldOptions = {}): Field<T> {
+export function field<T, Name extends string = string>(
+  name: Name,
+  type: Type<T>,
+  options: FieldOptions = {},
+): Field<T, Name> {
   return { name, type, ...options }
 }
 
 /** A field that neither JSON nor Consul has. Reading those gives it the zero value of its type. */
-export function internal<T>(type: Type<T>): Field<T> {
+export function internal<T>(type: Type<T>): Field<T, undefined> {
   return { name: undefined, type }
 }
 
-type Optional<T> = Field<T> & { readonly isOptional: true }
+interface Optional {
+  readonly isOptional: true
+}
 
 /**
  * Our object lacks the key while the value is empty, and so does JSON. A field that joins a released record must be optional,
  * because stored data lacks it and the state hash covers every key.
  */
-export function optional<T>(declared: Field<T>): Optional<T> {
+export function optional<T, Name>(declared: Field<T, Name>): Field<T, Name> & Optional {
   return { empty: 'omitted', ...declared, isOptional: true }
 }
 
@@ -52,9 +56,9 @@ type ValueOf<F extends Field<unknown>> = ReturnType<F['type']['read']>
 
 /** The object that has these fields. */
 export type ObjectOf<F extends Fields> = {
-  readonly [K in keyof F as F[K] extends Optional<unknown> ? never : K]: ValueOf<F[K]>
+  readonly [K in keyof F as F[K] extends Optional ? never : K]: ValueOf<F[K]>
 } & {
-  readonly [K in keyof F as F[K] extends Optional<unknown> ? K : never]?: NonNullable<ValueOf<F[K]>>
+  readonly [K in keyof F as F[K] extends Optional ? K : never]?: NonNullable<ValueOf<F[K]>>
 }
 
 export interface RecordOptions extends decode.ObjectRules {
@@ -82,31 +86,53 @@ interface Row extends Field<unknown> {
 }
 
 export function record<F extends Fields>(fields: F, options: RecordOptions = {}): RecordType<ObjectOf<F>> {
-  const rows = Object.entries(fields).map(([key, declared]): Row => ({ ...declared, key }))
-  const packed = new Map(rows.flatMap((row) => (row.name === undefined ? [] : [[row.name, row] as const])))
-  const shown = new Map([...packed].map(([name, row]) => [row.jsonName ?? name, row]))
+  const rows = rowsOf(fields)
+  const named = new Map(rows.flatMap((row) => (row.name === undefined ? [] : [[row.name, row] as const])))
   const type: RecordType<Members> = {
     fields,
-    shape: shapeOf(shown),
+    shape: shapeOf(named),
     read(value) {
       const given = fieldsOf(value)
       return objectOf(rows, ({ name, type }) => type.read(name === undefined ? undefined : given[name]))
     },
     write(value) {
       const result: Record<string, Value> = {}
-      for (const [name, row] of packed) result[name] = row.type.write(valueIn(value, row))
+      for (const [name, row] of named) result[name] = row.type.write(valueIn(value, row))
       return result
     },
-    unread: unreadBesides(packed, options.ignored ?? []),
-    toJson: jsonWriter(shown, options),
-    fromJson: jsonReader(rows, shown, options),
-    accepts: (value) =>
-      isObject(value) &&
-      rows.every(
-        ({ key, type, isOptional }) => (isOptional && value[key] === undefined) || type.accepts(value[key]),
-      ),
+    unread: unreadBesides(named, options.ignored ?? []),
+    toJson: jsonWriter(named, options),
+    fromJson: jsonReader(fields, options),
+    accepts: (value) => isObject(value) && rows.every((row) => isUsable(value[row.key], row)),
   }
   return type as RecordType<ObjectOf<F>>
+}
+
+/** Our values under Consul's names. */
+export type BodyOf<F extends Fields> = { readonly [K in keyof F as F[K]['name'] & string]: ValueOf<F[K]> }
+
+/** For `object` in `decode.ts`, if a request has further fields beside these, or its handler checks some of them itself. */
+export function bodyFields<F extends Fields>(
+  fields: F,
+): { readonly [Name in keyof BodyOf<F>]: decode.Reader<BodyOf<F>[Name]> } {
+  const readers = Object.values(fields).flatMap(({ name, type, isAssigned }) =>
+    name === undefined ? [] : [[name, isAssigned ? decode.ignored : type.fromJson]],
+  )
+  return Object.fromEntries(readers)
+}
+
+export type PartialBody<F extends Fields> = {
+  readonly [Name in keyof BodyOf<F>]?: BodyOf<F>[Name] | undefined
+}
+
+/** Turns what `bodyFields` have read into our object. Absent fields get their zero value. */
+export function fromBody<F extends Fields>(fields: F): (body: PartialBody<F>) => ObjectOf<F> {
+  const rows = rowsOf(fields)
+  return (body: Members) =>
+    objectOf(
+      rows,
+      ({ name, type }) => (name === undefined ? undefined : body[name]) ?? type.fromJson(undefined),
+    ) as ObjectOf<F>
 }
 
 /** For an object of Consul of which we keep only one field, without the object around it. */
@@ -129,6 +155,16 @@ export const stamps = {
   modifyIndex: field('ModifyIndex', count, { isAssigned: true }),
 }
 
+export interface Stamped extends ObjectOf<typeof stamps> {}
+
+function rowsOf(fields: Fields): readonly Row[] {
+  return Object.entries(fields).map(([key, declared]) => ({ ...declared, key }))
+}
+
+function isUsable(value: unknown, { type, isOptional }: Row): boolean {
+  return (isOptional && value === undefined) || type.accepts(value)
+}
+
 function objectOf(rows: readonly Row[], valueOf: (row: Row) => unknown): Members {
   const result: Record<string, unknown> = {}
   for (const row of rows) {
@@ -148,23 +184,23 @@ function isEmpty(value: unknown, { kind }: Shape): boolean {
   return kind !== 'object' && Object.keys(value).length === 0
 }
 
-function shapeOf(shown: ReadonlyMap<string, Row>): Shape {
+function shapeOf(named: ReadonlyMap<string, Row>): Shape {
   return {
     kind: 'object',
-    fields: Object.fromEntries([...shown].map(([name, { type }]) => [name, type.shape])),
+    fields: Object.fromEntries([...named].map(([name, { type }]) => [name, type.shape])),
   }
 }
 
 function jsonWriter(
-  shown: ReadonlyMap<string, Row>,
+  named: ReadonlyMap<string, Row>,
   { jsonOrder = [], unsupported = {} }: RecordOptions,
 ): (object: Members) => Members {
-  const names = [...new Set([...jsonOrder, ...shown.keys(), ...Object.keys(unsupported)])]
+  const names = [...new Set([...jsonOrder, ...named.keys(), ...Object.keys(unsupported)])]
   return (object) => {
     const json: Record<string, unknown> = {}
     // Omitted fields stay as undefined, so that they keep their place if a caller fills them in.
     for (const name of names) {
-      const row = shown.get(name)
+      const row = named.get(name)
       json[name] = row ? fieldJson(valueIn(object, row), row) : unsupported[name]
     }
     return json
@@ -176,40 +212,29 @@ function fieldJson(value: unknown, { type, empty }: Row): unknown {
   return empty === 'null' ? null : undefined
 }
 
-function jsonReader(
-  rows: readonly Row[],
-  shown: ReadonlyMap<string, Row>,
-  options: RecordOptions,
-): decode.Reader<Members> {
-  const readers = [...shown].map(([name, { type, isAssigned }]) => [
-    name,
-    isAssigned ? decode.ignored : type.fromJson,
-  ])
-  const membersOf = decode.object<Readonly<Record<string, decode.Reader<unknown>>>>(
+function jsonReader(fields: Fields, options: RecordOptions): decode.Reader<Members> {
+  const { unsupported = {}, alsoAccepted } = options
+  const readBody = decode.object(
     {
-      ...Object.fromEntries(readers),
-      ...decode.each(decode.unsupported, ...Object.keys(options.unsupported ?? {})),
-      ...options.alsoAccepted,
+      ...bodyFields(fields),
+      ...decode.each(decode.unsupported, ...Object.keys(unsupported)),
+      ...alsoAccepted,
     },
     options,
   )
-  return (value, at) => {
-    const given = membersOf(value, at)
-    return objectOf(rows, ({ name, jsonName = name, type, isAssigned }) =>
-      jsonName === undefined || isAssigned ? type.fromJson(undefined) : given[jsonName],
-    )
-  }
+  const objectOfBody = fromBody(fields)
+  return (value, at) => objectOfBody(readBody(value, at))
 }
 
 function unreadBesides(
-  packed: ReadonlyMap<string, Row>,
+  named: ReadonlyMap<string, Row>,
   ignored: readonly string[],
 ): (value: Value) => readonly string[] {
   return (value) => {
     const given = fieldsOf(value)
     const paths: string[] = []
     for (const name of Object.keys(given)) {
-      const type = packed.get(name)?.type
+      const type = named.get(name)?.type
       if (type) for (const path of type.unread?.(given[name]) ?? []) paths.push(`${name}.${path}`)
       else if (hasValue(given[name]) && !ignored.includes(name) && !isLocalScope(name, given))
         paths.push(name)

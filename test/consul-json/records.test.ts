@@ -110,7 +110,7 @@ describe('what was written is read as the same record, from a request and from a
 
   test('a coordinate', () => {
     const strict = object(coordinateFields)
-    const read = (json: unknown) => coordinateOf(json as object)
+    const read = (json: unknown) => coordinateOf(strict(json))
     sameInBothModes(coordinates, { write: coordinateJson, strict, of: coordinateOf, read })
   })
 })

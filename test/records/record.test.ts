@@ -27,7 +27,7 @@ const entry = record(
     mode: field('Mode', choice('', 'direct')),
     secret: internal(text),
     routes: field('Routes', list(route), { empty: 'null' }),
-    meta: field('EntryMeta', labels, { jsonName: 'Meta' }),
+    meta: field('Meta', labels),
     hosts: optional(field('Hosts', texts)),
     config: optional(field('Config', anything)),
     ttl: field('DNS', within('TTL', text)),
@@ -102,7 +102,7 @@ test.each([
 
 test('msgpack keeps a record and the order of its keys', () => {
   expect(entry.write(full)).toMatchObject({
-    EntryMeta: { a: 'b' },
+    Meta: { a: 'b' },
     Routes: [{ Timeout: 1.5e9 }],
     Hash: Buffer.of(0, 1),
   })

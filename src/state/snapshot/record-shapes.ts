@@ -1,4 +1,10 @@
 /** The fields that a snapshot record must have to be usable. Optional fields are not checked. */
+import { autopilot } from '../../records/autopilot.ts'
+import { check } from '../../records/check.ts'
+import { coordinate } from '../../records/coordinate.ts'
+import { node } from '../../records/node.ts'
+import { service } from '../../records/service.ts'
+import { session } from '../../records/session.ts'
 import { kinds } from './snapshot-format.ts'
 
 type Test = (value: unknown) => boolean
@@ -9,17 +15,10 @@ const isFlag: Test = (value) => typeof value === 'boolean'
 const isObject: Test = (value) => typeof value === 'object' && value !== null
 const isIndex: Test = (value) => Number.isSafeInteger(value) && (value as number) >= 0
 const isTexts: Test = (value) => Array.isArray(value) && value.every(isText)
-const isNumber: Test = (value) => Number.isFinite(value)
-const isNumbers: Test = (value) => Array.isArray(value) && value.every(isNumber)
 const isValue: Test = (value) => value === undefined || Buffer.isBuffer(value)
 const isFlags: Test = (value) => typeof value === 'bigint' || isIndex(value)
 
 const isFinite: Test = (value) => Number.isFinite(value)
-/** Settings of users may be fractions of a millisecond, or negative. */
-const isTime: Test = (value) => typeof value === 'number'
-const isTextsOrNone: Test = (value) => value === undefined || isTexts(value)
-const isChecksOrNone: Test = (value) =>
-  value === undefined || (Array.isArray(value) && value.every((check) => isText(check?.id)))
 const isSearch: Test = (value) => {
   const { service, near, failover } = (value ?? {}) as Readonly<Record<string, unknown>>
   return isText(service) && isText(near) && isObject(failover)
@@ -59,55 +58,8 @@ const shapesByKind: readonly (readonly [kind: number, shape: Shape])[] = [
   [kinds.key, { 0: isText, 1: isValue, 2: isFlags, 3: isIndex, 5: isIndex, 6: isIndex }],
   [kinds.endedKey, indexRow],
   [kinds.endedPrefix, indexRow],
-  [kinds.node, { id: isText, name: isText, address: isText, ...stamped }],
-  [
-    kinds.service,
-    {
-      id: isText,
-      name: isText,
-      kind: isText,
-      tags: isTexts,
-      address: isText,
-      port: isIndex,
-      weights: isObject,
-      enableTagOverride: isFlag,
-      ...stamped,
-    },
-  ],
-  [
-    kinds.check,
-    {
-      id: isText,
-      name: isText,
-      status: isText,
-      notes: isText,
-      output: isText,
-      serviceId: isText,
-      serviceName: isText,
-      serviceTags: isTexts,
-      definition: isObject,
-      ...stamped,
-    },
-  ],
-  [kinds.coordinate, { vec: isNumbers, error: isNumber, adjustment: isNumber, height: isNumber }],
   [kinds.scope, indexRow],
   [kinds.endedScope, indexRow],
-  [kinds.autopilot, { cleanupDeadServers: isFlag, serverStabilizationMs: isTime, ...stamped }],
-  [
-    kinds.session,
-    {
-      id: isText,
-      name: isText,
-      node: isText,
-      lockDelayMs: isFinite,
-      behavior: isText,
-      ttl: isText,
-      checks: isTexts,
-      nodeChecks: isTextsOrNone,
-      serviceChecks: isChecksOrNone,
-      ...stamped,
-    },
-  ],
   [kinds.lockDelay, { key: isText, delayMs: isFinite, since: isIndex }],
   [
     kinds.preparedQuery,
@@ -156,10 +108,19 @@ const shapesByKind: readonly (readonly [kind: number, shape: Shape])[] = [
 /** Stored as lists, which are faster to iterate. */
 const shapes = new Map(shapesByKind.map(([kind, shape]) => [kind, Object.entries(shape)]))
 
+const declared = new Map<number, Test>([
+  [kinds.node, node.accepts],
+  [kinds.service, service.accepts],
+  [kinds.check, check.accepts],
+  [kinds.coordinate, coordinate.accepts],
+  [kinds.autopilot, autopilot.accepts],
+  [kinds.session, session.accepts],
+])
+
 /** Returns undefined for an unknown kind. */
 export function isWellFormed(kind: number, body: unknown): boolean | undefined {
   const shape = shapes.get(kind)
-  if (!shape) return undefined
+  if (!shape) return declared.get(kind)?.(body)
   if (!isObject(body)) return false
   for (const [field, test] of shape) if (!test((body as Record<string, unknown>)[field])) return false
   return true
