@@ -19,7 +19,14 @@ let end: (() => void) | undefined
 
 beforeEach(() => {
   const { access } = tokens({ copier: 'acl = "write"', reader: 'acl = "read"' })
-  primary = registryWorld({}, access)
+  primary = registryWorld({}, access, {
+    primaryDatacenter: 'dc1',
+    replicatesTokens: false,
+    nodeName: 'n1',
+    defaultPolicy: 'deny',
+    downPolicy: 'extend-cache',
+    resetFile: { read: async () => undefined, remove: async () => {} },
+  })
   here = new LocalRegistry()
   here.others.set('primary', (request) => primary.api(request))
   here.apply({ type: 'raise-format-level', level: 2 })
