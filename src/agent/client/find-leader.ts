@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts'
+import { withTimeout } from '../../base/timeout.ts'
 import { type ApiReply, apiRequest } from '../../ports/request.ts'
 import type { AgentLink } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
@@ -12,16 +13,12 @@ export function findLeader(
   { link, clock }: { readonly link: Pick<AgentLink, 'request'>; readonly clock: Clock },
 ): Promise<ServerMember | undefined> {
   const request = apiRequest('GET', '/v1/status/leader')
-  const late = Promise.withResolvers<undefined>()
-  const cancelTimer = clock.after(answerMsMax, () => late.resolve(undefined))
   const answers = servers.map(async (server) => {
     if (namesItself(server, await link.request(server.address, request))) return server
     throw new Error(`${server.node} does not lead`)
   })
-  return Promise.race([Promise.any(answers).catch(() => undefined), late.promise]).finally(() => {
-    cancelTimer()
-    request.cancellation.cancel()
-  })
+  const first = Promise.any(answers).catch(() => undefined)
+  return withTimeout(clock, answerMsMax, first).finally(() => request.cancellation.cancel())
 }
 
 function namesItself({ address }: ServerMember, { status, body }: ApiReply): boolean {
