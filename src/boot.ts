@@ -77,6 +77,7 @@ import { startDns, type RunningDns } from './dns/index.ts'
 import type { GossipPool } from './gossip/index.ts'
 
 const routes = new RouteTable(features.flatMap((feature) => feature.routes ?? []))
+const declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? [])
 const { classified } = routes
 
 /** How long a client agent uses one server, plus up to half as long again. */
@@ -201,7 +202,7 @@ async function start({ config, log, reload }: Start, endings: Endings): Promise<
   const watches = runWatches(classified(api), shared, endings)
   const names = { ...shared, registry: server?.registry, handler: classified(as('dns', cluster)) }
   const viewer = access && { callers: access.callers, secret: () => tokens.get('dns') }
-  const dns = await startDns({ ...names, access: viewer }, config.dns, config.datacenter)
+  const dns = await startDns({ ...names, declaredNames, access: viewer }, config.dns, config.datacenter)
   endings.push(() => dns.stop())
   endings.push(...joinOthers(pools, shared, server))
   const key = new ConfiguredKey(config.gossip.encryptKey, { ...shared, pools })

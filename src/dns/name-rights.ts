@@ -7,10 +7,8 @@ interface RightsParts {
   readonly callers: Callers
   /** The secret of the token, which may change. */
   readonly secret: () => string
-  /** False on a server whose state cannot tell the rights yet. */
-  readonly canResolve?: (() => boolean) | undefined
-  /** On a server, where a new log entry may change the rights. */
-  readonly registry?: { readonly state: { readonly applied: number } } | undefined
+  /** On a server. Its state tells the rights once it has caught up, and each new log entry may change them. */
+  readonly registry?: { readonly state: { readonly applied: number }; isCaughtUp(): boolean } | undefined
   readonly clock: Clock
   readonly log: Logger
 }
@@ -80,7 +78,7 @@ export class NameRights {
   }
 
   #canResolve(): boolean {
-    return this.#parts.canResolve?.() ?? true
+    return this.#parts.registry?.isCaughtUp() ?? true
   }
 
   readonly #take = ({ authorizer, isUnresolved = false }: Omit<Caller, 'accessorId'>): void => {

@@ -5,11 +5,13 @@ import { InvariantViolation } from '../base/invariant.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Meter, Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
+import { withTimeout } from '../base/timeout.ts'
 import { resolveExternalNames } from './answer/external-names.ts'
 import type { Answer } from './answer/answer.ts'
 import { AnswerCache } from './answer-cache.ts'
 import { callerOf } from './caller.ts'
 import { Composer } from './answer/composer.ts'
+import type { DeclaredName } from './declared-name.ts'
 import type { Directory } from './directory/directory.ts'
 import type { Freshness } from './directory/freshness.ts'
 import { foreignAnswer, Lookup } from './answer/lookup.ts'
@@ -20,6 +22,7 @@ import type { DnsConfig } from '../config/dns.ts'
 
 export interface ResponderParts {
   readonly directory: Directory
+  readonly declaredNames?: readonly DeclaredName[] | undefined
   readonly freshnessOf: (settings: DnsConfig) => Freshness
   readonly clock: Clock
   readonly wallNowMs: () => number
@@ -190,9 +193,7 @@ export class Responder {
 
   /** Resolves with undefined if the work takes longer than clients wait. */
   #inTime<T>(work: Promise<T>, ms = answerMsMax): Promise<T | undefined> {
-    const late = Promise.withResolvers<undefined>()
-    const cancelTimer = this.#parts.clock.after(ms, () => late.resolve(undefined))
-    return Promise.race([work, late.promise]).finally(cancelTimer)
+    return withTimeout(this.#parts.clock, ms, work)
   }
 
   /** Waits for missing data. Resolves with undefined if it does not arrive in time. */
@@ -226,10 +227,10 @@ interface Pipeline {
 }
 
 function pipelineOf(parts: ResponderParts, settings: DnsConfig, datacenter: string): Pipeline {
-  const { directory, random, freshnessOf } = parts
+  const { directory, random, freshnessOf, declaredNames = [] } = parts
   return {
     composer: new Composer(settings, random),
-    answers: new AnswerCache(new Lookup(directory, settings, datacenter), directory),
+    answers: new AnswerCache(new Lookup(directory, settings, datacenter, declaredNames), directory),
     recursor: settings.recursors.length > 0 ? new Recursor(parts, settings) : undefined,
     freshness: freshnessOf(settings),
   }

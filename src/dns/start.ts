@@ -7,6 +7,7 @@ import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
+import type { DeclaredName } from './declared-name.ts'
 import { openBatch } from './sockets/batch.ts'
 import { alwaysFresh, freshnessOf } from './directory/freshness.ts'
 import { GuardedDirectory } from './directory/guarded-directory.ts'
@@ -23,6 +24,8 @@ export interface DnsParts {
   readonly registry: Registry | undefined
   /** Sends requests to a server. */
   readonly handler: ApiHandler
+  /** The names that features add. */
+  readonly declaredNames: readonly DeclaredName[]
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
@@ -48,8 +51,7 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
   const log = parts.log.child({ area: 'dns' })
   const far = new RemoteDirectory(parts, config)
   endings.push(() => far.stop())
-  const canResolve = (): boolean => parts.registry?.isCaughtUp() ?? true
-  const rights = parts.access && new NameRights({ ...parts, ...parts.access, canResolve, log })
+  const rights = parts.access && new NameRights({ ...parts, ...parts.access, log })
   const responder = new Responder(
     { ...parts, ...source(parts, far, rights), log, wallNowMs: Date.now, rights },
     config,

@@ -143,7 +143,7 @@ test('while no server can tell the rights of the token, queries fail instead of 
 })
 
 test('a log entry that changes the rights counts for the next query', () => {
-  const registry = { state: { applied: 1 } }
+  const registry = { state: { applied: 1 }, isCaughtUp: () => true }
   const parts = {
     callers: control.access.callers,
     secret: () => secret,

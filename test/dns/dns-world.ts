@@ -2,6 +2,7 @@ import type { DnsConfig } from '../../src/config/dns.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics, type Metrics } from '../../src/base/metrics.ts'
 import { seededRandom } from '../../src/base/random.ts'
+import type { DeclaredName } from '../../src/dns/declared-name.ts'
 import type { Directory } from '../../src/dns/directory/directory.ts'
 import { alwaysFresh, type Freshness } from '../../src/dns/directory/freshness.ts'
 import { RemoteDirectory } from '../../src/dns/directory/remote-directory.ts'
@@ -9,6 +10,7 @@ import type { NameRights } from '../../src/dns/name-rights.ts'
 import { Responder } from '../../src/dns/responder.ts'
 import { StateDirectory } from '../../src/dns/directory/state-directory.ts'
 import { CombinedDirectory } from '../../src/dns/directory/combined-directory.ts'
+import { features } from '../../src/features/features.ts'
 import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'
 import { decodeReply, encodeQuestion, type Question, type Reply } from '../support/dns-client.ts'
 
@@ -46,6 +48,7 @@ export interface DnsWorld extends RegistryWorld {
 interface Sources {
   readonly world?: RegistryWorld
   readonly directory?: Directory
+  readonly declaredNames?: readonly DeclaredName[]
   readonly freshness?: Freshness
   readonly metrics?: Metrics
   readonly rights?: NameRights
@@ -54,7 +57,8 @@ interface Sources {
 /** Answers DNS queries from the state of a server, or from another directory, without sockets. */
 export function dnsWorld(config: Partial<DnsConfig> = {}, sources: Sources = {}): DnsWorld {
   const { world = registryWorld(), freshness = alwaysFresh, metrics = silentMetrics, rights } = sources
-  const parts = { clock: world.clock, wallNowMs: () => 7_000, random: seededRandom(1) }
+  const { declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? []) } = sources
+  const parts = { declaredNames, clock: world.clock, wallNowMs: () => 7_000, random: seededRandom(1) }
   const settings = { ...usualConfig, ...config }
   const far = new RemoteDirectory(
     { handler: world.api, clock: world.clock, metrics: silentMetrics },

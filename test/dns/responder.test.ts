@@ -184,7 +184,7 @@ test('names that are queried repeatedly are watched once', async () => {
     instances: (name) => near.instances(name),
     node: (name) => near.node(name),
     addressOwner: (address) => near.addressOwner(address),
-    preparedQuery: () => expect.unreachable(),
+    declared: () => expect.unreachable(),
     datacenters: () => expect.unreachable(),
     watch(topics, run) {
       watched++

@@ -45,7 +45,7 @@ async function serve(config: Partial<DnsConfig> = {}, source?: Source): Promise<
   const { registry, handler } = source ?? { registry: world.registry, handler: world.api }
   const parts = { clock, random: seededRandom(1), log: silentLogger, metrics: silentMetrics }
   const settings = { ...usualConfig, hosts: [host], ...config }
-  running = await startDns({ ...parts, registry, handler }, settings, 'dc1')
+  running = await startDns({ ...parts, registry, handler, declaredNames: [] }, settings, 'dc1')
   endings.push(running.stop)
   return new DnsClient(host)
 }

@@ -53,7 +53,7 @@ test('no more instances are looked at than fit into a message', () => {
     instances: () => ({ key: 'web', topics: [], run: () => ({ index: 1, value: instances }) }),
     node: () => expect.unreachable(),
     addressOwner: () => expect.unreachable(),
-    preparedQuery: () => expect.unreachable(),
+    declared: () => expect.unreachable(),
     datacenters: () => expect.unreachable(),
     watch: () => expect.unreachable(),
   }

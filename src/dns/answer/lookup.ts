@@ -1,6 +1,7 @@
 /** Finds the records for a name, and prepares the answer. */
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Query, Topic } from '../../state/reader.ts'
+import type { DeclaredName } from '../declared-name.ts'
 import { answerOf, pointerPlaceholder, rowOf, rowWithTarget, type Answer, type Row } from './answer.ts'
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
@@ -60,11 +61,15 @@ export class Lookup {
   /** The last instance chosen from a service that does not fit into a message. */
   #last = 0
 
-  constructor(directory: Directory, settings: DnsConfig, datacenter: string) {
+  constructor(directory: Directory, settings: DnsConfig, datacenter: string, names: readonly DeclaredName[]) {
     const { domain, altDomain } = settings
     this.#directory = directory
     this.#settings = settings
-    this.#place = { datacenter, domains: altDomain === undefined ? [domain] : [domain, altDomain] }
+    this.#place = {
+      datacenter,
+      domains: altDomain === undefined ? [domain] : [domain, altDomain],
+      declared: new Map(names.map((name) => [name.label, name])),
+    }
   }
 
   /**
@@ -120,8 +125,9 @@ export class Lookup {
       const found = this.#read(this.#directory.node(subject.node, asked.datacenter))
       return found ? this.#node(found.node, asked) : this.#nothing(asked, rcode.noSuchName)
     }
-    if (subject.kind === 'query') {
-      const found = this.#read(this.#directory.preparedQuery(subject.name, asked.datacenter, this.#caller))
+    if (subject.kind === 'declared') {
+      const scope = { datacenter: asked.datacenter, caller: this.#caller }
+      const found = this.#read(this.#directory.declared(subject.declaration, subject.name, scope))
       if (!found || found.instances.length === 0) return this.#nothing(asked, rcode.noSuchName)
       const { isOrdered, isForCaller } = found
       return { ...this.#service(found.instances, asked, found), isOrdered, isForCaller }

@@ -1,12 +1,12 @@
 /** Parses names into the subject that they refer to. */
+import type { DeclaredName } from '../declared-name.ts'
 import { hexOfReversed, ipOfHex, isReversedNet } from './ip.ts'
 import { labelText } from './name.ts'
 
 export type Subject =
   | { readonly kind: 'service'; readonly names: readonly ServiceName[]; readonly isSrvOnly: boolean }
   | { readonly kind: 'node'; readonly node: string }
-  /** By name or id. */
-  | { readonly kind: 'query'; readonly name: string }
+  | { readonly kind: 'declared'; readonly declaration: DeclaredName; readonly name: string }
   | { readonly kind: 'address'; readonly ip: Buffer }
   /** In hexadecimal digits. */
   | { readonly kind: 'reverse'; readonly address: string }
@@ -44,25 +44,31 @@ export interface LocalNames {
   /** The main domain first. All in lower case. */
   readonly domains: readonly string[]
   readonly datacenter: string
+  /** The names of features, by label. */
+  readonly declared: ReadonlyMap<string, DeclaredName>
 }
 
 const nothing: Subject = { kind: 'nothing' }
 const between: Subject = { kind: 'between' }
 const foreign: ParsedName = { domain: undefined, subject: { kind: 'foreign' }, zone: [] }
-const keywords = new Set(['service', 'node', 'addr', 'query', 'connect', 'ingress', 'virtual'])
+/** Consul reserves these labels, so they never name a datacenter, even if no feature declares them. */
+const keywords = new Set(['service', 'node', 'addr', 'connect', 'ingress', 'virtual'])
 
 /** Takes the labels of a query in lower case. */
-export function subjectOf(labels: readonly string[], { domains, datacenter }: LocalNames): ParsedName {
+export function subjectOf(
+  labels: readonly string[],
+  { domains, datacenter, declared }: LocalNames,
+): ParsedName {
   const reverse = reversed(labels)
   if (reverse) return reverse
   const domain = domains.find((each) => endsIn(labels, each.split('.')))
   if (domain === undefined) return foreign
   const own = labels.slice(0, labels.length - domain.split('.').length)
   if (own.length === 0) return { domain, zone: labels, subject: { kind: 'domain' } }
-  const { keyword, before, after } = keywordIn(own)
+  const { keyword, before, after } = keywordIn(own, declared)
   const isBare = keyword === '' && before.length === 0
   const zone = labels.slice(isBare ? own.length : before.length)
-  const subject = isBare ? between : subjectBefore(keyword, before.map(labelText))
+  const subject = isBare ? between : subjectBefore(keyword, before.map(labelText), declared.get(keyword))
   // Addresses do not depend on a datacenter, and `dc` is above all datacenters.
   const isEverywhere = subject.kind === 'address' || (isBare && own.length === 1 && own[0] === 'dc')
   if (after.length === 0 || isEverywhere) return { domain, zone, subject }
@@ -98,10 +104,10 @@ interface Found {
 }
 
 /** The last keyword is decisive, because service names and tags may be keywords too. */
-function keywordIn(labels: readonly string[]): Found {
+function keywordIn(labels: readonly string[], declared: LocalNames['declared']): Found {
   for (let at = labels.length - 1; at >= 0; at--) {
     const label = labels[at] as string
-    if (keywords.has(label))
+    if (keywords.has(label) || declared.has(label))
       return { keyword: label, before: labels.slice(0, at), after: labels.slice(at + 1) }
     if (label.startsWith('_'))
       return { keyword: '', before: labels.slice(0, at + 1), after: labels.slice(at + 1) }
@@ -114,25 +120,29 @@ function datacenterIn([name = '', kind = 'dc', ...more]: readonly string[]): str
   return kind === 'dc' && more.length === 0 && /^[a-z0-9_-]+$/.test(name) ? name : undefined
 }
 
-const keywordsServed = new Set(['service', 'node', 'addr', 'query'])
+const keywordsServed = new Set(['service', 'node', 'addr'])
 /** Service names with more labels than this are not searched for. */
 const serviceLabelsMax = 8
 
-function subjectBefore(keyword: string, before: readonly string[]): Subject {
+function subjectBefore(
+  keyword: string,
+  before: readonly string[],
+  declaration: DeclaredName | undefined,
+): Subject {
   const last = before.at(-1)
-  if (last === undefined) return keywordsServed.has(keyword) ? between : nothing
+  if (last === undefined) return declaration || keywordsServed.has(keyword) ? between : nothing
   if (keyword === 'node') return { kind: 'node', node: before.join('.') }
   if (keyword === 'addr') {
     const ip = before.length === 1 ? ipOfHex(last) : undefined
     return ip ? { kind: 'address', ip } : nothing
   }
-  if (!['service', 'query', ''].includes(keyword)) return nothing
+  if (!declaration && keyword !== 'service' && keyword !== '') return nothing
   // Resolvers query `_tcp` and the like on their way to a longer name.
   if (before.length === 1 && last.startsWith('_')) return between
   const isRfc2782 = /^_./.test(before[0] ?? '') && last.startsWith('_')
   const rfc2782Name = before.slice(0, -1).join('.').slice(1)
   // The protocol makes no difference.
-  if (keyword === 'query') return { kind: 'query', name: isRfc2782 ? rfc2782Name : before.join('.') }
+  if (declaration) return { kind: 'declared', declaration, name: isRfc2782 ? rfc2782Name : before.join('.') }
   const isSrvOnly = keyword === ''
   if (isRfc2782) {
     const tag = last === '_tcp' ? '' : last.slice(1)

@@ -35,8 +35,8 @@ export class CombinedDirectory implements Directory {
     return this.#remote.datacenters()
   }
 
-  preparedQuery(name: string, datacenter?: string, caller?: string): ReturnType<Directory['preparedQuery']> {
-    return this.#remote.preparedQuery(name, datacenter, caller)
+  declared(...query: Parameters<Directory['declared']>): ReturnType<Directory['declared']> {
+    return this.#remote.declared(...query)
   }
 
   /** The topics may belong to both registries, because an alias can lead from one to the other. */

@@ -1,5 +1,6 @@
 import type { Query, Topic } from '../../state/reader.ts'
 import type { CheckRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
+import type { DeclaredName, DeclaredResult } from '../declared-name.ts'
 
 /** The data has not arrived yet. Retry when one of the query's topics changes. */
 export const pending = Symbol('pending')
@@ -19,17 +20,15 @@ export interface AddressOwner {
   readonly name: string
 }
 
-/** The result of a prepared query. */
-export interface Prepared {
+/** The result for a name that a feature declares. */
+export interface Declared extends Omit<DeclaredResult, 'rows' | 'isForeign'> {
   readonly instances: readonly Instance[]
-  /** In seconds. If undefined, the TTL of the service applies. */
-  readonly ttl: number | undefined
-  /** The datacenter of the instances. */
-  readonly datacenter: string
-  /** Whether the order matters, with the nearest instance first. */
-  readonly isOrdered: boolean
-  /** Whether the result depends on the caller's location. */
-  readonly isForCaller: boolean
+}
+
+export interface Scope {
+  readonly datacenter?: string | undefined
+  /** The IP address of the client. Without it, results that depend on the caller are not sorted. */
+  readonly caller?: string | undefined
 }
 
 /**
@@ -41,11 +40,7 @@ export interface Directory {
   node(name: string, datacenter?: string): Query<{ readonly node: Node } | undefined | Pending>
   /** The names of all known datacenters, in lower case. */
   datacenters(): Query<readonly string[] | Pending>
-  /**
-   * `name` may also be an id. `caller` is the IP address of the client. Without it, results that
-   * depend on the caller's location are not sorted.
-   */
-  preparedQuery(name: string, datacenter?: string, caller?: string): Query<Prepared | undefined | Pending>
+  declared(declaration: DeclaredName, name: string, scope: Scope): Query<Declared | undefined | Pending>
   /**
    * `address` consists of hexadecimal digits. If the query has no topics, its result may change at any time.
    */
@@ -55,4 +50,4 @@ export interface Directory {
 }
 
 /** The part of the directory that the state of a server provides. */
-export type LocalDirectory = Omit<Directory, 'preparedQuery' | 'datacenters'>
+export type LocalDirectory = Omit<Directory, 'declared' | 'datacenters'>

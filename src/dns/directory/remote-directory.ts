@@ -17,11 +17,13 @@ import {
   type Instance,
   type Node,
   type Pending,
-  type Prepared,
+  type Declared,
+  type Scope,
   type AddressOwner,
 } from './directory.ts'
 import { instancesWithWanAddresses, nodeWithWanAddress } from './wan-addresses.ts'
-import { readDatacenters, readInstances, readNode, readPrepared, readAddressOwner } from './remote-records.ts'
+import { readDatacenters, readInstances, readNode, readAddressOwner } from './remote-records.ts'
+import type { DeclaredName } from '../declared-name.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 
 interface RemoteParts {
@@ -90,15 +92,21 @@ export class RemoteDirectory implements Directory {
     return this.#query(`/v1/catalog/node/${encodeURIComponent(name)}${scope(datacenter)}`, read)
   }
 
-  preparedQuery(name: string, datacenter?: string, caller?: string): Query<Prepared | undefined | Pending> {
-    const read = (json: unknown): Prepared | undefined => {
-      const found = readPrepared(json)
-      const isFar = datacenter !== undefined || found?.isFar
-      return found && isFar && this.#settings.translateWanAddrs
-        ? { ...found, instances: instancesWithWanAddresses(found.instances) }
-        : found
+  declared(
+    declaration: DeclaredName,
+    name: string,
+    { datacenter, caller }: Scope,
+  ): Query<Declared | undefined | Pending> {
+    const read = (json: unknown): Declared | undefined => {
+      if (json === undefined) return undefined
+      const { rows, isForeign, ...found } = declaration.decode(json)
+      const isFar = (datacenter !== undefined || isForeign) && this.#settings.translateWanAddrs
+      const instances = readInstances(rows)
+      return { ...found, instances: isFar ? instancesWithWanAddresses(instances) : instances }
     }
-    return this.#query(`/v1/internal/query/${encodeURIComponent(name)}${scope(datacenter, caller)}`, read)
+    const target = declaration.path(name) + scope(datacenter, caller)
+    // Another kind of name may read the same target differently.
+    return this.#query(`${target}#${declaration.label}`, read)
   }
 
   datacenters(): Query<readonly string[] | Pending> {
@@ -143,7 +151,7 @@ export class RemoteDirectory implements Directory {
     for (const topic of topics) this.#wake(topic)
   }
 
-  /** `topic` is the URL of the result. Throws if its datacenter is unreachable. */
+  /** `topic` is the URL of the result, whose fragment is not sent. Throws if its datacenter is unreachable. */
   #query<T>(topic: Topic, read: (json: unknown) => T): Query<T | Pending> {
     const run = (): { index: number; value: T | Pending } => {
       const followed = this.#followed.get(topic) ?? this.#start(topic, read)
@@ -181,8 +189,9 @@ export class RemoteDirectory implements Directory {
 
   async #keepUpdated(followed: Followed, read: (json: unknown) => unknown): Promise<void> {
     const { topic, ended } = followed
+    const [url = ''] = topic.split('#')
     const target = (): string =>
-      this.#settings.allowStale ? `${topic}${topic.includes('?') ? '&' : '?'}stale` : topic
+      this.#settings.allowStale ? `${url}${url.includes('?') ? '&' : '?'}stale` : url
     const retry = { delayMs: () => retryMs, onFailure: () => this.#lose(followed) }
     const answers = this.#follow({ target, waitMs, retry, cancellation: ended }, (reply) => {
       followed.isUnreachable = codeOf(reply) === 'dc.unreachable'

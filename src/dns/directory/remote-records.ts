@@ -1,10 +1,9 @@
 /** Decodes records from the API of a server, as far as DNS needs them. */
-import { parseDurationMs } from '../../base/duration.ts'
 import { readStatus } from '../../consul-json/check.ts'
 import { membersOf } from '../../consul-json/decode.ts'
 import { nodeOf } from '../../consul-json/node.ts'
 import { serviceOf } from '../../consul-json/service.ts'
-import type { Instance, Node, Prepared, AddressOwner } from './directory.ts'
+import type { Instance, Node, AddressOwner } from './directory.ts'
 
 /** Reads the rows of `/v1/health/service/:name`. */
 export function readInstances(json: unknown): readonly Instance[] {
@@ -22,30 +21,6 @@ export function readInstances(json: unknown): readonly Instance[] {
 
 function rowsOf(json: unknown): readonly unknown[] {
   return Array.isArray(json) ? json : []
-}
-
-interface PreparedJson {
-  readonly Nodes: unknown
-  readonly DNS: { readonly TTL: string }
-  readonly Datacenter: string
-  readonly Failovers: number
-  readonly IsOrdered: boolean
-  readonly IsForCaller: boolean
-}
-
-/** Reads the result of `/v1/internal/query/:name`. */
-export function readPrepared(json: unknown): (Prepared & { readonly isFar: boolean }) | undefined {
-  const found = json as PreparedJson | undefined
-  if (!found) return undefined
-  const ttlMs = parseDurationMs(found.DNS.TTL)
-  return {
-    instances: readInstances(found.Nodes),
-    ttl: ttlMs === undefined ? undefined : Math.floor(ttlMs / 1_000),
-    datacenter: found.Datacenter,
-    isOrdered: found.IsOrdered,
-    isForCaller: found.IsForCaller,
-    isFar: found.Failovers > 0,
-  }
 }
 
 /** Reads the result of `/v1/catalog/node/:name`. */

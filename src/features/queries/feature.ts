@@ -1,9 +1,11 @@
 /** Prepared queries: stored searches for services, with failover to other datacenters. */
 import type { Feature } from '../feature.ts'
+import { queryName } from './dns-name.ts'
 import { queryRoutes } from './routes.ts'
 
 export const queries: Feature = {
   name: 'queries',
   routes: queryRoutes,
+  dnsNames: [queryName],
   server: () => import('./server.ts'),
 }

@@ -1,10 +1,10 @@
 /** Names of prepared queries, as answered by every agent. */
 import { beforeEach, expect, test } from 'vitest'
-import { callerOf } from '../../src/dns/caller.ts'
-import { Question as ReadQuestion } from '../../src/dns/answer/message.ts'
-import { ask } from '../support/api-world.ts'
-import { decodeReply, encodeQuestion, type Question, type Reply } from '../support/dns-client.ts'
-import { addressesIn, dnsWorld, type DnsWorld } from './dns-world.ts'
+import { callerOf } from '../../../src/dns/caller.ts'
+import { Question as ReadQuestion } from '../../../src/dns/answer/message.ts'
+import { ask } from '../../support/api-world.ts'
+import { decodeReply, encodeQuestion, type Question, type Reply } from '../../support/dns-client.ts'
+import { addressesIn, dnsWorld, type DnsWorld } from '../../dns/dns-world.ts'
 
 let world: DnsWorld
 
