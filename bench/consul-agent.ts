@@ -4,10 +4,9 @@
  */
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { encodeValues } from '../src/consul-rpc/encode.ts'
 import { ValueReader } from '../src/consul-rpc/value-reader.ts'
 import { encodeHead, flags, FrameReader, kinds, type Frame } from '../src/consul-rpc/yamux/frames.ts'
-import { plain } from '../src/base/msgpack/value.ts'
+import { encodeValues, plain } from '../src/base/msgpack/value.ts'
 
 type Json = Readonly<Record<string, unknown>>
 

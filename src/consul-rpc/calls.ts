@@ -1,10 +1,9 @@
 /** Answers the calls on one stream, one after the other, as Consul's servers do. */
 import { Malformed } from '../base/msgpack/malformed.ts'
 import { Cancellation } from '../base/cancellation.ts'
-import { fieldsOf, numberOf, textOf, type Fields, type Value } from '../base/msgpack/value.ts'
+import { encodeValues, fieldsOf, numberOf, textOf, type Fields, type Value } from '../base/msgpack/value.ts'
 import type { Arriving } from '../base/body.ts'
 import { ValueReader } from './value-reader.ts'
-import { encodeValues } from './encode.ts'
 import type { ConsulLimits } from './limits.ts'
 import type { Stream, StreamUser } from './yamux/stream.ts'
 

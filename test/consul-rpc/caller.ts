@@ -3,9 +3,15 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { Malformed } from '../../src/base/msgpack/malformed.ts'
 import { Reader } from '../../src/base/msgpack/reader.ts'
-import { encodeValues } from '../../src/consul-rpc/encode.ts'
 import { encodeHead, flags, FrameReader, kinds, type Frame } from '../../src/consul-rpc/yamux/frames.ts'
-import { plain, readValue, textOf, type Fields, type Value } from '../../src/base/msgpack/value.ts'
+import {
+  encodeValues,
+  plain,
+  readValue,
+  textOf,
+  type Fields,
+  type Value,
+} from '../../src/base/msgpack/value.ts'
 
 export interface Reply {
   readonly error: string

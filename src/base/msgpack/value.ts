@@ -1,7 +1,7 @@
 /** Values in Consul's snapshots. Text and binary data have the same form there, so both are read as bytes. */
 import { Malformed } from './malformed.ts'
 import type { Reader } from './reader.ts'
-import type { Writer } from './writer.ts'
+import { Writer } from './writer.ts'
 
 /** Only values to write contain strings. */
 export type Value = undefined | boolean | number | bigint | string | Buffer | readonly Value[] | Fields
@@ -84,25 +84,33 @@ export function mapFields<A, B>(
   return converted
 }
 
-export function writeValue(writer: Writer, value: Value): void {
-  if (value === undefined) writer.nil()
+/** Members of objects that are undefined become nil, as in Consul's snapshots, unless `omitsUndefined`. */
+export function writeValue(writer: Writer, value: unknown, omitsUndefined = false): void {
+  if (typeof value === 'string') writer.text(value)
+  else if (typeof value === 'number') writeNumber(writer, value)
   else if (typeof value === 'boolean') writer.boolean(value)
   else if (typeof value === 'bigint') writer.integer(value)
-  else if (typeof value === 'number') writeNumber(writer, value)
-  else if (typeof value === 'string') writer.text(value)
+  else if (typeof value !== 'object' || value === null) writer.nil()
   else if (Buffer.isBuffer(value)) writer.raw(value)
   else if (Array.isArray(value)) {
     writer.array(value.length)
-    for (const each of value) writeValue(writer, each)
+    for (const each of value) writeValue(writer, each, omitsUndefined)
   } else {
-    const fields = value as Fields
-    const names = Object.keys(fields)
+    const fields = value as Readonly<Record<string, unknown>>
+    const names = Object.keys(fields).filter((name) => !omitsUndefined || fields[name] !== undefined)
     writer.map(names.length)
     for (const name of names) {
       writer.text(name)
-      writeValue(writer, fields[name])
+      writeValue(writer, fields[name], omitsUndefined)
     }
   }
+}
+
+/** Encodes values as Consul's agents expect them: objects become maps without the members that are undefined. */
+export function encodeValues(...values: readonly unknown[]): Buffer {
+  const writer = new Writer()
+  for (const value of values) writeValue(writer, value, true)
+  return writer.finish()
 }
 
 /** Consul also accepts integers in fields for floats, but not the reverse. */

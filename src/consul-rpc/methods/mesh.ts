@@ -1,6 +1,5 @@
 /** There is no service mesh, so these methods find nothing. */
-import { fieldsOf, listOf, textOf } from '../../base/msgpack/value.ts'
-import { encodeValues } from '../encode.ts'
+import { encodeValues, fieldsOf, listOf, textOf } from '../../base/msgpack/value.ts'
 import { done, freshnessOf, pathOf, put, queryOf, read, type Json, type Methods } from './method.ts'
 
 /** Agents expect configuration entries as encoded values in a byte string. */
