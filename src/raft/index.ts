@@ -3,7 +3,7 @@ export type { Condition, RaftParts, RaftSettings, RaftServer, RaftStatus } from 
 export type { Recording } from './driver/recorder.ts'
 export type { LogStore, PeerTransport, SnapshotStore, StateMachine } from './ports.ts'
 export type { Configuration, LogIndex, Replica, Role, Server, ServerId, Term } from './core/types.ts'
-export { DiskLog, type LogFormat } from './store/disk-log.ts'
+export { DiskLog } from './store/disk-log.ts'
 export { FileSnapshotStore } from './store/snapshot-files.ts'
 export { MemoryLogStore } from './store/memory-store.ts'
 export { MemorySnapshotStore } from './store/memory-snapshots.ts'

@@ -10,7 +10,7 @@ import type { LogStore, StoredLog } from '../ports.ts'
 import { damageOf } from '../store-errors.ts'
 import { databaseFiles, openDatabase, type Database, type Operation } from './leveldb/database.ts'
 import { manifestIn } from './leveldb/journal.ts'
-import { emptyLevelLog, LevelLog } from './level-log.ts'
+import { LevelLog } from './level-log.ts'
 import { damaged, explained, explainedForRetry, unusable } from './log-errors.ts'
 import { LogRepair, type RepairSettings } from './log-repair.ts'
 import { laterHardState, Metadata } from './metadata.ts'
@@ -30,11 +30,7 @@ export interface LogIdentity {
   readonly cluster: string | undefined
 }
 
-export type LogFormat = 1 | 2
-
 export interface LogSettings {
-  /** Of a new log. */
-  readonly format?: LogFormat
   /** Size of the first file. */
   readonly fileBytes?: number
   /** For a program that only reads the log. */
@@ -43,7 +39,7 @@ export interface LogSettings {
   readonly repair?: RepairSettings
 }
 
-const newestFormat: LogFormat = 2
+const newestFormat = 2
 /** Format 2 under repair. Older releases refuse it, since they would vote as if the log were complete. */
 const repairFormat = 255
 const identityKey = Buffer.from('i')
@@ -302,14 +298,10 @@ export class DiskLog implements LogStore {
       const remedy = 'choose the folder of a server that belongs to a cluster'
       throw unusable(this.#folder, 'it is empty', remedy)
     }
-    const identity = { format: this.#settings.format ?? newestFormat, node, cluster }
-    if (identity.format === 2) {
-      const log = this.#files
-      await log.create().finally(() => log.close())
-    }
-    await database.batch([putIdentity(identity), ...(identity.format === 1 ? [emptyLevelLog] : [])], {
-      sync: true,
-    })
+    const identity = { format: newestFormat, node, cluster }
+    const log = this.#files
+    await log.create().finally(() => log.close())
+    await database.batch([putIdentity(identity)], { sync: true })
     return identity
   }
 

@@ -42,14 +42,7 @@ const emptyStart: Position = { index: 0, term: 0 }
 /** Number of blocks removed per write. Writes that wait behind it are delayed by a few milliseconds. */
 const removedBlocksMax = 4_096
 
-/** The record of a log without entries. */
-export const emptyLevelLog: Operation = {
-  type: 'put',
-  key: stateKey,
-  value: encodeState({ hard: { term: 0, votedFor: undefined }, commit: 0, lastIndex: 0 }),
-}
-
-/** Keeps the log in LevelDB: format 1, which all releases support. */
+/** Keeps the log in LevelDB: format 1, which 0.1.0 and 0.2.0 created. */
 export class LevelLog implements LogStore {
   readonly #folder: string
   readonly #db: Database

@@ -15,7 +15,7 @@ import { stateMachine } from '../machine.ts'
 import type { ServerParts, ServerSettings } from '../server.ts'
 import { refuseConsulData } from './consul-data.ts'
 import { keepRecording } from './evidence.ts'
-import { convertWhenPossible, newLogFormat } from './log-format.ts'
+import { convertWhenPossible } from './log-format.ts'
 import { markLog, refuseLostLog } from './log-marker.ts'
 import { measuredMachine, measuredSnapshots, measuredTransport } from './measured-parts.ts'
 import { MeasuredStore } from './raft-metrics.ts'
@@ -45,7 +45,6 @@ export async function joinRaft(
     refuseLostLog({ dataDir, nodeId }, config.bootstrapExpect === 1)
   }
   const folder = dataDir === undefined ? undefined : join(dataDir, 'raft')
-  const format = newLogFormat(config.formatLevel)
   const snapshots =
     folder === undefined
       ? new MemorySnapshotStore()
@@ -53,7 +52,7 @@ export async function joinRaft(
   const tools = { metrics, clock }
   const recovered = dataDir === undefined ? undefined : readPeersFile(dataDir, nodeId)
   const repair = { log: raftLog, snapshots, acceptsLoss: recovered !== undefined }
-  const disk = folder === undefined ? undefined : new DiskLog(folder, identity, { format, repair })
+  const disk = folder === undefined ? undefined : new DiskLog(folder, identity, { repair })
   const raft = await startRaft(
     {
       store: new MeasuredStore(disk ?? new MemoryLogStore(), { ...tools, timeline }),

@@ -1,14 +1,9 @@
 /** Format 2 of the Raft log came with format level 3. */
 import { formatLevelTopic, type StateReader } from '../../state/index.ts'
-import type { DiskLog, LogFormat } from '../../raft/index.ts'
+import type { DiskLog } from '../../raft/index.ts'
 import type { Logger } from '../../base/logger.ts'
 
 const levelOfFormat2 = 3
-
-/** Of a new log: one that all servers can read that `format_level` allows. */
-export function newLogFormat(formatLevel: number): LogFormat {
-  return formatLevel >= levelOfFormat2 ? 2 : 1
-}
 
 /** Once the cluster cannot go back to an older release, a log of format 1 may be converted. */
 export function convertWhenPossible(

@@ -10,10 +10,10 @@ import { seededRandom } from '../../../src/base/random.ts'
 import type { Entry } from '../../../src/raft/core/types.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { entriesFrom } from '../store/log-entries.ts'
-import type { LogFormat } from '../../../src/raft/store/disk-log.ts'
 import { afterKill, afterPowerLoss, writeTo } from './power-loss.ts'
 import { canRecord, record, type Operation } from './recording.ts'
 import { entryBytes, storesIn, type Mark } from './workload.ts'
+import type { LogFormat } from '../store/old-log.ts'
 
 const states = Number(process.env['CRASH_STATES'] ?? 500)
 const seed = Number(process.env['CRASH_SEED'] ?? 1)

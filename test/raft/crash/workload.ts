@@ -7,9 +7,10 @@ import { join } from 'node:path'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { Entry, HardState } from '../../../src/raft/core/types.ts'
 import type { Chunks } from '../../../src/raft/ports.ts'
-import { DiskLog, type LogFormat } from '../../../src/raft/store/disk-log.ts'
+import type { DiskLog } from '../../../src/raft/store/disk-log.ts'
 import { FileSnapshotStore } from '../../../src/raft/store/snapshot-files.ts'
 import { batchOf, entriesFrom, serversOf } from '../store/log-entries.ts'
+import { logOfFormat, type LogFormat } from '../store/old-log.ts'
 
 export interface Mark {
   readonly hard: HardState
@@ -27,7 +28,7 @@ export const entryBytes = 700
 export function storesIn(folder: string, format: LogFormat): { log: DiskLog; snapshots: FileSnapshotStore } {
   return {
     // Small enough that some writes begin a new file.
-    log: new DiskLog(join(folder, 'raft'), identity, { format, fileBytes: 8_192 }),
+    log: new logOfFormat[format](join(folder, 'raft'), identity, { fileBytes: 8_192 }),
     snapshots: new FileSnapshotStore(join(folder, 'raft/snapshots'), silentLogger),
   }
 }

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { isDeepStrictEqual } from 'node:util'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { DiskLog, type LogFormat } from '../../../src/raft/store/disk-log.ts'
 import { SegmentedLog } from '../../../src/raft/store/segmented-log.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { batchOf, configurationEntry, entriesFrom, serversOf } from './log-entries.ts'
 import { logStoreContract } from './log-store-contract.ts'
+import { logOfFormat, type LogFormat } from './old-log.ts'
 
 const identity = { node: 'server-a', cluster: 'dc1' }
 let home: string
@@ -19,7 +19,7 @@ beforeEach(() => {
 afterEach(() => rmSync(home, { recursive: true, force: true }))
 
 const storeIn = (folder: string, format: LogFormat = 2) =>
-  new DiskLog(join(home, folder), identity, { format })
+  new logOfFormat[format](join(home, folder), identity)
 
 logStoreContract('format 2', {
   create: () => storeIn('log'),

@@ -19,6 +19,7 @@ import { eventually } from '../../support/eventually.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { batchOf, entriesFrom } from './log-entries.ts'
 import { logStoreContract } from './log-store-contract.ts'
+import { logOfFormat } from './old-log.ts'
 
 const identity = { node: 'server-a', cluster: 'dc1' }
 let home: string
@@ -28,7 +29,7 @@ beforeEach(() => {
 afterEach(() => rmSync(home, { recursive: true, force: true }))
 
 /** Format 1. */
-const storeIn = (folder: string) => new DiskLog(join(home, folder), identity, { format: 1 })
+const storeIn = (folder: string) => new logOfFormat[1](join(home, folder), identity)
 
 logStoreContract('LevelDB', {
   create: () => storeIn('log'),

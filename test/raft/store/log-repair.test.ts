@@ -4,12 +4,13 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { HardState } from '../../../src/raft/core/types.ts'
 import type { StoredLog } from '../../../src/raft/ports.ts'
-import { DiskLog, type LogFormat } from '../../../src/raft/store/disk-log.ts'
+import type { DiskLog } from '../../../src/raft/store/disk-log.ts'
 import { openDatabase } from '../../../src/raft/store/leveldb/database.ts'
 import { decodeIdentity } from '../../../src/raft/store/record.ts'
 import { SegmentedLog } from '../../../src/raft/store/segmented-log.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { batchOf, entriesFrom, serversOf } from './log-entries.ts'
+import { logOfFormat, type LogFormat } from './old-log.ts'
 
 let home: string
 beforeEach(() => {
@@ -33,7 +34,7 @@ function logHere({
   const meta = { term: 2, configuration: serversOf('a', 'b'), configurationIndex: 1, size: 1 }
   const snapshots = { newest: async () => (index === undefined ? undefined : { ...meta, index }) }
   const repair = { log: silentLogger, snapshots, acceptsLoss }
-  return new DiskLog(home, { node, cluster: 'dc1' }, { format, fileBytes: 4_096, repair })
+  return new logOfFormat[format](home, { node, cluster: 'dc1' }, { fileBytes: 4_096, repair })
 }
 
 async function opened(choices?: Choices): Promise<StoredLog> {

@@ -10,6 +10,7 @@ import {
   writePeersFile,
 } from '../../../src/server/raft-group/recovery.ts'
 import { DiskLog, type Configuration, type RaftServer, type RaftStatus } from '../../../src/raft/index.ts'
+import { logOfFormat } from '../../raft/store/old-log.ts'
 
 let dataDir: string
 beforeEach(() => {
@@ -122,7 +123,7 @@ test.runIf(process.geteuid?.() === 0)('what root recovers stays readable for the
 test('recovery leaves an old log as it is, although the agent would convert it', async () => {
   writeFileSync(join(dataDir, 'node-id'), 'a')
   const open = async (): Promise<DiskLog> => {
-    const store = new DiskLog(join(dataDir, 'raft'), { node: 'a', cluster: 'eu' }, { format: 1 })
+    const store = new logOfFormat[1](join(dataDir, 'raft'), { node: 'a', cluster: 'eu' })
     await store.open()
     return store
   }
