@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { DiskLog, type LogIdentity, type LogSettings } from '../../../src/raft/store/disk-log.ts'
-import type { StoredLog } from '../../../src/raft/core/types.ts'
+import type { StoredLog } from '../../../src/raft/ports.ts'
 import { openDatabase } from '../../../src/raft/store/leveldb/database.ts'
 import { encodeIdentity, encodeState } from '../../../src/raft/store/record.ts'
 
