@@ -8,10 +8,7 @@ export const version: string = (
   JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as { version: string }
 ).version
 
-/** What an agent of release 0.1.0 says in gossip. It has no tag `format`, like agents of Consul. */
-const buildOf010 = '1.22.0:'
-
 /** The release of Consul that a member of the gossip pool runs, from its tags. Undefined if it runs Proconsul. */
 export function consulReleaseOf({ format, build }: Readonly<Record<string, string>>): string | undefined {
-  return format !== undefined || build === buildOf010 ? undefined : build?.split(':')[0]
+  return format === undefined ? build?.split(':')[0] : undefined
 }

@@ -133,7 +133,7 @@ export class AgentApi {
     const ask = (place: string): Promise<ApiResponse> =>
       this.#ask((scope) => this.#client.request(method, place, { query: scope(query), ...rest }))
     const first = await ask(path)
-    // Agents of release 0.1.0 do not find the key `config//port` and redirect to `config/port`.
+    // Agents of Consul do not find the key `config//port` and redirect to `config/port`.
     const moved = method === 'GET' && first.status === 301 && /^\/[^?]*/.exec(first.headers.location ?? '')
     const response = moved ? await ask(moved[0]) : first
     if (response.status !== accept) this.#expectDone(response, response.body)

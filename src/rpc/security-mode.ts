@@ -12,7 +12,7 @@ interface Own {
 }
 
 /**
- * Chooses how to connect to an agent that accepts `theirs`. That is empty for release 0.1.0, and undefined if
+ * Chooses how to connect to an agent that accepts `theirs`. That is empty if it uses no TLS, and undefined if
  * gossip does not know the agent yet. The result only depends on gossip and the configuration, so an attacker
  * on the network can interrupt a connection, but never downgrade it.
  */

@@ -198,5 +198,4 @@ function nameOf(socket: TLSSocket): string {
   return (socket as unknown as { readonly servername: string | false }).servername || ''
 }
 
-const noTls =
-  'it does not use TLS; it may have neither our gossip key nor a certificate, or be an agent of release 0.1.0'
+const noTls = 'it does not use TLS; it may have neither our gossip key nor a certificate'

@@ -34,7 +34,6 @@ import { FormatLevels } from './raft-group/format-levels.ts'
 import { joinRaft } from './raft-group/join-raft.ts'
 import { serverHandler } from './handler.ts'
 import { keepAccess } from '../features/acl/access-keeper.ts'
-import { warnOfIgnoredTokens } from '../features/acl/ignored-tokens.ts'
 import { LeaderDuties, type LeaderParts } from './leader/leader.ts'
 import { gatherNeighbours } from './neighbours.ts'
 import { measureGroup, measureRaft } from './raft-group/raft-metrics.ts'
@@ -211,7 +210,6 @@ function takeUpDuties(parts: DutyParts, pools: Pools, config: AgentConfig): (() 
   parts.consul.meet(pool)
   const lookAfterAccess = (): (() => void) => {
     const ends = [keepAccess(parts, config), parts.replicator?.start()]
-    if (config.acl.enabled) ends.push(warnOfIgnoredTokens({ ...parts, pool }))
     return () => ends.forEach((end) => end?.())
   }
   const { allowTls: issuesCertificates } = config.tls.autoEncrypt

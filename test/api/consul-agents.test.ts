@@ -10,7 +10,6 @@ const member = (name: string, tags: Member['tags'], status: MemberStatus = 'aliv
 test('the hosts that still run Consul are listed with its release', async () => {
   const members = [
     member('ours', { role: 'node', build: '1.22.0:', format: '3' }),
-    member('ours-0.1.0', { role: 'node', build: '1.22.0:' }),
     member('old', { role: 'node', build: '1.8.7+dfsg1:' }),
     member('new', { role: 'consul', build: '1.22.0:cafe' }, 'failed'),
     member('gone', { role: 'node', build: '1.8.7:' }, 'left'),

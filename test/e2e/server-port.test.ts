@@ -151,7 +151,6 @@ test('members without TLS do not open the port, also if they were there before t
   })
   await expectClosed()
   await eventually('the leader tells older servers', () => server.output.includes('agents require TLS'))
-  expect(server.output).not.toContain('release 0.1.0 and drop')
 })
 
 /** Passes connections on from the host of a live member, after sending `prefix`. */

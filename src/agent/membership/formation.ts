@@ -44,10 +44,7 @@ function expectedOf(servers: Known): number {
   return Math.max(0, ...servers.alive().map(({ expect }) => expect))
 }
 
-/**
- * Adds an explanation for people. Agents of release 0.1.0 compare the original texts, so this is added only where the
- * request came in.
- */
+/** Adds an explanation for people, once: on the agent where the request came in. */
 export function withExplanation(handler: ClassifiedHandler, servers: Known): ClassifiedHandler {
   return async (request) => {
     const reply = await handler(request)

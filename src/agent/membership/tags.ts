@@ -6,20 +6,20 @@ import type { PoolMember, PoolStatus } from '../../gossip/index.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
 import type { VersionLimits } from '../../state/index.ts'
 import type { AgentConfig } from '../../config/config.ts'
-import { consulReleaseOf, consulVersion, version } from '../../base/version.ts'
+import { consulVersion, version } from '../../base/version.ts'
 
 /** Our own tag: the ID of the cluster whose data a server stores. Consul ignores it. */
 export const clusterTag = 'cluster'
 /** Our own tag: when that cluster was formed, in seconds since 1970. */
 export const foundedTag = 'founded'
 
-/** Our own tag: the newest format level that an agent can read. 0.1.0 has no such tag and level 1. */
+/** Our own tag: the newest format level that an agent can read. */
 export const formatTag = 'format'
 
-/** Another one: the version of Proconsul. 0.2.0 and older releases have no such tag. */
+/** Another one: the version of Proconsul. */
 export const releaseTag = 'proconsul'
 
-/** Another one: how others can secure connections to an agent, e.g. `key,certificate`. 0.1.0 has no such tag. */
+/** Another one: how others can secure connections to an agent, e.g. `key,certificate`. */
 export const tlsTag = 'tls'
 
 /** None for who accepts plain text only. */
@@ -54,10 +54,6 @@ function parseCapacity(tag: string | undefined): Capacity | undefined {
     isDiskFull,
   }
 }
-
-/** Release 0.1.0 has no tag `format`, like agents of Consul and of other products, which only their `build` tells apart. */
-export const runsFirstRelease = ({ tags }: PoolMember): boolean =>
-  !(formatTag in tags) && 'build' in tags && consulReleaseOf(tags) === undefined
 
 export function tagsOf(config: AgentConfig, nodeId: string): Record<string, string> {
   const forgetAfterMs = config.gossip.ownReconnectTimeoutMs

@@ -1,4 +1,3 @@
-import type { Metadata } from '@grpc/grpc-js'
 import type { Message } from '../core/types.ts'
 import type { Frame } from '../../gen/proconsul/raft/v1/Frame.ts'
 import { encodeMessages } from './codec.ts'
@@ -14,10 +13,7 @@ const openTimeoutMs = 5_000
 const retryMinMs = 50
 const retryMaxMs = 1_000
 
-/**
- * Sent by receivers that accept a second stream for urgent messages, and
- * used to mark that stream. 0.1.0 knows neither.
- */
+/** Marks the second stream, for urgent messages. Receivers send it too, because senders of 0.3.0 wait for it. */
 export const urgentLane = { lane: 'urgent' } as const
 
 interface PeerSenderParts {
@@ -33,7 +29,7 @@ type Stream = OutgoingStream<Frame, unknown>
 
 /**
  * Sends messages to one peer. After a stream broke and a short delay, the next message opens a new one.
- * Urgent messages have a second stream if the peer accepts it, and both end together.
+ * Urgent messages have a second stream, and both end together.
  */
 export class PeerSender {
   readonly #parts: PeerSenderParts
@@ -81,7 +77,7 @@ export class PeerSender {
 
   #open(): Stream {
     return this.#exchange(this.#parts.metadata(), {
-      onOpen: (metadata) => this.#opened(metadata),
+      onOpen: () => this.#opened(),
       onMessage: () => {},
       onEnd: (reason) => this.#lose(reason),
     })
@@ -92,9 +88,9 @@ export class PeerSender {
     return new OutgoingStream<Frame, unknown>(target, events)
   }
 
-  #opened(metadata: Metadata): void {
+  #opened(): void {
     this.#retryDelayMs = retryMinMs
-    if (metadata.get('lane')[0] === urgentLane.lane) this.#openUrgent()
+    this.#openUrgent()
     if (!this.#dropped) return
     this.#dropped = false
     this.#parts.onLost('messages were dropped while the peer was unreachable')

@@ -1,5 +1,5 @@
 /**
- * Tells servers of 0.2.0 and 0.3.0 to refuse plain text. Without this record, they accept it while gossip knows a member
+ * Tells servers of 0.3.0 to refuse plain text. Without this record, they accept it while gossip knows a member
  * without the tag `tls`, such as an agent of Consul. Newer servers never do.
  */
 import { firstLevel } from '../../base/format-level.ts'
@@ -15,7 +15,7 @@ interface Parts {
 
 export async function noteAllUseTls({ registry, credentials, log }: Parts): Promise<void> {
   const { state } = registry
-  // Release 0.1.0 could not read the record.
+  // The first level does not have the record.
   if (state.formatLevel === firstLevel) return
   // The configuration may keep the port open.
   if (state.metadata('all-use-tls') !== undefined || !credentials.isClosed()) return

@@ -1,16 +1,13 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { Metadata, Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js'
+import { Server, ServerCredentials } from '@grpc/grpc-js'
 import { afterEach, describe, expect, test } from 'vitest'
 import { type Fields, type Logger, silentLogger } from '../../../src/base/logger.ts'
-import type { Frame, Frame__Output } from '../../../src/gen/proconsul/raft/v1/Frame.ts'
 import type { Message } from '../../../src/raft/core/types.ts'
 import type { Chunks, IncomingSnapshot } from '../../../src/raft/ports.ts'
 import { GrpcPeerTransport } from '../../../src/raft/transport/grpc-transport.ts'
-import { decodeMessages } from '../../../src/raft/transport/codec.ts'
 import { plainText } from '../../../src/rpc/credentials.ts'
 import { streamOptions } from '../../../src/rpc/outgoing-stream.ts'
-import { raftService } from '../../../src/raft/transport/service.ts'
 import { eventually } from '../../support/eventually.ts'
 import { openLine } from '../../support/slow-line.ts'
 import { serversOf } from '../store/log-entries.ts'
@@ -174,40 +171,6 @@ test('a heartbeat overtakes appends that a slow connection still carries', async
   } finally {
     close()
   }
-})
-
-test('a server of 0.1.0, for which a second stream ends the first, receives everything on one stream', async () => {
-  const a = await new Peer('a').listen(hosts['a'] as string)
-  const server = new Server(streamOptions)
-  const received: Message[] = []
-  let streams = 0
-  server.addService(raftService, {
-    Exchange: (stream: ServerDuplexStream<Frame__Output, Frame>) => {
-      streams++
-      stream.sendMetadata(new Metadata())
-      stream.on('data', ({ messages }: Frame__Output) =>
-        received.push(...(decodeMessages(messages as Buffer) ?? [])),
-      )
-    },
-    Install: () => {},
-  })
-  const port = await new Promise<number>((resolve) => {
-    const credentials = ServerCredentials.createInsecure()
-    server.bindAsync(`${hosts['b']}:0`, credentials, (_error, at) => resolve(at))
-  })
-  const old = { id: 'b', address: `${hosts['b']}:${port}` }
-  await repeat(
-    a,
-    old,
-    eventually('it receives many messages', () => received.length > 20).then(() => {}),
-  )
-  a.transport.send('b', old.address, [largeAppend(), heartbeat(7)])
-  await eventually(
-    'it hears these too',
-    () => received.at(-1)?.kind === 'append' && received.at(-2)?.kind === 'heartbeat',
-  )
-  expect(streams).toBe(1)
-  server.forceShutdown()
 })
 
 test('both servers notice a broken stream, and the next messages open a new one', async () => {
