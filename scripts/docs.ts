@@ -4,10 +4,9 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { FlagTable } from '../src/config/flags.ts'
-import { agentFlags } from '../src/config/load.ts'
+import type { Flag, FlagTable } from '../src/config/flags.ts'
 import { foreignSettings, type ForeignSetting } from '../src/config/foreign-settings.ts'
-import { settings, type Setting } from '../src/config/settings.ts'
+import { schema } from '../src/features/features.ts'
 import * as rows from '../src/api/filter/fields.ts'
 import { failures, type FailureCode } from '../src/base/failure.ts'
 import { metricTable } from '../src/base/metrics.ts'
@@ -110,18 +109,17 @@ function describe(name: string, { purpose, usage, examples, flags }: Help): stri
 /** Omits common flags, which are listed once, and flags of `agent` that are listed with their settings. */
 function withoutCommonFlags(flags: FlagTable): FlagTable {
   const shared: readonly unknown[] = Object.values(clusterFlags)
-  const hasSetting = (name: string): boolean =>
-    flags === agentFlags && Object.values<Setting>(settings).some(({ flag }) => flag === name)
+  const hasSetting = ({ key = '' }: Flag): boolean => schema.settings.has(key)
   return Object.fromEntries(
-    Object.entries(flags).filter(([name, flag]) => !shared.includes(flag) && !hasSetting(name)),
+    Object.entries(flags).filter(([, flag]) => !shared.includes(flag) && !hasSetting(flag)),
   )
 }
 
 function listSettings(): string {
   const head = ['Key in a file', 'Flag', 'Example', 'Default', 'Meaning']
-  const tables = [...settingSections()].map(([title, found]) => {
-    const rows = found.map(({ key, flag, value, example, usual, meaning }) => {
-      return [code(key), flag ? flagName(flag, value) : '', code(example), usual, meaning]
+  const tables = [...settingSections(schema)].map(([title, found]) => {
+    const rows = found.map(({ key, flag, value, example, default: standard, meaning }) => {
+      return [code(key), flag ? flagName(flag, value) : '', code(example), standard, meaning]
     })
     return `### ${title}\n\n${table(head, rows)}`
   })
@@ -130,7 +128,9 @@ function listSettings(): string {
 
 /** One paragraph per reason. */
 function listForeign(fate: ForeignSetting['fate']): string {
-  const found = [...foreignSettings].filter(([, setting]) => setting.fate === fate)
+  const found = [...foreignSettings].filter(
+    ([key, setting]) => setting.fate === fate && !schema.settings.has(key),
+  )
   const byReason = Map.groupBy(found, ([, { reason = '' }]) => reason)
   const paragraphs = [...byReason].map(([reason, members]) => {
     const sorted = members.toSorted(([a], [b]) => (a < b ? -1 : 1))

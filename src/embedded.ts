@@ -7,6 +7,7 @@ import type { AgentConfig } from './config/config.ts'
 import { thisHost } from './config/host.ts'
 import { settleNodeId } from './config/identity.ts'
 import { loadConfig } from './config/load.ts'
+import { schema } from './features/features.ts'
 import { ApiClient } from './api/client/client.ts'
 import { isFailure } from './base/failure.ts'
 import { formatAddress } from './base/net/address.ts'
@@ -36,7 +37,7 @@ async function start(
   { log: write = () => {} }: AgentOptions,
 ): Promise<EmbeddedAgent> {
   const argv = ['-hcl', JSON.stringify(settings), ...flags]
-  const { config: loaded, warnings, problems } = loadConfig(argv, thisHost())
+  const { config: loaded, warnings, problems } = loadConfig(argv, thisHost(), schema)
   if (!loaded) throw new Error(`the agent was not started: ${problems.join('; ')}`)
   const config = { ...loaded, nodeId: settleNodeId(loaded) }
   const levels = { level: config.logLevel, areaLevels: config.areaLogLevels }

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { pages, refreshed } from '../scripts/docs.ts'
 import { asHcl, settingSections } from '../scripts/settings-table.ts'
 import { loadConfig } from '../src/config/load.ts'
+import { schema } from '../src/features/features.ts'
 
 test.each(pages.map((page) => [basename(page), page]))('docs/%s says what the code says', (_, page) => {
   const text = readFileSync(page, 'utf8')
@@ -29,10 +30,10 @@ test.each(files)('docs/%s: the %s configuration %j is accepted', (_, format, tex
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const file = join(folder, `agent.${format}`)
   writeFileSync(file, text)
-  expect(loadConfig(['-data-dir=/data', '-config-file', file], host).problems).toEqual([])
+  expect(loadConfig(['-data-dir=/data', '-config-file', file], host, schema).problems).toEqual([])
 })
 
-const examples = [...settingSections().values()].flat()
+const examples = [...settingSections(schema).values()].flat()
 
 /** Examples that name a certificate need its key, and those that verify need an authority. */
 const certificates = 'tls { defaults { ca_file = "/ca.pem" cert_file = "/cert.pem" key_file = "/key.pem" } }'
@@ -40,7 +41,7 @@ const certificates = 'tls { defaults { ca_file = "/ca.pem" cert_file = "/cert.pe
 test.each(examples.map((row) => asHcl(row)))('the example %s is accepted', (text) => {
   const isForClients = text === 'auto_encrypt { tls = true }'
   const base = [`-server=${!isForClients}`, '-data-dir=/data', '-bind=10.0.0.4', '-client=127.0.0.1']
-  expect(loadConfig([...base, '-hcl', certificates, '-hcl', text], host).problems).toEqual([])
+  expect(loadConfig([...base, '-hcl', certificates, '-hcl', text], host, schema).problems).toEqual([])
 })
 
 const root = join(import.meta.dirname, '..')

@@ -35,6 +35,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   // Services in files are written as in requests.
   'src/config/': [
     'src/consul-json/',
+    'src/gossip/core/timing.ts',
     'src/ports/',
     'src/rpc/agent-name.ts',
     'src/rpc/tls-options.ts',

@@ -1,8 +1,8 @@
 /** Chooses the addresses of an agent from its settings and the addresses of the host. */
 import { BlockList, isIP, isIPv4 } from 'node:net'
 import { fillIn } from './address-template.ts'
-import type { Choices } from './choices.ts'
 import type { Host, HostAddress } from './host.ts'
+import type { Resolver } from './resolver.ts'
 
 const loopback = new BlockList()
 loopback.addSubnet('127.0.0.0', 8)
@@ -54,22 +54,16 @@ export function readAddress(text: string, host: Host): Choice {
   return { problem: `multiple addresses found: ${found.ips.join(' ')}; choose one, such as ${ip}` }
 }
 
-type AddressKey =
-  | 'bind_addr'
-  | 'advertise_addr'
-  | 'advertise_addr_ipv4'
-  | 'advertise_addr_ipv6'
-  | 'advertise_addr_wan'
-  | 'serf_lan'
-  | 'serf_wan'
-
 /** The address in a setting; undefined if it is not set or invalid, in which case a problem is reported. */
-export function oneAddress(choices: Choices, key: AddressKey, host: Host): string | undefined {
-  const text = choices.get(key)
+export function oneAddress(
+  text: string | undefined,
+  { host, problems }: Resolver,
+  key: string,
+): string | undefined {
   if (!text) return undefined
   const choice = readAddress(text, host)
   if ('ip' in choice) return choice.ip
-  choices.problems.push(`${key}${choice.problem.startsWith('cannot') ? '' : ':'} ${choice.problem}`)
+  problems.push(`${key}${choice.problem.startsWith('cannot') ? '' : ':'} ${choice.problem}`)
   return undefined
 }
 

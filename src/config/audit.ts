@@ -1,25 +1,24 @@
 /** The audit log, configured as in Consul Enterprise. */
 import { parseDurationMs } from '../base/duration.ts'
-import type { Choices } from './choices.ts'
 import type { LogFileConfig } from './log.ts'
-import type { Setting } from './settings.ts'
+import type { Resolver } from './resolver.ts'
+import { setting } from './setting.ts'
 import { isObject, type Block } from './values.ts'
 
-export const auditSettings = {
-  audit: {
-    kind: 'blocks',
-    help: 'Record every request in files: `enabled`, and a `sink` for each file',
-  },
-} as const satisfies Readonly<Record<string, Setting>>
+export const audit = setting('audit', {
+  kind: 'blocks',
+  help: 'Record every request in files: `enabled`, and a `sink` for each file',
+  example: '{ enabled = true, sink = { main = { path = "/var/log/proconsul/audit.json" } } }',
+  convert: auditFiles,
+})
 
 /** What each field of a sink can be. Those with a single value are there because Consul has them. */
 const fixed = { type: 'file', format: 'json', delivery_guarantee: 'best-effort' } as const
 const sinkFields = [...Object.keys(fixed), 'path', 'rotate_bytes', 'rotate_duration', 'rotate_max_files']
 
 /** The files to write; none if it is off. */
-export function settleAudit(choices: Choices): readonly LogFileConfig[] {
-  const blocks = choices.get('audit') ?? []
-  const refuse = (reason: string): void => void choices.problems.push(`audit: ${reason}`)
+function auditFiles(blocks: readonly Block[], { problems }: Resolver): readonly LogFileConfig[] {
+  const refuse = (reason: string): void => void problems.push(`audit: ${reason}`)
   const unknown = blocks.flatMap(Object.keys).find((name) => !['enabled', 'sink'].includes(name))
   if (unknown !== undefined) refuse(`unknown field ${unknown}; there are enabled and sink`)
   if (!blocks.some(({ enabled }) => enabled === true)) return []

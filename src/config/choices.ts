@@ -8,7 +8,8 @@ import {
 } from './foreign-settings.ts'
 import { nearest } from '../base/syntax/nearest.ts'
 import { isSecret } from './secrets.ts'
-import { olderNames, settings, type Setting, type SettingKey } from './settings.ts'
+import type { Setting } from './setting.ts'
+import { blocksAround, type Schema } from './settings.ts'
 import {
   blocksOf,
   combine,
@@ -20,14 +21,8 @@ import {
   type ValueOf,
 } from './values.ts'
 
-export type Chosen<K extends SettingKey> = ValueOf[(typeof settings)[K]['kind']]
-
-/** The settings with this kind of value. */
-export type KeyOf<K extends Kind> = {
-  [Key in SettingKey]: (typeof settings)[Key]['kind'] extends K ? Key : never
-}[SettingKey]
-
 export class Choices {
+  readonly schema: Schema
   /** Errors that prevent the agent from starting. */
   readonly problems: string[] = []
   readonly warnings: string[] = []
@@ -35,16 +30,19 @@ export class Choices {
   readonly withoutEffect = new Set<string>()
   /** A file could not be read, so settings that seem to be missing may be in it. */
   isIncomplete = false
-  readonly #values = new Map<string, Value>()
+  readonly #values = new Map<Setting, Value>()
   readonly #files = new WeakMap<Block, string>()
 
-  /** All values by the name of the setting. */
-  get given(): ReadonlyMap<string, Value> {
+  constructor(schema: Schema) {
+    this.schema = schema
+  }
+
+  get given(): ReadonlyMap<Setting, Value> {
     return this.#values
   }
 
-  get<K extends SettingKey>(key: K): Chosen<K> | undefined {
-    return this.#values.get(key) as Chosen<K> | undefined
+  get<K extends Kind>(setting: Setting<K>): ValueOf[K] | undefined {
+    return this.#values.get(setting) as ValueOf[K] | undefined
   }
 
   /** The file in which a block, such as a service, is defined. */
@@ -54,33 +52,41 @@ export class Choices {
 
   /** Adds the value of a flag. `key` is the name of its setting. */
   takeFlag(key: string, value: Value): void {
+    const setting = this.schema.settings.get(key)
     const foreign = foreignSettings.get(key)
-    if (foreign) this.#judge(foreign, value, `-${foreign.flag}`)
-    else this.#keep(key, value, `-${settingOf(key)?.flag}`)
+    if (setting) this.#keep(setting, value, `-${setting.entry.flag ?? foreign?.flag}`)
+    else if (foreign) this.#judge(foreign, value, `-${foreign.flag}`)
   }
 
   /** Adds a parsed configuration file. `section` is the path of `json` within it. */
   takeFile(file: string, json: Block, section = ''): void {
+    const { settings, olderNames, blocks } = this.schema
     // If a file contains both, the newer name wins.
-    const isNewer = ([name]: [string, unknown]): number => Number(!Object.hasOwn(olderNames, name))
+    const isNewer = ([name]: [string, unknown]): number => Number(!olderNames.has(name))
     for (const [name, value] of Object.entries(json).toSorted((a, b) => isNewer(a) - isNewer(b))) {
       // Generated files often contain null for settings without a value.
       if (value === null) continue
-      const key = canonical(section + name)
-      const foreign = foreignSettings.get(key)
-      const parts = partsOf(`${key}.`).length > 0 && blocksOf(value)
-      if (foreign) this.#judge(foreign, value, `${key} in ${file}`)
-      else if (settingOf(key)) this.#takeJson(file, key, value)
+      // Consul ignores the case of names; ours are in lower case.
+      const folded = (section + name).toLowerCase()
+      const key = olderNames.get(folded) ?? folded
+      const setting = settings.get(key)
+      const parts = (blocks.has(key) || foreignBlocks.has(key)) && blocksOf(value)
+      const foreign = foreignSettings.get(key) ?? foreignAround(key, this.schema)
+      if (setting) this.#takeJson(file, setting, value)
       else if (parts) for (const part of parts) this.takeFile(file, part, `${key}.`)
-      else this.problems.push(`${file}: invalid config key ${section}${name}${suggestion(section, name)}`)
+      else if (foreign) this.#judge(foreign, value, `${key} in ${file}`)
+      else
+        this.problems.push(
+          `${file}: invalid config key ${section}${name}${suggestion(this.schema, section, name)}`,
+        )
     }
   }
 
-  #takeJson(file: string, key: string, json: unknown): void {
-    const { kind } = settingOf(key) as Setting
+  #takeJson(file: string, setting: Setting, json: unknown): void {
+    const { key, kind } = setting
     const value = readJson(kind, json)
     if (kind === 'blocks') for (const block of blocksOf(json) ?? []) this.#files.set(block, file)
-    if (value !== undefined) this.#keep(key, value, `${key} in ${file}`)
+    if (value !== undefined) this.#keep(setting, value, `${key} in ${file}`)
     else {
       const shown = isSecret(key) ? '…' : JSON.stringify(json)
       this.problems.push(`${file}: ${key} = ${shown}: expected ${expected[kind]}`)
@@ -94,36 +100,29 @@ export class Choices {
     else this.withoutEffect.add(typed)
   }
 
-  #keep(key: string, value: Value, typed: string): void {
-    const { kind, idle } = settingOf(key) as Setting
-    this.#values.set(key, combine(kind, this.#values.get(key), value))
-    if (idle && !asksNothing(value)) this.withoutEffect.add(typed)
+  #keep(setting: Setting, value: Value, typed: string): void {
+    this.#values.set(setting, combine(setting.kind, this.#values.get(setting), value))
+    if (setting.entry.idle && !asksNothing(value)) this.withoutEffect.add(typed)
   }
 }
 
-function settingOf(key: string): Setting | undefined {
-  return Object.hasOwn(settings, key) ? settings[key as SettingKey] : undefined
+const foreignBlocks = new Set([...foreignSettings.keys()].flatMap(blocksAround))
+
+/** A feature may declare settings in a block of Consul, such as `cache`. The other keys there keep the block's fate. */
+function foreignAround(key: string, { blocks }: Schema): ForeignSetting | undefined {
+  const block = blocksAround(key).findLast((each) => blocks.has(each) && foreignSettings.has(each))
+  return block === undefined ? undefined : foreignSettings.get(block)
 }
 
-const allKeys = [...Object.keys(settings), ...foreignSettings.keys()]
-
-/** Consul ignores the case of names; ours are in lower case. */
-function canonical(key: string): string {
-  const folded = key.toLowerCase()
-  return Object.hasOwn(olderNames, folded) ? (olderNames[folded] as string) : folded
-}
-
-function partsOf(section: string): string[] {
-  return allKeys.filter((key) => key.startsWith(section)).map((key) => key.slice(section.length))
-}
-
-function suggestion(section: string, name: string): string {
+function suggestion({ settings }: Schema, section: string, name: string): string {
   const replacement = replacedSettings[section + name]
   if (replacement !== undefined) return `; ${replacement}`
-  const sameFlag = Object.entries<Setting>(settings).find(
-    ([, { flag }]) => flag === name.replaceAll('_', '-'),
+  const sameFlag = [...settings.values()].find(({ entry }) => entry.flag === name.replaceAll('_', '-'))
+  if (section === '' && sameFlag) return `; did you mean ${sameFlag.key}?`
+  const keys = [...settings.keys(), ...foreignSettings.keys()].filter((key) => key.startsWith(section))
+  const meant = nearest(
+    name,
+    keys.map((key) => key.slice(section.length)),
   )
-  if (section === '' && sameFlag) return `; did you mean ${sameFlag[0]}?`
-  const meant = nearest(name, partsOf(section))
   return meant === undefined ? '' : `; did you mean ${section}${meant}?`
 }

@@ -6,7 +6,6 @@ import type { Choices } from './choices.ts'
 import { buildHcl, parseHcl } from '../base/syntax/hcl.ts'
 import { buildJson, keepMembers } from '../base/syntax/members.ts'
 import { overriddenIn } from './overridden.ts'
-import { settings } from './settings.ts'
 import { isObject, type Block } from './values.ts'
 
 export type Format = 'json' | 'hcl'
@@ -72,7 +71,7 @@ export function takeText(content: string | Uint8Array, { choices, name, format }
   try {
     const text = typeof content === 'string' ? content : decodeText(content)
     choices.takeFile(name, parse(text, format))
-    for (const path of overriddenPaths(text, format)) {
+    for (const path of overriddenPaths(text, format, choices)) {
       choices.warnings.push(
         `${name}: ${path} is set more than once, and only the last value counts; write it once`,
       )
@@ -107,13 +106,8 @@ function isHcl(text: string, format: Format): boolean {
 }
 
 /** Consul drops such values silently. Merging them instead would change what existing files mean. */
-function overriddenPaths(text: string, format: Format): ReadonlySet<string> {
+function overriddenPaths(text: string, format: Format, { schema }: Choices): ReadonlySet<string> {
   const joinsRepeats = isHcl(text, format)
   const members = (joinsRepeats ? buildHcl : buildJson)(text, keepMembers)
-  return new Set(overriddenIn(members, { joinsRepeats, isSection }))
+  return new Set(overriddenIn(members, { joinsRepeats, isSection: (path) => schema.blocks.has(path) }))
 }
-
-const sections = new Set(
-  Object.keys(settings).flatMap((key) => [...key.matchAll(/\./g)].map(({ index }) => key.slice(0, index))),
-)
-const isSection = (path: string): boolean => sections.has(path)

@@ -7,6 +7,7 @@ import type { ServiceData } from '../state/records.ts'
 import type { CheckDefinition } from '../ports/local-services.ts'
 import type { Choices } from './choices.ts'
 import { adviseOnCheck, asInFiles } from './definition-advice.ts'
+import { rule, setting } from './setting.ts'
 import { blocksOf, isObject, spellingOf, type Block } from './values.ts'
 
 /** Definitions in the files of this host. They are removed when the files no longer contain them. */
@@ -20,14 +21,43 @@ export interface Definitions {
   readonly checks: readonly CheckDefinition[]
 }
 
+const blockSettings = {
+  service: setting('service', {
+    kind: 'blocks',
+    help: 'A service on this host, with its checks',
+    example: '{ name = "web", port = 80 }',
+    reloads: true,
+  }),
+  services: setting('services', {
+    kind: 'blocks',
+    help: 'Several services',
+    example: '[{ name = "web", port = 80 }, { name = "db", port = 5432 }]',
+    reloads: true,
+  }),
+  check: setting('check', {
+    kind: 'blocks',
+    help: 'A check of this host or of one of its services',
+    example: '{ name = "ssh", tcp = "127.0.0.1:22", interval = "10s" }',
+    reloads: true,
+  }),
+  checks: setting('checks', {
+    kind: 'blocks',
+    help: 'Several checks',
+    example: '[{ name = "ssh", tcp = "127.0.0.1:22", interval = "10s" }]',
+    reloads: true,
+  }),
+}
+
+export const definitions = rule(blockSettings, (_, { choices }) => resolveDefinitions(choices))
+
 /** The services in the files, each as the body of a registration request. */
 export function serviceBodies(choices: Choices): Block[] {
   return serviceBlocks(choices).map(serviceBody)
 }
 
 const serviceBlocks = (choices: Choices): Block[] => [
-  ...(choices.get('service') ?? []),
-  ...(choices.get('services') ?? []),
+  ...(choices.get(blockSettings.service) ?? []),
+  ...(choices.get(blockSettings.services) ?? []),
 ]
 
 const serviceBody = (block: Block): Block =>
@@ -62,8 +92,11 @@ function withCheckLast(service: Block): Block {
   return { ...others, checks: [checks ?? [], check ?? []].flat() }
 }
 
-export function settleDefinitions(choices: Choices): Definitions {
-  const checkBlocks = [...(choices.get('check') ?? []), ...(choices.get('checks') ?? [])]
+function resolveDefinitions(choices: Choices): Definitions {
+  const checkBlocks = [
+    ...(choices.get(blockSettings.check) ?? []),
+    ...(choices.get(blockSettings.checks) ?? []),
+  ]
   const warn = (warning: string): void => void choices.warnings.push(warning)
   /** By file: the first service without a check. */
   const neighbours = new Map<string | undefined, string>()

@@ -1,11 +1,13 @@
 import { Choices } from './choices.ts'
 import type { AgentConfig } from './config.ts'
 import { readConfigFiles, takeText, type Format } from './config-files.ts'
-import { parseFlags, type Flag, type FlagTable } from './flags.ts'
+import { parseFlags, type FlagTable } from './flags.ts'
 import { foreignSettings } from './foreign-settings.ts'
 import type { Host } from './host.ts'
-import { settings, type Setting } from './settings.ts'
-import { settle } from './settle.ts'
+import { resolveConfig } from './resolve.ts'
+import { Resolver } from './resolver.ts'
+import { flagOf, type Setting } from './setting.ts'
+import type { Schema } from './settings.ts'
 import type { Value } from './values.ts'
 
 /** Flags that control how settings are loaded, and are not settings themselves. */
@@ -46,28 +48,24 @@ interface LoadingValues {
 }
 
 /** Every flag of `agent` that has an effect. */
-export const agentFlags: FlagTable = { ...loadingFlags, ...flagsOf(Object.entries<Setting>(settings)) }
-
-const allFlags: FlagTable = {
-  ...agentFlags,
-  ...flagsOf([...foreignSettings].map(([key, { flag, kind }]) => [key, { flag, kind, help: '' }])),
-}
-
-function flagsOf(
-  entries: readonly (readonly [string, Flag & { readonly flag?: string | undefined }])[],
-): FlagTable {
-  return Object.fromEntries(
-    entries.flatMap(([key, { flag, ...rest }]) => (flag === undefined ? [] : [[flag, { ...rest, key }]])),
+export function agentFlagsOf({ settings }: Schema): FlagTable {
+  const flags = [...settings.values()].flatMap((each) =>
+    each.entry.flag ? [[each.entry.flag, flagOf(each)] as const] : [],
   )
+  return { ...loadingFlags, ...Object.fromEntries(flags) }
 }
+
+const foreignFlags: FlagTable = Object.fromEntries(
+  [...foreignSettings].flatMap(([key, { flag, kind }]) => (flag ? [[flag, { key, kind, help: '' }]] : [])),
+)
 
 export interface Loaded {
   /** Undefined if there are problems. */
   readonly config: AgentConfig | undefined
   /** Files and folders that were read, in the order given. */
   readonly files: readonly string[]
-  /** Values from files and flags, by the name of the setting. */
-  readonly given: ReadonlyMap<string, Value>
+  /** Values from files and flags. */
+  readonly given: ReadonlyMap<Setting, Value>
   /** Valid but unwise or without effect; one sentence each. */
   readonly warnings: readonly string[]
   /** Errors that prevent the agent from starting, one sentence each. */
@@ -80,8 +78,8 @@ export interface Loaded {
  * Applies defaults, then files in the order given, then flags, then the `-hcl` fragments; later values win. Lists are
  * appended, with those of flags first, as in Consul. Reads files and changes nothing.
  */
-export function loadConfig(argv: readonly string[], host: Host): Loaded {
-  const flags = parseFlags(argv, allFlags)
+export function loadConfig(argv: readonly string[], host: Host, schema: Schema): Loaded {
+  const flags = parseFlags(argv, { ...foreignFlags, ...agentFlagsOf(schema) })
   const {
     dev = false,
     files = [],
@@ -89,7 +87,7 @@ export function loadConfig(argv: readonly string[], host: Host): Loaded {
     fragments = [],
     ...given
   } = flags.values as LoadingValues & Readonly<Record<string, Value>>
-  const choices = new Choices()
+  const choices = new Choices(schema)
   const { problems, warnings, withoutEffect } = choices
   problems.push(...flags.problems)
   if (flags.rest.length > 0) problems.push(`Unexpected extra arguments: [${flags.rest.join(' ')}]`)
@@ -98,7 +96,7 @@ export function loadConfig(argv: readonly string[], host: Host): Loaded {
   readConfigFiles(files, choices, formatOf(format, problems))
   for (const [key, value] of others) choices.takeFlag(key, value)
   for (const text of fragments) takeText(text, { choices, name: '-hcl', format: 'hcl' })
-  const config = settle(choices, dev, host)
+  const config = resolveConfig(new Resolver(choices, { dev, host }))
   if (withoutEffect.size > 0)
     warnings.push(`these settings have no effect in this version: ${[...withoutEffect].join(', ')}`)
   return {

@@ -1,8 +1,7 @@
 /** What this agent logs, and where. */
-import { notNegative } from './bounds.ts'
 import type { LogLevel } from '../base/logger.ts'
-import type { Choices } from './choices.ts'
-import type { Setting } from './settings.ts'
+import type { Resolver } from './resolver.ts'
+import { rule, setting, type Resolved } from './setting.ts'
 
 /** Rotated files carry a timestamp in their names, as in `consul-1608199829163000000.log`. */
 export interface LogFileConfig {
@@ -18,91 +17,128 @@ export interface LogFileConfig {
 /** The names that syslog knows. */
 const facilities = /^(KERN|USER|MAIL|DAEMON|AUTH|SYSLOG|LPR|NEWS|UUCP|CRON|AUTHPRIV|FTP|LOCAL[0-7])$/
 
-export const logSettings = {
-  log_level: {
-    flag: 'log-level',
+const defaultFacility = 'LOCAL0'
+
+const fileSettings = {
+  path: setting('log_file', {
     kind: 'text',
-    value: 'LEVEL',
-    help: 'trace, debug, info, warn or error (default info)',
-    reloads: true,
-  },
-  log_sublevels: {
-    kind: 'pairs',
-    help: 'Log level of single areas, by the name that their lines begin with, such as raft',
-    reloads: true,
-  },
-  log_json: { flag: 'log-json', kind: 'boolean', help: 'Write each line of the log as JSON' },
-  log_file: {
     flag: 'log-file',
-    kind: 'text',
     value: 'FILE',
     help: 'Also write the log to this file; a name that ends with a slash is a folder',
-  },
-  log_rotate_bytes: {
+    example: '"/var/log/proconsul/"',
+  }),
+  bytes: setting('log_rotate_bytes', {
+    kind: 'number',
+    default: 0,
+    defaultMeans: 'no limit',
+    min: 0,
     flag: 'log-rotate-bytes',
-    kind: 'number',
     value: 'BYTES',
-    help: 'Start a new log file at this size (default 0: no limit)',
-  },
-  log_rotate_duration: {
-    flag: 'log-rotate-duration',
+    help: 'Start a new log file at this size',
+    example: '100000000',
+  }),
+  rotateMs: setting('log_rotate_duration', {
     kind: 'duration',
+    default: '24h',
+    zeroIsDefault: true,
+    min: 0,
+    flag: 'log-rotate-duration',
     value: 'TIME',
-    help: 'Start a new log file after this time (default 24h)',
-  },
-  log_rotate_max_files: {
-    flag: 'log-rotate-max-files',
+    help: 'Start a new log file after this time',
+    example: '"1h"',
+  }),
+  files: setting('log_rotate_max_files', {
     kind: 'number',
+    default: 0,
+    defaultMeans: 'all',
+    flag: 'log-rotate-max-files',
     value: 'COUNT',
-    help: 'Number of older log files to keep; -1 for none (default 0: all)',
-  },
-  enable_syslog: { flag: 'syslog', kind: 'boolean', help: 'Also send the log to syslog' },
-  syslog_facility: { kind: 'text', help: 'Syslog facility (default LOCAL0)' },
-} as const satisfies Readonly<Record<string, Setting>>
+    help: 'Number of older log files to keep; -1 for none',
+    example: '7',
+  }),
+}
 
-/** The syslog facility; undefined if syslog is disabled. */
-export function settleSyslog(choices: Choices): string | undefined {
-  const facility = (choices.get('syslog_facility') || 'LOCAL0').toUpperCase()
-  if (!facilities.test(facility)) {
-    choices.problems.push(
-      `syslog_facility: "${facility}": expected LOCAL0 to LOCAL7, DAEMON, USER or the like`,
-    )
-  }
-  return choices.get('enable_syslog') ? facility : undefined
+export const logSettings = {
+  logLevel: setting('log_level', {
+    kind: 'text',
+    default: 'info',
+    inDev: 'debug',
+    flag: 'log-level',
+    value: 'LEVEL',
+    help: 'trace, debug, info, warn or error',
+    example: '"warn"',
+    reloads: true,
+    convert: level,
+    debug: (name) => ({ 'Logging.LogLevel': name.toUpperCase() }),
+  }),
+  areaLogLevels: setting('log_sublevels', {
+    kind: 'pairs',
+    help: 'Log level of single areas, by the name that their lines begin with, such as raft',
+    example: '{ raft = "debug" }',
+    reloads: true,
+    convert: areaLevels,
+  }),
+  logJson: setting('log_json', {
+    kind: 'boolean',
+    flag: 'log-json',
+    help: 'Write each line of the log as JSON',
+    debug: 'Logging.LogJSON',
+  }),
+  logFile: rule(fileSettings, logFile, { debug: (file) => ({ 'Logging.LogFilePath': file?.path ?? '' }) }),
+  /** The facility; undefined if syslog is disabled. */
+  syslog: rule(
+    {
+      enabled: setting('enable_syslog', {
+        kind: 'boolean',
+        flag: 'syslog',
+        help: 'Also send the log to syslog',
+      }),
+      facility: setting('syslog_facility', {
+        kind: 'text',
+        default: defaultFacility,
+        help: 'Syslog facility',
+        example: '"DAEMON"',
+        convert: facility,
+      }),
+    },
+    (values) => (values.enabled ? values.facility : undefined),
+    {
+      debug: (name) => ({
+        'Logging.EnableSyslog': name !== undefined,
+        'Logging.SyslogFacility': name ?? defaultFacility,
+      }),
+    },
+  ),
+}
+
+function facility(text: string, { problems }: Resolver): string {
+  const name = text.toUpperCase()
+  if (!facilities.test(name))
+    problems.push(`syslog_facility: "${name}": expected LOCAL0 to LOCAL7, DAEMON, USER or the like`)
+  return name
 }
 
 const levels = ['trace', 'debug', 'info', 'warn', 'error'] as const
 
-export function settleLogLevel(choices: Choices, dev: boolean): LogLevel {
-  return readLevel(choices, choices.get('log_level')) ?? (dev ? 'debug' : 'info')
+/** Returns `info` for an empty or invalid text. */
+function level(text: string, { problems }: Resolver): LogLevel {
+  const found = levels.find((known) => known === text.toLowerCase().replace(/^err$/, 'error'))
+  if (text && found === undefined)
+    problems.push(`Invalid log level: ${text}. Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]`)
+  return found ?? 'info'
 }
 
-export function settleAreaLogLevels(choices: Choices): Readonly<Record<string, LogLevel>> {
-  const given = Object.entries(choices.get('log_sublevels') ?? {})
-  // `consul monitor` and log readers show areas as `agent.raft`, so both spellings are accepted.
+/** `consul monitor` and log readers show areas as `agent.raft`, so this accepts both spellings. */
+function areaLevels(
+  given: Readonly<Record<string, string>>,
+  resolver: Resolver,
+): Readonly<Record<string, LogLevel>> {
   return Object.fromEntries(
-    given.map(([area, text]) => [area.replace(/^agent\./, ''), readLevel(choices, text) ?? 'info']),
+    Object.entries(given).map(([area, text]) => [area.replace(/^agent\./, ''), level(text, resolver)]),
   )
 }
 
-function readLevel(choices: Choices, text: string | undefined): LogLevel | undefined {
-  if (!text) return undefined
-  const level = levels.find((known) => known === text.toLowerCase().replace(/^err$/, 'error'))
-  if (level === undefined) {
-    choices.problems.push(
-      `Invalid log level: ${text}. Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]`,
-    )
-  }
-  return level
-}
-
-export function settleLogFile(choices: Choices): LogFileConfig | undefined {
-  const path = choices.get('log_file')
-  const keep = choices.get('log_rotate_max_files') ?? 0
-  const file = {
-    bytesMax: notNegative(choices, 'log_rotate_bytes', 0) || Infinity,
-    rotateMs: notNegative(choices, 'log_rotate_duration', 86_400_000) || 86_400_000,
-    keep: keep === 0 ? Infinity : Math.max(0, keep),
-  }
-  return path ? { path, ...file } : undefined
+function logFile({ path, bytes, rotateMs, files }: Resolved<typeof fileSettings>): LogFileConfig | undefined {
+  if (path === undefined) return undefined
+  return { path, bytesMax: bytes || Infinity, rotateMs, keep: files === 0 ? Infinity : Math.max(0, files) }
 }

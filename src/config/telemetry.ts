@@ -1,64 +1,100 @@
+/** Settings for metrics: their names, and their destinations besides the API. */
 import { parseAddress, type Address } from '../base/net/address.ts'
-import type { Choices } from './choices.ts'
+import type { Resolver } from './resolver.ts'
+import { setting, type Resolved } from './setting.ts'
 
-/** Which metrics are reported. */
-export interface MetricFilter {
-  /** For metrics without a matching rule. */
-  readonly usual: boolean
-  readonly rules: readonly { readonly prefix: string; readonly wanted: boolean }[]
-}
-
-/** Destinations of metrics besides the API, and their names. */
-export interface TelemetryConfig {
-  readonly prefix: string
-  readonly disableHostName: boolean
+export const telemetrySettings = {
+  prefix: setting('telemetry.metrics_prefix', {
+    kind: 'text',
+    default: 'consul',
+    help: 'Prefix of all metric names',
+    example: '"registry"',
+  }),
+  disableHostName: setting('telemetry.disable_hostname', {
+    kind: 'boolean',
+    help: 'Leave the host name out of the names of gauges',
+  }),
   /** Whether the API supports the Prometheus format. */
-  readonly prometheus: boolean
-  readonly statsd: Address | undefined
-  readonly statsite: Address | undefined
-  readonly dogstatsd: Address | undefined
-  readonly filter: MetricFilter
-  /** `name:value` each. */
-  readonly dogstatsdTags: readonly string[]
+  prometheus: setting('telemetry.prometheus_retention_time', {
+    kind: 'duration',
+    default: '0s',
+    help: 'Above 0s, /v1/agent/metrics also supports the Prometheus format',
+    example: '"60s"',
+    convert: (ms) => ms > 0,
+  }),
+  filter: {
+    rules: setting('telemetry.prefix_filter', {
+      kind: 'list',
+      help: 'Metrics to report or to leave out, by prefix: +consul.raft, -consul.api',
+      example: '["+consul.raft", "-consul.api"]',
+      reloads: true,
+      convert: filterRules,
+    }),
+    usual: setting('telemetry.filter_default', {
+      kind: 'boolean',
+      default: true,
+      help: 'Report metrics that match no prefix filter',
+      reloads: true,
+    }),
+  },
+  statsd: setting('telemetry.statsd_address', {
+    kind: 'text',
+    help: 'Send metrics to this statsd daemon, HOST:PORT',
+    example: '"127.0.0.1:8125"',
+    convert: daemon,
+  }),
+  statsite: setting('telemetry.statsite_address', {
+    kind: 'text',
+    help: 'Send metrics to this statsite daemon over TCP, HOST:PORT',
+    example: '"127.0.0.1:8125"',
+    convert: daemon,
+  }),
+  dogstatsd: setting('telemetry.dogstatsd_addr', {
+    kind: 'text',
+    help: 'Send metrics to this DogStatsD daemon, HOST:PORT',
+    example: '"127.0.0.1:8125"',
+    convert: daemon,
+  }),
+  dogstatsdTags: setting('telemetry.dogstatsd_tags', {
+    kind: 'list',
+    help: 'Tags for every metric sent to DogStatsD, such as env:test',
+    example: '["env:test"]',
+  }),
 }
 
-export function settleTelemetry(choices: Choices): TelemetryConfig {
-  return {
-    prefix: choices.get('telemetry.metrics_prefix') || 'consul',
-    disableHostName: choices.get('telemetry.disable_hostname') ?? false,
-    prometheus: (choices.get('telemetry.prometheus_retention_time') ?? 0) > 0,
-    statsd: daemon(choices, 'telemetry.statsd_address'),
-    dogstatsd: daemon(choices, 'telemetry.dogstatsd_addr'),
-    statsite: daemon(choices, 'telemetry.statsite_address'),
-    filter: settleFilter(choices),
-    dogstatsdTags: choices.get('telemetry.dogstatsd_tags') ?? [],
-  }
+export type TelemetryConfig = Resolved<typeof telemetrySettings>
+
+/** Selects the metrics that the agent reports. */
+export type MetricFilter = TelemetryConfig['filter']
+
+interface FilterRule {
+  readonly prefix: string
+  readonly wanted: boolean
 }
 
-function settleFilter(choices: Choices): MetricFilter {
-  const rules = (choices.get('telemetry.prefix_filter') ?? []).flatMap((rule) => {
+function filterRules(rules: readonly string[], { warnings }: Resolver): readonly FilterRule[] {
+  return rules.flatMap((rule) => {
     if (/^[+-]./.test(rule)) return { prefix: rule.slice(1), wanted: rule.startsWith('+') }
-    choices.warnings.push(
+    warnings.push(
       rule === ''
         ? 'Cannot have empty filter rule in prefix_filter'
         : `Filter rule must begin with either '+' or '-': "${rule}"`,
     )
     return []
   })
-  return { usual: choices.get('telemetry.filter_default') ?? true, rules }
 }
 
 function daemon(
-  choices: Choices,
-  key: 'telemetry.statsite_address' | 'telemetry.statsd_address' | 'telemetry.dogstatsd_addr',
+  text: string | undefined,
+  { problems, warnings }: Resolver,
+  key: string,
 ): Address | undefined {
-  const text = choices.get(key)
   if (!text) return undefined
   if (text.startsWith('unix://')) {
-    choices.warnings.push(`${key}: metrics cannot be sent to a Unix domain socket; use HOST:PORT`)
+    warnings.push(`${key}: metrics cannot be sent to a Unix domain socket; use HOST:PORT`)
     return undefined
   }
   const address = parseAddress(text, 8125)
-  if (!address) choices.problems.push(`${key}: "${text}": expected HOST or HOST:PORT`)
+  if (!address) problems.push(`${key}: "${text}": expected HOST or HOST:PORT`)
   return address
 }

@@ -1,7 +1,9 @@
 /** Watches: which data to follow, and what to run after a change. */
 import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
 import { nearest } from '../base/syntax/nearest.ts'
-import { isObject } from './values.ts'
+import type { Resolver } from './resolver.ts'
+import { setting } from './setting.ts'
+import { isObject, type Block } from './values.ts'
 
 /** The data to follow. Each type corresponds to one endpoint of the HTTP API, which is queried repeatedly. */
 export type Subject =
@@ -199,4 +201,24 @@ function flag(json: Json, name: string): boolean {
   const value = json[name] ?? false
   if (typeof value === 'boolean') return value
   throw new Error(`${name}: expected true or false, got ${JSON.stringify(value)}`)
+}
+
+export const watches = setting('watches', {
+  kind: 'blocks',
+  help: 'Handlers to run when watched data changes',
+  example: '[{ type = "key", key = "port", args = ["/usr/local/bin/render"] }]',
+  reloads: true,
+  convert: readWatches,
+})
+
+function readWatches(blocks: readonly Block[], { problems }: Resolver): readonly Watch[] {
+  return blocks.flatMap((block) => {
+    try {
+      return [readWatch(block)]
+    } catch (error) {
+      const { type } = block
+      problems.push(`Failed to parse watch (${JSON.stringify({ type })}): ${(error as Error).message}`)
+      return []
+    }
+  })
 }

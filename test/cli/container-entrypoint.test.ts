@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { loadConfig } from '../../src/config/load.ts'
+import { schema } from '../../src/features/features.ts'
 import { commandTable } from '../../src/cli/command-table.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-image-'))
@@ -95,17 +96,17 @@ test("the variables of Consul's image have the same meaning", () => {
     ],
   }
   const flags = words.slice(1).filter((word) => !word.startsWith('-config-dir'))
-  const { config, problems } = loadConfig(flags, host)
+  const { config, problems } = loadConfig(flags, host, schema)
   expect(problems).toEqual([])
   expect(config).toMatchObject({
     nodeName: 'from the variable',
     bindHost: '10.0.0.4',
     clientHosts: ['0.0.0.0'],
   })
-  expect(loadConfig(flags.slice(0, -1), host).config?.clientHosts).toEqual(['10.1.0.4'])
+  expect(loadConfig(flags.slice(0, -1), host, schema).config?.clientHosts).toEqual(['10.1.0.4'])
   const loopback = run(['agent'], { CONSUL_BIND_INTERFACE: 'lo', CONSUL_CLIENT_INTERFACE: 'lo' })
   const ownFlags = loopback.slice(1).filter((word) => !word.startsWith('-config-dir'))
-  expect(loadConfig(ownFlags, host).config).toMatchObject({
+  expect(loadConfig(ownFlags, host, schema).config).toMatchObject({
     bindHost: '127.0.0.1',
     clientHosts: ['127.0.0.1'],
   })

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { foreignSettings } from '../../src/config/foreign-settings.ts'
 import { loadConfig } from '../../src/config/load.ts'
-import { settings } from '../../src/config/settings.ts'
+import { schema } from '../../src/features/features.ts'
 
 const host = { name: 'web-1', addresses: [{ on: 'eth0', ip: '10.0.0.4' }] }
 const fields = [
@@ -45,11 +45,11 @@ const value = fc.letrec((tie) => ({
 })).any
 
 test('no value of any setting makes loading a configuration crash', () => {
-  const keys = [...Object.keys(settings), ...foreignSettings.keys()]
+  const keys = [...schema.settings.keys(), ...foreignSettings.keys()]
   fc.assert(
     fc.property(fc.constantFrom(...keys), value, (key, given) => {
       const file = key.split('.').reduceRight<unknown>((inner, part) => ({ [part]: inner }), given)
-      const { config, problems } = loadConfig(['-data-dir=/data', '-hcl', JSON.stringify(file)], host)
+      const { config, problems } = loadConfig(['-data-dir=/data', '-hcl', JSON.stringify(file)], host, schema)
       expect(config === undefined).toBe(problems.length > 0)
     }),
     { seed: 1, numRuns: 5_000 },
@@ -80,7 +80,11 @@ test('no address template does', () => {
   )
   fc.assert(
     fc.property(fc.array(word, { maxLength: 10 }), (words) => {
-      const { config, problems } = loadConfig(['-data-dir=/data', `-bind={{ ${words.join(' ')} }}`], host)
+      const { config, problems } = loadConfig(
+        ['-data-dir=/data', `-bind={{ ${words.join(' ')} }}`],
+        host,
+        schema,
+      )
       expect(config === undefined).toBe(problems.length > 0)
     }),
     { seed: 1, numRuns: 3_000 },

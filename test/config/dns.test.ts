@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { loadConfig } from '../../src/config/load.ts'
+import { schema } from '../../src/features/features.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-dns-config-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -12,7 +13,7 @@ const host = { name: 'web-1', addresses: [{ on: 'eth0', ip: '10.0.0.4' }] }
 function load(settings: object, ...flags: readonly string[]) {
   const file = join(folder, 'settings.json')
   writeFileSync(file, JSON.stringify(settings))
-  return loadConfig(['-data-dir=/data', `-config-file=${file}`, ...flags], host)
+  return loadConfig(['-data-dir=/data', `-config-file=${file}`, ...flags], host, schema)
 }
 
 test('every setting of Consul for DNS has its effect', () => {

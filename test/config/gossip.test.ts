@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { afterAll, expect, test } from 'vitest'
 import { loadConfig, type Loaded } from '../../src/config/load.ts'
+import { schema } from '../../src/features/features.ts'
 import { tagsOf } from '../../src/agent/membership/tags.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'gossip-config-'))
@@ -15,7 +16,7 @@ function load(flags: readonly string[], content: Readonly<Record<string, unknown
   const file = join(folder, 'gossip.json')
   writeFileSync(file, JSON.stringify(content))
   const argv = ['-data-dir=x', '-bind=127.0.0.1', `-config-file=${file}`, ...flags]
-  return loadConfig(argv, { name: 'host-1', addresses: [] })
+  return loadConfig(argv, { name: 'host-1', addresses: [] }, schema)
 }
 
 test('by default, gossip has standard timing and no encryption', () => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { loadConfig } from '../../src/config/load.ts'
+import { schema } from '../../src/features/features.ts'
 import { awaitingRestart, reloaded } from '../../src/config/reload.ts'
 import { withoutSecrets } from '../../src/config/secrets.ts'
 
@@ -15,7 +16,7 @@ const host = { name: 'web-1', addresses: [{ on: 'eth0', ip: '10.0.0.4' }] }
 function load(text: string, ...flags: readonly string[]) {
   const file = join(folder, 'agent.hcl')
   writeFileSync(file, text)
-  const loaded = loadConfig(['-data-dir=/data', `-config-file=${file}`, ...flags], host)
+  const loaded = loadConfig(['-data-dir=/data', `-config-file=${file}`, ...flags], host, schema)
   const named = (sentences: readonly string[]) => sentences.map((each) => each.replaceAll(`${folder}/`, ''))
   return { ...loaded, problems: named(loaded.problems), warnings: named(loaded.warnings) }
 }
@@ -230,7 +231,7 @@ test.each([
   ['retry_join_ec2 { region = "a" }', 'use retry_join = ["provider=aws …"]'],
   ['atlas_token = "a"', 'remove it: Atlas no longer exists'],
 ])('%s gets a hint', (text, hint) => {
-  const { problems } = loadConfig(['-data-dir=/data', '-hcl', text], host)
+  const { problems } = loadConfig(['-data-dir=/data', '-hcl', text], host, schema)
   expect(problems).toEqual([expect.stringMatching(/^-hcl: invalid config key /)])
   expect(problems[0]).toContain(`; ${hint}`)
 })
@@ -240,12 +241,16 @@ test.each([
   ['{ Warning = 5 }', { passing: 1, warning: 5 }],
   ['{ passing = 5 warning = 0 }', { passing: 5, warning: 0 }],
 ])('in a file, weights %s leave the other weight at 1', (text, weights) => {
-  const { config } = loadConfig(['-data-dir=/data', '-hcl', `service { name = "web" weights ${text} }`], host)
+  const { config } = loadConfig(
+    ['-data-dir=/data', '-hcl', `service { name = "web" weights ${text} }`],
+    host,
+    schema,
+  )
   expect(config?.definitions.services[0]?.service.weights).toEqual(weights)
 })
 
 test('script checks that anyone can register over HTTP cause a warning', () => {
-  const warnings = (text: string) => loadConfig(['-data-dir=/data', '-hcl', text], host).warnings
+  const warnings = (text: string) => loadConfig(['-data-dir=/data', '-hcl', text], host, schema).warnings
   expect(warnings('enable_script_checks = true')).toEqual([
     expect.stringContaining('enable_local_script_checks'),
   ])
@@ -256,7 +261,7 @@ test('script checks that anyone can register over HTTP cause a warning', () => {
 
 test('metrics for a socket file are a warning, and no reason not to start', () => {
   const text = 'telemetry { dogstatsd_addr = "unix:///var/run/datadog/dsd.socket" }'
-  const { config, warnings } = loadConfig(['-data-dir=/data', '-hcl', text], host)
+  const { config, warnings } = loadConfig(['-data-dir=/data', '-hcl', text], host, schema)
   expect(config?.telemetry.dogstatsd).toBeUndefined()
   expect(warnings).toEqual([expect.stringContaining('use HOST:PORT')])
 })

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { AgentConfig } from '../../src/config/config.ts'
+import { schemaKey, type AgentConfig } from '../../src/config/config.ts'
 import type { Host } from '../../src/config/host.ts'
 import { loadConfig } from '../../src/config/load.ts'
+import { schema } from '../../src/features/features.ts'
 import { client, host, load, problemsOf, write } from './loading.ts'
 
 const noTls = {
@@ -20,6 +21,7 @@ describe('defaults', () => {
   test('a client needs nothing but a data directory', () => {
     expect(load(client)).toEqual({
       config: {
+        [schemaKey]: schema,
         nodeName: 'web-1',
         nodeId: undefined,
         nodeMeta: { 'consul-network-segment': '', 'consul-version': '1.22.0' },
@@ -282,9 +284,9 @@ describe('the advertised address', () => {
   })
 
   test('of the HTTP API is a problem if a template gives none', () => {
-    expect(loadConfig(['-data-dir=/data', '-client={{ GetInterfaceIP "eth9" }}'], host).problems).toEqual([
-      'client_addr: {{ GetInterfaceIP "eth9" }} matches no address on this host',
-    ])
+    expect(
+      loadConfig(['-data-dir=/data', '-client={{ GetInterfaceIP "eth9" }}'], host, schema).problems,
+    ).toEqual(['client_addr: {{ GetInterfaceIP "eth9" }} matches no address on this host'])
   })
 
   test('is never guessed among several private ones', () => {

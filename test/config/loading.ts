@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterAll } from 'vitest'
 import type { Host } from '../../src/config/host.ts'
 import { loadConfig } from '../../src/config/load.ts'
+import { schema } from '../../src/features/features.ts'
 
 export const host: Host = {
   name: 'web-1',
@@ -22,7 +23,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 export function load(line: string, on = host) {
   const argv = line.match(/(?:"[^"]*"|[^\s"])+/g)?.map((word) => word.replaceAll('"', '')) ?? []
-  return loadConfig(argv, on)
+  return loadConfig(argv, on, schema)
 }
 
 export function write(name: string, content: unknown): string {

@@ -8,6 +8,7 @@ import { merge, RuleSet } from '../../src/access/rule-set.ts'
 import { fillIn } from '../../src/config/address-template.ts'
 import { parseHcl } from '../../src/base/syntax/hcl.ts'
 import { loadConfig } from '../../src/config/load.ts'
+import { schema } from '../../src/features/features.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import { compile, Unfit } from '../../src/api/filter/compile.ts'
 import { instanceFields } from '../../src/api/filter/fields.ts'
@@ -184,7 +185,7 @@ export const apiTargets: readonly Target[] = [
     open: () => (input) => {
       const text = input.toString()
       refusing(() => parseHcl(text), SyntaxError)
-      const { config, problems } = loadConfig(['-data-dir=/data', '-hcl', text], host)
+      const { config, problems } = loadConfig(['-data-dir=/data', '-hcl', text], host, schema)
       if ((config === undefined) !== problems.length > 0)
         throw new Error('neither a configuration nor a reason')
     },

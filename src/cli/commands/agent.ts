@@ -2,7 +2,8 @@ import type { AgentConfig } from '../../config/config.ts'
 import { recommendationsFor } from '../../config/exposure.ts'
 import { thisHost } from '../../config/host.ts'
 import { settleNodeId } from '../../config/identity.ts'
-import { agentFlags, loadConfig } from '../../config/load.ts'
+import { agentFlagsOf, loadConfig } from '../../config/load.ts'
+import { schema } from '../../features/features.ts'
 import { isFailure } from '../../base/failure.ts'
 import { runAgent } from '../agent/agent-run.ts'
 import { banner } from '../agent/banner.ts'
@@ -24,10 +25,10 @@ export const agent: Command = {
       ['Run one of three servers', '-server -bootstrap-expect=3 -data-dir=data -retry-join=s1'],
       ['Run a client agent, on every other host', '-data-dir=data -retry-join=10.0.0.4'],
     ],
-    flags: { 'Flags of this command': agentFlags },
+    flags: { 'Flags of this command': agentFlagsOf(schema) },
   },
   async run(argv, world) {
-    const atStart = loadConfig(argv, thisHost())
+    const atStart = loadConfig(argv, thisHost(), schema)
     const { config, warnings, problems, help } = atStart
     if (help) return 'help'
     if (!config) throw refuse(problems, world)
@@ -45,7 +46,7 @@ export const agent: Command = {
     })
     for (const warning of warnings) log.warn(warning)
     for (const recommendation of recommendationsFor(config)) log.info(recommendation)
-    const reloader = new Reloader({ log, atStart, readAgain: () => loadConfig(argv, thisHost()) })
+    const reloader = new Reloader({ log, atStart, readAgain: () => loadConfig(argv, thisHost(), schema) })
     const unfollow = config.autoReload ? reloader.follow() : undefined
     try {
       return await runAgent({ config: identified, log, reloader }, renewingIdentity(config, world))

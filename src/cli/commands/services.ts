@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { Choices } from '../../config/choices.ts'
 import { readConfigFiles } from '../../config/config-files.ts'
 import { serviceBodies } from '../../config/definitions.ts'
+import { schema } from '../../features/features.ts'
 import { isObject, spellingOf, type Block } from '../../config/values.ts'
 import { parseAddress } from '../../base/net/address.ts'
 import { exactText } from '../../base/syntax/exact-json.ts'
@@ -126,7 +127,7 @@ function taggedAddress(pair: string): [string, { readonly Address: string; reado
 function readServices(file: string, world: Pick<World, 'complain'>): Block[] {
   const body = requestBodyIn(file)
   if (body) return [body]
-  const choices = new Choices()
+  const choices = new Choices(schema)
   readConfigFiles([file], choices)
   if (choices.problems.length > 0) throw new Refusal(`Error: ${choices.problems.join('\n')}`)
   for (const warning of choices.warnings) world.complain(`Warning: ${warning}`)

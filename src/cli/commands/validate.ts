@@ -1,6 +1,7 @@
 import { thisHost } from '../../config/host.ts'
 import { parseFlags, type FlagTable } from '../../config/flags.ts'
 import { loadConfig } from '../../config/load.ts'
+import { schema } from '../../features/features.ts'
 import { tlsWarnings } from '../../config/tls-dates.ts'
 import { readTlsFiles } from '../../config/tls-files.ts'
 import { trustWarnings } from '../../config/tls-trust.ts'
@@ -33,7 +34,7 @@ export const validate: Command = {
     if (rest.length === 0) throw new Refusal('Must specify at least one config file or directory')
     const format = values['config-format']
     const files = rest.map((path) => `-config-file=${path}`)
-    const loaded = loadConfig([...(format ? [`-config-format=${format}`] : []), ...files], thisHost())
+    const loaded = loadConfig([...(format ? [`-config-format=${format}`] : []), ...files], thisHost(), schema)
     if (!loaded.config) {
       const [first, ...others] = loaded.problems
       throw new Refusal([`Config validation failed: ${first}`, ...others].join('\n'))

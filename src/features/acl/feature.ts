@@ -1,9 +1,11 @@
 /** Access control: tokens, policies, roles and logins. */
 import type { Feature } from '../feature.ts'
 import { aclAgentRoutes, aclRoutes } from './routes.ts'
+import { aclSettings } from './settings.ts'
 
 export const acl: Feature = {
   name: 'acl',
+  settings: aclSettings,
   routes: [...aclRoutes, ...aclAgentRoutes],
   server: () => import('./server.ts'),
 }

@@ -1,0 +1,27 @@
+/** How a feature declares its settings and reads their values. */
+import { invariant } from '../base/invariant.ts'
+import type { AgentConfig } from './config.ts'
+import type { DebugFields, Resolved, Section } from './setting.ts'
+
+export interface FeatureSettings<S extends Section = Section> {
+  /** The field of the configuration that holds the values. */
+  readonly name: string
+  /** The heading in the manual. An entry inside a block of the core, such as `dns_config`, stands with that block. */
+  readonly title: string
+  readonly fields: S
+  /** Fields of `DebugConfig` that need more than the value of one field. */
+  readonly debug?: (config: AgentConfig) => DebugFields
+}
+
+export const featureSettings = <S extends Section>(declared: FeatureSettings<S>): FeatureSettings<S> =>
+  declared
+
+/** The values of a feature's settings. */
+export function settingsOf<S extends Section>(
+  config: AgentConfig,
+  { name }: FeatureSettings<S>,
+): Resolved<S> {
+  const values = Reflect.get(config, name) as unknown
+  invariant(values !== undefined, `the configuration was loaded without the settings of ${name}`)
+  return values as Resolved<S>
+}

@@ -1,0 +1,89 @@
+/** Settings of the Raft group and of autopilot. */
+import { firstLevel, newestLevel } from '../base/format-level.ts'
+import type { Resolver } from './resolver.ts'
+import { rule, setting } from './setting.ts'
+
+const raftMultiplier = setting('performance.raft_multiplier', {
+  kind: 'number',
+  default: 1,
+  min: 1,
+  max: 10,
+  flag: 'raft-multiplier',
+  value: 'FACTOR',
+  help: 'Multiplies the Raft election timeouts, 1 to 10',
+  example: '3',
+})
+
+/** With less frequent heartbeats, the threshold is longer. */
+const lastContactMs = 200
+
+export const raftSettings = {
+  /** The highest format level that this server supports for the cluster. */
+  formatLevel: setting('format_level', {
+    kind: 'number',
+    default: () => newestLevel,
+    defaultMeans: 'the newest',
+    min: firstLevel,
+    max: newestLevel,
+    flag: 'format-level',
+    value: 'LEVEL',
+    help: 'Format of the Raft log and of snapshots; a lower one allows going back to an older release',
+    example: '1',
+    reloads: true,
+  }),
+  raftMultiplier,
+  holdMs: setting('performance.rpc_hold_timeout', {
+    kind: 'duration',
+    default: '7s',
+    min: 0,
+    help: 'How long a request waits for a leader before it fails',
+    example: '"3s"',
+    debug: 'RPCHoldTimeout',
+  }),
+  /** The first leader of a cluster writes these values to the log. Later the API changes them. */
+  autopilot: {
+    cleanupDeadServers: setting('autopilot.cleanup_dead_servers', {
+      kind: 'boolean',
+      default: true,
+      help: 'Remove failed servers while the rest keeps a majority',
+      debug: 'AutopilotCleanupDeadServers',
+    }),
+    lastContactThresholdMs: setting('autopilot.last_contact_threshold', {
+      kind: 'duration',
+      default: (resolver: Resolver) => lastContactMs * resolver.get(raftMultiplier),
+      defaultMeans: `${lastContactMs}ms, multiplied by raft_multiplier`,
+      min: 0,
+      help: 'A server is unhealthy after this time without contact with the leader',
+      example: '"500ms"',
+      debug: 'AutopilotLastContactThreshold',
+    }),
+    maxTrailingLogs: setting('autopilot.max_trailing_logs', {
+      kind: 'number',
+      default: 250,
+      min: 0,
+      help: 'A server is unhealthy if it is more log entries behind than this',
+      example: '1000',
+      debug: 'AutopilotMaxTrailingLogs',
+    }),
+    minQuorum: setting('autopilot.min_quorum', {
+      kind: 'number',
+      default: 0,
+      min: 0,
+      help: 'Never remove failed servers if fewer voters than this would remain',
+      example: '3',
+      debug: 'AutopilotMinQuorum',
+    }),
+    serverStabilizationMs: setting('autopilot.server_stabilization_time', {
+      kind: 'duration',
+      default: '10s',
+      min: 0,
+      help: 'How long a new server must be healthy before it gets a vote',
+      example: '"30s"',
+      debug: 'AutopilotServerStabilizationTime',
+    }),
+    // Only Consul Enterprise can set these.
+    redundancyZoneTag: rule({}, (): string => ''),
+    disableUpgradeMigration: rule({}, (): boolean => false),
+    upgradeVersionTag: rule({}, (): string => ''),
+  },
+}

@@ -1,0 +1,49 @@
+/** Resolves all fields of the configuration, and checks the rules that concern several sections. */
+import { formatAddress } from '../base/net/address.ts'
+import { schemaKey, type AgentConfig } from './config.ts'
+import { dangersOf } from './exposure.ts'
+import { asksNothing } from './foreign-settings.ts'
+import type { Resolver } from './resolver.ts'
+import { checkTls } from './tls.ts'
+
+/** Adds problems and warnings to `resolver`. The result is only valid if there are no problems. */
+export function resolveConfig(resolver: Resolver): AgentConfig {
+  const { schema } = resolver.choices
+  const config = { ...resolver.get(schema.fields), [schemaKey]: schema } as AgentConfig
+  checkTls(resolver, config)
+  checkPorts(resolver, config)
+  warnOfOtherRole(resolver, config)
+  resolver.warnings.push(...dangersOf(config))
+  return config
+}
+
+function warnOfOtherRole({ choices, warnings }: Resolver, { server }: AgentConfig): void {
+  const [other, agent] = server ? ['clients', 'server'] : ['servers', 'client agent']
+  for (const [{ key, entry }, value] of choices.given) {
+    if (entry.only === other && !asksNothing(value))
+      warnings.push(`${key} is for ${other} and has no effect on a ${agent}; remove it`)
+  }
+}
+
+/** Detects two listeners on the same address here, where the message can name both. */
+function checkPorts({ problems }: Resolver, config: AgentConfig): void {
+  const { ports, bindHost, gossipHost, clientHosts, httpsHosts, dns, wan } = config
+  const taken = new Map<string, string>()
+  const { port: dnsPort } = dns
+  const listeners: [what: string, host: string, port: number][] = [
+    ...(dnsPort === undefined
+      ? []
+      : dns.hosts.map((host): [string, string, number] => ['DNS', host, dnsPort])),
+    ['RPC', bindHost, ports.server],
+    ['Serf LAN', gossipHost, ports.gossipLan],
+    ...(wan ? [['Serf WAN', wan.bindHost, wan.port] as [string, string, number]] : []),
+    ...clientHosts.map((host): [string, string, number] => ['HTTP', host, ports.http]),
+    ...httpsHosts.map((host): [string, string, number] => ['HTTPS', host, ports.https]),
+  ]
+  for (const [what, host, port] of listeners) {
+    const address = formatAddress({ host, port })
+    const holder = taken.get(address)
+    if (holder) problems.push(`${what} address ${address} already configured for ${holder}`)
+    taken.set(address, what)
+  }
+}
