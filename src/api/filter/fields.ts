@@ -1,4 +1,8 @@
 /** The fields that filters can select, by endpoint, named and nested as in the JSON. */
+import { check } from '../../records/check.ts'
+import { node } from '../../records/node.ts'
+import { service } from '../../records/service.ts'
+import type { Shape } from '../../records/types.ts'
 
 export type Field =
   | { readonly kind: 'text' | 'number' | 'flag' | 'texts' }
@@ -11,7 +15,6 @@ export type Fields = Readonly<Record<string, Field>>
 const text: Field = { kind: 'text' }
 const number: Field = { kind: 'number' }
 const flag: Field = { kind: 'flag' }
-const texts: Field = { kind: 'texts' }
 const labels: Field = { kind: 'dictionary', each: text }
 
 function object(fields: Fields): Field {
@@ -22,8 +25,27 @@ function rows(fields: Fields): Field {
   return { kind: 'rows', fields }
 }
 
-const addresses: Field = { kind: 'dictionary', each: object({ Address: text, Port: number }) }
-const weights = object({ Passing: number, Warning: number })
+/** Undefined for what filters cannot compare. */
+function fieldOf(shape: Shape): Field | undefined {
+  if (shape.kind === 'text' || shape.kind === 'number' || shape.kind === 'flag') return { kind: shape.kind }
+  if (shape.kind === 'object') return object(selectorsOf(shape))
+  const each = 'item' in shape ? fieldOf(shape.item) : undefined
+  if (shape.kind === 'dictionary') return each && { kind: 'dictionary', each }
+  if (each?.kind === 'object') return rows(each.fields)
+  return each?.kind === 'text' ? { kind: 'texts' } : undefined
+}
+
+/** Consul has no selectors for these fields. */
+const hidden = new Set(['CreateIndex', 'ModifyIndex', 'Locality', 'Definition'])
+
+function selectorsOf(shape: Shape): Fields {
+  const selectors = Object.entries(shape.kind === 'object' ? shape.fields : {}).flatMap(([name, each]) => {
+    const field = hidden.has(name) ? undefined : fieldOf(each)
+    return field ? [[name, field] as const] : []
+  })
+  return Object.fromEntries(selectors)
+}
+
 const connect = object({ Native: flag })
 const meshGateway = object({ Mode: text })
 
@@ -63,72 +85,27 @@ const proxy = object({
   }),
 })
 
-const place: Fields = {
-  ID: text,
-  Node: text,
-  Address: text,
-  Datacenter: text,
-  TaggedAddresses: labels,
-  PeerName: text,
-}
+const ofNode: Fields = { ...selectorsOf(node.shape), PeerName: text }
+const ofService: Fields = { ...selectorsOf(service.shape), Proxy: proxy, Connect: connect }
 
-export const nodeFields: Fields = { ...place, Meta: labels }
+export const nodeFields: Fields = { ...ofNode, Datacenter: text }
 
 /** A service as listed by its node. */
-export const serviceFields: Fields = {
-  Kind: text,
-  ID: text,
-  Service: text,
-  Tags: texts,
-  Address: text,
-  TaggedAddresses: addresses,
-  Meta: labels,
-  Port: number,
-  SocketPath: text,
-  Weights: weights,
-  EnableTagOverride: flag,
-  Proxy: proxy,
-  Connect: connect,
-  PeerName: text,
-}
+export const serviceFields: Fields = { ...ofService, PeerName: text }
 
 export const agentServiceFields: Fields = { ...serviceFields, Datacenter: text }
 
-/** A row of `/v1/catalog/service/:name`. */
-export const serviceNodeFields: Fields = {
-  ...place,
-  NodeMeta: labels,
-  ServiceKind: text,
-  ServiceID: text,
-  ServiceName: text,
-  ServiceTags: texts,
-  ServiceAddress: text,
-  ServiceTaggedAddresses: addresses,
-  ServiceMeta: labels,
-  ServicePort: number,
-  ServiceSocketPath: text,
-  ServiceWeights: weights,
-  ServiceEnableTagOverride: flag,
-  ServiceProxy: proxy,
-  ServiceConnect: connect,
+function renamed(fields: Fields, nameOf: (name: string) => string): Fields {
+  return Object.fromEntries(Object.entries(fields).map(([name, field]) => [nameOf(name), field]))
 }
 
-export const checkFields: Fields = {
-  Node: text,
-  CheckID: text,
-  Name: text,
-  Status: text,
-  Notes: text,
-  Output: text,
-  ServiceID: text,
-  ServiceName: text,
-  ServiceTags: texts,
-  Type: text,
-  Interval: text,
-  Timeout: text,
-  ExposedPort: number,
-  PeerName: text,
+/** A row of `/v1/catalog/service/:name`. */
+export const serviceNodeFields: Fields = {
+  ...renamed(nodeFields, (name) => (name === 'Meta' ? 'NodeMeta' : name)),
+  ...renamed(ofService, (name) => (name === 'Service' ? 'ServiceName' : `Service${name}`)),
 }
+
+export const checkFields: Fields = { ...selectorsOf(check.shape), ExposedPort: number, PeerName: text }
 
 /** A row of `/v1/health/service/:name`. */
 export const instanceFields: Fields = {
@@ -139,12 +116,7 @@ export const instanceFields: Fields = {
 
 /** A node with its services and checks. */
 export const nodeInfoFields: Fields = {
-  ID: text,
-  Node: text,
-  Address: text,
-  TaggedAddresses: labels,
-  Meta: labels,
-  PeerName: text,
+  ...ofNode,
   Services: rows(serviceFields),
   Checks: rows(checkFields),
 }
