@@ -72,8 +72,8 @@ export interface RecordOptions extends decode.ObjectRules {
   readonly jsonOrder?: readonly string[]
 }
 
-export interface RecordType<T> extends Type<T> {
-  readonly fields: Fields
+export interface RecordType<T, F extends Fields = Fields> extends Type<T> {
+  readonly fields: F
   write(value: T): Packed
   toJson(value: T): Members
 }
@@ -85,7 +85,7 @@ interface Row extends Field<unknown> {
   readonly key: string
 }
 
-export function record<F extends Fields>(fields: F, options: RecordOptions = {}): RecordType<ObjectOf<F>> {
+export function record<F extends Fields>(fields: F, options: RecordOptions = {}): RecordType<ObjectOf<F>, F> {
   const rows = rowsOf(fields)
   const named = new Map(rows.flatMap((row) => (row.name === undefined ? [] : [[row.name, row] as const])))
   const type: RecordType<Members> = {
@@ -105,7 +105,7 @@ export function record<F extends Fields>(fields: F, options: RecordOptions = {})
     fromJson: jsonReader(fields, options),
     accepts: (value) => isObject(value) && rows.every((row) => isUsable(value[row.key], row)),
   }
-  return type as RecordType<ObjectOf<F>>
+  return type as RecordType<ObjectOf<F>, F>
 }
 
 /** Our values under Consul's names. */

@@ -3,22 +3,11 @@
  * empty lists and objects, and goes to the agent as it is.
  */
 import { done, jsonValueOf, put, read, type Json, type Methods } from './method.ts'
-import { nanosecondsOf, rowsOf } from './records.ts'
+import { exactCheckResult, rowsOf } from './records.ts'
 
 interface NodeWithServices {
   readonly Node: Json | null
   readonly Services: Json | readonly Json[] | null
-}
-
-const durations = new Set(['Interval', 'Timeout', 'DeregisterCriticalServiceAfter'])
-
-/** Definitions that agents sent have nanoseconds, and all others have text. */
-function checkOf(check: Json): Json {
-  const definition = Object.entries(check['Definition'] as Json).map(([name, value]) => [
-    name,
-    durations.has(name) && typeof value === 'string' ? nanosecondsOf(value) : value,
-  ])
-  return { ...check, Definition: Object.fromEntries(definition) }
 }
 
 export const exactRecordMethods: Methods = {
@@ -32,6 +21,6 @@ export const exactRecordMethods: Methods = {
     return { NodeServices: { Node, Services } }
   }),
   'Health.NodeChecks': read('/v1/health/node/{Node}', (json) => ({
-    HealthChecks: rowsOf(json).map(checkOf),
+    HealthChecks: rowsOf(json).map(exactCheckResult),
   })),
 }

@@ -1,5 +1,7 @@
 /** Records of the catalog, from the JSON of the HTTP API to what agents expect. */
 import { parseDurationMs } from '../../base/duration.ts'
+import { check } from '../../records/check.ts'
+import { toMsgpack } from '../../records/convert.ts'
 import type { Json } from './method.ts'
 
 export const rowsOf = (json: unknown): readonly Json[] => (json ?? []) as readonly Json[]
@@ -16,18 +18,13 @@ export function serviceResult(service: Json): Json {
   }
 }
 
-const definitionDurations = ['Interval', 'Timeout', 'DeregisterCriticalServiceAfter']
+/** A check as it is, but with the durations of its definition in nanoseconds. */
+export const exactCheckResult = toMsgpack(check.shape)
 
-/** Durations are text in a check, but nanoseconds in its definition. */
-export function checkResult(check: Json): Json {
-  const definition = { ...(check['Definition'] as Json) } as Record<string, unknown>
-  for (const name of definitionDurations) {
-    if (definition[name]) definition[name] = nanosecondsOf(definition[name])
-  }
-  return { ...check, ServiceTags: orNil(check['ServiceTags']), Definition: definition }
+export function checkResult(json: Json): Json {
+  return { ...(exactCheckResult(json) as Json), ServiceTags: orNil(json['ServiceTags']) }
 }
 
-/** Definitions that agents sent already have nanoseconds. */
 export function nanosecondsOf(duration: unknown): number {
   if (typeof duration === 'number') return duration
   return Math.round((parseDurationMs(String(duration)) ?? 0) * 1e6)

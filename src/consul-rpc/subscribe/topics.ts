@@ -1,12 +1,16 @@
 /** What agents can subscribe to: a query of the HTTP API, and how its rows become events. */
+import { mapFields } from '../../base/msgpack/value.ts'
 import type { Event } from '../../gen/subscribe/Event.ts'
 import type { Instance } from '../../gen/subscribe/Instance.ts'
+import { check } from '../../records/check.ts'
+import { converter, type Rule } from '../../records/convert.ts'
 import { nanosecondsOf } from '../methods/records.ts'
+import { objectsIn } from './rows.ts'
 
 export interface Topic {
   readonly path: (name: string) => string
-  /** Each row of the answer as text, in an order that changes keep. */
-  readonly rows: (answer: string) => readonly string[]
+  /** Each row of the answer as text, in an order that changes keep. `known`: the rows of an earlier answer, which save work. */
+  readonly rows: (answer: string, known: readonly string[]) => readonly string[]
   /** The same as long as it is the same instance or service. */
   readonly keyOf: (row: string) => string
   readonly event: (row: string, isGone: boolean) => Omit<Event, 'Index'>
@@ -20,18 +24,7 @@ interface InstanceJson {
   readonly Checks: readonly Json[]
 }
 
-/** How each row of `/v1/health/service` begins. In a string, the quotes would have a backslash. */
-const head = '{"Node":{'
-
-/** Splitting the text is much faster than parsing it, and most rows are the same as before. */
-function instanceRows(answer: string): readonly string[] {
-  const inner = answer.trim().slice(1, -1)
-  return inner === '' ? [] : inner.slice(head.length).split(`,${head}`)
-}
-
-function parseInstance(row: string): InstanceJson {
-  return JSON.parse(head + row) as InstanceJson
-}
+const parseInstance = (row: string): InstanceJson => JSON.parse(row) as InstanceJson
 
 function withIndexes(record: Json): Json {
   const { CreateIndex, ModifyIndex } = record
@@ -45,29 +38,26 @@ function durationMessage(duration: unknown): Json {
   return { Seconds: Math.floor(nanoseconds / second), Nanos: nanoseconds % second }
 }
 
-const headerMessage = (header: unknown): Json =>
-  Object.fromEntries(Object.entries(header as Json).map(([name, Value]) => [name, { Value }]))
-
-/** The fields of a definition that look different in JSON. */
-const conversions: Readonly<Record<string, (value: unknown) => Json>> = {
-  Interval: durationMessage,
-  Timeout: durationMessage,
-  DeregisterCriticalServiceAfter: durationMessage,
-  Header: headerMessage,
+/** Protobuf has messages for durations, and for lists within a map. */
+const asMessages: Rule = (shape) => {
+  if (shape.kind === 'duration') return durationMessage
+  if (shape.kind !== 'dictionary' || shape.item.kind !== 'list') return undefined
+  return (lists) => mapFields(lists as Json, (Value) => ({ Value }))
 }
 
-function checkMessage(check: Json): Json {
-  const definition = Object.entries((check['Definition'] ?? {}) as Json).map(([name, value]) => [
-    name,
-    conversions[name]?.(value) ?? value,
-  ])
-  const Definition = definition.length > 0 ? Object.fromEntries(definition) : undefined
-  return { ...withIndexes(check), Definition }
+const withMessages = converter(check.shape, asMessages)
+
+function checkMessage(json: Json): Json {
+  const { Definition, ...others } = withMessages(json) as Json
+  return {
+    ...withIndexes(others),
+    Definition: Object.keys(Definition ?? {}).length > 0 ? Definition : undefined,
+  }
 }
 
 const instancesAt = (base: string): Topic => ({
   path: (name) => `${base}${encodeURIComponent(name)}`,
-  rows: instanceRows,
+  rows: objectsIn,
   keyOf(row) {
     const { Node: node, Service: service } = parseInstance(row)
     return JSON.stringify([node['Node'], service['ID']])

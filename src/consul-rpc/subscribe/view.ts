@@ -46,15 +46,15 @@ export class View {
     return events
   }
 
-  get #allRows(): readonly string[] {
-    this.#rows ??= this.#topic.rows(this.#body.toString())
+  #allRows(known: readonly string[] = []): readonly string[] {
+    this.#rows ??= this.#topic.rows(this.#body.toString(), known)
     return this.#rows
   }
 
   async #encodeAll(): Promise<readonly Buffer[]> {
     const events: Buffer[] = []
     const slice = new TimeSlice()
-    for (const batch of inBatches(this.#allRows.map(present), batchLength)) {
+    for (const batch of inBatches(this.#allRows().map(present), batchLength)) {
       if (events.length > 0 && slice.isUsedUp) await slice.renew()
       events.push(this.#encode(batch, this.index))
     }
@@ -63,7 +63,8 @@ export class View {
 
   /** Additions come first, so that the list is never empty in between. Only the last event wakes watchers. */
   #encodeChanges(older: View): readonly Buffer[] {
-    const [before, after] = differing(older.#allRows, this.#allRows)
+    const olderRows = older.#allRows()
+    const [before, after] = differing(olderRows, this.#allRows(olderRows))
     const [known, kept] = [new Set(before), new Set(after)]
     const changed = after.filter((row) => !known.has(row))
     const keys = new Set(changed.map(this.#topic.keyOf))
