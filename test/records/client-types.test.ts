@@ -1,0 +1,54 @@
+/** The SDK and the web UI import nothing from `src`, so they have their own types. `tsc` compares those with the records. */
+import { expectTypeOf, test } from 'vitest'
+import type * as Sdk from '../../sdk/src/records/catalog.ts'
+import type { Session as SdkSession } from '../../sdk/src/records/keys.ts'
+import type { check } from '../../src/records/check.ts'
+import type { coordinateFields } from '../../src/records/coordinate.ts'
+import type { node } from '../../src/records/node.ts'
+import type { BodyOf } from '../../src/records/record.ts'
+import type { locality, service, serviceAddress, weights } from '../../src/records/service.ts'
+import type { session } from '../../src/records/session.ts'
+import type * as Ui from '../../ui/answers.d.ts'
+
+type Kind<T> = T extends string
+  ? 'text'
+  : T extends number
+    ? 'number'
+    : T extends boolean
+      ? 'flag'
+      : T extends readonly (infer Item)[]
+        ? [Kind<Item>]
+        : 'object'
+
+/** The names that `Declared` lacks, or has with another kind of value. */
+type Wrong<Client, Declared> = {
+  [Name in keyof Client]-?: Name extends keyof Declared
+    ? Kind<NonNullable<Client[Name]>> extends Kind<NonNullable<Declared[Name]>>
+      ? never
+      : Name
+    : Name
+}[keyof Client]
+
+type Differing<Client, Declared> = Wrong<Client, Declared> | Exclude<keyof Declared, keyof Client>
+
+type Node = BodyOf<typeof node.fields>
+type Service = BodyOf<typeof service.fields>
+type Check = BodyOf<typeof check.fields>
+type Session = BodyOf<typeof session.fields>
+
+test('the SDK has the fields of the records, except for those named here', () => {
+  expectTypeOf<Differing<Sdk.Node, Node>>().toEqualTypeOf<'Datacenter'>()
+  expectTypeOf<Differing<Sdk.Service, Service>>().toBeNever()
+  expectTypeOf<Differing<Sdk.Weights, BodyOf<typeof weights.fields>>>().toBeNever()
+  expectTypeOf<Differing<Sdk.Locality, BodyOf<typeof locality.fields>>>().toBeNever()
+  expectTypeOf<Differing<Sdk.TaggedAddress, BodyOf<typeof serviceAddress.fields>>>().toBeNever()
+  expectTypeOf<Differing<Sdk.Check, Check>>().toEqualTypeOf<'Definition' | 'CreateIndex' | 'ModifyIndex'>()
+  expectTypeOf<Differing<SdkSession, Session>>().toEqualTypeOf<'Checks'>()
+  expectTypeOf<Differing<Sdk.Coordinate, BodyOf<typeof coordinateFields>>>().toBeNever()
+})
+
+test('the web UI uses only fields of the records', () => {
+  expectTypeOf<Wrong<Ui.Node, Node>>().toBeNever()
+  expectTypeOf<Wrong<Ui.Service, Service>>().toBeNever()
+  expectTypeOf<Wrong<Ui.Check, Check>>().toBeNever()
+})
