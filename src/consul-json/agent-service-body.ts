@@ -5,7 +5,7 @@ import { failure } from '../base/failure.ts'
 import { metadataFault, metadataPairsMax } from '../base/rules/metadata.ts'
 import type { ServiceAddress, ServiceData } from '../state/records.ts'
 import { checkDefinition, readCheckBody } from './check-body.ts'
-import { each, ignored, list, object, single, text } from './decode.ts'
+import { each, ignored, list, object, single, text } from '../records/decode.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from './service.ts'
 
 export const readServiceBody = object(

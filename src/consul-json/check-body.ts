@@ -15,7 +15,7 @@ import {
   optional,
   replaced,
   text,
-} from './decode.ts'
+} from '../records/decode.ts'
 
 export const readCheckBody = object(
   {

@@ -6,7 +6,7 @@
 import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
 import type { CheckRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
 import { checkJson } from '../../consul-json/check.ts'
-import { list, membersOf, type Reader } from '../../consul-json/decode.ts'
+import { list, membersOf, type Reader } from '../../records/decode.ts'
 import { nodeJson } from '../../consul-json/node.ts'
 import { addressesJson, nodeServiceJson } from '../../consul-json/service.ts'
 import { exactHeader } from '../../ports/route.ts'
