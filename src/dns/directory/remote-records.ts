@@ -2,15 +2,17 @@
 import { readStatus } from '../../consul-json/check.ts'
 import { membersOf } from '../../consul-json/decode.ts'
 import { nodeOf } from '../../consul-json/node.ts'
-import { serviceOf } from '../../consul-json/service.ts'
+import { readService } from '../../consul-json/service.ts'
 import type { Instance, Node, AddressOwner } from './directory.ts'
 
 /** Reads the rows of `/v1/health/service/:name`. */
 export function readInstances(json: unknown): readonly Instance[] {
-  return rowsOf(json).map((row) => {
+  return rowsOf(json).flatMap((row) => {
     const { Node, Service, Checks } = membersOf(row)
+    const service = readService(Service)
+    if (!service) return []
     // Keep only the required fields, because there may be thousands of instances.
-    const { name, tags, address, port, taggedAddresses, weights } = serviceOf(membersOf(Service))
+    const { name, tags, address, port, taggedAddresses, weights } = service
     return {
       node: nodeOf(membersOf(Node)),
       service: { name, tags, address, port, taggedAddresses, weights },
