@@ -11,9 +11,8 @@ import { schema } from './features/features.ts'
 import { ApiClient } from './api/client/client.ts'
 import { isFailure } from './base/failure.ts'
 import { formatAddress } from './base/net/address.ts'
-import { startAgent } from './boot.ts'
+import { startAgent, type RunningAgent } from './boot.ts'
 import { openLog } from './log/log.ts'
-import type { RunningAgent } from './cli/world.ts'
 
 /** Another process may take a free port before the agent does. */
 const attemptsMax = 5

@@ -46,6 +46,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/api/': [
     ...cores,
     'src/archive/',
+    'src/config/config.ts',
     'src/rpc/handshake-queue.ts',
     'src/rpc/refusals.ts',
     'src/rpc/tls-options.ts',
@@ -54,8 +55,8 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/agent/': hosts,
   'src/server/': servers,
   'src/features/': belowFeatures,
-  'src/boot.ts': ['src/'],
-  'src/boot-server.ts': ['src/'],
+  // `boot.ts` and the files `boot-*.ts`.
+  'src/boot': [...belowFeatures, 'src/features/feature.ts', 'src/features/features.ts', 'src/log/'],
   'src/cli/': [
     'src/access/',
     'src/agent/discovery/',
@@ -153,6 +154,13 @@ test('no file imports itself through others, except for types', () => {
   }
   for (const file of sources) visit(file, [])
   expect(cycles).toEqual([])
+})
+
+test('no file imports more than 35 modules', () => {
+  // The command table is a list, and loads only the one command that runs.
+  const files = sources.filter((file) => file !== 'src/cli/command-table.ts')
+  const counts = files.map((file) => [file, new Set(importsOf(file)).size] as const)
+  expect(counts.filter(([, count]) => count > 35)).toEqual([])
 })
 
 test('folders hold about fifteen files, apart from lists of similar ones', () => {

@@ -2,11 +2,11 @@
 import { restartGraceMs } from '../gossip/index.ts'
 import type { LocalServices } from './local/local-services.ts'
 import type { Pools } from './membership/pools.ts'
-import type { RunningServer } from '../server/server.ts'
+import type { OwnServer } from '../ports/own-server.ts'
 
 interface DepartureParts {
   /** Undefined on a client agent. */
-  readonly server: Pick<RunningServer, 'refuseLoss' | 'refuseWeakening' | 'resign' | 'removed'> | undefined
+  readonly server: Pick<OwnServer, 'refuseLoss' | 'refuseWeakening' | 'resign' | 'removed'> | undefined
   readonly pools: Pools
   readonly local: Pick<LocalServices, 'stop' | 'prepareRestart'>
 }

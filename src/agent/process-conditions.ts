@@ -1,14 +1,8 @@
 /** What this process lacks at the moment: file descriptors, or a disk that takes its writes. */
-import type { Clock } from '../base/clock.ts'
 import { descriptors, shortageText } from '../base/files/descriptors.ts'
 import { logTroubles } from '../base/files/line-writer.ts'
 import { fileWrites, type WriteTrouble } from '../base/files/write-queue.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Condition } from '../ports/conditions.ts'
-
-const pollMs = 2_000
-/** A condition that lasts, or keeps returning, is logged this often. */
-const repeatMs = 60_000
+import type { Condition } from '../base/condition.ts'
 
 const remedies: Readonly<Record<WriteTrouble['kind'], string>> = {
   stalled: 'check the disk',
@@ -35,30 +29,4 @@ export function conditions(): readonly Condition[] {
     found.push({ code: 'log-incomplete', message: `${logs.join('; ')}; lines may be lost; check the disk` })
   }
   return found
-}
-
-/** Logs when a condition begins and ends. The returned function stops that. */
-export function logConditions(
-  { clock, log }: { readonly clock: Clock; readonly log: Logger },
-  current: () => readonly Condition[] = conditions,
-): () => void {
-  const loggedAtMs = new Map<string, number>()
-  const announced = new Set<string>()
-  const look = (): void => {
-    cancel = clock.after(pollMs, look)
-    const found = current()
-    for (const { code, message } of found) {
-      if (clock.nowMs() < (loggedAtMs.get(code) ?? -Infinity) + repeatMs) continue
-      loggedAtMs.set(code, clock.nowMs())
-      announced.add(code)
-      log.warn(message, { condition: code })
-    }
-    for (const code of announced) {
-      if (found.some((each) => each.code === code)) continue
-      announced.delete(code)
-      log.info('the condition has ended', { condition: code })
-    }
-  }
-  let cancel = clock.after(pollMs, look)
-  return () => cancel()
 }

@@ -4,27 +4,25 @@ import { debugConfigOf } from './debug-config.ts'
 import type { LocalServices } from './local/local-services.ts'
 import type { Pools } from './membership/pools.ts'
 import type { AgentSelf } from '../ports/self.ts'
-import type { RaftStatus } from '../raft/index.ts'
-import type { RunningServer } from '../server/server.ts'
-import { statsOf, type StatsSources } from './stats.ts'
+import type { OwnServer } from '../ports/own-server.ts'
+import { statsOf } from './stats.ts'
+import type { Resources } from './telemetry/resources.ts'
 import type { Certificates } from './tls/certificates.ts'
 
-interface SelfSources {
+interface SelfSources extends Pick<AgentSelf, 'leave' | 'reload'> {
   /** Changes when the configuration is reloaded. */
   readonly current: { readonly config: AgentConfig }
   readonly nodeId: string
   readonly pools: Pools
   readonly local: LocalServices
-  readonly server: RunningServer | undefined
+  readonly server: OwnServer | undefined
   readonly certificates: Certificates
-  readonly conditions: StatsSources['conditions']
-  readonly disk: StatsSources['disk']
+  readonly resources: Resources
 }
 
-type Picture = Omit<AgentSelf, 'leave' | 'reload'>
-
-export function describeSelf(sources: SelfSources): Picture {
-  const { current, nodeId, pools, server } = sources
+export function describeSelf(sources: SelfSources): AgentSelf {
+  const { current, nodeId, pools, local, server, certificates, leave, reload } = sources
+  const { disk, conditions } = sources.resources
   const { config } = current
   return {
     nodeName: config.nodeName,
@@ -39,11 +37,8 @@ export function describeSelf(sources: SelfSources): Picture {
       return debugConfigOf(current.config, nodeId)
     },
     coordinate: () => (config.coordinates ? pools.lan.coordinate() : undefined),
-    stats: () =>
-      statsOf({ ...sources, config, raft: server && (() => statusOf(server)), quota: server?.quota }),
+    stats: () => statsOf({ config, pools, local, server, certificates, disk, conditions }),
+    leave,
+    reload,
   }
-}
-
-function statusOf({ raft, registry }: RunningServer): RaftStatus & { readonly formatLevel: number } {
-  return { ...raft.status(), formatLevel: registry.state.formatLevel }
 }

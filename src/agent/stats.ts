@@ -1,9 +1,8 @@
 /** What `proconsul info` prints: sections of `key = value`, named as Consul names them. */
-import type { RaftStatus } from '../raft/index.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { LocalAgent } from '../ports/local-services.ts'
 import type { Pools } from './membership/pools.ts'
-import type { QuotaReport, StateQuota } from '../server/quota/state-quota.ts'
+import type { OwnServer, ServerStatus } from '../ports/own-server.ts'
 import type { Conditions } from './telemetry/conditions.ts'
 import type { DiskWatch } from './telemetry/disk-watch.ts'
 import { unsharedBytes } from './telemetry/unshared-memory.ts'
@@ -12,25 +11,22 @@ import { version } from '../base/version.ts'
 
 type Section = Readonly<Record<string, string>>
 
-/** `formatLevel` is that of the cluster. */
-type ServerStatus = RaftStatus & { readonly formatLevel: number }
-
 export interface StatsSources {
   readonly config: AgentConfig
   readonly pools: Pools
-  readonly raft: (() => ServerStatus) | undefined
+  /** Undefined on a client agent. */
+  readonly server: Pick<OwnServer, 'status' | 'quota'> | undefined
   readonly local: Pick<LocalAgent, 'services' | 'checks'>
   readonly certificates: Pick<Certificates, 'expiresMs' | 'warnings'>
   /** Of a server's data directory. */
   readonly disk: Pick<DiskWatch, 'freeBytes' | 'warning'> | undefined
-  readonly quota: Pick<StateQuota, 'report'> | undefined
   readonly conditions: Pick<Conditions, 'current'>
 }
 
 export function statsOf(sources: StatsSources): Readonly<Record<string, Section>> {
-  const { config, pools, raft, local, certificates, disk, quota } = sources
+  const { config, pools, server, local, certificates, disk } = sources
   const conditions = sources.conditions.current().map(({ code, message }) => [code, message] as const)
-  const status = raft?.()
+  const status = server?.status()
   return {
     agent: agentSection(local),
     build: { version },
@@ -38,10 +34,10 @@ export function statsOf(sources: StatsSources): Readonly<Record<string, Section>
     consul: {
       server: String(config.server),
       known_servers: String(pools.lan.members().filter(({ tags }) => tags['role'] === 'consul').length),
-      ...(status && { leader: String(status.role === 'leader'), leader_addr: status.leaderAddress ?? '' }),
+      ...(status && { leader: String(status.role === 'Leader'), leader_addr: status.leaderAddress ?? '' }),
     },
     ...(disk?.freeBytes !== undefined && { disk: diskSection(disk) }),
-    ...(quota && { quota: quotaSection(quota.report()) }),
+    ...(server && { quota: quotaSection(server.quota()) }),
     ...(status && { raft: raftSection(status) }),
     runtime: {
       arch: process.arch,
@@ -55,7 +51,7 @@ export function statsOf(sources: StatsSources): Readonly<Record<string, Section>
   }
 }
 
-function quotaSection({ usedBytes, bytes }: QuotaReport): Section {
+function quotaSection({ usedBytes, bytes }: ReturnType<OwnServer['quota']>): Section {
   return { used_bytes: String(usedBytes), limit_bytes: Number.isFinite(bytes) ? String(bytes) : 'none' }
 }
 
@@ -82,7 +78,7 @@ function agentSection(local: StatsSources['local']): Section {
 }
 
 function raftSection(status: ServerStatus): Section {
-  const { sinceLeaderMs, configuration, id } = status
+  const { sinceLeaderMs } = status
   return {
     applied_index: String(status.applied),
     commit_index: String(status.commit),
@@ -90,8 +86,8 @@ function raftSection(status: ServerStatus): Section {
     last_contact: sinceLeaderMs === undefined ? 'never' : `${Math.round(sinceLeaderMs)}ms`,
     last_log_index: String(status.lastIndex),
     last_log_term: String(status.lastTerm),
-    num_peers: String(configuration.servers.filter((server) => server.voter && server.id !== id).length),
-    state: status.role === 'leader' ? 'Leader' : status.role === 'follower' ? 'Follower' : 'Candidate',
+    num_peers: String(status.peers),
+    state: status.role,
     term: String(status.term),
   }
 }

@@ -1,5 +1,4 @@
-import type { LogFeed, Logger } from '../base/logger.ts'
-import type { AgentConfig } from '../config/config.ts'
+import type { StartAgent } from '../boot.ts'
 import type { Program, RunningProgram } from './program.ts'
 
 /** Everything that commands use outside themselves, except the agent that they send requests to. */
@@ -50,36 +49,4 @@ export interface Remains {
   /** A majority certainly had all entries up to this index. */
   readonly commit: number
   readonly servers: readonly Voter[]
-}
-
-/**
- * Resolves once the agent is ready; rejects with an error message for the operator if it cannot start. `reload` runs
- * when an API client requests a reload.
- */
-export type StartAgent = (
-  config: AgentConfig,
-  log: Logger & LogFeed,
-  reload: () => Promise<void>,
-) => Promise<RunningAgent>
-
-export interface RunningAgent {
-  /**
-   * Applies the settings that can change at run time. If a service or check definition is invalid, rejects with an
-   * error message and changes nothing.
-   */
-  reconfigure(config: AgentConfig): Promise<void>
-  /**
-   * Leaves the cluster for good and stops the agent. Rejects with `agent.needed`, and keeps running, if it is a
-   * server without which the others could not tolerate a failure.
-   */
-  leave(): Promise<void>
-  /** Whether a leave has begun, also through the API. In that case `leave` resolves when it is complete. */
-  isLeaving(): boolean
-  /**
-   * Stops without leaving the cluster. Other members see a failure until the agent is back, unless `isRestart` asks them
-   * to wait for it.
-   */
-  stop(how?: { readonly isRestart: boolean }): Promise<void>
-  /** Resolves after a leave through the API; rejects if the agent cannot continue. */
-  readonly ended: Promise<void>
 }

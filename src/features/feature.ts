@@ -1,8 +1,21 @@
 /** What a feature declares. The core receives these declarations as arguments and never imports a feature. */
 import type { Endpoint } from '../api/routing/route.ts'
 import type { FeatureSettings } from '../config/feature-settings.ts'
+import type { LocalServices } from '../agent/local/local-services.ts'
+import type { AgentContext } from '../api/agent-context.ts'
+import type { RegistryContext } from '../api/reading/registry-context.ts'
+import type { AccessControl } from '../api/rights.ts'
+import type { Endpoint, Handlers } from '../api/routing/route.ts'
+import type { Stop } from '../base/stop.ts'
+import type { AgentConfig } from '../config/config.ts'
 import type { Methods } from '../consul-rpc/methods/method.ts'
 import type { DeclaredName } from '../dns/declared-name.ts'
+import type { AgentTokens } from '../ports/agent-tokens.ts'
+import type { ConditionSink } from '../ports/conditions.ts'
+import type { Registry } from '../ports/registry.ts'
+import type { ApiHandler } from '../ports/request.ts'
+import type { Tools } from '../ports/tools.ts'
+import type { ServerTasks } from '../server/tasks.ts'
 
 /** Every agent and the command line load this part, so it imports only small tables. Code is behind `import()`. */
 export interface Feature {
@@ -13,6 +26,8 @@ export interface Feature {
   readonly routes?: readonly Endpoint[]
   /** The kinds of names that DNS answers besides services and nodes. */
   readonly dnsNames?: readonly DeclaredName[]
+  /** Runs on every agent before it opens a port. Returns undefined, and loads nothing, if the feature is not used here. */
+  open?(agent: AgentBasics): Promise<FeatureOnAgent> | undefined
   /** Loads the part that only servers need: the exports of the feature's `server.ts`. */
   readonly server?: () => Promise<ServerFeature>
 }
@@ -20,9 +35,73 @@ export interface Feature {
 export interface ServerFeature {
   /** The methods that Consul's agents call. */
   readonly consulMethods?: Methods
+  /** Runs before the server accepts requests. Returns undefined, and loads nothing, if the feature is not used here. */
+  open?(server: ServerPorts): Promise<FeatureOnServer> | undefined
+}
+
+export interface AgentBasics {
+  /** The configuration at the start. */
+  readonly config: AgentConfig
+  /** The clock, randomness, the log and metrics. */
+  readonly tools: Tools
+  readonly conditions: ConditionSink
+}
+
+export interface FeatureOnAgent {
+  /** For the routes that this agent answers itself. */
+  readonly handlers?: Handlers<AgentContext>
+  /** Only access control has this. */
+  readonly access?: AgentAccess
+  /** Runs when the agent is in its gossip pool and has its local services, before it serves HTTP. */
+  start?(agent: AgentPorts): Stop
+  /** Takes over a reloaded configuration, which is valid. It must not throw. */
+  readonly reconfigure?: (config: AgentConfig) => void
+}
+
+export interface AgentPorts {
+  readonly local: LocalServices
+}
+
+export interface AgentAccess {
+  /** The tokens that this agent uses itself. */
+  readonly tokens: AgentTokens
+  /** Starts to resolve tokens on a client agent. `ask` sends a request to any server of the datacenter. */
+  onClient(ask: ApiHandler): Promise<ClientAccess>
+}
+
+export interface ClientAccess {
+  readonly control: AccessControl
+  readonly stop: Stop
+}
+
+export interface ServerPorts extends AgentBasics {
+  /** Its state may still lack entries of the log until the tasks start. */
+  readonly registry: Registry
+  /** Undefined if access control is disabled. */
+  readonly tokens: AgentTokens | undefined
+}
+
+export interface FeatureOnServer extends ServerTasks {
+  /** For the routes that servers answer. */
+  readonly handlers?: Handlers<RegistryContext>
+  /** Only access control has this. */
+  readonly control?: AccessControl
 }
 
 /** Loads the server parts, in the order of `features`. */
 export function loadServerFeatures(features: readonly Feature[]): Promise<readonly ServerFeature[]> {
   return Promise.all(features.flatMap(({ server }) => (server ? [server()] : [])))
+}
+
+/** Opens the features that this agent uses, one after the other. */
+export async function openFeatures<Ports, Opened>(
+  features: readonly { open?(ports: Ports): Promise<Opened> | undefined }[],
+  ports: Ports,
+): Promise<readonly Opened[]> {
+  const opened: Opened[] = []
+  for (const feature of features) {
+    const opening = feature.open?.(ports)
+    if (opening) opened.push(await opening)
+  }
+  return opened
 }

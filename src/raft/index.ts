@@ -1,5 +1,5 @@
 export { startRaft } from './driver/raft-server.ts'
-export type { Condition, RaftParts, RaftSettings, RaftServer, RaftStatus } from './driver/types.ts'
+export type { RaftParts, RaftSettings, RaftServer, RaftStatus } from './driver/types.ts'
 export type { Recording } from './driver/recorder.ts'
 export type { LogStore, PeerTransport, SnapshotStore, StateMachine } from './ports.ts'
 export type { Configuration, LogIndex, Replica, Role, Server, ServerId, Term } from './core/types.ts'

@@ -1,21 +1,24 @@
 /** Serves agents of Consul, and decides which of them can connect. */
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
-import { CertificatePort, ConsulPort, type Authenticity } from '../consul-rpc/index.ts'
-import type { GossipPool } from '../gossip/index.ts'
+import { CertificatePort, ConsulPort, type Authenticity, type Methods } from '../consul-rpc/index.ts'
+import type { Pools } from '../agent/membership/pools.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { OtherProtocol } from '../rpc/agent-port.ts'
 import type { Credentials } from '../rpc/credentials.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { Limits } from '../config/limits.ts'
-import { consulIssuer } from './consul-certificates.ts'
-import type { ServerParts } from './server.ts'
+import { consulIssuer, type CertificateApi } from './consul-certificates.ts'
 
 /** After a restart, agents connect before gossip has found them again. */
 const patienceMs = 5_000
 
-interface ConsulAgentsParts extends Pick<ServerParts, 'certificateApi' | 'methods'> {
+interface ConsulAgentsParts {
+  readonly methods: Methods
+  readonly certificates: CertificateApi
+  /** Resolves when they are open. */
+  readonly pools: Promise<Pools>
   readonly config: AgentConfig
   readonly limits: () => Limits
   readonly credentials: Credentials
@@ -29,7 +32,6 @@ export class ConsulAgents {
   /** Also accepts agents that ask for a certificate, if this server issues them. */
   readonly entrance: OtherProtocol
   readonly #parts: ConsulAgentsParts
-  readonly #pool = Promise.withResolvers<GossipPool>()
 
   constructor(handler: ApiHandler, parts: ConsulAgentsParts) {
     this.#parts = parts
@@ -44,10 +46,6 @@ export class ConsulAgents {
     this.entrance = issuer
       ? new CertificatePort(this.port, { issuer, credentials, log, handshakeMs, refusal: isRefused })
       : this.port
-  }
-
-  meet(pool: GossipPool): void {
-    this.#pool.resolve(pool)
   }
 
   #rule(caller: Authenticity): string | undefined {
@@ -68,7 +66,7 @@ export class ConsulAgents {
 
   /** Resolves as soon as gossip knows a live member with this address. */
   async #isMember(host: string): Promise<boolean> {
-    const pool = await this.#pool.promise
+    const { lan: pool } = await this.#parts.pools
     const isThere = (): boolean =>
       pool.members().some((member) => member.host === host && member.status === 'alive')
     if (isThere()) return true

@@ -2,13 +2,16 @@
 import { failure } from '../base/failure.ts'
 import type { CertificateIssuer } from '../consul-rpc/index.ts'
 import type { Registry } from '../ports/registry.ts'
-import { apiRequest } from '../ports/request.ts'
+import { apiRequest, type ApiHandler } from '../ports/request.ts'
 import type { Credentials } from '../rpc/credentials.ts'
 import type { AgentConfig } from '../config/config.ts'
-import type { CertificateQuestion } from '../agent/tls/client-authority.ts'
-import type { ServerParts } from './server.ts'
+import { readClientAuthority, type CertificateQuestion } from '../agent/tls/client-authority.ts'
 
-interface IssuerParts extends Pick<ServerParts, 'certificateApi'> {
+/** Answers clients that have no certificate yet. `provesKey`: they must prove that they have the gossip key. */
+export type CertificateApi = (rules: { readonly provesKey: boolean }) => ApiHandler
+
+interface IssuerParts {
+  readonly certificates: CertificateApi
   readonly registry: Registry
   readonly credentials: Pick<Credentials, 'settings'>
 }
@@ -18,20 +21,20 @@ const agentUri = /^spiffe:\/\/[^/]+(?:\/ap\/[^/]+)?\/agent\/client\/dc\/([^/]+)\
 
 /** Undefined unless this server issues certificates. */
 export function consulIssuer(
-  { certificateApi, registry, credentials }: IssuerParts,
+  { certificates, registry, credentials }: IssuerParts,
   { datacenter, tls }: AgentConfig,
 ): CertificateIssuer | undefined {
   if (!tls.autoEncrypt.allowTls) return undefined
   // Agents of Consul cannot prove that they have the gossip key.
-  const issue = certificateApi(registry, { provesKey: false })
+  const issue = certificates({ provesKey: false })
   const trustDomain = (): string => `${registry.state.metadata('cluster-id') ?? ''}.consul`
   return {
     datacenter,
     trustDomain,
     authority() {
-      const pair = registry.state.metadata('client-authority')
-      if (pair === undefined) throw failure('raft.no-leader')
-      return pair.slice(0, pair.indexOf('-----BEGIN PRIVATE'))
+      const authority = readClientAuthority(registry.state)
+      if (!authority) throw failure('raft.no-leader')
+      return authority.certificate
     },
     serverAuthorities: () => credentials.settings?.authorities ?? [],
     verifiesServerHostname: () => credentials.settings?.verifyServerHostname ?? false,

@@ -3,7 +3,7 @@ import { hash, randomUUID } from 'node:crypto'
 import type { Cancellation } from '../base/cancellation.ts'
 import type { Clock } from '../base/clock.ts'
 import { failure, isFailure } from '../base/failure.ts'
-import type { Meter, Metrics } from '../base/metrics.ts'
+import type { Meter } from '../base/metrics.ts'
 import type { RaftServer } from '../raft/index.ts'
 import {
   levelOf,
@@ -15,7 +15,7 @@ import {
   type StateStore,
 } from '../state/index.ts'
 import { withTimeout } from '../agent/client/with-timeout.ts'
-import type { AgentLink } from '../agent/link/index.ts'
+import type { Network } from '../agent/network.ts'
 import type { Pools } from '../agent/membership/pools.ts'
 import type { NodeCondition } from '../ports/conditions.ts'
 import type { UserEvent } from '../ports/events.ts'
@@ -23,10 +23,9 @@ import type { GroupOperator, RaftView, TimelineEntry } from '../ports/operator.t
 import type { Consistency, KeyedPool, Registry, StateSnapshot } from '../ports/registry.ts'
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
 import type { ClassifiedRequest } from '../ports/route.ts'
-import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
+import type { Tools } from '../ports/tools.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
-import type { ServerDirectory } from '../agent/membership/server-directory.ts'
-import type { Conditions } from '../agent/telemetry/conditions.ts'
+import type { Resources } from '../agent/telemetry/resources.ts'
 import { writeTimes } from '../agent/telemetry/registry.ts'
 import { fireEvent } from '../agent/membership/user-events.ts'
 import { CoordinateBatches } from './leader/coordinate-batches.ts'
@@ -34,9 +33,8 @@ import type { DatacenterRouter } from './datacenter-router.ts'
 import { LeaderLoss } from './raft-group/leader-loss.ts'
 import { entryOf } from './machine.ts'
 import { StateQuota, type StateQuotaParts } from './quota/state-quota.ts'
-import type { FormatLevels } from './raft-group/format-levels.ts'
-import type { SessionKeeper } from './leader/session-keeper.ts'
-import type { Timeline } from './raft-group/timeline.ts'
+import type { RaftGroup } from './group.ts'
+import { SessionKeeper } from './leader/session-keeper.ts'
 import { unchangedAt } from './unchanged.ts'
 
 /** How long a restore waits for the one before. The HTTP API closes connections that stall for a minute. */
@@ -48,23 +46,19 @@ const restoreMsMax = 30_000
  */
 const unknownAgeMs = 365 * 86_400_000
 
-interface RegistryParts extends StateQuotaParts {
-  readonly raft: RaftServer
-  readonly state: StateStore
-  readonly servers: ServerDirectory
-  readonly datacenters: DatacenterDirectory
-  readonly router: DatacenterRouter
-  readonly operator: GroupOperator
-  readonly link: Pick<AgentLink, 'request'>
+interface RegistryParts {
   /** Of this server. */
   readonly nodeId: string
-  readonly clock: Clock
-  readonly metrics: Metrics
-  readonly timeline: Timeline
-  readonly conditions: Pick<Conditions, 'current'>
-  readonly sessions: SessionKeeper
-  readonly levels: FormatLevels
+  readonly limits: StateQuotaParts['limits']
+  readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics'>
+  readonly network: Pick<Network, 'link' | 'servers' | 'datacenters'>
+  readonly resources: Resources
+  readonly group: RaftGroup
+  readonly state: StateStore
+  readonly router: DatacenterRouter
   readonly classify: (request: ApiRequest) => ClassifiedRequest
+  /** Resolves when they are open. */
+  readonly pools: Promise<Pools>
 }
 
 interface RegistrySettings {
@@ -78,7 +72,10 @@ export class ServerRegistry implements Registry {
   readonly state: StateStore
   readonly operator: GroupOperator
   readonly quota: StateQuota
+  readonly sessions: SessionKeeper
   readonly #parts: RegistryParts
+  readonly #raft: RaftServer
+  readonly #clock: Clock
   readonly #holdMs: number
   readonly #nodeName: string
   readonly #proposed: Meter
@@ -91,22 +88,27 @@ export class ServerRegistry implements Registry {
   #restored: Promise<unknown> = Promise.resolve()
 
   constructor(parts: RegistryParts, settings: RegistrySettings) {
+    const { nodeId, limits, state } = parts
+    const { clock, log, metrics } = parts.tools
+    const { servers, datacenters } = parts.network
+    const { raft, autopilot } = parts.group
+    const { disk } = parts.resources
     this.#parts = parts
-    this.state = parts.state
-    this.operator = parts.operator
-    this.quota = new StateQuota(parts)
-    this.datacenter = parts.datacenters.here
+    this.#raft = raft
+    this.#clock = clock
+    this.state = state
+    this.operator = autopilot
+    this.quota = new StateQuota({ raft, state, servers, nodeId, limits, disk, clock, log, metrics })
+    this.sessions = new SessionKeeper({ raft, state, clock, log })
+    this.datacenter = datacenters.here
     this.#holdMs = settings.holdMs
     this.#nodeName = settings.nodeName
-    this.#proposed = parts.metrics.meter('raft.apply')
-    this.#commitTime = parts.metrics.meter('raft.commitTime')
-    this.#written = writeTimes(parts.metrics)
-    this.#leaderLoss = new LeaderLoss(parts, { limitMs: settings.holdMs })
-    this.#coordinates = new CoordinateBatches({
-      clock: parts.clock,
-      state: parts.state,
-      write: (command) => this.write(command),
-    })
+    this.#proposed = metrics.meter('raft.apply')
+    this.#commitTime = metrics.meter('raft.commitTime')
+    this.#written = writeTimes(metrics)
+    this.#leaderLoss = new LeaderLoss({ raft, clock }, { limitMs: settings.holdMs })
+    this.#coordinates = new CoordinateBatches({ clock, state, write: (command) => this.write(command) })
+    void parts.pools.then((pools) => (this.#pools = pools))
   }
 
   stop(): void {
@@ -116,7 +118,7 @@ export class ServerRegistry implements Registry {
   }
 
   datacenters(): readonly string[] {
-    return this.#parts.datacenters.names()
+    return this.#parts.network.datacenters.names()
   }
 
   inDatacenter(name: string, request: ApiRequest): Promise<ApiReply> {
@@ -125,11 +127,12 @@ export class ServerRegistry implements Registry {
   }
 
   async fromOtherServers(request: ApiRequest): Promise<readonly ApiReply[]> {
-    const { servers, link, nodeId, clock, classify } = this.#parts
+    const { nodeId, classify } = this.#parts
+    const { servers, link } = this.#parts.network
     const others = servers.alive().filter(({ id }) => id !== nodeId)
     const ask = ({ address }: ServerMember): Promise<ApiReply> =>
       withTimeout((asked) => link.request(address, asked), classify(request), {
-        clock,
+        clock: this.#clock,
         limitMs: this.#holdMs,
       })
     const asked = await Promise.allSettled(others.map(ask))
@@ -140,18 +143,13 @@ export class ServerRegistry implements Registry {
     return this.#parts.router.isUnreachable(datacenter)
   }
 
-  meet(pools: Pools): void {
-    this.#pools = pools
-    this.quota.start(pools.lan)
-  }
-
   fireEvent(event: UserEvent): void {
     if (!this.#pools) throw failure('link.busy', { reason: 'this server is still starting' })
     fireEvent(this.#pools.lan, event)
   }
 
   serverCoordinates(): readonly (NodeCoordinate & { readonly datacenter: string })[] {
-    return this.#parts.datacenters.coordinates()
+    return this.#parts.network.datacenters.coordinates()
   }
 
   updateCoordinate(update: NodeCoordinate): void {
@@ -171,7 +169,7 @@ export class ServerRegistry implements Registry {
   }
 
   isCaughtUp(): boolean {
-    return this.#parts.raft.isCaughtUp()
+    return this.#raft.isCaughtUp()
   }
 
   /**
@@ -179,7 +177,7 @@ export class ServerRegistry implements Registry {
    * `stale` answers from the local state, however old.
    */
   readBarrier(mode: Consistency): Promise<void> | undefined {
-    return mode === 'stale' ? undefined : this.#parts.raft.readBarrier(this.#holdMs)
+    return mode === 'stale' ? undefined : this.#raft.readBarrier(this.#holdMs)
   }
 
   leaderLoss(): Cancellation {
@@ -187,20 +185,20 @@ export class ServerRegistry implements Registry {
   }
 
   contact(): { readonly knownLeader: boolean; readonly lastContactMs: number } {
-    const { leader, sinceLeaderMs } = this.#parts.raft.status()
+    const { leader, sinceLeaderMs } = this.#raft.status()
     return { knownLeader: leader !== undefined, lastContactMs: Math.round(sinceLeaderMs ?? unknownAgeMs) }
   }
 
   async write(command: Command): Promise<{ readonly index: number; readonly result: CommandResult }> {
-    const { raft, levels, clock } = this.#parts
+    const { raft, levels } = this.#parts.group
+    const { state } = this
+    const clock = this.#clock
     const beganMs = clock.nowMs()
     levels.require(levelOf(command.type))
-    const unchanged = unchangedAt(this.#parts, command, this.#holdMs)
+    const unchanged = unchangedAt({ raft, state }, command, this.#holdMs)
     const at = unchanged && (await unchanged)
     if (at !== undefined) return { index: at, result: { done: true } }
-    const { index, result } = await this.quota.admit(command, () =>
-      raft.propose(entryOf(command, this.state)),
-    )
+    const { index, result } = await this.quota.admit(command, () => raft.propose(entryOf(command, state)))
     this.#proposed.add(1)
     const tookMs = clock.nowMs() - beganMs
     this.#commitTime.add(tookMs)
@@ -211,7 +209,7 @@ export class ServerRegistry implements Registry {
   /** Only a confirmed leader may report that a session is still valid. */
   async renewSession(id: string): Promise<SessionRecord | undefined> {
     await this.readBarrier('consistent')
-    return this.#parts.sessions.renew(id)
+    return this.sessions.renew(id)
   }
 
   nowMs(): number {
@@ -227,7 +225,7 @@ export class ServerRegistry implements Registry {
   }
 
   snapshot(): StateSnapshot {
-    const { applied, term } = this.#parts.raft.status()
+    const { applied, term } = this.#raft.status()
     return { index: applied, term, content: this.state.snapshot() }
   }
 
@@ -236,9 +234,9 @@ export class ServerRegistry implements Registry {
    * refuse the second.
    */
   async restore(content: AsyncIterable<Buffer>): Promise<number> {
-    const { raft, clock } = this.#parts
+    const raft = this.#raft
     await new Promise<void>((resolve) => {
-      const stopWaiting = clock.after(restoreMsMax, resolve)
+      const stopWaiting = this.#clock.after(restoreMsMax, resolve)
       void this.#restored.then(() => {
         stopWaiting()
         resolve()
@@ -251,17 +249,19 @@ export class ServerRegistry implements Registry {
   }
 
   conditions(): readonly NodeCondition[] {
-    return this.#parts.conditions.current().map((condition) => ({ ...condition, node: this.#nodeName }))
+    return this.#parts.resources.conditions
+      .current()
+      .map((condition) => ({ ...condition, node: this.#nodeName }))
   }
 
   timeline(): readonly TimelineEntry[] {
-    return this.#parts.timeline.entries()
+    return this.#parts.group.timeline.entries()
   }
 
   raft(): RaftView {
-    const { servers } = this.#parts
-    const { configuration, leader, commit, lastIndex, id: self } = this.#parts.raft.status()
-    const replicas = this.#parts.raft.replicas()
+    const { servers } = this.#parts.network
+    const { configuration, leader, commit, lastIndex, id: self } = this.#raft.status()
+    const replicas = this.#raft.replicas()
     const leading = configuration.servers.find(({ id }) => id === leader)
     return {
       leaderAddress: leading ? servers.addressOf(leading.id, leading.address) : '',

@@ -19,7 +19,7 @@ const rules = { ring: undefined, datacenter: 'dc1', domain: 'consul', verifiesSe
 const parts = {
   registry,
   credentials: { settings: undefined },
-  certificateApi: () => certificateIssuer({ registry, callerOf, ...rules }),
+  certificates: () => certificateIssuer({ registry, callerOf, ...rules }),
 }
 const issuerWith = (allowTls: boolean) =>
   consulIssuer(parts, { datacenter: 'dc1', tls: { autoEncrypt: { allowTls } } } as AgentConfig)

@@ -21,7 +21,14 @@ test('a restore that is sent again waits for the first one, whose sender was los
       return restore.promise
     },
   }
-  const parts = { raft, clock, metrics: silentMetrics, state: new StateStore(), datacenters: { here: 'dc1' } }
+  const parts = {
+    group: { raft },
+    tools: { clock, metrics: silentMetrics },
+    state: new StateStore(),
+    network: { datacenters: { here: 'dc1' } },
+    resources: {},
+    pools: new Promise(() => {}),
+  }
   const registry = new ServerRegistry(parts as unknown as Parts, { holdMs: 7_000, nodeName: 's1' })
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 

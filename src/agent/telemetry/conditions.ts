@@ -1,33 +1,64 @@
-/** Collects what is wrong with an agent, for `info`, metrics and the web UI. Each part logs its own conditions. */
+/** Collects what is wrong with an agent, for the log, `info`, metrics and the web UI. */
 import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
+import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
-import type { Condition } from '../../ports/conditions.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { ConditionSink, ConditionSource } from '../../ports/conditions.ts'
 
-type Source = () => readonly Condition[]
+interface Tools {
+  readonly clock: Clock
+  readonly log: Logger
+  readonly metrics: Metrics
+}
 
-const sampleMs = 2_000
+const pollMs = 2_000
+/** A condition that lasts, or keeps returning, is logged this often. */
+const repeatMs = 60_000
 
-export class Conditions {
-  readonly #sources: Source[] = []
+export class Conditions implements ConditionSink {
+  readonly #sources: { readonly read: ConditionSource; readonly logsItself: boolean }[] = []
 
-  add(...sources: readonly Source[]): void {
-    this.#sources.push(...sources)
+  add(read: ConditionSource, { logsItself } = { logsItself: false }): void {
+    this.#sources.push({ read, logsItself })
   }
 
   /** Empty if all is well. */
   current(): readonly Condition[] {
-    return this.#sources.flatMap((source) => source())
+    return this.#sources.flatMap(({ read }) => read())
   }
 
-  /** Exports them as metrics until the returned function is called. */
-  measure({ clock, metrics }: { readonly clock: Clock; readonly metrics: Metrics }): () => void {
+  /** Polls the sources for the log and the metrics. */
+  start({ clock, log, metrics }: Tools): Stop {
     metrics.gauge('agent.conditions', () => this.current().length)
-    const sample = (): void => {
-      cancel = clock.after(sampleMs, sample)
-      for (const { code } of this.current())
-        metrics.meter('agent.condition_seconds', { code }).add(sampleMs / 1_000)
+    const logChanges = changeLogger(clock, log)
+    const poll = (): void => {
+      cancel = clock.after(pollMs, poll)
+      const polled = this.#sources.map(({ read, logsItself }) => ({ found: read(), logsItself }))
+      for (const { code } of polled.flatMap(({ found }) => found))
+        metrics.meter('agent.condition_seconds', { code }).add(pollMs / 1_000)
+      logChanges(polled.flatMap(({ found, logsItself }) => (logsItself ? [] : found)))
     }
-    let cancel = clock.after(sampleMs, sample)
+    let cancel = clock.after(pollMs, poll)
     return () => cancel()
+  }
+}
+
+/** Returns a function that logs which conditions have begun and ended since its last call. */
+function changeLogger(clock: Clock, log: Logger): (found: readonly Condition[]) => void {
+  const loggedAtMs = new Map<string, number>()
+  const announced = new Set<string>()
+  return (found) => {
+    for (const { code, message } of found) {
+      if (clock.nowMs() < (loggedAtMs.get(code) ?? -Infinity) + repeatMs) continue
+      loggedAtMs.set(code, clock.nowMs())
+      announced.add(code)
+      log.warn(message, { condition: code })
+    }
+    for (const code of announced) {
+      if (found.some((each) => each.code === code)) continue
+      announced.delete(code)
+      log.info('the condition has ended', { condition: code })
+    }
   }
 }

@@ -39,6 +39,20 @@ export async function createClientAuthority(nowMs: number): Promise<string> {
   return certificate + privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
 }
 
+export interface ClientAuthority {
+  /** Both are in PEM. */
+  readonly certificate: string
+  readonly privateKey: string
+}
+
+/** Undefined until the leader has stored the result of `createClientAuthority`. */
+export function readClientAuthority(state: Pick<Registry['state'], 'metadata'>): ClientAuthority | undefined {
+  const stored = state.metadata('client-authority')
+  if (stored === undefined) return undefined
+  const keyAt = stored.indexOf('-----BEGIN PRIVATE')
+  return { certificate: stored.slice(0, keyAt), privateKey: stored.slice(keyAt) }
+}
+
 /** A client's request for a certificate. */
 export interface CertificateQuestion {
   readonly node: string
@@ -110,8 +124,8 @@ async function issue(
   { registry, datacenter, domain, verifiesServerHostname }: Parts,
 ): Promise<string> {
   const { createCertificate } = await import('../../rpc/certificate.ts')
-  const key = registry.state.metadata('client-authority')
-  if (key === undefined) throw failure('raft.no-leader')
+  const authority = readClientAuthority(registry.state)
+  if (!authority) throw failure('raft.no-leader')
   const nowMs = registry.nowMs()
   // Without verify_server_hostname, older servers take every certificate with the purpose `server` for that of a server.
   const mayServe = registry.state.formatLevel >= httpsLevel || verifiesServerHostname()
@@ -119,7 +133,7 @@ async function issue(
   return createCertificate({
     subject: { CN: node },
     publicKey: createPublicKey(publicKey),
-    issuer: { name, key: createPrivateKey(key.slice(key.indexOf('-----BEGIN PRIVATE'))) },
+    issuer: { name, key: createPrivateKey(authority.privateKey) },
     notBefore: new Date(nowMs - toleranceMs),
     notAfter: new Date(nowMs + certificateMs),
     purposes: names ? ['client', 'server'] : ['client'],

@@ -9,7 +9,8 @@ import type { AgentLog } from '../../log/log.ts'
 import { Refusal } from '../refusal.ts'
 import type { Reloader } from './reloader.ts'
 import { notifyReady } from './service-manager.ts'
-import type { RunningAgent, World } from '../world.ts'
+import type { RunningAgent } from '../../boot.ts'
+import type { World } from '../world.ts'
 
 /** Time for an agent to leave the cluster before it is stopped anyway. */
 const shutdownTimeoutMs = 15_000

@@ -6,7 +6,7 @@ import { awaitingRestart } from '../../config/reload.ts'
 import { tlsFilesOf } from '../../config/tls.ts'
 import { failure } from '../../base/failure.ts'
 import type { AgentLog } from '../../log/log.ts'
-import type { RunningAgent } from '../world.ts'
+import type { RunningAgent } from '../../boot.ts'
 
 interface ReloaderParts {
   readonly log: AgentLog

@@ -7,5 +7,9 @@ export const acl: Feature = {
   name: 'acl',
   settings: aclSettings,
   routes: [...aclRoutes, ...aclAgentRoutes],
+  open: (agent) =>
+    agent.config.acl.enabled
+      ? import('./on-agent.ts').then(({ openOnAgent }) => openOnAgent(agent))
+      : undefined,
   server: () => import('./server.ts'),
 }

@@ -1,3 +1,4 @@
+import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
 import { encodeConfiguration, isOnlyVoter } from '../core/membership.ts'
 import {
@@ -32,7 +33,7 @@ import { Snapshots, type Received } from './snapshots.ts'
 import { Transfers } from './waiting-transfers.ts'
 import { UserRestore } from './user-restore.ts'
 import { recordedCore } from './recorder.ts'
-import type { Condition, RaftParts, RaftServer, RaftSettings, RaftStatus } from './types.ts'
+import type { ConditionCode, RaftParts, RaftServer, RaftSettings, RaftStatus } from './types.ts'
 
 /** Two election timeouts, in which healthy servers would have found a leader. */
 const electionTicks = 64
@@ -196,7 +197,7 @@ class Driver implements RaftServer {
     return this.#catchUp.isDone
   }
 
-  conditions(): readonly Condition[] {
+  conditions(): readonly Condition<ConditionCode>[] {
     return this.#conditions.current
   }
 

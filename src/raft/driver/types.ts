@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
 import type {
@@ -64,22 +65,18 @@ export interface RaftStatus extends CoreStatus {
   readonly leaderAddress: string | undefined
 }
 
-/** Something that is wrong with this server now. */
-export interface Condition {
-  readonly code:
-    | 'disk-slow'
-    | 'disk-stalled'
-    | 'disk-full'
-    | 'out-of-files'
-    /** This server leads, but too few others can write. */
-    | 'majority-stalled'
-    /** Its files were damaged at the start, and it waits for a leader to replace them. */
-    | 'repairing'
-    /** Its files are damaged, but its state is intact and is about to replace them. */
-    | 'damaged'
-  /** Names the thing, the value and the remedy. */
-  readonly message: string
-}
+/** What can be wrong with this server. */
+export type ConditionCode =
+  | 'disk-slow'
+  | 'disk-stalled'
+  | 'disk-full'
+  | 'out-of-files'
+  /** This server leads, but too few others can write. */
+  | 'majority-stalled'
+  /** Its files were damaged at the start, and it waits for a leader to replace them. */
+  | 'repairing'
+  /** Its files are damaged, but its state is intact and is about to replace them. */
+  | 'damaged'
 
 /** A running member of a Raft group. */
 export interface RaftServer {
@@ -107,7 +104,7 @@ export interface RaftServer {
    */
   isCaughtUp(): boolean
   /** Empty on a healthy server. Cheap enough for every request. */
-  conditions(): readonly Condition[]
+  conditions(): readonly Condition<ConditionCode>[]
   /** Why no leader is to be expected soon, if the disk of this server is the reason or shares it. */
   whyNoLeader(): string | undefined
   /** Leader only: the other servers. Empty on other servers. */

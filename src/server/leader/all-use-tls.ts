@@ -6,6 +6,7 @@ import { firstLevel } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Credentials } from '../../rpc/credentials.ts'
 import type { ServerRegistry } from '../registry.ts'
+import type { Job } from './passes.ts'
 
 interface Parts {
   readonly registry: ServerRegistry
@@ -13,7 +14,15 @@ interface Parts {
   readonly log: Logger
 }
 
-export async function noteAllUseTls({ registry, credentials, log }: Parts): Promise<void> {
+export function noteAllUseTls(parts: Parts): Job {
+  return {
+    purpose: 'record that all agents use TLS',
+    onMember: () => true,
+    run: async (pass) => (pass.isStarting() ? undefined : note(parts)),
+  }
+}
+
+async function note({ registry, credentials, log }: Parts): Promise<void> {
   const { state } = registry
   // The first level does not have the record.
   if (state.formatLevel === firstLevel) return

@@ -2,11 +2,35 @@
  * How many versions of keys the cluster keeps: the largest limits of its servers. So an election removes no versions while the
  * configuration files of the servers differ.
  */
-import type { PoolMember } from '../../gossip/index.ts'
-import type { VersionLimits } from '../../state/index.ts'
+import type { GossipPool, PoolMember } from '../../gossip/index.ts'
+import type { Registry } from '../../ports/registry.ts'
+import { levelOf, type VersionLimits } from '../../state/index.ts'
 import { serverOf } from '../../agent/membership/tags.ts'
+import type { Job } from './passes.ts'
 
-export function sharedLimits(own: VersionLimits, members: Iterable<PoolMember>): VersionLimits {
+interface Parts {
+  readonly registry: Pick<Registry, 'state' | 'write'>
+  readonly pool: Pick<GossipPool, 'members'>
+}
+
+/** `own` is what this server wants to keep. */
+export function limitVersions({ registry, pool }: Parts, own: VersionLimits): Job {
+  return {
+    purpose: 'set the limits for versions of keys',
+    onMember: ({ member }) => serverOf(member) !== undefined,
+    async run(pass) {
+      const { versionLimits: current, formatLevel } = registry.state
+      if (formatLevel < levelOf('limit-key-versions')) return
+      const limits = sharedLimits(own, pool.members())
+      // A server with higher limits may still appear.
+      if (pass.isStarting() && areLower(limits, current)) return
+      if (current.perKey === limits.perKey && current.bytes === limits.bytes) return
+      await registry.write({ type: 'limit-key-versions', limits })
+    },
+  }
+}
+
+function sharedLimits(own: VersionLimits, members: Iterable<PoolMember>): VersionLimits {
   const all = [own]
   for (const member of members) {
     const theirs = member.status === 'left' ? undefined : serverOf(member)?.versionLimits
@@ -19,6 +43,6 @@ export function sharedLimits(own: VersionLimits, members: Iterable<PoolMember>):
 }
 
 /** Whether versions may be lost with the new limits. */
-export function areLower(fresh: VersionLimits, old: VersionLimits): boolean {
+function areLower(fresh: VersionLimits, old: VersionLimits): boolean {
   return fresh.perKey < old.perKey || fresh.bytes < old.bytes
 }

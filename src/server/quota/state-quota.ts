@@ -1,6 +1,7 @@
 /** Refuses writes before the state outgrows the memory or the disk of a server. See DESIGN.md in this folder. */
 import { formatBytes, MiB } from '../../base/syntax/bytes.ts'
 import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Meter, Metrics } from '../../base/metrics.ts'
@@ -22,10 +23,7 @@ const reserveBytesMin = MiB
 const coordinationBytesMax = 32_768
 const queuedMax = 4_096
 
-export interface Condition {
-  readonly code: 'quota-near' | 'quota-exceeded' | 'disk-low'
-  readonly message: string
-}
+type Code = 'quota-near' | 'quota-exceeded' | 'disk-low'
 
 export interface QuotaReport extends Quota {
   readonly usedBytes: number
@@ -52,7 +50,7 @@ export class StateQuota {
   /** Size of the records when this server first needed the reserve. It is above the quota if that was lowered. */
   #reserveStart: number | undefined
   #lastRefusedBytes = 0
-  #logged: Condition['code'] | undefined
+  #logged: Code | undefined
   #queue: Promise<unknown> = Promise.resolve()
   #queued = 0
   #cancelTimer = (): void => {}
@@ -89,11 +87,11 @@ export class StateQuota {
   }
 
   /** What an operator should know now. Empty if all is well. */
-  conditions(): readonly Condition[] {
+  conditions(): readonly Condition<Code>[] {
     this.#refresh()
     const ofQuota = this.#condition()
     const warning = this.#parts.disk?.warning
-    const ofDisk: Condition[] = warning === undefined ? [] : [{ code: 'disk-low', message: warning }]
+    const ofDisk: Condition<Code>[] = warning === undefined ? [] : [{ code: 'disk-low', message: warning }]
     return ofQuota ? [ofQuota, ...ofDisk] : ofDisk
   }
 
@@ -199,7 +197,7 @@ export class StateQuota {
     return (this.#quota = quota)
   }
 
-  #condition(): Condition | undefined {
+  #condition(): Condition<Code> | undefined {
     const quota = this.#quota ?? this.#refresh()
     const room = this.#room(quota)
     if (room >= quota.bytes * nearShare) return undefined

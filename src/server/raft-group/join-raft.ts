@@ -1,6 +1,9 @@
 /** Starts the Raft node of a server, with its log, snapshots and transport. */
 import { join } from 'node:path'
 import type { Server as GrpcServer } from '@grpc/grpc-js'
+import type { Network } from '../../agent/network.ts'
+import type { AgentConfig } from '../../config/config.ts'
+import type { Tools } from '../../ports/tools.ts'
 import {
   FileSnapshotStore,
   GrpcPeerTransport,
@@ -12,7 +15,6 @@ import {
 } from '../../raft/index.ts'
 import type { StateStore } from '../../state/index.ts'
 import { stateMachine } from '../machine.ts'
-import type { ServerParts, ServerSettings } from '../server.ts'
 import { refuseConsulData } from './consul-data.ts'
 import { keepRecording } from './evidence.ts'
 import { convertWhenPossible } from './log-format.ts'
@@ -22,17 +24,20 @@ import { MeasuredStore } from './raft-metrics.ts'
 import { finishRecovery, readPeersFile } from './recovery.ts'
 import { watchedSnapshots, type Timeline } from './timeline.ts'
 
-interface JoiningParts {
+export interface RaftNodeParts {
+  readonly config: AgentConfig
+  readonly nodeId: string
+  readonly tools: Tools
+  readonly network: Pick<Network, 'servers' | 'credentials'>
   readonly grpc: GrpcServer
   readonly state: StateStore
-  readonly timeline: Timeline
+  readonly onFatal: (error: Error) => void
 }
 
-export async function joinRaft(
-  { clock, random, servers, credentials, onFatal, log, metrics }: ServerParts,
-  { config, nodeId }: ServerSettings,
-  { grpc, state, timeline }: JoiningParts,
-): Promise<RaftServer> {
+export async function joinRaft(parts: RaftNodeParts, timeline: Timeline): Promise<RaftServer> {
+  const { config, nodeId, grpc, state, onFatal } = parts
+  const { clock, random, log, metrics } = parts.tools
+  const { servers, credentials } = parts.network
   const raftLog = log.child({ area: 'raft' })
   const identity = { node: nodeId, cluster: config.datacenter }
   const addressOf = (id: string, configured: string): string => servers.addressOf(id, configured)

@@ -2,7 +2,7 @@
 import { readFileSync, readdirSync, statSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
-import { withToken } from '../../../src/features/acl/tokens/with-token.ts'
+import { withToken } from '../../../src/api/with-token.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import { Conditions } from '../../../src/agent/telemetry/conditions.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { silentMetrics } from '../../../src/base/metrics.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
@@ -18,12 +20,31 @@ test('metrics count the conditions, and how long each has lasted', () => {
   let current = [full]
   const conditions = new Conditions()
   conditions.add(() => current)
-  const stop = conditions.measure({ clock, metrics })
+  const stop = conditions.start({ clock, log: silentLogger, metrics })
   clock.advance(10_000)
   expect(count()).toBe(1)
   current = []
   clock.advance(10_000)
   expect([count(), ...seconds]).toEqual([0, ['disk-full', 10]])
+  stop()
+  expect(clock.pending).toBe(0)
+})
+
+test('a condition is logged at most once a minute, and not at all if its source logs it', () => {
+  const clock = new ManualClock()
+  const lines: string[] = []
+  const write = (sentence: string): void => void lines.push(sentence)
+  let current: (typeof full)[] = []
+  const conditions = new Conditions()
+  conditions.add(() => current)
+  conditions.add(() => [full], { logsItself: true })
+  const log = { ...silentLogger, warn: write, info: write }
+  const stop = conditions.start({ clock, log, metrics: silentMetrics })
+  for (let seconds = 0; seconds < 100; seconds += 2) {
+    current = current.length > 0 ? [] : [{ code: 'files-full', message: 'full' }]
+    clock.advance(2_000)
+  }
+  expect(lines).toEqual(['full', 'the condition has ended', 'full', 'the condition has ended'])
   stop()
   expect(clock.pending).toBe(0)
 })

@@ -21,7 +21,11 @@ test.each([
     }
     const credentials = credentialsOf({ lan: new TestRing(1), encrypts: { incoming, outgoing: true } })
     const parts = { registry: registry as ServerRegistry, credentials }
-    await noteAllUseTls({ ...parts, log: silentLogger })
+    await noteAllUseTls({ ...parts, log: silentLogger }).run({
+      isFull: true,
+      isStarting: () => false,
+      isStopped: () => false,
+    })
     expect(log.store.metadata('all-use-tls')).toBe(noted)
   },
 )

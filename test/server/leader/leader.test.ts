@@ -1,10 +1,11 @@
 /** What the leader makes of the members of the gossip pool. */
 import { afterEach, expect, test } from 'vitest'
-import { LeaderDuties } from '../../../src/server/leader/leader.ts'
+import { coreLeaderTasks, whileLeader } from '../../../src/server/leader/leader.ts'
 import type { Autopilot } from '../../../src/server/raft-group/autopilot.ts'
 import type { ServerRegistry } from '../../../src/server/registry.ts'
 import type { SessionKeeper } from '../../../src/server/leader/session-keeper.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import type { Stop } from '../../../src/base/stop.ts'
 import type { PoolMember } from '../../../src/gossip/index.ts'
 import type { RaftServer, RaftStatus } from '../../../src/raft/index.ts'
 import type { Command } from '../../../src/state/index.ts'
@@ -12,8 +13,9 @@ import { ManualClock } from '../../support/manual-clock.ts'
 import { aCheck, aNode, anAutopilot, aSession, Registry } from '../../state/builders.ts'
 import { FakePool, serverMember } from '../fake-pool.ts'
 
-let duties: LeaderDuties | undefined
-afterEach(() => duties?.stop())
+let start = (): void => {}
+let stop: Stop | undefined
+afterEach(() => stop?.())
 
 const nothingToDo = (): (() => void) => () => {}
 
@@ -32,20 +34,18 @@ function lead(pool: FakePool, clock = new ManualClock()): Registry {
     status: () => status as unknown as RaftStatus,
     onStatus: nothingToDo,
   }
-  duties = new LeaderDuties({
-    wan: undefined,
+  const parts = {
     credentials: { isClosed: () => false },
-    issuesCertificates: false,
-    versionLimits: { perKey: 0, bytes: 0 },
     raft: raft as RaftServer,
     registry: registry as ServerRegistry,
     autopilot: { start: nothingToDo, settings: anAutopilot() } as unknown as Autopilot,
     sessions: { start: nothingToDo } as unknown as SessionKeeper,
-    keepAccess: nothingToDo,
     pool: pool.pool,
     clock,
     log: silentLogger,
-  })
+  }
+  const tasks = coreLeaderTasks(parts, { issuesCertificates: false, versionLimits: { perKey: 0, bytes: 0 } })
+  start = () => void (stop = whileLeader(parts.raft, tasks))
   return log
 }
 
@@ -73,7 +73,7 @@ test('thousands of members are reconciled without a linear search for each', asy
   const names = Array.from({ length: 2_000 }, (_, at) => `client-${at}`)
   const pool = new FakePool(serverMember('server', 'dc1'), ...names.map(client))
   const log = lead(pool)
-  duties?.start()
+  start()
   await settled(log)
   expect(nodesIn(log)).toHaveLength(2_001)
   expect(pool.listed).toBeLessThan(10)
@@ -86,7 +86,7 @@ test('later changes in gossip are written too, also if the catalog has another c
     node: aNode({ id: 'one', name: 'ONE', address: 'one-host' }),
     checks: [aCheck({ id: 'serfHealth' })],
   })
-  duties?.start()
+  start()
   await settled(log)
   pool.tell('join', client('two'))
   pool.tell('failed', { ...client('one'), status: 'failed' })
@@ -101,7 +101,7 @@ test('later changes in gossip are written too, also if the catalog has another c
 test('a member that joins at the end of a run does not wait for the next full pass', async () => {
   const pool = new FakePool(serverMember('server', 'dc1'))
   const log = lead(pool)
-  duties?.start()
+  start()
   await settled(log)
   for (let moments = 0; moments < 40; moments++) {
     pool.tell('join', client(`early-${moments}`))
@@ -116,7 +116,7 @@ test('the last server that leaves stays in the catalog, with its sessions', asyn
   const self = serverMember('server', 'dc1')
   const pool = new FakePool(self, client('one'))
   const log = lead(pool)
-  duties?.start()
+  start()
   await settled(log)
   log.createSession({ node: 'server' })
   for (const member of [self, client('one')]) pool.tell('leave', { ...member, status: 'left' })
@@ -133,7 +133,7 @@ test('a server that was started again ends no sessions while its gossip pool sti
     log.register({ node: aNode({ id: name, name }), checks: [aCheck({ id: 'serfHealth' })] })
     log.createSession({ id: `of ${name}`, node: name })
   }
-  duties?.start()
+  start()
   await settled(log)
   pool.tell('join', client('one'))
   await settled(log)
@@ -147,7 +147,7 @@ test('a server that was started again ends no sessions while its gossip pool sti
 test('all agents compare their services with a restored catalog at once', async () => {
   const pool = new FakePool(serverMember('server', 'dc1'))
   const log = lead(pool)
-  duties?.start()
+  start()
   await settled(log)
   pool.orders.length = 0
 
@@ -165,7 +165,7 @@ test('versions of keys are kept until no server wants them any more', async () =
   const log = lead(pool, clock)
   log.write({ type: 'raise-format-level', level: 3 })
   log.write({ type: 'limit-key-versions', limits: { perKey: 100, bytes: 1_000 } })
-  duties?.start()
+  start()
   await settled(log)
   // The server with the higher limit may still start.
   expect(log.store.versionLimits.perKey).toBe(100)
@@ -175,4 +175,44 @@ test('versions of keys are kept until no server wants them any more', async () =
   pool.tell('update', serverMember('other', 'dc1', { tags: { kv_versions: '5/1000' } }))
   await settled(log)
   expect(log.store.versionLimits).toEqual({ perKey: 5, bytes: 1_000 })
+})
+
+test('a task runs once in each term as the leader, and only when the log is applied', () => {
+  const events: string[] = []
+  const listeners = new Set<(status: RaftStatus) => void>()
+  const raft: Pick<RaftServer, 'status' | 'onStatus'> = {
+    status: () => ({ role: 'follower', ready: false }) as RaftStatus,
+    onStatus: (listener) => (listeners.add(listener), () => void listeners.delete(listener)),
+  }
+  const become = (role: string, ready: boolean): void =>
+    listeners.forEach((listener) => listener({ role, ready } as RaftStatus))
+  const task = (name: string) => (): Stop => (events.push(`+${name}`), () => void events.push(`-${name}`))
+  const stopLeading = whileLeader(raft, [task('a'), task('b')])
+  become('leader', false)
+  expect(events).toEqual([])
+  become('leader', true)
+  become('leader', true)
+  become('follower', false)
+  become('leader', true)
+  stopLeading()
+  expect(events.join(' ')).toBe('+a +b -b -a +a +b -b -a')
+  expect(listeners.size).toBe(0)
+})
+
+test('a steady stream of gossip events does not postpone the full pass', async () => {
+  const pool = new FakePool(serverMember('server', 'dc1'), client('one'), client('busy'))
+  const clock = new ManualClock()
+  const log = lead(pool, clock)
+  start()
+  await settled(log)
+  clock.advance(10_000)
+  await settled(log)
+  log.register({ node: aNode({ id: 'gone', name: 'gone' }), checks: [aCheck({ id: 'serfHealth' })] })
+  for (let seconds = 0; seconds < 60; seconds += 20) {
+    pool.tell('update', client('busy'))
+    await settled(log)
+    clock.advance(20_000)
+  }
+  await settled(log)
+  expect(nodesIn(log)).toEqual(['busy', 'one', 'server'])
 })

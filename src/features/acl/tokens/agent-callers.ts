@@ -1,18 +1,14 @@
-/** Creates what an agent needs to look up the token of a request and its permissions. */
+/** What servers and client agents have in common when they look up the token of a request. */
 import { denied } from '../../../access/authorizers.ts'
 import { Usage } from '../../../access/usage.ts'
+import type { AccessControl } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { silentLogger, type Logger } from '../../../base/logger.ts'
+import type { Logger } from '../../../base/logger.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
 import type { AgentTokens } from '../../../ports/agent-tokens.ts'
-import type { Registry } from '../../../ports/registry.ts'
-import type { ApiHandler } from '../../../ports/request.ts'
 import type { AgentConfig } from '../../../config/config.ts'
-import { PrimaryFallback } from './primary-fallback.ts'
 import { withRecoveryToken } from './recovery.ts'
-import { isUnknownToken, RemoteCallers } from './remote-token-resolver.ts'
-import { UsageReporter } from './usage-reports.ts'
-import { StateCallers } from './token-resolver.ts'
+import { isUnknownToken } from './remote-token-resolver.ts'
 
 export interface AgentCallersParts {
   readonly config: Pick<AgentConfig, 'acl' | 'datacenter' | 'primaryDatacenter' | 'nodeName'>
@@ -23,37 +19,15 @@ export interface AgentCallersParts {
   readonly log: Logger
 }
 
-/** `ask` sends a request to any server of the datacenter. `endings` run when the agent stops. */
-export function clientCallers(
-  { ask, endings }: { readonly ask: ApiHandler; readonly endings: { push(end: () => void): void } },
-  parts: AgentCallersParts,
-): Callers {
-  const { usage } = parts
-  const callers = new RemoteCallers({ ...parts, ask, wallNowMs: Date.now }, parts.config)
-  if (!usage) return forAgent(callers, parts)
-  const reporter = new UsageReporter({ ...parts, usage, ask })
-  endings.push(reporter.start())
-  return forAgent(reporter.around(callers), parts)
+export function accessControl(
+  { acl, nodeName }: AgentCallersParts['config'],
+  callers: Callers,
+): AccessControl {
+  return { callers, nodeName, isListingRestricted: acl.enableKeyListPolicy }
 }
 
-export function serverCallers(registry: Registry, parts: AgentCallersParts): Callers {
-  const { acl, datacenter, primaryDatacenter } = parts.config
-  const wallNowMs = (): number => registry.nowMs()
-  const copies = (): StateCallers => new StateCallers({ ...parts, registry, wallNowMs }, acl)
-  if (primaryDatacenter === datacenter) return forAgent(copies(), parts)
-  const ask: ApiHandler = (request) => registry.inDatacenter(primaryDatacenter, request)
-  const remote = { ...parts, ask, wallNowMs }
-  // Copies of tokens from before replication was disabled may be outdated, so the primary datacenter decides.
-  if (!acl.replicatesTokens) return forAgent(new RemoteCallers(remote, parts.config), parts)
-  // A server there that is behind may still have a token whose copy is deleted here. Replication logs outages.
-  const primary = new RemoteCallers(
-    { ...remote, log: silentLogger },
-    { datacenter, acl: { ...acl, cacheMs: 0, downPolicy: 'deny' }, needsCurrent: true },
-  )
-  return forAgent(new PrimaryFallback({ copies: copies(), primary, clock: parts.clock }), parts)
-}
-
-function forAgent(callers: Callers, { config, usage, tokens, log }: AgentCallersParts): Callers {
+/** Adds trial mode and the recovery token. */
+export function forAgent(callers: Callers, { config, usage, tokens, log }: AgentCallersParts): Callers {
   const used = usage ? inTrial(callers, usage) : callers
   return withRecoveryToken(used, { tokens, nodeName: config.nodeName, log })
 }

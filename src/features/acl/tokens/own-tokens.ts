@@ -7,6 +7,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
+import type { Stop } from '../../../base/stop.ts'
 import { tokenPurposes, type AgentTokens, type TokenPurpose } from '../../../ports/agent-tokens.ts'
 import type { AclConfig } from '../../../config/acl.ts'
 import { replaceFile } from '../../../base/files/replace-file.ts'
@@ -33,7 +34,7 @@ export class OwnTokens implements AgentTokens {
   readonly #file: string | undefined
   readonly #log: Logger
   #written: Promise<void> = Promise.resolve()
-  readonly #listeners: (() => void)[] = []
+  readonly #listeners = new Set<() => void>()
 
   private constructor(configured: AclConfig['tokens'], file: string | undefined, log: Logger) {
     this.#configured = configured
@@ -79,8 +80,9 @@ export class OwnTokens implements AgentTokens {
   }
 
   /** Calls `run` after each token change, over HTTP or in the configuration. */
-  onChange(run: () => void): void {
-    this.#listeners.push(run)
+  onChange(run: () => void): Stop {
+    this.#listeners.add(run)
+    return () => void this.#listeners.delete(run)
   }
 
   /**

@@ -1,8 +1,7 @@
 import type { Logger } from '../../../base/logger.ts'
 import type { Loss } from '../../core/types.ts'
-import type { Condition } from '../types.ts'
-
-type Code = Condition['code']
+import type { Condition } from '../../../base/condition.ts'
+import type { ConditionCode as Code } from '../types.ts'
 
 const endings: Readonly<Record<Code, string>> = {
   'disk-slow': 'the disk of the Raft log is no longer slow',
@@ -20,14 +19,14 @@ const obstacles: ReadonlySet<Code> = new Set(['disk-stalled', 'disk-full', 'out-
 export class Conditions {
   readonly #log: Logger
   readonly #onChange: () => void
-  #current: readonly Condition[] = []
+  #current: readonly Condition<Code>[] = []
 
   constructor(log: Logger, onChange: () => void) {
     this.#log = log
     this.#onChange = onChange
   }
 
-  get current(): readonly Condition[] {
+  get current(): readonly Condition<Code>[] {
     return this.#current
   }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { observeTokens, serverCallers } from '../../../../src/features/acl/tokens/agent-callers.ts'
+import { observeTokens } from '../../../../src/features/acl/tokens/agent-callers.ts'
+import { serverCallers } from '../../../../src/features/acl/tokens/server-callers.ts'
 import type { AclConfig } from '../../../../src/config/acl.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import type { Callers } from '../../../../src/ports/access.ts'

@@ -1,6 +1,6 @@
 /** A server that replicates tokens asks the primary datacenter about those that it lacks. */
 import { beforeEach, expect, test } from 'vitest'
-import { serverCallers } from '../../../../src/features/acl/tokens/agent-callers.ts'
+import { serverCallers } from '../../../../src/features/acl/tokens/server-callers.ts'
 import type { AclConfig } from '../../../../src/config/acl.ts'
 import { silentLogger as log } from '../../../../src/base/logger.ts'
 import type { Callers } from '../../../../src/ports/access.ts'

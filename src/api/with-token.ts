@@ -1,4 +1,4 @@
-import type { ApiReply, ApiRequest } from '../../../ports/request.ts'
+import type { ApiReply, ApiRequest } from '../ports/request.ts'
 
 /** The same handler, but requests without a token use this one. An empty secret changes nothing. */
 export function withToken<Request extends ApiRequest>(

@@ -1,6 +1,6 @@
-import { errorReply } from '../../api/replies.ts'
-import { aclDisabled } from '../../api/rights.ts'
-import type { ClassifiedHandler } from '../../ports/route.ts'
+import { errorReply } from './replies.ts'
+import { aclDisabled } from './rights.ts'
+import type { ClassifiedHandler } from '../ports/route.ts'
 
 /** For client agents with access control off. They answer themselves: servers may be older and not know the endpoints. */
 export function withoutAcl(handler: ClassifiedHandler): ClassifiedHandler {

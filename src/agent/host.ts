@@ -1,0 +1,78 @@
+/** Starts what an agent does for its own host: services and checks, its coordinate, and events. */
+import type { Shutdown } from '../base/shutdown.ts'
+import type { AgentConfig } from '../config/config.ts'
+import type { GossipPool } from '../gossip/index.ts'
+import type { AgentTokens } from '../ports/agent-tokens.ts'
+import type { EventFeed } from '../ports/events.ts'
+import type { OwnServer } from '../ports/own-server.ts'
+import type { ApiHandler } from '../ports/request.ts'
+import type { Tools } from '../ports/tools.ts'
+import { openLocalAgent, type LocalServices } from './local/local-services.ts'
+import { reportCoordinate } from './membership/coordinate-reports.ts'
+import { taggedAddressesOf } from './membership/tagged-addresses.ts'
+import { followEvents, onNewLeader } from './membership/user-events.ts'
+import { executeOrder } from './programs/remote-exec.ts'
+import { measureEvents } from './telemetry/members.ts'
+import type { Certificates } from './tls/certificates.ts'
+
+interface HostParts {
+  readonly config: AgentConfig
+  readonly nodeId: string
+  readonly tools: Tools
+  readonly certificates: Pick<Certificates, 'forChecks'>
+  readonly pool: GossipPool
+  /** Sends requests to the registry, with the agent's token. */
+  readonly catalog: ApiHandler
+  /** Undefined if access control is disabled. */
+  readonly tokens: AgentTokens | undefined
+  /** Undefined on a client agent. */
+  readonly server: Pick<OwnServer, 'onNewLeader'> | undefined
+}
+
+export interface Host {
+  readonly local: LocalServices
+  readonly events: EventFeed
+}
+
+export async function startHost(parts: HostParts, shutdown: Shutdown): Promise<Host> {
+  const { config, pool, catalog } = parts
+  const { clock, random, log } = parts.tools
+  const local = await openLocal(parts)
+  local.start()
+  shutdown.push(() => local.stop())
+  // The first listeners receive all events since the pool was opened, if they are added in one turn of the event loop.
+  syncWithNewServers(local, parts)
+  const events = receiveEvents(local, parts)
+  if (config.coordinates) shutdown.push(reportCoordinate({ pool, catalog, clock, random, log }))
+  return { local, events }
+}
+
+function openLocal(parts: HostParts): Promise<LocalServices> {
+  const { config, nodeId, pool, catalog, tokens } = parts
+  const { clock, random, log } = parts.tools
+  const clusterSize = (): number => pool.members().length
+  const fileToken = (): string => tokens?.get('config_file_service_registration') ?? ''
+  const ownTls = parts.certificates.forChecks
+  return openLocalAgent(
+    { clock, random, log, wallNowMs: Date.now, catalog, clusterSize, ownTls, fileToken },
+    { ...config, nodeId, address: config.advertiseHost, taggedAddresses: taggedAddressesOf(config) },
+  )
+}
+
+/** Compares the catalog entries of this node again when there is a new leader or server. */
+function syncWithNewServers(local: LocalServices, { pool, server }: HostParts): void {
+  server?.onNewLeader(() => local.syncSoon())
+  onNewLeader(pool, () => local.syncSoon())
+  pool.onEvent(({ kind, member }) => {
+    if (!server && kind === 'join' && member.tags['role'] === 'consul') local.syncSoon()
+  })
+}
+
+/** Commands in events only run if the configuration allows it. */
+function receiveEvents(local: LocalServices, { config, tools, pool, catalog }: HostParts): EventFeed {
+  const { clock, log, metrics } = tools
+  measureEvents(metrics, pool)
+  const execution = { api: catalog, nodeName: config.nodeName, clock, log: log.child({ area: 'exec' }) }
+  const execute = (order: Buffer): void => void executeOrder(order, execution)
+  return followEvents({ pool, local, log, execute: config.remoteExec ? execute : undefined })
+}

@@ -1,0 +1,37 @@
+/** Decides which pools an agent keeps trying to join, and when it has succeeded. */
+import { stopAll, type Stop } from '../../base/stop.ts'
+import type { AgentConfig } from '../../config/config.ts'
+import type { OwnServer } from '../../ports/own-server.ts'
+import type { Tools } from '../../ports/tools.ts'
+import { isComplete } from './formation.ts'
+import { keepJoining, rejoinServers } from './joiner.ts'
+import type { Pools } from './pools.ts'
+import type { ServerDirectory } from './server-directory.ts'
+
+interface Parts {
+  readonly config: AgentConfig
+  readonly tools: Pick<Tools, 'clock' | 'log'>
+  readonly pools: Pools
+  readonly servers: ServerDirectory
+  /** Undefined on a client agent. */
+  readonly server: Pick<OwnServer, 'hasState' | 'status'> | undefined
+  /** Called after the last allowed attempt. */
+  readonly onFatal: (error: Error) => void
+}
+
+export function joinOthers({ config, tools, pools, servers, server, onFatal: giveUp }: Parts): Stop {
+  const { clock, log } = tools
+  const { lan, wan } = pools
+  // If servers share an address, each attempt may reach another server, or a client.
+  const hasCluster = (): boolean => (server?.hasState() ? server.status().hasLeader : isComplete(servers))
+  const isJoined = (): boolean => lan.members().length > 1 && hasCluster()
+  const stops = [keepJoining({ pool: lan, isJoined, isClient: !server, clock, log, giveUp }, config)]
+  if (!server) stops.push(rejoinServers({ pool: lan, servers, clock, log }, config))
+  if (wan && config.wan) {
+    // Servers of our own datacenter may be among the addresses, but the others are needed.
+    const hasOthers = (): boolean => wan.members().some(({ tags }) => tags['dc'] !== config.datacenter)
+    const wanLog = log.child({ area: 'wan' })
+    stops.push(keepJoining({ pool: wan, isJoined: hasOthers, clock, log: wanLog, giveUp }, config.wan))
+  }
+  return stopAll(stops)
+}

@@ -1,0 +1,99 @@
+/** How this agent reaches the others: its credentials, its link, and the gossip pools that say where they are. */
+import type { Shutdown } from '../base/shutdown.ts'
+import { stopAll, type Stop } from '../base/stop.ts'
+import type { AgentConfig } from '../config/config.ts'
+import type { AgentTokens } from '../ports/agent-tokens.ts'
+import type { Tools } from '../ports/tools.ts'
+import type { Credentials } from '../rpc/credentials.ts'
+import { openCredentials, openKeyrings, type Keyrings } from './link/credentials.ts'
+import { AgentLink } from './link/index.ts'
+import { DatacenterDirectory } from './membership/datacenter-directory.ts'
+import { leaveFailedServers } from './membership/failed-servers.ts'
+import { knownAgents } from './membership/known-agents.ts'
+import { announceAcceptedModes, openPools, type Pools } from './membership/pools.ts'
+import { ServerDirectory } from './membership/server-directory.ts'
+import { measureMembers } from './telemetry/members.ts'
+import { AutoEncrypt } from './tls/auto-encrypt.ts'
+import { Certificates } from './tls/certificates.ts'
+
+export interface Network {
+  readonly certificates: Certificates
+  /** Undefined unless this agent receives its certificate from the servers. */
+  readonly autoEncrypt: AutoEncrypt | undefined
+  readonly keyrings: Keyrings
+  readonly credentials: Credentials
+  readonly link: AgentLink
+  /** Both directories are empty until `openGossip`. */
+  readonly servers: ServerDirectory
+  readonly datacenters: DatacenterDirectory
+}
+
+interface NetworkParts {
+  readonly config: AgentConfig
+  readonly nodeId: string
+  readonly tools: Tools
+}
+
+/** Opens no socket yet. */
+export async function openNetwork(
+  { config, nodeId, tools: { clock, log, metrics } }: NetworkParts,
+  shutdown: Shutdown,
+): Promise<Network> {
+  const { datacenter } = config
+  const tlsLog = log.child({ area: 'tls' })
+  const certificates = new Certificates(config.tls, { clock, wallNowMs: Date.now, log: tlsLog, metrics })
+  shutdown.push(() => certificates.stop())
+  const keyrings = await openKeyrings(config, log)
+  const autoEncrypt = config.tls.autoEncrypt.tls ? new AutoEncrypt(certificates.internalRpc) : undefined
+  const tls = autoEncrypt ?? certificates.internalRpc
+  const credentials = await openCredentials({ config, nodeId, keyrings, tls, log })
+  const link = new AgentLink({ log: log.child({ area: 'link' }), datacenter, credentials })
+  shutdown.push(() => link.close())
+  tls.onChange(() => link.renew())
+  const [servers, datacenters] = [new ServerDirectory(), new DatacenterDirectory(datacenter)]
+  return { certificates, autoEncrypt, keyrings, credentials, link, servers, datacenters }
+}
+
+interface GossipParts extends NetworkParts {
+  readonly network: Network
+  /** Undefined if access control is disabled. */
+  readonly tokens: AgentTokens | undefined
+  /** ID of the cluster whose data this agent stores, if any. */
+  readonly clusterId: () => string | undefined
+  readonly onFatal: (error: Error) => void
+}
+
+/** Opens the gossip pools, and lets the network follow their members. */
+export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promise<Pools> {
+  const { config, nodeId, clusterId, onFatal } = parts
+  const { clock, random, log, metrics } = parts.tools
+  const { keyrings, credentials, link, servers, datacenters } = parts.network
+  const owner = { config, nodeId, clusterId, nameTaken: onFatal, keyrings, accepts: credentials.accepts }
+  const pools = await openPools({ clock, random, log }, owner)
+  const { lan, wan } = pools
+  shutdown.push(() => lan.stop())
+  if (wan) shutdown.push(() => wan.stop())
+  measureMembers(metrics, lan)
+  servers.follow(lan)
+  leaveFailedServers({ pool: lan, link, datacenter: config.datacenter })
+  if (wan) datacenters.follow({ pool: wan, clock, log: log.child({ area: 'wan' }) })
+  credentials.follow(knownAgents({ servers, datacenters }))
+  credentials.onChange(() => announceAcceptedModes(pools, credentials.accepts))
+  shutdown.push(requestCertificates(parts))
+  return pools
+}
+
+/** Gets and renews this agent's certificate, if the servers issue it. */
+function requestCertificates({ config, tools: { clock, log }, network, tokens }: GossipParts): Stop {
+  const { autoEncrypt, credentials, keyrings, servers } = network
+  if (!autoEncrypt) return () => {}
+  const { datacenter, nodeName: node, acl, tls } = config
+  const link = new AgentLink({ log, datacenter, credentials: credentials.asNewcomer })
+  // The servers may need a token even if access control is still disabled here.
+  const token = (): string => tokens?.get('agent') ?? (acl.tokens.agent ?? acl.tokens.default)?.reveal() ?? ''
+  const wanted = tls.autoEncrypt
+  return stopAll([
+    () => link.close(),
+    autoEncrypt.start({ link, servers, ring: keyrings.lan, node, token, wanted, clock, log }),
+  ])
+}

@@ -1,0 +1,38 @@
+/** Applies a reloaded configuration to a running agent. */
+import type { AgentConfig } from '../config/config.ts'
+import { reloaded } from '../config/reload.ts'
+import type { LocalServices } from './local/local-services.ts'
+import type { ConfiguredKey } from './membership/new-key.ts'
+import { addTags, type Pools } from './membership/pools.ts'
+import { formatTag } from './membership/tags.ts'
+import type { Certificates } from './tls/certificates.ts'
+
+/** Holds the configuration that is in effect. */
+export interface CurrentConfig {
+  config: AgentConfig
+}
+
+interface Parts {
+  readonly current: CurrentConfig
+  readonly certificates: Pick<Certificates, 'read'>
+  readonly local: Pick<LocalServices, 'reconfigure'>
+  readonly key: Pick<ConfiguredKey, 'change'>
+  readonly pools: Pools
+  /** The other parts, which take over their settings and cannot fail. */
+  readonly listeners: readonly ((config: AgentConfig) => void)[]
+}
+
+/** Steps that may fail come first, so that a failure changes nothing. */
+export async function reconfigure(
+  next: AgentConfig,
+  { current, certificates, local, key, pools, listeners }: Parts,
+): Promise<void> {
+  const config = reloaded(current.config, next)
+  const useCertificates = certificates.read(config.tls)
+  await local.reconfigure(config)
+  await key.change(config.gossip.encryptKey)
+  useCertificates()
+  for (const listener of listeners) listener(config)
+  addTags(pools, { [formatTag]: String(config.formatLevel) })
+  current.config = config
+}

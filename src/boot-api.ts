@@ -1,0 +1,140 @@
+/** Assembles what programs on the host talk to: HTTP, watches and DNS. */
+import type { Host } from './agent/host.ts'
+import { withExplanation } from './agent/membership/formation.ts'
+import { membershipsOf, type Pools } from './agent/membership/pools.ts'
+import type { Network } from './agent/network.ts'
+import { WatchRunner } from './agent/programs/watch-runner.ts'
+import type { Telemetry } from './agent/telemetry/telemetry.ts'
+import type { AgentContext } from './api/agent-context.ts'
+import { startListeners } from './api/http/listeners.ts'
+import {
+  auditLog,
+  createAgentApi,
+  fromNode,
+  joinApis,
+  logged,
+  measured,
+  withOwnNode,
+  withToken,
+  withWanAddresses,
+  type Audit,
+  type RouteTable,
+} from './api/index.ts'
+import type { Handlers } from './api/routing/route.ts'
+import type { LogFeed } from './base/logger.ts'
+import type { Shutdown } from './base/shutdown.ts'
+import type { Role } from './boot-client.ts'
+import type { AgentConfig } from './config/config.ts'
+import type { Limits } from './config/limits.ts'
+import { startDns } from './dns/index.ts'
+import { features } from './features/features.ts'
+import { openAuditFiles } from './log/audit-files.ts'
+import type { AgentTokens, TokenPurpose } from './ports/agent-tokens.ts'
+import type { ApiHandler } from './ports/request.ts'
+import type { ClassifiedHandler } from './ports/route.ts'
+import type { Tools } from './ports/tools.ts'
+
+interface ApiParts {
+  readonly config: AgentConfig
+  readonly limits: () => Limits
+  readonly tools: Tools & { readonly log: LogFeed; readonly metrics: Telemetry }
+  readonly network: Pick<Network, 'servers' | 'certificates' | 'autoEncrypt'>
+  readonly routes: RouteTable
+  readonly role: Role
+  /** Undefined if access control is disabled. */
+  readonly tokens: AgentTokens | undefined
+  readonly self: AgentContext['self']
+  readonly pools: Pools
+  readonly host: Host
+  /** Those of features. */
+  readonly handlers: readonly Handlers<AgentContext>[]
+}
+
+export interface RunningApis {
+  reconfigure(config: AgentConfig): void
+}
+
+/** Sends the agent's own requests to the registry. */
+export function catalogApi({
+  routes,
+  role,
+  tokens,
+}: Pick<ApiParts, 'routes' | 'role' | 'tokens'>): ApiHandler {
+  return routes.classified(withOwnToken(role.handler, tokens, 'agent'))
+}
+
+export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<RunningApis> {
+  const { config, routes, role, tokens } = parts
+  const { clock, random, log, metrics } = parts.tools
+  const cluster = fromNode(config.nodeName, withOwnNode(role.handler, config.nodeName))
+  const api = withOwnToken(joinApis({ agent: agentApi(parts), registry: cluster }), tokens, 'default')
+  await serveHttp(api, parts, shutdown)
+
+  const watches = new WatchRunner({ api: routes.classified(api), clock, log })
+  watches.set(config.watches)
+  shutdown.push(() => watches.set([]))
+
+  const handler = routes.classified(withOwnToken(cluster, tokens, 'dns'))
+  const access = role.control && { callers: role.control.callers, secret: () => tokens?.get('dns') ?? '' }
+  const declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? [])
+  const dnsParts = { registry: role.registry, handler, declaredNames, access, clock, random, log, metrics }
+  const dns = await startDns(dnsParts, config.dns, config.datacenter)
+  shutdown.push(() => dns.stop())
+  return {
+    reconfigure(next) {
+      dns.reconfigure(next.dns)
+      watches.set(next.watches)
+    },
+  }
+}
+
+function withOwnToken(
+  handler: ClassifiedHandler,
+  tokens: AgentTokens | undefined,
+  purpose: TokenPurpose,
+): ClassifiedHandler {
+  return tokens ? withToken(handler, () => tokens.get(purpose)) : handler
+}
+
+function agentApi({ config, tools, routes, role, self, pools, host, handlers }: ApiParts): ClassifiedHandler {
+  const { clock, log, metrics } = tools
+  const { membership, wan } = membershipsOf(pools, config.datacenter)
+  return createAgentApi({
+    self,
+    membership,
+    wan,
+    local: host.local,
+    events: host.events,
+    routes,
+    features: handlers,
+    clock,
+    telemetry: { report: () => metrics.report(), prometheus: config.telemetry.prometheus },
+    logFeed: log,
+    log,
+    access: role.control,
+  })
+}
+
+function serveHttp(api: ClassifiedHandler, parts: ApiParts, shutdown: Shutdown): Promise<void> {
+  const { config, limits, routes } = parts
+  const { clock, log, metrics } = parts.tools
+  const { servers, certificates, autoEncrypt } = parts.network
+  const observed = logged(measured(withExplanation(api, servers), { clock, metrics }), { clock, log })
+  const handler = config.translateWanAddrs ? withWanAddresses(observed, config.datacenter) : observed
+  const tls = autoEncrypt?.forHttps(certificates.https) ?? certificates.https
+  const connectionsPerClient = () => limits().httpConnectionsPerClient
+  const listenerParts = { handler, routes, audit: openAudit(parts), tls, connectionsPerClient, log }
+  return startListeners(listenerParts, config, shutdown)
+}
+
+/** Returns undefined unless the configuration enables the audit log. */
+function openAudit({ config, tools, role, tokens }: ApiParts): Audit | undefined {
+  if (config.audit.length === 0) return undefined
+  return auditLog({
+    write: openAuditFiles(config.audit, tools.log),
+    newId: () => crypto.randomUUID(),
+    defaultToken: () => tokens?.get('default') ?? '',
+    callers: role.control?.callers,
+    wallNowMs: Date.now,
+  })
+}

@@ -1,0 +1,18 @@
+/** What a client agent runs while access control is enabled: it asks the servers about tokens. */
+import type { ApiHandler } from '../../ports/request.ts'
+import type { ClientAccess } from '../feature.ts'
+import { accessControl, forAgent, observeTokens, type AgentCallersParts } from './tokens/agent-callers.ts'
+import { RemoteCallers } from './tokens/remote-token-resolver.ts'
+import { UsageReporter } from './tokens/usage-reports.ts'
+
+/** `ask` sends a request to any server of the datacenter. */
+export function openOnClient(
+  ask: ApiHandler,
+  { config, tokens, clock, log }: Omit<AgentCallersParts, 'usage'>,
+): ClientAccess {
+  const usage = observeTokens(config, log)
+  const remote = new RemoteCallers({ ask, clock, log, wallNowMs: Date.now }, config)
+  const reporter = usage && new UsageReporter({ usage, ask, clock, log })
+  const callers = forAgent(reporter?.around(remote) ?? remote, { config, tokens, usage, clock, log })
+  return { control: accessControl(config, callers), stop: reporter?.start() ?? (() => {}) }
+}

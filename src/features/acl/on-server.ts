@@ -1,0 +1,23 @@
+/** What a server runs while access control is enabled. */
+import { stopAll } from '../../base/stop.ts'
+import type { AgentTokens } from '../../ports/agent-tokens.ts'
+import type { FeatureOnServer, ServerPorts } from '../feature.ts'
+import { keepAccess } from './access-keeper.ts'
+import { aclSettings } from './acl-settings.ts'
+import { aclHandlers } from './handlers.ts'
+import { replicatorOf } from './replication.ts'
+import { accessControl, observeTokens } from './tokens/agent-callers.ts'
+import { serverCallers } from './tokens/server-callers.ts'
+
+export function openOnServer({ config, tools, registry }: ServerPorts, tokens: AgentTokens): FeatureOnServer {
+  const { clock } = tools
+  const aclLog = tools.log.child({ area: 'acl' })
+  const log = tools.log.child({ area: 'server' })
+  const usage = observeTokens(config, aclLog)
+  const replicator = replicatorOf({ registry, tokens, clock, log }, config)
+  return {
+    control: accessControl(config, serverCallers(registry, { config, tokens, usage, clock, log: aclLog })),
+    handlers: aclHandlers(aclSettings(config, { usage, replicator })),
+    whileLeader: () => stopAll([keepAccess({ registry, clock, log }, config), replicator?.start()]),
+  }
+}

@@ -1,0 +1,27 @@
+/** Chooses where a server looks up tokens: in its own state, in the primary datacenter, or in both. */
+import { silentLogger } from '../../../base/logger.ts'
+import type { Callers } from '../../../ports/access.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import type { ApiHandler } from '../../../ports/request.ts'
+import { forAgent, type AgentCallersParts } from './agent-callers.ts'
+import { PrimaryFallback } from './primary-fallback.ts'
+import { RemoteCallers } from './remote-token-resolver.ts'
+import { StateCallers } from './token-resolver.ts'
+
+export function serverCallers(registry: Registry, parts: AgentCallersParts): Callers {
+  const { acl, datacenter, primaryDatacenter } = parts.config
+  const { clock, log } = parts
+  const wallNowMs = (): number => registry.nowMs()
+  const copies = (): StateCallers => new StateCallers({ registry, log, wallNowMs }, acl)
+  if (primaryDatacenter === datacenter) return forAgent(copies(), parts)
+  const ask: ApiHandler = (request) => registry.inDatacenter(primaryDatacenter, request)
+  const remote = { ask, clock, log, wallNowMs }
+  // Copies of tokens from before replication was disabled may be outdated, so the primary datacenter decides.
+  if (!acl.replicatesTokens) return forAgent(new RemoteCallers(remote, parts.config), parts)
+  // A server there that is behind may still have a token whose copy is deleted here. Replication logs outages.
+  const primary = new RemoteCallers(
+    { ask, clock, log: silentLogger, wallNowMs },
+    { datacenter, acl: { ...acl, cacheMs: 0, downPolicy: 'deny' }, needsCurrent: true },
+  )
+  return forAgent(new PrimaryFallback({ copies: copies(), primary, clock }), parts)
+}

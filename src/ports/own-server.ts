@@ -1,0 +1,39 @@
+/** The server part of an agent, as the parts that every agent has see it. */
+
+export interface OwnServer {
+  /** ID of the cluster whose data this server stores; undefined for a new one. */
+  clusterId(): string | undefined
+  /** False until this server has been in a Raft group. */
+  hasState(): boolean
+  status(): ServerStatus
+  /** Calls the listener whenever another server, or this one, has become the leader. */
+  onNewLeader(listener: () => void): void
+  /** `bytes` is `Infinity` if there is no quota. */
+  quota(): { readonly usedBytes: number; readonly bytes: number }
+  /** Throws `agent.cannot-leave` if the cluster could not continue without this server. */
+  refuseLoss(): void
+  /** Throws `agent.needed` if the other servers would not tolerate a failure without this one. */
+  refuseWeakening(): void
+  /** Call before this agent leaves the pool: transfers leadership to another server, if there is one. */
+  resign(): Promise<void>
+  /** Call after it left: resolves when the group no longer includes this server, or after `limitMs`. */
+  removed(limitMs: number): Promise<void>
+}
+
+export interface ServerStatus {
+  readonly role: 'Leader' | 'Follower' | 'Candidate'
+  readonly hasLeader: boolean
+  /** `host:port` of the leader. */
+  readonly leaderAddress: string | undefined
+  /** The age of the state; undefined if no leader has confirmed it since the start. */
+  readonly sinceLeaderMs: number | undefined
+  /** The voters besides this server. */
+  readonly peers: number
+  readonly term: number
+  readonly applied: number
+  readonly commit: number
+  readonly lastIndex: number
+  readonly lastTerm: number
+  /** The format level of the cluster. */
+  readonly formatLevel: number
+}

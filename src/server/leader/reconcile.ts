@@ -1,0 +1,119 @@
+/** Keeps the catalog consistent with gossip. `catalog-member.ts` decides what must change for one member. */
+import type { Clock } from '../../base/clock.ts'
+import { isFailure } from '../../base/failure.ts'
+import type { Logger } from '../../base/logger.ts'
+import { TimeSlice } from '../../base/steps.ts'
+import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'
+import type { Registry } from '../../ports/registry.ts'
+import type { RaftServer } from '../../raft/index.ts'
+import type { CommandResult } from '../../state/index.ts'
+import { serverOf } from '../../agent/membership/tags.ts'
+import type { Autopilot } from '../raft-group/autopilot.ts'
+import { absentCommand, catalogCommand, releaseName, serfHealth } from './catalog-member.ts'
+import { isFounded } from './founding.ts'
+import { fullPassMs, type Job, type Pass } from './passes.ts'
+
+interface ReconcilerParts {
+  readonly raft: Pick<RaftServer, 'status'>
+  readonly registry: Pick<Registry, 'state' | 'write'>
+  readonly autopilot: Pick<Autopilot, 'settings'>
+  readonly pool: GossipPool
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+/** Serves one term of a leader. */
+export class CatalogReconciler implements Job {
+  readonly purpose = 'update the catalog'
+  readonly #parts: ReconcilerParts
+  readonly #ledSinceMs: number
+  /**
+   * Members known from gossip, by name in lower case. With thousands of members, a linear search for each would take
+   * seconds per pass.
+   */
+  #members = new Map<string, PoolMember>()
+  readonly #pending = new Set<string>()
+  /** Members that gossip has removed for good and that must be removed from the catalog. */
+  readonly #reaped = new Set<string>()
+
+  constructor(parts: ReconcilerParts) {
+    this.#parts = parts
+    this.#ledSinceMs = parts.clock.nowMs()
+  }
+
+  onMember({ kind, member }: MemberEvent): boolean {
+    if (kind === 'reap') {
+      this.#members.delete(member.name.toLowerCase())
+      this.#reaped.add(member.name)
+    } else {
+      this.#members.set(member.name.toLowerCase(), member)
+    }
+    this.#pending.add(member.name)
+    return true
+  }
+
+  async run(pass: Pass): Promise<void> {
+    const { registry, clock } = this.#parts
+    // Programs take a server in the catalog as the sign of a complete cluster. Founding causes another pass.
+    if (!isFounded(registry.state)) return
+    if (pass.isFull) this.#addAll()
+    const slice = new TimeSlice(clock)
+    // Includes members that are added during the loop.
+    for (const name of this.#pending) {
+      if (pass.isStopped()) return
+      this.#pending.delete(name)
+      await this.#reconcile(name, pass)
+      if (slice.isUsedUp) await slice.renew()
+    }
+  }
+
+  #addAll(): void {
+    const { pool, registry } = this.#parts
+    const members = pool.members()
+    this.#members = new Map(members.map((member) => [member.name.toLowerCase(), member]))
+    for (const { name } of members) this.#pending.add(name)
+    for (const { id, node } of registry.state.checksInState('any').run().value) {
+      if (id === serfHealth) this.#pending.add(node)
+    }
+  }
+
+  async #reconcile(name: string, pass: Pass): Promise<void> {
+    const { pool, registry, clock, log } = this.#parts
+    const member = this.#members.get(name.toLowerCase())
+    // When this server leaves, its successor writes that. Without a successor, the entries must still exist when it
+    // returns.
+    if (member?.status === 'left' && member.name === pool.self().name) return
+    if (member && this.#isGivenUp(member)) return pool.forceLeave(name, false)
+    const release = member && releaseName(registry.state, member)
+    if (release) await registry.write(release)
+    const isReaped = this.#reaped.delete(name)
+    if (!member && !isReaped && pass.isStarting()) return
+    const gone = isReaped || clock.nowMs() >= this.#ledSinceMs + fullPassMs
+    const command = member
+      ? catalogCommand(registry.state, member)
+      : absentCommand(registry.state, name, gone)
+    if (!command) return
+    const { result } = await registry.write(command).catch(quotaAsRefusal)
+    if ('refused' in result)
+      log.warn('the catalog rejected a member', { member: name, reason: result.refused })
+    else {
+      // After a restore, gossip may not know a node yet. It becomes critical, and is removed only later.
+      const status = member?.status ?? (gone ? 'reaped' : 'absent')
+      log.info('updated a member in the catalog', { member: name, status })
+    }
+  }
+
+  /** A failed server that was removed from the group counts as left. */
+  #isGivenUp(member: PoolMember): boolean {
+    const { raft, autopilot } = this.#parts
+    const server = serverOf(member)
+    if (server?.status !== 'failed' || !autopilot.settings.cleanupDeadServers) return false
+    return !raft.status().configuration.servers.some(({ id }) => id === server.id)
+  }
+}
+
+/** A member without room must not keep the leader from marking others as failed. The next full pass tries it again. */
+function quotaAsRefusal(error: unknown): { readonly result: CommandResult } {
+  if (!isFailure(error, 'limits.state-quota')) throw error
+  return { result: { refused: error.message } }
+}

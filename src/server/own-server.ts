@@ -1,0 +1,56 @@
+/** Shows a server to the rest of its agent, which knows nothing of Raft. */
+import type { Clock } from '../base/clock.ts'
+import type { Logger } from '../base/logger.ts'
+import type { ServerDirectory } from '../agent/membership/server-directory.ts'
+import type { OwnServer, ServerStatus } from '../ports/own-server.ts'
+import type { RaftServer } from '../raft/index.ts'
+import type { StateReader } from '../state/index.ts'
+import type { StateQuota } from './quota/state-quota.ts'
+import { refuseLoss, refuseWeakening, removedFrom, resign } from './raft-group/departure.ts'
+
+interface Parts {
+  readonly raft: RaftServer
+  readonly state: StateReader
+  readonly quota: Pick<StateQuota, 'report'>
+  readonly servers: ServerDirectory
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+export function ownServer({ raft, state, quota, servers, clock, log }: Parts): OwnServer {
+  return {
+    clusterId: () => state.metadata('cluster-id'),
+    hasState: () => raft.hasState(),
+    status: () => statusOf(raft, state),
+    onNewLeader(listener) {
+      let known: string | undefined
+      raft.onStatus(({ leader }) => {
+        if (leader !== known && leader !== undefined) listener()
+        known = leader
+      })
+    },
+    quota: () => quota.report(),
+    refuseLoss: () => refuseLoss(raft, servers),
+    refuseWeakening: () => refuseWeakening(raft, servers),
+    resign: () => resign(raft, log),
+    removed: (limitMs) => removedFrom(raft, clock, limitMs),
+  }
+}
+
+function statusOf(raft: RaftServer, { formatLevel }: StateReader): ServerStatus {
+  const { id, role, leader, leaderAddress, sinceLeaderMs, configuration, ...progress } = raft.status()
+  const { term, applied, commit, lastIndex, lastTerm } = progress
+  return {
+    role: role === 'leader' ? 'Leader' : role === 'follower' ? 'Follower' : 'Candidate',
+    hasLeader: leader !== undefined,
+    leaderAddress,
+    sinceLeaderMs,
+    peers: configuration.servers.filter((server) => server.voter && server.id !== id).length,
+    term,
+    applied,
+    commit,
+    lastIndex,
+    lastTerm,
+    formatLevel,
+  }
+}

@@ -1,0 +1,89 @@
+/** What a server does in the background once its gossip pools are open. */
+import { X509Certificate } from 'node:crypto'
+import { stopAll, type Stop } from '../base/stop.ts'
+import type { Pools } from '../agent/membership/pools.ts'
+import { clusterTag, foundedTag } from '../agent/membership/tags.ts'
+import type { Network } from '../agent/network.ts'
+import type { AgentConfig } from '../config/config.ts'
+import type { GossipPool } from '../gossip/index.ts'
+import type { Tools } from '../ports/tools.ts'
+import { metadataTopic, type StateReader } from '../state/index.ts'
+import { coreLeaderTasks, whileLeader } from './leader/leader.ts'
+import { gatherNeighbours } from './neighbours.ts'
+import { bootstrapWhenComplete } from './raft-group/bootstrap.ts'
+import { warnOfRemoval } from './raft-group/departure.ts'
+import { warnOfForeign } from './raft-group/foreign-servers.ts'
+import type { RaftGroup } from './group.ts'
+import { warnOfLeaderLoss } from './raft-group/leader-loss.ts'
+import type { ServerRegistry } from './registry.ts'
+
+/** The background work of a feature. */
+export interface ServerTasks {
+  /** Runs on every server until it stops. */
+  whileServer?(cluster: ClusterPorts): Stop
+  /** Runs from each election that this server wins, with its log applied, until it no longer leads. */
+  whileLeader?(cluster: ClusterPorts): Stop
+}
+
+export interface ClusterPorts {
+  /** The agents of this datacenter. */
+  readonly pool: GossipPool
+}
+
+interface TaskParts {
+  readonly config: AgentConfig
+  readonly tools: Pick<Tools, 'clock' | 'log'>
+  readonly network: Pick<Network, 'link' | 'credentials' | 'servers'>
+  readonly group: RaftGroup
+  readonly registry: ServerRegistry
+  readonly pools: Pools
+}
+
+export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): Stop {
+  const { config, registry, pools } = parts
+  const { clock, log } = parts.tools
+  const { link, credentials, servers } = parts.network
+  const { raft, levels, autopilot } = parts.group
+  const { datacenter, bootstrapExpect, raftMultiplier } = config
+  const { lan: pool, wan } = pools
+  const leaderTasks = [
+    ...coreLeaderTasks(
+      { raft, registry, autopilot, sessions: registry.sessions, pool, credentials, clock, log },
+      { issuesCertificates: config.tls.autoEncrypt.allowTls, versionLimits: config.limits.versions },
+    ),
+    () => stopAll(features.map((feature) => feature.whileLeader?.({ pool }))),
+  ]
+  registry.quota.start(pool)
+  return stopAll([
+    publishCluster(registry.state, pools),
+    levels.follow(),
+    ...features.map((feature) => feature.whileServer?.({ pool })),
+    whileLeader(raft, leaderTasks),
+    warnOfRemoval(raft, pool, log),
+    warnOfForeign({ pool, servers, log }),
+    warnOfLeaderLoss({ raft, servers, clock, log, raftMultiplier }),
+    wan && gatherNeighbours({ lan: pool, wan, datacenter, clock, log }),
+    bootstrapExpect > 0
+      ? bootstrapWhenComplete({ raft, pool, servers, link, clock, log }, bootstrapExpect)
+      : undefined,
+  ])
+}
+
+/** Publishes the ID of our cluster in the gossip pools as soon as it is known. */
+function publishCluster(state: StateReader, { lan, wan }: Pools): Stop {
+  let forget = (): void => {}
+  const tell = (): void => {
+    const id = state.metadata('cluster-id')
+    const root = state.metadata('mesh-root')
+    if (id === undefined || root === undefined) {
+      forget = state.watch([metadataTopic], tell)
+      return
+    }
+    lan.setTags({ ...lan.self().tags, [clusterTag]: id })
+    // The root certificate was created when the cluster was formed.
+    const founded = String(new X509Certificate(root).validFromDate.getTime() / 1_000)
+    wan?.setTags({ ...wan.self().tags, [clusterTag]: id, [foundedTag]: founded })
+  }
+  tell()
+  return () => forget()
+}
