@@ -15,6 +15,9 @@ function register({ registry }: DnsWorld, at: number, port: number): void {
 test('other names are answered while the first queries for a very large service wait for its list', async () => {
   const world = dnsWorld()
   for (let at = 0; at < 3_000; at++) register(world, at, 80)
+  // Each step uses up a time slice.
+  let nowMs = world.clock.nowMs()
+  world.clock.nowMs = () => (nowMs += 2)
   const packet = encodeQuestion(web)
   expect(world.responder.answer(packet, true)).toBe('later')
   const waiting = [1, 2].map(() => world.responder.answerLater(packet, true))

@@ -4,6 +4,7 @@ import { Listeners } from '../../base/listeners.ts'
 import type { Query, StateReader, Topic } from '../../state/reader.ts'
 import { pending, type LocalDirectory, type AddressOwner, type Pending } from './directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
+import { TimeSlice, type Steps } from '../../base/steps.ts'
 
 /** While registrations keep changing, building the map of addresses may take this share of the time. */
 const shareMax = 0.05
@@ -57,18 +58,21 @@ export class StateDirectory implements LocalDirectory {
   /** A long list is put together in steps, so that other requests need not wait for it. */
   #whenPrepared<T>(query: Query<T>): Query<T | Pending> {
     const { key } = query
-    const steps = query.prepare?.()?.[Symbol.iterator]()
+    const steps = query.prepare?.()
     if (!steps) return query
-    const step = (): void => {
-      if (!steps.next().done) return this.#clock.soon(step)
-      this.#preparing.delete(key)
-      const waiting = this.#waiting
-      this.#waiting = new Listeners()
-      waiting.notify()
-    }
-    if (!this.#preparing.has(key)) this.#clock.soon(step)
-    this.#preparing.add(key)
+    if (!this.#preparing.has(key)) void this.#prepare(key, steps)
     return { key, topics: [preparedTopic], run: () => ({ index: 1, value: pending }) }
+  }
+
+  async #prepare(key: string, steps: Steps): Promise<void> {
+    this.#preparing.add(key)
+    const slice = new TimeSlice(this.#clock)
+    await slice.renew()
+    for (const _ of steps) if (slice.isUsedUp) await slice.renew()
+    this.#preparing.delete(key)
+    const waiting = this.#waiting
+    this.#waiting = new Listeners()
+    waiting.notify()
   }
 
   #findAddressOwners(): ReadonlyMap<string, AddressOwner> {
