@@ -137,8 +137,7 @@ function valueOf(declared: Setting, resolver: Resolver): unknown {
   const given = resolver.given(declared)
   const isUnset = given === undefined || given === '' || (given === 0 && declared.entry.zeroIsDefault)
   if (isUnset) return defaultOf(declared, resolver)
-  const expected = typeof given === 'number' && violatedBounds(declared, given)
-  if (expected) resolver.problems.push(`${declared.key} cannot be ${given}. Must be ${expected}`)
+  if (typeof given === 'number') checkBounds(declared, given, resolver)
   return given
 }
 
@@ -152,11 +151,19 @@ function fromLiteral(kind: Kind, literal: unknown): unknown {
   return kind === 'duration' && typeof literal === 'string' ? parseDurationMs(literal) : literal
 }
 
-/** Describes the bounds if `value` is outside them. */
-function violatedBounds({ kind, entry: { min, max } }: Setting, value: number): string | undefined {
+function checkBounds(
+  { key, kind, entry: { min, max } }: Setting,
+  value: number,
+  { problems }: Resolver,
+): void {
   const lowest = (fromLiteral(kind, min) ?? -Infinity) as number
   const highest = (fromLiteral(kind, max) ?? Infinity) as number
-  if (value >= lowest && value <= highest) return undefined
+  if (value >= lowest && value <= highest) return
+  const shown = [min, max].some((bound) => typeof bound === 'string') ? formatDurationMs(value) : value
+  problems.push(`${key} cannot be ${shown}. Must be ${describeBounds(min, max)}`)
+}
+
+function describeBounds(min: Bound<Kind> | undefined, max: Bound<Kind> | undefined): string {
   if (max !== undefined) return min === undefined ? `at most ${max}` : `between ${min} and ${max}`
   return min === 0 ? 'greater than or equal to zero' : `at least ${min}`
 }

@@ -155,7 +155,7 @@ describe('defaults', () => {
         },
       },
       files: [],
-      given: new Map([['data_dir', '/data']]),
+      given: new Map([[schema.settings.get('data_dir'), '/data']]),
       warnings: [],
       problems: [],
       help: false,
