@@ -11,6 +11,11 @@ import {
   type Scope,
   type Value,
 } from '../base/msgpack/value.ts'
+import { check } from '../records/check.ts'
+import { key as entry } from '../records/key.ts'
+import type { Fields as RecordFields } from '../records/record.ts'
+import { service } from '../records/service.ts'
+import { session } from '../records/session.ts'
 import type { Call } from './calls.ts'
 
 const names = (text: string): ReadonlySet<string> => new Set([...text.trim().split(/\s+/), ...scopeFields])
@@ -36,26 +41,26 @@ const ofMesh =
 
 const known = names(`${used} ${withoutEffect} ${ofMesh}`)
 
-const check =
-  names(`Node CheckID Name Status Notes Output ServiceID ServiceName ServiceTags Type Interval Timeout
-  ExposedPort Definition CreateIndex ModifyIndex`)
+/** The names of the fields of a record, and `more`. */
+function namesIn(
+  { fields }: { readonly fields: RecordFields },
+  ...more: readonly string[]
+): ReadonlySet<string> {
+  return new Set([...Object.values(fields).flatMap(({ name }) => name ?? []), ...more, ...scopeFields])
+}
+
+const ofCheck = namesIn(check, 'ExposedPort')
 
 /** The fields of records in arguments. The HTTP API refuses unknown fields of the records that are not listed. */
 const records: ReadonlyMap<string, Readonly<Record<string, ReadonlySet<string>>>> = new Map(
   Object.entries({
     'Catalog.Register': {
-      Service:
-        names(`Kind ID Service Tags Address TaggedAddresses Meta Port SocketPath Weights EnableTagOverride Locality
-      Proxy Connect LocallyRegisteredAsSidecar CreateIndex ModifyIndex`),
-      Check: check,
-      Checks: check,
+      Service: namesIn(service, 'Proxy', 'Connect', 'LocallyRegisteredAsSidecar'),
+      Check: ofCheck,
+      Checks: ofCheck,
     },
-    'KVS.Apply': { DirEnt: names('Key Value Flags Session LockIndex CreateIndex ModifyIndex') },
-    'Session.Apply': {
-      Session: names(
-        'ID Name Node LockDelay Behavior TTL Checks NodeChecks ServiceChecks CreateIndex ModifyIndex',
-      ),
-    },
+    'KVS.Apply': { DirEnt: namesIn(entry) },
+    'Session.Apply': { Session: namesIn(session) },
   }),
 )
 
@@ -103,15 +108,15 @@ export function reportingUnread(log: Logger): (call: Call) => void {
     for (const path of unreadArguments(call)) {
       const { method, args } = call
       const argument = path.slice(0, nameLengthMax)
-      const service = textOf(fieldsOf(args['Service'])['Service']).slice(0, nameLengthMax)
-      const key = `${method} ${argument} ${service}`
+      const name = textOf(fieldsOf(args['Service'])['Service']).slice(0, nameLengthMax)
+      const key = `${method} ${argument} ${name}`
       if (reported.has(key) || reported.size >= reportsMax) continue
       reported.add(key)
       const message =
         path === 'Service.Ports'
           ? 'named ports are not supported, so this service only has its default port; register a service for each port'
           : 'a Consul agent sent an argument that this release does not support; it has no effect'
-      log.warn(message, { method, argument, ...(service !== '' && { service }) })
+      log.warn(message, { method, argument, ...(name !== '' && { service: name }) })
     }
   }
 }
