@@ -7,7 +7,7 @@ import type { Meter, Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
 import { withTimeout } from '../base/timeout.ts'
 import { resolveExternalNames } from './answer/external-names.ts'
-import type { Answer } from './answer/answer.ts'
+import { chooseOne, type Answer } from './answer/answer.ts'
 import { AnswerCache } from './answer-cache.ts'
 import { callerOf } from './caller.ts'
 import { Composer } from './answer/composer.ts'
@@ -144,7 +144,7 @@ export class Responder {
       if (!answer) return undefined
       if (!recursor || !isUnfinished(answer)) return this.#compose(packet, question, answer, isTcp)
       if (answer.isForRecursors) return await recursor.ask(packet, isTcp)
-      const chosen = answer.oneOf[this.#parts.random.below(answer.oneOf.length)] ?? answer
+      const chosen = chooseOne(answer, this.#parts.random)
       const following = resolveExternalNames(chosen, recursor, question.type)
       const whole = await this.#inTime(following, chosen.alias === undefined ? besideMs : answerMsMax)
       return this.#compose(packet, question, whole ?? chosen, isTcp)

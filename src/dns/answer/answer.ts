@@ -1,5 +1,7 @@
 /** An answer in the form of encoded records, which only have to be copied into a message. */
+import type { Random } from '../../base/random.ts'
 import type { Ring } from './ring.ts'
+import type { Weights } from './weights.ts'
 
 /**
  * Placeholder for a pointer to a name that occurs earlier in the message. Its position
@@ -68,6 +70,8 @@ export interface Answer {
   readonly rows: Row[]
   /** A prepared copy of the rows for messages that contain them all. Created on first use. */
   ring: Ring | undefined
+  /** Draws the rows of each message instead of a shuffle. */
+  readonly rowWeights: Weights<Row> | undefined
   readonly isOrdered: boolean
   /** Other clients may get a different order. */
   readonly isForCaller: boolean
@@ -79,6 +83,7 @@ export interface Answer {
   readonly additional: readonly Buffer[]
   /** One of these is chosen and replaces everything else, because a name can only have one alias. */
   readonly oneOf: readonly Answer[]
+  readonly oneOfWeights: Weights<Answer> | undefined
   /** An alias outside our domain, which recursors can resolve. */
   readonly alias: string | undefined
   /** Targets of the rows outside our domain. */
@@ -92,6 +97,7 @@ const nothing: Answer = {
   lead: [],
   rows: [],
   ring: undefined,
+  rowWeights: undefined,
   isOrdered: false,
   isForCaller: false,
   rowsMax: Number.POSITIVE_INFINITY,
@@ -99,10 +105,18 @@ const nothing: Answer = {
   authority: [],
   additional: [],
   oneOf: [],
+  oneOfWeights: undefined,
   alias: undefined,
   externalTargets: [],
 }
 
 export function answerOf(parts: Partial<Answer>): Answer {
   return { ...nothing, rows: [], ...parts }
+}
+
+/** Returns one of the aliases of an answer, or the answer itself if it has no choice. */
+export function chooseOne(answer: Answer, random: Random): Answer {
+  const { oneOf, oneOfWeights } = answer
+  if (oneOf.length === 0) return answer
+  return oneOfWeights?.drawOne(random) ?? (oneOf[random.below(oneOf.length)] as Answer)
 }

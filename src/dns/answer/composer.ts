@@ -1,10 +1,11 @@
 /** Composes reply messages: selects rows, respects size limits and copies records. */
 import type { Random } from '../../base/random.ts'
-import { pointerPlaceholder, type Answer, type Row, type Target } from './answer.ts'
+import { chooseOne, pointerPlaceholder, type Answer, type Row, type Target } from './answer.ts'
 import { plainUdpBytes, recordType, type Question } from './message.ts'
 import { questionAt } from './name.ts'
 import { soaSerialFromEnd } from './records.ts'
 import { Ring } from './ring.ts'
+import type { Weights } from './weights.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 
 const udpBytesMax = 65_507
@@ -57,8 +58,7 @@ export class Composer {
     given: Answer,
     { isTcp, nowS }: { isTcp: boolean; nowS: number },
   ): Buffer {
-    const answer =
-      given.oneOf.length > 0 ? (given.oneOf[this.#random.below(given.oneOf.length)] as Answer) : given
+    const answer = chooseOne(given, this.#random)
     const bytesMax = isTcp
       ? tcpBytesMax
       : Math.min(Math.max(question.udpBytesMax, plainUdpBytes), udpBytesMax)
@@ -71,7 +71,10 @@ export class Composer {
     const most = Math.min(answer.rows.length, answer.rowsMax)
     const rowsMax =
       isPlain && answer.isShortened ? Math.min(most, this.#settings.udpAnswerLimit - leading) : most
-    const count = this.#addAll(answer, rowsMax, limit) ?? this.#addSome(answer, rowsMax, limit)
+    const count =
+      answer.rowWeights && !answer.isOrdered
+        ? this.#addDrawn(answer.rowWeights, rowsMax, limit)
+        : (this.#addAll(answer, rowsMax, limit) ?? this.#addSome(answer, rowsMax, limit))
     this.#writeUint16(6, leading + count)
     this.#others += this.#addRecords(answer.additional, limit)
     if (options > 0) this.#addOpt(packet, question, answer)
@@ -145,6 +148,12 @@ export class Composer {
     this.#writeUint16(8, this.#addRows(authority, limit))
     this.#others = this.#addTargets(limit, isBrief)
     return count
+  }
+
+  /** Adds as many addresses as fit, drawn by their weights. */
+  #addDrawn(weights: Weights<Row>, rowsMax: number, limit: number): number {
+    const most = Math.min(rowsMax, Math.floor((limit - this.#at) / recordBytesMin))
+    return this.#addRows(weights.draw(most, this.#random), limit)
   }
 
   /** Moves a random selection of `count` rows to the front. */

@@ -8,9 +8,17 @@ import { parseIp } from '../../base/net/ip.ts'
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
 import { addressRecord, metaRecords, nsTargetAt, recordOf, soaRecord } from './records.ts'
-import { isHealthy, nodeAddress, serviceAddress, serviceRows } from './service-rows.ts'
+import {
+  addressWeights,
+  hasWeight,
+  isHealthy,
+  nodeAddress,
+  serviceAddress,
+  serviceRows,
+} from './service-rows.ts'
 import { serviceTtl } from './service-ttl.ts'
 import { subjectOf, type LocalNames, type ServiceName, type Subject } from './subject.ts'
+import { weightsOf, type Weights } from './weights.ts'
 
 export interface Found {
   /** Undefined if some of the data has not arrived yet. Retry when a topic changes. */
@@ -130,7 +138,12 @@ export class Lookup {
       const found = this.#read(this.#directory.declared(subject.declaration, subject.name, scope))
       if (!found || found.instances.length === 0) return this.#nothing(asked, rcode.noSuchName)
       const { isOrdered, isForCaller } = found
-      return { ...this.#service(found.instances, asked, found), isOrdered, isForCaller }
+      const weighted = this.#settings.weighted ? found.instances.filter(hasWeight) : []
+      return {
+        ...this.#service(weighted.length > 0 ? weighted : found.instances, asked, found),
+        isOrdered,
+        isForCaller,
+      }
     }
     if (subject.kind === 'service') {
       const { usable, isAbove } = this.#usable(subject.names, asked)
@@ -161,7 +174,11 @@ export class Lookup {
         const wanted = tag.toLowerCase()
         const isWanted = (each: Instance): boolean => tag === '' || hasTag(each, (own) => own === wanted)
         const most = type === recordType.srv ? srvMax : addressesMax
-        const usable = this.#some(instances, most, (each) => isWell(each) && isWanted(each))
+        const isUsable = (each: Instance): boolean => isWell(each) && isWanted(each)
+        const weighted = this.#settings.weighted
+          ? this.#some(instances, most, (each) => isUsable(each) && hasWeight(each))
+          : []
+        const usable = weighted.length > 0 ? weighted : this.#some(instances, most, isUsable)
         const isAbove =
           usable.length === 0 &&
           tag !== '' &&
@@ -225,23 +242,33 @@ export class Lookup {
       return answerOf({ rows, isShortened: true, externalTargets: [...externalTargets] })
     }
     const addresses = instances.map((each) => serviceAddress(each, asked.type))
-    const answer = this.#addresses(addresses, ttl, asked)
+    const weights = this.#settings.weighted ? addressWeights(instances, asked.type) : undefined
+    const answer = this.#addresses(addresses, ttl, asked, weights)
     if (!answer) return this.#nothing(asked, rcode.none)
     return { ...answer, rowsMax: this.#settings.aRecordLimit || Number.POSITIVE_INFINITY }
   }
 
   /** Returns undefined if none of the addresses can be returned in records of this type. */
-  #addresses(addresses: readonly string[], ttl: number, asked: Request): Answer | undefined {
+  #addresses(
+    addresses: readonly string[],
+    ttl: number,
+    asked: Request,
+    weights?: ReadonlyMap<string, number>,
+  ): Answer | undefined {
     const { type, owner } = asked
     const distinct = [...new Set(addresses)]
-    const ips = distinct.flatMap((address) => parseIp(address) ?? [])
-    const rows = ips.filter((ip) => fits(ip, type)).map((ip) => rowOf(addressRecord(ip, { owner, ttl })))
-    if (rows.length > 0) return answerOf({ rows, isShortened: true })
+    const ips = distinct.map((address) => parseIp(address))
+    const rows = choiceOf(distinct, weights, (_, at) => {
+      const ip = ips[at]
+      return ip && fits(ip, type) ? rowOf(addressRecord(ip, { owner, ttl })) : undefined
+    })
+    if (rows.items.length > 0)
+      return answerOf({ rows: rows.items, rowWeights: rows.weights, isShortened: true })
     // An alias here would replace the addresses of the other type in the caches of resolvers.
-    if (ips.length > 0) return undefined
-    const names = distinct.filter(isHostName)
-    const aliases = names.flatMap((name) => this.#alias(name, ttl, asked) ?? [])
-    return aliases.length > 1 ? answerOf({ oneOf: aliases }) : aliases[0]
+    if (ips.some(Boolean)) return undefined
+    const aliases = choiceOf(distinct.filter(isHostName), weights, (name) => this.#alias(name, ttl, asked))
+    const { items: oneOf, weights: oneOfWeights } = aliases
+    return oneOf.length > 1 ? answerOf({ oneOf, oneOfWeights }) : oneOf[0]
   }
 
   #alias(name: string, ttl: number, asked: Request): Answer | undefined {
@@ -346,6 +373,23 @@ export class Lookup {
 const root = Buffer.of(0)
 const pointerToQuestion = Buffer.of(0xc0, questionAt)
 export const foreignAnswer = answerOf({ code: rcode.refused, authoritative: false, isForRecursors: true })
+
+/** Returns the items that the addresses have, and their weights if these matter. */
+function choiceOf<T>(
+  addresses: readonly string[],
+  weightByAddress: ReadonlyMap<string, number> | undefined,
+  itemOf: (address: string, at: number) => T | undefined,
+): { items: T[]; weights: Weights<T> | undefined } {
+  const items: T[] = []
+  const weights: number[] = []
+  addresses.forEach((address, at) => {
+    const item = itemOf(address, at)
+    if (item === undefined) return
+    items.push(item)
+    if (weightByAddress) weights.push(weightByAddress.get(address) as number)
+  })
+  return { items, weights: weightsOf(items, weights) }
+}
 
 function hasTag({ service }: Instance, isWanted: (tag: string) => boolean): boolean {
   return service.tags.some((each) => isWanted(each.toLowerCase()))

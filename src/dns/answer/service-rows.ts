@@ -65,6 +65,19 @@ export function serviceRows(instances: readonly Instance[], settings: RowSetting
   return [...rows.values()]
 }
 
+export const hasWeight = (instance: Instance): boolean => weightOf(instance) > 0
+
+/** Returns the weight of each address for this record type: the sum over the instances that have it. */
+export function addressWeights(instances: readonly Instance[], type: number): ReadonlyMap<string, number> {
+  const weights = new Map<string, number>()
+  for (const instance of instances) {
+    const address = serviceAddress(instance, type)
+    // Instances with weight 0 only get here if all have it.
+    weights.set(address, (weights.get(address) ?? 0) + Math.max(1, weightOf(instance)))
+  }
+  return weights
+}
+
 /** Critical instances are returned in some cases, but should be used last. */
 function weightOf({ service, checks }: Instance): number {
   if (checks.some(isCritical)) return 0

@@ -1,0 +1,121 @@
+/** `dns_config.weighted`. The world's random numbers have a seed. */
+import { expect, test } from 'vitest'
+import type { DnsConfig } from '../../src/config/dns.ts'
+import { ask } from '../support/api-world.ts'
+import { decodeReply, encodeQuestion, type Question } from '../support/dns-client.ts'
+import { addressesIn, dnsWorld, usualConfig, type DnsWorld } from './dns-world.ts'
+
+const web = { name: 'web.service.consul', type: 'A' } as const
+type Row = readonly [address: string, passing: number, status?: string, warning?: number]
+
+async function worldWith(rows: readonly Row[], config: Partial<DnsConfig> = {}): Promise<DnsWorld> {
+  const world = dnsWorld({ weighted: true, ...config })
+  for (const [at, [Address, Passing, Status = 'passing', Warning = 1]] of rows.entries()) {
+    await world.register({
+      Node: `node-${at}`,
+      Address,
+      Service: { Service: 'web', Port: 80, Weights: { Passing, Warning } },
+      Check: { Name: 'alive', ServiceID: 'web', Status },
+    })
+  }
+  return world
+}
+
+/** Expects in which percentage of the answers each of `wanted` is the record at `place`. */
+function expectShares(world: DnsWorld, question: Question, wanted: Record<string, number>, place = 0): void {
+  const times = 4_000
+  const shares: Record<string, number> = {}
+  for (let time = 0; time < times; time++) {
+    const data = world.ask(question).answers[place]?.data ?? 'none'
+    shares[data] = (shares[data] ?? 0) + 100 / times
+  }
+  expect(Object.keys(shares).toSorted()).toEqual(Object.keys(wanted).toSorted())
+  for (const [data, share] of Object.entries(wanted)) {
+    expect(Math.abs((shares[data] as number) - share), data).toBeLessThan(2.5)
+  }
+}
+
+const three: readonly Row[] = [
+  ['10.0.0.1', 70],
+  ['10.0.0.2', 25],
+  ['10.0.0.3', 5],
+]
+const byWeight = { '10.0.0.1': 70, '10.0.0.2': 25, '10.0.0.3': 5 }
+
+test.each([
+  ['all records fit', {}],
+  ['a_record_limit leaves one', { aRecordLimit: 1 }],
+  ['udp_answer_limit leaves two', { udpAnswerLimit: 2 }],
+])('the first record is drawn in proportion to its weight if %s', async (_case, config) => {
+  expectShares(await worldWith(three, config), web, byWeight)
+})
+
+test('each further record is drawn from those that are left', async () => {
+  const world = await worldWith(three, { aRecordLimit: 2 })
+  expectShares(world, web, { '10.0.0.1': 27, '10.0.0.2': 59.6, '10.0.0.3': 13.3 }, 1)
+})
+
+test('a full message has each address once, and a complete one has all', async () => {
+  const rows = Array.from({ length: 100 }, (_, at): Row => [`10.0.0.${at + 1}`, at === 99 ? 9_900 : 1])
+  const world = await worldWith(rows)
+  for (let time = 0; time < 20; time++) {
+    const cut = addressesIn(world.ask({ ...web, ednsBytes: 600 }))
+    expect([cut.length, new Set(cut).size]).toEqual([34, 34])
+    expect(cut).toContain('10.0.0.100')
+    expect(addressesIn(world.ask({ ...web, tcp: true }))).toEqual(rows.map(([address]) => address).toSorted())
+  }
+})
+
+test('an instance with a warning has its warning weight, and instances at one address add up', async () => {
+  const world = await worldWith([
+    ['10.0.0.1', 100, 'warning', 2],
+    ['10.0.0.2', 3],
+    ['10.0.0.2', 5],
+  ])
+  expectShares(world, web, { '10.0.0.1': 20, '10.0.0.2': 80 })
+})
+
+test('IPv6 addresses and host names follow the weights too', async () => {
+  const six = await worldWith([
+    ['fd00::1', 9],
+    ['fd00::2', 1],
+    ['10.0.0.1', 50],
+  ])
+  const [heavy = '', light = ''] = addressesIn(six.ask({ ...web, type: 'AAAA' }))
+  expectShares(six, { ...web, type: 'AAAA' }, { [heavy]: 90, [light]: 10 })
+  const named = await worldWith([
+    ['a.example.com', 9],
+    ['b.example.com', 1],
+  ])
+  expectShares(named, web, { 'a.example.com.': 90, 'b.example.com.': 10 })
+})
+
+const drained: Row = ['10.0.0.1', 1, 'warning', 0]
+
+test('an instance with weight 0 is left out while others exist', async () => {
+  const world = await worldWith([drained, ['10.0.0.2', 1]])
+  expect(addressesIn(world.ask(web))).toEqual(['10.0.0.2'])
+  expect(addressesIn(world.ask({ ...web, type: 'SRV' }))).toEqual(['1 1 80 node-1.node.dc1.consul.'])
+  world.registry.apply({ type: 'deregister', node: 'node-1', serviceId: '', checkId: '' })
+  expect(addressesIn(world.ask(web))).toEqual(['10.0.0.1'])
+})
+
+test('names of features follow the weights, unless their order matters', async () => {
+  const world = await worldWith([...three, ['10.0.0.4', 1, 'warning', 0]])
+  const query = async (Name: string, Near: string): Promise<Question> => {
+    await ask(world.api, 'POST /v1/query', { body: { Name, Service: { Service: 'web', Near } } })
+    const question = { ...web, name: `${Name}.query.consul`, tcp: true }
+    const reply = decodeReply(await world.responder.answerLater(encodeQuestion(question), true))
+    expect(addressesIn(reply)).toEqual(Object.keys(byWeight))
+    return question
+  }
+  expectShares(world, await query('any', ''), byWeight)
+  expectShares(world, await query('near', 'node-2'), { '10.0.0.3': 100 })
+})
+
+test('weights have no effect until a reload enables them', async () => {
+  const world = await worldWith([drained, ['10.0.0.2', 99]], { weighted: false })
+  expectShares(world, web, { '10.0.0.1': 50, '10.0.0.2': 50 })
+  world.responder.reconfigure({ ...usualConfig, weighted: true })
+  expectShares(world, web, { '10.0.0.2': 100 })
+})
