@@ -26,6 +26,7 @@ export class QueryString {
   }
 
   all(name: string): readonly string[] {
+    if (!this.has(name)) return nothing
     return this.#parts.filter((_, at) => at % 2 === 1 && this.#parts[at - 1] === name)
   }
 
@@ -43,13 +44,20 @@ export class QueryString {
 
 const nothing: readonly string[] = []
 
+/** `String.split` would take longer than all the rest. */
 function split(raw: string): string[] {
   const parts: string[] = []
-  for (const part of raw.split('&')) {
+  const isPlain = !raw.includes('%') && !raw.includes('+')
+  for (let start = 0; start < raw.length;) {
+    const found = raw.indexOf('&', start)
+    const part = raw.slice(start, found < 0 ? raw.length : found)
+    start += part.length + 1
     if (part === '') continue
     const equals = part.indexOf('=')
-    const nameEnd = equals < 0 ? part.length : equals
-    parts.push(decode(part.slice(0, nameEnd)), decode(part.slice(nameEnd + 1)))
+    const name = equals < 0 ? part : part.slice(0, equals)
+    const value = equals < 0 ? '' : part.slice(equals + 1)
+    if (isPlain) parts.push(name, value)
+    else parts.push(decode(name), decode(value))
   }
   return parts
 }

@@ -10,9 +10,8 @@ interface Found {
 
 /** As in Consul, the first one that is not empty counts: `?token`, `X-Consul-Token`, then `Authorization: Bearer`. */
 export function takeToken(rawQuery: string, headers: IncomingHttpHeaders): Found {
-  const { token, query } = mayHaveToken.test(rawQuery)
-    ? takeFromQuery(rawQuery)
-    : { token: '', query: rawQuery }
+  const { token, query } =
+    rawQuery !== '' && mayHaveToken.test(rawQuery) ? takeFromQuery(rawQuery) : { token: '', query: rawQuery }
   return { token: token || String(headers['x-consul-token'] ?? '') || bearerOf(headers.authorization), query }
 }
 
@@ -42,5 +41,5 @@ function decoded(text: string): string {
 }
 
 function bearerOf(authorization: string | undefined): string {
-  return /^bearer +(\S+)/i.exec(authorization ?? '')?.[1] ?? ''
+  return authorization === undefined ? '' : (/^bearer +(\S+)/i.exec(authorization)?.[1] ?? '')
 }

@@ -9,12 +9,30 @@ import type { ClientConnections } from '../../base/net/client-connections.ts'
 /** `long`: a blocking query or an endless stream. */
 type Kind = 'read' | 'write' | 'long'
 
-/** The pending requests of a connection. */
-export class UnderWay extends Map<Cancellation, Kind> {
+export interface PendingRequest {
+  readonly cancellation: Cancellation
+  kind: Kind
+}
+
+/** The pending requests of a connection: nearly always one, and never many. */
+export class UnderWay {
+  readonly requests: PendingRequest[] = []
   /** The response to the last request; undefined after it was sent. */
   lastAnswer: ServerResponse | undefined
   /** Invalid data followed the last request. It is rejected after that request was answered. */
   isMalformed = false
+
+  has(kind: Kind): boolean {
+    return this.requests.some((request) => request.kind === kind)
+  }
+
+  remove(request: PendingRequest): void {
+    const { requests } = this
+    const at = requests.indexOf(request)
+    if (at < 0) return
+    requests[at] = requests.at(-1) as PendingRequest
+    requests.pop()
+  }
 }
 
 /** Time for a client to read why its connection is closed. */
@@ -38,11 +56,11 @@ export class Connections {
     // A client that closed its sending side still receives quick responses. If it would have to wait, it has more
     // likely disconnected.
     socket.on('end', () => {
-      if ([...underWay.values()].includes('long')) socket.destroy()
+      if (underWay.has('long')) socket.destroy()
     })
     socket.on('close', () => {
       this.#underWay.delete(socket)
-      for (const request of underWay.keys()) request.cancel()
+      for (const { cancellation } of underWay.requests) cancellation.cancel()
     })
   }
 
@@ -54,7 +72,7 @@ export class Connections {
   /** Blocking queries return the current state. All other requests finish soon. */
   cancelWaiting(): void {
     for (const underWay of this.#underWay.values()) {
-      for (const [request, kind] of underWay) if (kind === 'long') request.cancel()
+      for (const { kind, cancellation } of underWay.requests) if (kind === 'long') cancellation.cancel()
     }
   }
 

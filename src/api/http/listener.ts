@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Server as SocketServer, type AddressInfo, type Socket } from 'node:net'
 import { isStreamedText, type ApiReply, type ApiRequest } from '../../ports/request.ts'
-import type { ClassifiedHandler, RouteFacts } from '../../ports/route.ts'
+import type { ClassifiedHandler, ClassifiedRequest, RouteFacts } from '../../ports/route.ts'
 import { formatAddress, type Address } from '../../base/net/address.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
@@ -13,7 +13,7 @@ import { isApiPath } from '../routing/classify.ts'
 import type { RouteTable } from '../routing/route-table.ts'
 import type { Audit } from './audit.ts'
 import { takeToken } from './caller-token.ts'
-import { closeWith, Connections, type UnderWay } from './connections.ts'
+import { closeWith, Connections, type PendingRequest, type UnderWay } from './connections.ts'
 import { guard, usualRules, type Guard, type HttpRules } from './http-rules.ts'
 import { BodyReader, incomingFile, repliedTo } from './request-body.ts'
 import { cleanPath, isUnprintable, refuseLostName } from './request-path.ts'
@@ -98,10 +98,10 @@ class HttpListener implements Listener {
   readonly #tls: TlsFront | undefined
   #stopping: Promise<void> | undefined
   /**
-   * Resolves at the end of this turn of the event loop. All responses that are ready by then are sent together, so that
-   * their clients wake up once. This saves a third of the time per response.
+   * The responses that wait for the end of this turn of the event loop. They are sent together, so that their clients
+   * wake up once. This saves a third of the time per response.
    */
-  #turn: Promise<void> | undefined
+  #batch: Batch | undefined
 
   constructor(parts: ListenerParts, settings: ListenerSettings) {
     const { rules = usualRules, timeLimits = usualPatience } = settings
@@ -126,15 +126,17 @@ class HttpListener implements Listener {
         maxHeaderSize: rules.headerBytesMax,
         // `#refusal` checks it, so that the audit log has these requests.
         requireHostHeader: false,
+        // Requests without a body skip the life cycle of a stream, and emit no `end`.
+        optimizeEmptyRequests: true,
       },
-      (incoming, response) => void this.#answer(incoming, response),
+      (incoming, response) => this.#answer(incoming, response),
     )
     // As in Go, a client that closed its sending side, like `printf … | ncat`, can still read. Node's types lack this
     // option.
     Object.assign(this.#server, { httpAllowHalfOpen: true })
     this.#server.on('connection', (socket: Socket) => this.#connections.add(socket))
     // As RFC 9110 allows, unknown expectations are ignored. Node would answer them itself.
-    this.#server.on('checkExpectation', (incoming, response) => void this.#answer(incoming, response))
+    this.#server.on('checkExpectation', (incoming, response) => this.#answer(incoming, response))
     // Without a listener, a failed `accept` would end the process.
     this.#server.on('error', (error) => lacksDescriptor(error) && descriptors.noteRefusal())
     this.#server.on('clientError', (error, socket) => this.#refuse(error, socket as Socket))
@@ -177,7 +179,8 @@ class HttpListener implements Listener {
     }))
   }
 
-  async #answer(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+  /** Every promise costs a read about 1 % of its time, so the usual path creates only one. */
+  #answer(incoming: IncomingMessage, response: ServerResponse): void {
     const underWay = this.#connections.requestsOn(incoming.socket)
     if (!underWay) return void incoming.resume()
     underWay.lastAnswer = response
@@ -189,18 +192,40 @@ class HttpListener implements Listener {
     const route = isApiPath(path)
       ? this.#parts.routes.routeOf({ method: incoming.method ?? 'GET', path })
       : undefined
-    const asked = { response, path, route, query, underWay, cancellation }
-    const turn = (this.#turn ??= this.#endOfTurn())
-    const record = this.#parts.audit?.(auditedOf(incoming, asked))
-    const reply = this.#refusal(incoming, asked) ?? (await this.#reply(incoming, asked))
-    record?.(reply.status)
-    // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
-    const ends = route?.isFile || isStreamedText(reply)
-    if (reply.stream) underWay.set(cancellation, ends ? 'read' : 'long')
-    else underWay.delete(cancellation)
-    if (turn === this.#turn) await turn
+    const asked: Asked = { incoming, response, path, route, query, underWay, cancellation, kind: 'read' }
+    const batch = (this.#batch ??= this.#newBatch())
+    const record = this.#parts.audit?.(auditedOf(asked))
+    const finish = (answer: ApiReply): void => {
+      // If the client can still read this, the request was cancelled because the agent stops.
+      const reply =
+        this.#stopping && answer.status === failures['api.cancelled'].status ? stoppingReply : answer
+      record?.(reply.status)
+      // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
+      if (reply.stream) asked.kind = route?.isFile || isStreamedText(reply) ? 'read' : 'long'
+      else underWay.remove(asked)
+      if (batch === this.#batch) batch.push({ asked, reply })
+      else this.#send(asked, reply)
+    }
+    const reply = this.#refusal(asked) ?? this.#reply(asked)
+    if (reply instanceof Promise) void reply.then(finish)
+    else finish(reply)
+  }
+
+  #newBatch(): Batch {
+    const batch: Batch = []
+    setImmediate(() => {
+      this.#batch = undefined
+      for (const { asked, reply } of batch) this.#send(asked, reply)
+      // A blocking query of this turn keeps the batch, but must not keep the responses of others.
+      batch.length = 0
+    })
+    return batch
+  }
+
+  #send(asked: Asked, reply: ApiReply): void {
+    const { incoming, response, query } = asked
     if (this.#stopping) response.shouldKeepAlive = false
-    await sendReply(
+    const sending = sendReply(
       response,
       this.#headers ? { ...reply, headers: { ...this.#headers, ...reply.headers } } : reply,
       {
@@ -210,7 +235,13 @@ class HttpListener implements Listener {
         defaultPolicy: this.#rules.defaultPolicy ?? 'allow',
       },
     )
-    if (reply.stream) underWay.delete(cancellation)
+    if (sending) void sending.then(() => this.#sent(asked))
+    else this.#sent(asked)
+  }
+
+  #sent(asked: Asked): void {
+    const { incoming, response, underWay } = asked
+    underWay.remove(asked)
     // The headers may have been created before the stop, and promised to keep the connection open.
     if (this.#stopping && response.shouldKeepAlive) incoming.socket.end()
     // Otherwise thousands of idle connections would each keep their last response in memory.
@@ -234,13 +265,8 @@ class HttpListener implements Listener {
     underWay.isMalformed = true
   }
 
-  async #endOfTurn(): Promise<void> {
-    await new Promise((resolve) => setImmediate(resolve))
-    this.#turn = undefined
-  }
-
   /** Rejections that do not depend on the endpoint. */
-  #refusal(incoming: IncomingMessage, { path, route, query }: Asked): ApiReply | undefined {
+  #refusal({ incoming, path, route, query }: Asked): ApiReply | undefined {
     const { method = 'GET', socket } = incoming
     if (incoming.headers.host === undefined && incoming.httpVersion === '1.1') return missingHost
     try {
@@ -253,70 +279,98 @@ class HttpListener implements Listener {
         refuseLostName(this.#parts.routes, { method, path }, clean)
         return movedReply(clean, query)
       }
+      if (!this.#guard) return undefined
       // A disconnected client has no address any more, but its request may still take effect.
       const from = this.#isFile ? undefined : (socket.remoteAddress ?? '')
-      return this.#guard?.({ method, path, route, from })
+      return this.#guard({ method, path, route, from })
     } catch (error) {
       if (error instanceof RegistryError) return errorReply(error)
       throw error
     }
   }
 
-  async #reply(incoming: IncomingMessage, asked: Asked): Promise<ApiReply> {
-    const { method = 'GET' } = incoming
-    const { response, path, route, underWay, cancellation } = asked
+  #reply(asked: Asked): ApiReply | Promise<ApiReply> {
+    const { response, path, route, query, underWay } = asked
     if (!route) return uiReply(this.#parts.ui, path, this.#rules.uiPath)
-    if (underWay.size >= pipelinedMax) return tooManyAtOnce
-    const { isWrite } = route
-    const followsWrite = underWay.size > 0 && [...underWay.values()].includes('write')
-    underWay.set(cancellation, isWrite ? 'write' : waitsForNews.test(asked.query) ? 'long' : 'read')
+    if (underWay.requests.length >= pipelinedMax) return tooManyAtOnce
     // Only reads may be processed out of order: a key that is written and then deleted must be gone.
-    if ((isWrite || followsWrite) && !response.socket) await turnOf(response)
-    const file = isWrite && route.isFile && incomingFile(incoming, this.#timeLimits.stalledMs)
-    const body = isWrite && !file ? await this.#bodies.read(incoming) : emptyReply.body
-    if (!Buffer.isBuffer(body)) return body
-    const { token, query } = takeToken(asked.query, incoming.headers)
-    const headers = headersRead(incoming, route, token)
-    const request = { method, path, route, query, headers, body, cancellation, caller: incoming.socket }
-    const reply = await (file
-      ? this.#parts.handler({ ...request, stream: file }).then((answer) => repliedTo(file, answer))
-      : this.#parts.handler(request))
+    const isOrdered = route.isWrite || underWay.has('write')
+    asked.kind = route.isWrite ? 'write' : query.includes('=') && waitsForNews.test(query) ? 'long' : 'read'
+    underWay.requests.push(asked)
+    if (isOrdered && !response.socket) return turnOf(response).then(() => this.#handle(asked, route))
+    return this.#handle(asked, route)
+  }
+
+  #handle(asked: Asked, route: RouteFacts): Promise<ApiReply> {
+    if (!route.isWrite) return this.#parts.handler(requestOf(asked, route, emptyReply.body))
+    return route.isFile ? this.#handleFile(asked, route) : this.#handleBody(asked, route)
+  }
+
+  async #handleBody(asked: Asked, route: RouteFacts): Promise<ApiReply> {
+    const body = await this.#bodies.read(asked.incoming)
+    return Buffer.isBuffer(body) ? await this.#parts.handler(requestOf(asked, route, body)) : body
+  }
+
+  async #handleFile(asked: Asked, route: RouteFacts): Promise<ApiReply> {
+    const file = incomingFile(asked.incoming, this.#timeLimits.stalledMs)
+    const answer = await this.#parts.handler({ ...requestOf(asked, route, emptyReply.body), stream: file })
+    const reply = await repliedTo(file, answer)
     // The rest is read and discarded, so that the client receives the reason. An unfinished iterator would prevent that.
-    if (file) incoming.removeAllListeners('readable').resume()
-    // If the client can still read this, the request was cancelled because the agent stops.
-    return this.#stopping && reply.status === failures['api.cancelled'].status ? stoppingReply : reply
+    asked.incoming.removeAllListeners('readable').resume()
+    return reply
+  }
+}
+
+function requestOf(
+  { incoming, path, query: sent, cancellation }: Asked,
+  route: RouteFacts,
+  body: Buffer,
+): ClassifiedRequest {
+  const { method = 'GET', socket: caller } = incoming
+  const { token, query } = takeToken(sent, incoming.headers)
+  return {
+    method,
+    path,
+    route,
+    query,
+    headers: headersRead(incoming, route, token),
+    body,
+    cancellation,
+    caller,
   }
 }
 
 const waitsForNews = /(^|&)(index|hash)=/
 
 /** The headers that handlers use. */
-const readNames = [
+const readNames = new Set([
   'accept',
   'cache-control',
   'last-event-id',
   'x-consul-namespace',
   'x-consul-partition',
-] as const
+])
 
 function headersRead(
   { headers, socket }: IncomingMessage,
   { wantsCallerAddress }: RouteFacts,
   token: string,
 ): ApiRequest['headers'] {
-  let found = token === '' ? noHeaders : { [tokenHeader]: token }
+  const found: Record<string, string> = {}
+  if (token !== '') found[tokenHeader] = token
   if (wantsCallerAddress) {
-    const caller = headers['x-forwarded-for'] ?? socket.remoteAddress?.replace(/^::ffff:/, '') ?? ''
-    found = { ...found, 'x-forwarded-for': String(caller) }
+    found['x-forwarded-for'] = String(
+      headers['x-forwarded-for'] ?? socket.remoteAddress?.replace(/^::ffff:/, '') ?? '',
+    )
   }
-  for (const name of readNames) {
-    const value = headers[name]
-    if (value !== undefined) found = { ...found, [name]: String(value) }
-  }
+  for (const name in headers) if (readNames.has(name)) found[name] = String(headers[name])
   return found
 }
 
-interface Asked {
+type Batch = { readonly asked: Asked; readonly reply: ApiReply }[]
+
+interface Asked extends PendingRequest {
+  readonly incoming: IncomingMessage
   readonly response: ServerResponse
   readonly path: string
   /** Undefined for the web page. */
@@ -324,10 +378,10 @@ interface Asked {
   readonly query: string
   /** On the same connection. */
   readonly underWay: UnderWay
-  readonly cancellation: Cancellation
 }
 
-function auditedOf({ method = 'GET', headers, socket }: IncomingMessage, asked: Asked): Parameters<Audit>[0] {
+function auditedOf(asked: Asked): Parameters<Audit>[0] {
+  const { method = 'GET', headers, socket } = asked.incoming
   const { token, query } = takeToken(asked.query, headers)
   return { method, path: asked.path, query, headers: { [tokenHeader]: token }, caller: socket }
 }

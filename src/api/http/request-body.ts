@@ -59,7 +59,7 @@ const tooMany = (bytesMax: number): RegistryError =>
 
 /** Limits the time without progress, not the total time, which would interrupt long files. */
 export function incomingFile(incoming: IncomingMessage, stalledMs: number): BodyStream {
-  incoming.once('end', endIfStalled(incoming.socket, stalledMs))
+  if (!incoming.readableEnded) incoming.once('end', endIfStalled(incoming.socket, stalledMs))
   // The connection stays open for the response after the body was read partially.
   return new RepeatableBody(incoming.iterator({ destroyOnReturn: false }), keptBytesMax)
 }

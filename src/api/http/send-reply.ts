@@ -19,11 +19,12 @@ const prettyBytesMax = 1_048_576
 /** Up to this size, sending head and body as one string is faster than as two buffers. */
 const joinedBytesMax = 4_096
 
-export async function sendReply(
+/** Returns a promise only if the response cannot be handed to its socket at once. */
+export function sendReply(
   response: ServerResponse,
   reply: ApiReply,
   options: SendOptions,
-): Promise<void> {
+): Promise<void> | undefined {
   const { status, headers } = reply
   const head = ['Vary', 'Accept-Encoding', 'X-Consul-Default-Acl-Policy', options.defaultPolicy]
   // Node.js chooses the transfer encoding, because HTTP/1.0 has no chunks.
@@ -37,19 +38,46 @@ export async function sendReply(
     const stream = compresses ? gzippedText(reply.stream) : reply.stream
     return sendStream(response.writeHead(status, head), stream, options)
   }
-  let body = reply.body
-  if (wantsPretty.test(options.query) && canBePretty(reply)) body = await indented(body)
-  if (body.length >= gzipBytesMin && acceptsGzip(options.acceptEncoding)) {
-    body = await gzipped(body)
+  const { body } = reply
+  const { query, acceptEncoding, stalledMs } = options
+  const indents = query.includes('pretty') && wantsPretty.test(query) && canBePretty(reply)
+  if (!indents && !isWorthCompressing(body, acceptEncoding))
+    return sendBody(response, { status, head, body }, stalledMs)
+  return Promise.resolve(indents ? indented(body) : body).then(async (text) => {
+    if (!isWorthCompressing(text, acceptEncoding))
+      return sendBody(response, { status, head, body: text }, stalledMs)
     head.push('Content-Encoding', 'gzip')
-  }
+    return sendBody(response, { status, head, body: await gzipped(text) }, stalledMs)
+  })
+}
+
+const isWorthCompressing = (body: Buffer, acceptEncoding: string | undefined): boolean =>
+  body.length >= gzipBytesMin && acceptsGzip(acceptEncoding)
+
+interface WholeResponse {
+  readonly status: number
+  /** name, value, name, value, … */
+  readonly head: string[]
+  readonly body: Buffer
+}
+
+function sendBody(
+  response: ServerResponse,
+  { status, head, body }: WholeResponse,
+  stalledMs: number,
+): Promise<void> | undefined {
   head.push('Content-Length', String(body.length))
   response.writeHead(status, head)
   if (body.length > joinedBytesMax) response.end(body)
   else response.end(body.toString('latin1'), 'latin1')
-  const socket = response.socket ?? (await turnOf(response))
+  if (!response.socket) return turnOf(response).then((socket) => watchProgress(response, socket, stalledMs))
+  watchProgress(response, response.socket, stalledMs)
+  return undefined
+}
+
+function watchProgress(response: ServerResponse, socket: Socket, stalledMs: number): void {
   // Most responses fit into the kernel's buffer and have been sent by now.
-  if (socket.writableLength > 0) response.once('finish', endIfStalled(socket, options.stalledMs))
+  if (socket.writableLength > 0) response.once('finish', endIfStalled(socket, stalledMs))
 }
 
 /** Responses are sent in the order of their requests. Never resolves if the connection closes first. */

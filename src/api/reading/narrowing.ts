@@ -15,7 +15,7 @@ const everything: Narrowing<unknown> = { form: '', keep: () => true }
 
 /** All tags (ignoring case) and all node metadata must match. */
 export function instancesWanted(query: QueryString): Narrowing<ServiceInstance> {
-  if (query.empty) return everything
+  if (!query.has('tag') && !query.has('node-meta')) return everything
   const tags = [...new Set(query.all('tag').map((tag) => tag.toLowerCase()))]
   const nodes = nodesWanted(query)
   if (tags.length === 0)

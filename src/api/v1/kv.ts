@@ -45,13 +45,15 @@ export function readKv(context: RegistryContext, call: Call): Promise<ApiReply> 
   }
   requireKey(key)
   if (query.has('history')) return readHistory(context, call)
-  const question = {
+  const isRaw = query.has('raw')
+  const reply = read(context, call, {
     query: state.kv(key),
+    form: isRaw ? 'raw ' : '',
     visible: visibleToAll,
-    permission: () => ({ resource: 'key', access: 'read', name: key }) as const,
-  }
-  if (!query.has('raw')) return read(context, call, { ...question, form: '', encode: encodeRecord })
-  return read(context, call, { ...question, form: 'raw ', encode: encodeValue }).then(asRaw)
+    permission: () => ({ resource: 'key', access: 'read', name: key }),
+    encode: isRaw ? encodeValue : encodeRecord,
+  })
+  return isRaw ? reply.then(asRaw) : reply
 }
 
 const asRaw = (reply: ApiReply): ApiReply =>
