@@ -10,7 +10,7 @@ import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
 import type { AgentAccess } from './features/feature.ts'
 import type { OwnServer } from './ports/own-server.ts'
-import type { Registry } from './ports/registry.ts'
+import type { RegistryReader } from './ports/registry.ts'
 import type { ClassifiedHandler } from './ports/route.ts'
 import type { Tools } from './ports/tools.ts'
 
@@ -35,7 +35,7 @@ export interface Role {
   /** Undefined if access control is disabled. */
   readonly control: AccessControl | undefined
   readonly server?: OwnServer
-  readonly registry?: Registry
+  readonly registry?: RegistryReader
   /** Call when the gossip pools are open. */
   joinCluster?(pools: Pools): void
 }

@@ -1,7 +1,7 @@
 /** Starts the DNS server of an agent on all configured addresses. */
 import type { DnsConfig } from '../config/dns.ts'
 import type { Callers } from '../ports/access.ts'
-import type { Registry } from '../ports/registry.ts'
+import type { RegistryReader } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
@@ -21,7 +21,7 @@ import { CombinedDirectory } from './directory/combined-directory.ts'
 
 export interface DnsParts {
   /** The state of this agent, if it is a server. */
-  readonly registry: Registry | undefined
+  readonly registry: RegistryReader | undefined
   /** Sends requests to a server. */
   readonly handler: ApiHandler
   /** The names that features add. */

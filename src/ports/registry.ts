@@ -12,28 +12,11 @@ import type { ApiReply, ApiRequest } from './request.ts'
 export type Consistency = 'default' | 'consistent' | 'stale'
 
 /** Handlers that use it run on servers only, and writes only on the leader. */
-export interface Registry {
+export interface Registry extends RegistryReader, RegistryWriter, OtherServers, RegistryOperator {}
+
+/** All that a read needs. */
+export interface RegistryReader {
   readonly datacenter: string
-  /** Returns all known datacenters: first this one, then the others by distance. */
-  datacenters(): readonly string[]
-  /** Has a server of that datacenter answer the request. */
-  inDatacenter(name: string, request: ApiRequest): Promise<ApiReply>
-  /** Returns the answers of all other servers of this datacenter that can be reached. */
-  fromOtherServers(request: ApiRequest): Promise<readonly ApiReply[]>
-  /** Whether none of its servers answered recently. */
-  isUnreachable(datacenter: string): boolean
-  /** Returns the gossip pools of this server. There are none until they are open. */
-  keyedPools(): readonly KeyedPool[]
-  /**
-   * Sends an event to the agents of this datacenter. Works on all servers. Throws `gossip.event-too-long`.
-   */
-  fireEvent(event: UserEvent): void
-  /**
-   * Returns the coordinates of the servers of all datacenters, which are separate from those of the nodes.
-   */
-  serverCoordinates(): readonly (NodeCoordinate & { readonly datacenter: string })[]
-  /** Leader only. Coordinates are written in batches, after a short time. */
-  updateCoordinate(update: NodeCoordinate): void
   readonly state: StateReader
   /** False while `state` lacks what this server should know. What is missing then is unknown, not absent. */
   isCaughtUp(): boolean
@@ -49,10 +32,16 @@ export interface Registry {
   leaderLoss(): Cancellation
   /** For the headers `X-Consul-KnownLeader` and `X-Consul-LastContact`. */
   contact(): { readonly knownLeader: boolean; readonly lastContactMs: number }
+}
+
+/** Changes the registry. */
+export interface RegistryWriter {
   /** Leader only: replicates and applies the command. Rejects with a `raft.…` failure. */
   write(command: Command): Promise<{ readonly index: number; readonly result: CommandResult }>
   /** Leader only: restarts the TTL of a session. Resolves with undefined if the session has ended. */
   renewSession(id: string): Promise<SessionRecord | undefined>
+  /** Leader only. Coordinates are written in batches, after a short time. */
+  updateCoordinate(update: NodeCoordinate): void
   /** Wall-clock milliseconds, which are added to commands before they are proposed. */
   nowMs(): number
   /** Returns a random UUID, for the same purpose. */
@@ -61,11 +50,38 @@ export interface Registry {
    * Returns the SHA-256 in base64, for the same purpose: for tokens and their secrets, policies and roles.
    */
   hashOf(text: string): string
+}
+
+/** Reaches the other servers, here and in other datacenters, and the agents behind them. */
+export interface OtherServers {
+  /** Returns all known datacenters: first this one, then the others by distance. */
+  datacenters(): readonly string[]
+  /** Has a server of that datacenter answer the request. */
+  inDatacenter(name: string, request: ApiRequest): Promise<ApiReply>
+  /** Whether none of its servers answered recently. */
+  isUnreachable(datacenter: string): boolean
+  /** Returns the answers of all other servers of this datacenter that can be reached. */
+  fromOtherServers(request: ApiRequest): Promise<readonly ApiReply[]>
+  /**
+   * Returns the coordinates of the servers of all datacenters, which are separate from those of the nodes.
+   */
+  serverCoordinates(): readonly (NodeCoordinate & { readonly datacenter: string })[]
+  /**
+   * Sends an event to the agents of this datacenter. Works on all servers. Throws `gossip.event-too-long`.
+   */
+  fireEvent(event: UserEvent): void
+}
+
+/** For the endpoints of operators. */
+export interface RegistryOperator {
+  readonly operator: GroupOperator
   raft(): RaftView
   /** What is wrong with this server now. */
   conditions(): readonly NodeCondition[]
   /** The events of the Raft group in the last hour, as this server saw them. Oldest first. */
   timeline(): readonly TimelineEntry[]
+  /** Returns the gossip pools of this server. There are none until they are open. */
+  keyedPools(): readonly KeyedPool[]
   /** Returns the whole current state. */
   snapshot(): StateSnapshot
   /**
@@ -73,7 +89,6 @@ export interface Registry {
    * from any cluster, or changes nothing. Resolves with the log index of the change.
    */
   restore(content: AsyncIterable<Buffer>): Promise<number>
-  readonly operator: GroupOperator
 }
 
 /** A gossip pool, for `/v1/operator/keyring`. */

@@ -1,5 +1,5 @@
 /** Whether a server's state is recent enough for DNS. */
-import type { Registry } from '../../ports/registry.ts'
+import type { RegistryReader } from '../../ports/registry.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 
@@ -12,7 +12,7 @@ export interface Freshness {
 /** For directories that update themselves. */
 export const alwaysFresh: Freshness = { isFresh: () => true, refresh: () => Promise.resolve() }
 
-export function freshnessOf(registry: Registry, clock: Clock, settings: DnsConfig): Freshness {
+export function freshnessOf(registry: RegistryReader, clock: Clock, settings: DnsConfig): Freshness {
   const { allowStale, maxStaleMs } = settings
   /** The state cannot be too old before this time. */
   let freshUntilMs = Number.NEGATIVE_INFINITY
