@@ -25,14 +25,13 @@ export function whileLeader(
   raft: Pick<RaftServer, 'status' | 'onStatus'>,
   tasks: readonly LeaderTask[],
 ): Stop {
+  let isLeading = false
   let stopTasks: Stop | undefined
   const update = ({ role, ready }: RaftStatus): void => {
-    if (role === 'leader' && ready) {
-      stopTasks ??= stopAll(tasks.map((start) => start()))
-    } else {
-      stopTasks?.()
-      stopTasks = undefined
-    }
+    if (isLeading === (role === 'leader' && ready)) return
+    isLeading = !isLeading
+    stopTasks?.()
+    stopTasks = isLeading ? stopAll(tasks.map((start) => start())) : undefined
   }
   const unsubscribe = raft.onStatus(update)
   update(raft.status())
