@@ -1,0 +1,51 @@
+/** What an agent loads, and the order in which its features open. */
+import { readFileSync } from 'node:fs'
+import { dirname, join, normalize } from 'node:path'
+import { expect, test } from 'vitest'
+import { openFeatures } from '../../src/features/feature.ts'
+
+const root = join(import.meta.dirname, '../..')
+
+/** The source files that Node.js evaluates together with `entry`, without those behind `import()`. */
+function loadedWith(entry: string): string[] {
+  const loaded = new Set([entry])
+  for (const file of loaded) {
+    const text = readFileSync(join(root, file), 'utf8')
+    for (const [, target = ''] of text.matchAll(
+      /^(?:import|export) (?!type )(?:[^'"]*? from )?'(\.[^']+\.ts)'/gm,
+    ))
+      loaded.add(normalize(join(dirname(file), target)))
+  }
+  return [...loaded].toSorted()
+}
+
+const serverCode = /^src\/(server|raft|consul-rpc)\/|^src\/features\/\w+\/(on-)?server\.ts$/
+const runningAccessControl = /^src\/features\/acl\/(on-|tokens\/|login\/|api\/|replication|access-keeper)/
+
+test('a client agent loads no code of servers, also with access control', () => {
+  const entries = ['src/boot.ts', 'src/features/acl/on-agent.ts', 'src/features/acl/on-client.ts']
+  const loaded = entries.flatMap(loadedWith)
+  expect(loaded).toContain('src/agent/client/forwarder.ts')
+  expect(loaded.filter((file) => serverCode.test(file))).toEqual([])
+})
+
+test('no agent loads access control while it is disabled', () => {
+  const loaded = ['src/boot.ts', 'src/boot-server.ts', 'src/features/acl/server.ts'].flatMap(loadedWith)
+  expect(loaded).toContain('src/server/server.ts')
+  expect(loaded.filter((file) => runningAccessControl.test(file))).toEqual([])
+})
+
+test('features open one after the other, and unused ones are left out', async () => {
+  const events: string[] = []
+  const used = (name: string) => ({
+    async open(ports: string) {
+      events.push(`${name} begins with ${ports}`)
+      await Promise.resolve()
+      events.push(`${name} ends`)
+      return name
+    },
+  })
+  const opened = await openFeatures([used('a'), {}, { open: () => undefined }, used('b')], 'ports')
+  expect(opened).toEqual(['a', 'b'])
+  expect(events).toEqual(['a begins with ports', 'a ends', 'b begins with ports', 'b ends'])
+})
