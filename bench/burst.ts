@@ -14,7 +14,8 @@ import { openLocalAgent, type LocalServices } from '../src/agent/local/local-ser
 import { systemClock } from '../src/agent/system-clock.ts'
 import { silentLogger } from '../src/base/logger.ts'
 import { seededRandom } from '../src/base/random.ts'
-import { serviceOf } from '../src/consul-json/service.ts'
+import { serviceBodyFields, serviceOf } from '../src/consul-json/service.ts'
+import { object } from '../src/records/decode.ts'
 import { replyOf } from '../src/ports/request.ts'
 import { plainText } from '../src/rpc/credentials.ts'
 import { BenchCluster } from './clusters.ts'
@@ -83,7 +84,9 @@ async function throughManyAgents(cluster: BenchCluster): Promise<void> {
     const link = new AgentLink({ log: silentLogger, datacenter: 'dc1', credentials: plainText })
     links.push(link)
     const server = `${cluster.servers[number % cluster.servers.length]?.host}:8300`
-    const service = serviceOf({ Service: 'spread', Port: 1 + number, Tags: ['v1'] })
+    const service = serviceOf(
+      object(serviceBodyFields)({ Service: 'spread', Port: 1 + number, Tags: ['v1'] }),
+    )
     return openLocalAgent(
       {
         clock: systemClock,

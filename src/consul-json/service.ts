@@ -16,7 +16,7 @@ import {
   unsupported,
   type WholeJson,
 } from '../records/decode.ts'
-import { bodyFields, fromBody, type BodyOf, type PartialBody } from '../records/record.ts'
+import { bodyFields, fromBody, type BodyOf, type ReadBody } from '../records/record.ts'
 import {
   serviceFields,
   weights,
@@ -43,7 +43,7 @@ export const serviceBodyFields = {
 const dataOf = fromBody(serviceFields)
 
 /** Fills in the id and the weights if the body has none. */
-export function serviceOf(body: PartialBody<typeof serviceFields>): ServiceData {
+export function serviceOf(body: ReadBody<typeof serviceFields>): ServiceData {
   const service = dataOf(body)
   const { id, name, weights } = service
   const isWeighted = weights.passing !== 0 || weights.warning !== 0

@@ -121,12 +121,13 @@ export function bodyFields<F extends Fields>(
   return Object.fromEntries(readers)
 }
 
-export type PartialBody<F extends Fields> = {
-  readonly [Name in keyof BodyOf<F>]?: BodyOf<F>[Name] | undefined
+/** Every name is required, so that JSON which no reader has converted does not compile in its place. */
+export type ReadBody<F extends Fields> = {
+  readonly [Name in keyof BodyOf<F>]: BodyOf<F>[Name] | undefined
 }
 
-/** Turns what `bodyFields` have read into our object. Absent fields get their zero value. */
-export function fromBody<F extends Fields>(fields: F): (body: PartialBody<F>) => ObjectOf<F> {
+/** Turns what `bodyFields` have read into our object. Undefined fields get their zero value. */
+export function fromBody<F extends Fields>(fields: F): (body: ReadBody<F>) => ObjectOf<F> {
   const rows = rowsOf(fields)
   return (body: Members) =>
     objectOf(

@@ -1,7 +1,7 @@
 /** Decodes records from the API of a server, as far as DNS needs them. */
 import { readStatus } from '../../consul-json/check.ts'
 import { membersOf } from '../../consul-json/decode.ts'
-import { nodeOf } from '../../consul-json/node.ts'
+import { node } from '../../records/node.ts'
 import { readService } from '../../consul-json/service.ts'
 import type { Instance, Node, AddressOwner } from './directory.ts'
 
@@ -14,7 +14,7 @@ export function readInstances(json: unknown): readonly Instance[] {
     // Keep only the required fields, because there may be thousands of instances.
     const { name, tags, address, port, taggedAddresses, weights } = service
     return {
-      node: nodeOf(membersOf(Node)),
+      node: node.fromJson(Node),
       service: { name, tags, address, port, taggedAddresses, weights },
       checks: rowsOf(Checks).map((check) => ({ status: readStatus(membersOf(check)['Status']) })),
     }
@@ -27,7 +27,7 @@ function rowsOf(json: unknown): readonly unknown[] {
 
 /** Reads the result of `/v1/catalog/node/:name`. */
 export function readNode(json: unknown): { readonly node: Node } | undefined {
-  return json ? { node: nodeOf(membersOf(membersOf(json)['Node'])) } : undefined
+  return json ? { node: node.fromJson(membersOf(json)['Node']) } : undefined
 }
 
 /** Reads the result of `/v1/catalog/datacenters`. */
