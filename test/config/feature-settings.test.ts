@@ -118,7 +118,7 @@ test.each([
   ['shop { order = "size" }', 'shop.order: "size": expected name or price'],
   ['shop { networks = ["a"] }', 'shop.networks: invalid CIDR address: a'],
   ['shop { count = "a" }', '-hcl: shop.count = "a": expected a whole number such as 3'],
-  ['shop { cuont = 1 }', '-hcl: invalid config key shop.cuont; did you mean shop.count?'],
+  ['shop { coun = 1 }', '-hcl: invalid config key shop.coun; did you mean shop.count?'],
 ])('%s is one error', (text, problem) => {
   expect(load(text).problems).toEqual([problem])
 })
