@@ -1,4 +1,6 @@
-import type { AclConfig } from './acl.ts'
+import type { Secret } from '../base/secret.ts'
+import type { TokenPurpose } from '../ports/agent-tokens.ts'
+import type { apiSettings } from './http.ts'
 import type { Resolved } from './setting.ts'
 import type { coreSettings, Schema } from './settings.ts'
 
@@ -7,6 +9,18 @@ export const schemaKey = Symbol('schema')
 
 /** The frozen result of defaults, files and flags. Features read their part with `settingsOf`. */
 export interface AgentConfig extends Resolved<typeof coreSettings> {
-  readonly acl: AclConfig
+  readonly acl: AccessConfig
   readonly [schemaKey]: Schema
 }
+
+/** What the core reads of the settings that access control declares. */
+interface AccessConfig {
+  readonly enabled: boolean
+  readonly trial: boolean
+  readonly defaultPolicy: 'allow' | 'deny'
+  readonly initialManagement: Secret | undefined
+  readonly tokens: Readonly<Partial<Record<TokenPurpose, Secret>>>
+}
+
+/** The sections that the handlers of the replicated registry read. */
+export type ApiConfig = Pick<AgentConfig, keyof typeof apiSettings | 'limits' | 'coordinates'>

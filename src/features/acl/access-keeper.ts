@@ -10,7 +10,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { levelOf } from '../../state/index.ts'
-import type { AgentConfig } from '../../config/config.ts'
+import type { ConfigWithAcl } from './settings.ts'
 
 interface KeeperParts {
   readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'hashOf' | 'newId' | 'nowMs'>
@@ -28,7 +28,7 @@ const expiredAtOnce = 256
 /** To be called when this server becomes the leader. Call the returned function when it no longer is. */
 export function keepAccess(
   parts: KeeperParts,
-  config: Pick<AgentConfig, 'acl' | 'primaryDatacenter'>,
+  config: Pick<ConfigWithAcl, 'acl' | 'primaryDatacenter'>,
 ): () => void {
   const { registry, log } = parts
   if (!config.acl.enabled) return () => {}

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import type { UsageRecord } from '../../ports/access.ts'
 import type { AclSettings, ResetFile } from '../../ports/acl.ts'
 import type { Replicator } from './replication.ts'
-import type { AgentConfig } from '../../config/config.ts'
+import type { ConfigWithAcl } from './settings.ts'
 
-type Config = Pick<AgentConfig, 'acl' | 'primaryDatacenter' | 'nodeName' | 'dataDir'>
+type Config = Pick<ConfigWithAcl, 'acl' | 'primaryDatacenter' | 'nodeName' | 'dataDir'>
 
 export function aclSettings(
   { acl, primaryDatacenter, nodeName, dataDir }: Config,

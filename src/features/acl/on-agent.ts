@@ -1,9 +1,12 @@
 /** What every agent runs while access control is enabled: its own tokens. */
 import type { AgentBasics, FeatureOnAgent } from '../feature.ts'
 import { aclAgentHandlers } from './agent-token.ts'
+import { withAcl } from './settings.ts'
 import { OwnTokens } from './tokens/own-tokens.ts'
 
-export async function openOnAgent({ config, tools }: AgentBasics): Promise<FeatureOnAgent> {
+export async function openOnAgent(agent: AgentBasics): Promise<FeatureOnAgent> {
+  const { tools } = agent
+  const config = withAcl(agent.config)
   const log = tools.log.child({ area: 'acl' })
   const tokens = await OwnTokens.open(config, log)
   return {
@@ -17,6 +20,6 @@ export async function openOnAgent({ config, tools }: AgentBasics): Promise<Featu
     handlers: aclAgentHandlers(tokens),
     // A new token may be allowed to register what the old one was not.
     start: ({ local }) => tokens.onChange(() => local.syncSoon()),
-    reconfigure: (next) => tokens.reconfigure(next.acl),
+    reconfigure: (next) => tokens.reconfigure(withAcl(next).acl),
   }
 }

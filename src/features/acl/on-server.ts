@@ -6,10 +6,13 @@ import { keepAccess } from './access-keeper.ts'
 import { aclSettings } from './acl-settings.ts'
 import { aclHandlers } from './handlers.ts'
 import { replicatorOf } from './replication.ts'
+import { withAcl } from './settings.ts'
 import { accessControl, observeTokens } from './tokens/agent-callers.ts'
 import { serverCallers } from './tokens/server-callers.ts'
 
-export function openOnServer({ config, tools, registry }: ServerPorts, tokens: AgentTokens): FeatureOnServer {
+export function openOnServer(server: ServerPorts, tokens: AgentTokens): FeatureOnServer {
+  const { tools, registry } = server
+  const config = withAcl(server.config)
   const { clock } = tools
   const aclLog = tools.log.child({ area: 'acl' })
   const log = tools.log.child({ area: 'server' })

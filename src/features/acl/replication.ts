@@ -9,7 +9,7 @@ import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { apiRequest, type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import { levelOf, type AccessRecord } from '../../state/index.ts'
-import type { AgentConfig } from '../../config/config.ts'
+import type { ConfigWithAcl } from './settings.ts'
 
 export interface ReplicatorParts {
   readonly registry: Pick<Registry, 'state' | 'inDatacenter' | 'write' | 'nowMs'>
@@ -61,7 +61,7 @@ export class Replicator {
 
   constructor(
     parts: ReplicatorParts,
-    { acl, primaryDatacenter }: Pick<AgentConfig, 'acl' | 'primaryDatacenter'>,
+    { acl, primaryDatacenter }: Pick<ConfigWithAcl, 'acl' | 'primaryDatacenter'>,
   ) {
     this.#parts = parts
     this.#primary = primaryDatacenter
@@ -208,7 +208,7 @@ const contentOf = (record: Copied | undefined): string => (record ? JSON.stringi
 /** Undefined in the primary datacenter, or if access control is disabled. */
 export function replicatorOf(
   parts: ReplicatorParts,
-  config: Pick<AgentConfig, 'acl' | 'datacenter' | 'primaryDatacenter'>,
+  config: Pick<ConfigWithAcl, 'acl' | 'datacenter' | 'primaryDatacenter'>,
 ): Replicator | undefined {
   const isNeeded = config.acl.enabled && config.primaryDatacenter !== config.datacenter
   return isNeeded ? new Replicator(parts, config) : undefined

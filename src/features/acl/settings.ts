@@ -1,8 +1,9 @@
 /** Settings of access control: whether it is enabled, the default policy, and the tokens of this agent. */
 import { formatDurationMs } from '../../base/duration.ts'
 import type { Secret } from '../../base/secret.ts'
+import type { AgentConfig } from '../../config/config.ts'
 import { secret } from '../../config/converters.ts'
-import { featureSettings } from '../../config/feature-settings.ts'
+import { featureSettings, settingsOf } from '../../config/feature-settings.ts'
 import { aclDatacenter } from '../../config/node.ts'
 import type { Resolver } from '../../config/resolver.ts'
 import { rule, setting, type Convert, type Resolved } from '../../config/setting.ts'
@@ -185,6 +186,14 @@ export const aclSettings = featureSettings({
     'ACLResolverSettings.NodeName': nodeName,
   }),
 })
+
+export type AclConfig = Resolved<typeof aclSettings.fields>
+
+export interface ConfigWithAcl extends AgentConfig {
+  readonly acl: AclConfig
+}
+
+export const withAcl = (config: AgentConfig): ConfigWithAcl => ({ ...config, acl: settingsOf(config, aclSettings) })
 
 const shown = (token: Secret | undefined): string => (token ? 'hidden' : '')
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { keepAccess } from '../../../src/features/acl/access-keeper.ts'
 import { builtInPolicies } from '../../../src/access/built-in.ts'
-import type { AclConfig } from '../../../src/config/acl.ts'
+import type { AclConfig } from '../../../src/features/acl/settings.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { Secret } from '../../../src/base/secret.ts'

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Replicator } from '../../../src/features/acl/replication.ts'
-import type { AclConfig } from '../../../src/config/acl.ts'
+import type { AclConfig } from '../../../src/features/acl/settings.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { AccessKind, ChangeAccessCommand } from '../../../src/state/index.ts'

@@ -6,12 +6,12 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
 import type { AgentTokens } from '../../../ports/agent-tokens.ts'
-import type { AgentConfig } from '../../../config/config.ts'
+import type { ConfigWithAcl } from '../settings.ts'
 import { withRecoveryToken } from './recovery.ts'
 import { isUnknownToken } from './remote-token-resolver.ts'
 
 export interface AgentCallersParts {
-  readonly config: Pick<AgentConfig, 'acl' | 'datacenter' | 'primaryDatacenter' | 'nodeName'>
+  readonly config: Pick<ConfigWithAcl, 'acl' | 'datacenter' | 'primaryDatacenter' | 'nodeName'>
   readonly tokens: AgentTokens
   /** Records token use in trial mode. If undefined, permissions are enforced. */
   readonly usage: Usage | undefined
@@ -53,7 +53,7 @@ function inTrial(callers: Callers, usage: Usage): Callers {
 }
 
 /** Undefined unless trial mode is on. */
-export function observeTokens({ acl }: Pick<AgentConfig, 'acl'>, log: Logger): Usage | undefined {
+export function observeTokens({ acl }: Pick<ConfigWithAcl, 'acl'>, log: Logger): Usage | undefined {
   if (!acl.enabled || !acl.trial) return undefined
   return new Usage(({ accessorId, resource, access, name }) =>
     log.warn('without trial mode, a token would be denied this', {

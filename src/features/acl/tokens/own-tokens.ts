@@ -9,7 +9,7 @@ import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { tokenPurposes, type AgentTokens, type TokenPurpose } from '../../../ports/agent-tokens.ts'
-import type { AclConfig } from '../../../config/acl.ts'
+import type { AclConfig } from '../settings.ts'
 import { replaceFile } from '../../../base/files/replace-file.ts'
 import { fileWrites } from '../../../base/files/write-queue.ts'
 

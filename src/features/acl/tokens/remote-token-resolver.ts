@@ -6,7 +6,7 @@ import { failure, isFailure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
 import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
-import type { AclConfig } from '../../../config/acl.ts'
+import type { AclConfig } from '../settings.ts'
 import { hashOf, PolicyCompiler } from './policy-compiler.ts'
 
 interface RemoteParts {

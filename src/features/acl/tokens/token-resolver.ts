@@ -4,7 +4,7 @@ import type { Logger } from '../../../base/logger.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { Query, TokenRecord } from '../../../state/index.ts'
-import type { AclConfig } from '../../../config/acl.ts'
+import type { AclConfig } from '../settings.ts'
 import { hashOf, PolicyCompiler } from './policy-compiler.ts'
 
 interface CallersParts {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { observeTokens } from '../../../../src/features/acl/tokens/agent-callers.ts'
 import { serverCallers } from '../../../../src/features/acl/tokens/server-callers.ts'
-import type { AclConfig } from '../../../../src/config/acl.ts'
+import type { AclConfig } from '../../../../src/features/acl/settings.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import type { Callers } from '../../../../src/ports/access.ts'
 import type { AgentTokens } from '../../../../src/ports/agent-tokens.ts'

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { OwnTokens } from '../../../../src/features/acl/tokens/own-tokens.ts'
-import type { AclConfig } from '../../../../src/config/acl.ts'
+import type { AclConfig } from '../../../../src/features/acl/settings.ts'
 import { silentLogger as log } from '../../../../src/base/logger.ts'
 import { Secret } from '../../../../src/base/secret.ts'
 

@@ -1,7 +1,7 @@
 /** A server that replicates tokens asks the primary datacenter about those that it lacks. */
 import { beforeEach, expect, test } from 'vitest'
 import { serverCallers } from '../../../../src/features/acl/tokens/server-callers.ts'
-import type { AclConfig } from '../../../../src/config/acl.ts'
+import type { AclConfig } from '../../../../src/features/acl/settings.ts'
 import { silentLogger as log } from '../../../../src/base/logger.ts'
 import type { Callers } from '../../../../src/ports/access.ts'
 import type { ChangeAccessCommand, TokenData } from '../../../../src/state/index.ts'
