@@ -44,13 +44,24 @@ async function openApi(
   const handlers = used.flatMap((feature) => feature.handlers ?? [])
   const names = new StateDirectory(registry.state, clock)
   const residentAt = (address: string) => names.addressOwner(address).run().value
-  const { limits, queries, checksKeyNames, sessionTtlMinMs, coordinates, acl } = config
+  const { defaultPolicy } = config.acl
   return {
     control,
     tasks: used,
     handler: createRegistryApi(
-      { registry, clock, random, log, metrics, residentAt, routes, access: control, features: handlers },
-      { ...limits, queries, checksKeyNames, sessionTtlMinMs, coordinates, defaultPolicy: acl.defaultPolicy },
+      {
+        registry,
+        clock,
+        random,
+        log,
+        metrics,
+        residentAt,
+        routes,
+        access: control,
+        features: handlers,
+        defaultPolicy,
+      },
+      config,
     ),
     certificates: ({ provesKey }) =>
       certificateIssuer({

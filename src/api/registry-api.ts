@@ -4,10 +4,10 @@ import type { ClassifiedHandler } from '../ports/route.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
+import type { ApiConfig } from '../config/config.ts'
 import { Answers } from './reading/answers.ts'
 import { BlockingQueries } from './reading/blocking-queries.ts'
 import { dispatcher, type DispatchParts } from './dispatch.ts'
-import { usualDefaults, type ReadDefaults } from './reading/read-options.ts'
 import type { RegistryContext } from './reading/registry-context.ts'
 import { recentCallers } from './recent-callers.ts'
 import { bindRoutes, type Handlers } from './routing/route.ts'
@@ -21,34 +21,15 @@ export interface RegistryApiParts extends DispatchParts {
   readonly residentAt: RegistryContext['residentAt']
   /** The handlers of the features that run on this server. */
   readonly features?: readonly Handlers<RegistryContext>[]
-}
-
-export interface RegistryApiSettings {
-  /** Larger values are rejected with status 413. */
-  readonly kvValueBytesMax: number
-  /** Size of a whole transaction as it is sent. */
-  readonly transactionBytesMax?: number
-  readonly sessionTtlMinMs?: number
-  /** Memory for encoded answers. */
-  readonly answerBytesMax?: number
-  /** Whether nodes report network coordinates; true by default. */
-  readonly coordinates?: boolean
-  readonly queries?: ReadDefaults
-  /** True: rejects key names that could mislead a proxy. */
-  readonly checksKeyNames?: boolean
   /** Only counts while access control is enabled. */
   readonly defaultPolicy?: 'allow' | 'deny'
+  /** Memory for encoded answers. */
+  readonly answerBytesMax?: number
 }
 
-export function createRegistryApi(parts: RegistryApiParts, settings: RegistryApiSettings): ClassifiedHandler {
+export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig): ClassifiedHandler {
   const { registry, clock, random, log, metrics, residentAt, routes, access, features = [] } = parts
-  const {
-    kvValueBytesMax,
-    answerBytesMax = 64 * 1_048_576,
-    queries = usualDefaults,
-    checksKeyNames = false,
-    coordinates: areKept = true,
-  } = settings
+  const { answerBytesMax = 64 * 1_048_576, defaultPolicy } = parts
   const context: RegistryContext = {
     registry,
     clock,
@@ -61,14 +42,9 @@ export function createRegistryApi(parts: RegistryApiParts, settings: RegistryApi
       clock,
       random,
     }),
-    defaults: queries,
-    kvValueBytesMax,
-    areCoordinatesKept: areKept,
-    checksKeyNames,
-    transactionBytesMax: settings.transactionBytesMax ?? 524_288,
-    sessionTtlMinMs: settings.sessionTtlMinMs ?? 10_000,
+    settings,
     residentAt,
-    defaultPolicy: (access && settings.defaultPolicy) ?? 'allow',
+    defaultPolicy: (access && defaultPolicy) ?? 'allow',
   }
   const { answers, blocking } = context
   metrics.gauge('answers.bytes', () => answers.counters.bytes)

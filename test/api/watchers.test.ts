@@ -11,6 +11,7 @@ import { ask } from '../support/api-world.ts'
 import { LocalRegistry } from '../support/local-registry.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { classified, routes } from '../support/routes.ts'
+import { apiConfig } from '../support/api-config.ts'
 
 interface World {
   readonly api: ApiHandler
@@ -26,7 +27,7 @@ function measuredWorld(): World {
   const api = classified(
     createRegistryApi(
       { ...parts, routes, log: silentLogger, metrics, residentAt: () => undefined },
-      { kvValueBytesMax: 1_000 },
+      apiConfig,
     ),
   )
   return { api, clock: parts.clock, registry: parts.registry, gauge: (name) => gauges.get(name)?.() }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { startListener, type Listener } from '../../src/api/http/listener.ts'
-import type { RegistryApiSettings } from '../../src/api/registry-api.ts'
+import type { ApiConfig } from '../../src/config/config.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { runWith } from './fake-world.ts'
@@ -13,7 +13,7 @@ import { routes } from '../support/routes.ts'
 let listener: Listener
 let world: ReturnType<typeof registryWorld>
 
-async function serve(settings: Omit<RegistryApiSettings, 'kvValueBytesMax'> = {}): Promise<void> {
+async function serve(settings: Partial<ApiConfig> = {}): Promise<void> {
   world = registryWorld(settings)
   listener = await startListener({ routes, handler: world.api }, { host: '127.0.0.1', port: 0 })
 }

@@ -15,6 +15,7 @@ import { eventually } from '../support/eventually.ts'
 import { LocalRegistry } from '../support/local-registry.ts'
 import { RecordedAgent, runWith, type Outcome } from './fake-world.ts'
 import { routes } from '../support/routes.ts'
+import { apiConfig } from '../support/api-config.ts'
 
 let registry: LocalRegistry
 let listener: Listener
@@ -33,7 +34,7 @@ beforeEach(async () => {
     residentAt: () => undefined,
     routes,
   }
-  const api = createRegistryApi(parts, { kvValueBytesMax: 1_000, sessionTtlMinMs: 1 })
+  const api = createRegistryApi(parts, { ...apiConfig, sessionTtlMinMs: 1 })
   const handler = fromNode('n1', (request) =>
     request.path === '/v1/agent/self'
       ? Promise.resolve({ status: 200, headers: {}, body: Buffer.from('{}') })

@@ -3,7 +3,7 @@ import { type ClassifiedHandler, needsLeader } from '../../src/ports/route.ts'
 import { createRegistryApi } from '../../src/api/index.ts'
 import type { AclSettings } from '../../src/ports/acl.ts'
 import type { AccessControl } from '../../src/api/rights.ts'
-import type { RegistryApiSettings } from '../../src/api/registry-api.ts'
+import type { ApiConfig } from '../../src/config/config.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
@@ -14,6 +14,7 @@ import { seededRandom } from '../../src/base/random.ts'
 import { LocalRegistry } from './local-registry.ts'
 import { ManualClock } from './manual-clock.ts'
 import { classified, classify, routes } from './routes.ts'
+import { apiConfig } from './api-config.ts'
 
 interface Asked {
   readonly body?: string | Buffer | object
@@ -61,7 +62,7 @@ export interface RegistryWorld {
 
 /** The API of the replicated registry on one server, without sockets. Values have at most 1 000 bytes. */
 export function registryWorld(
-  settings: Omit<RegistryApiSettings, 'kvValueBytesMax'> = {},
+  { answerBytesMax, ...settings }: Partial<ApiConfig> & { readonly answerBytesMax?: number } = {},
   access?: AccessControl,
   acl?: AclSettings,
 ): RegistryWorld {
@@ -78,13 +79,9 @@ export function registryWorld(
     access,
     routes,
     features: acl ? [queryHandlers, aclHandlers(acl)] : [queryHandlers],
+    defaultPolicy: acl?.defaultPolicy ?? 'allow',
+    ...(answerBytesMax !== undefined && { answerBytesMax }),
   }
-  const api = classified(
-    createRegistryApi(parts, {
-      kvValueBytesMax: 1_000,
-      defaultPolicy: acl?.defaultPolicy ?? 'allow',
-      ...settings,
-    }),
-  )
+  const api = classified(createRegistryApi(parts, { ...apiConfig, ...settings }))
   return { registry, clock, api }
 }

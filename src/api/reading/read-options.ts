@@ -1,6 +1,7 @@
 import type { Consistency, Registry } from '../../ports/registry.ts'
 import { parseDurationMs } from '../../base/duration.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
+import type { ApiConfig } from '../../config/config.ts'
 import { anyAge, cachedRead, parseCacheControl } from './cached-read.ts'
 import type { Call } from '../call.ts'
 import type { QueryString } from '../query-string.ts'
@@ -15,25 +16,17 @@ export interface ReadOptions {
 }
 
 /** Defaults for reads without explicit options. */
-export interface ReadDefaults {
-  readonly waitMsUsual: number
-  readonly waitMsMax: number
-  /**
-   * Above 0, reads of nodes and services use the mode `stale` on servers that had contact with the leader this
-   * recently.
-   */
-  readonly discoveryMaxStaleMs: number
-}
+export type ReadDefaults = ApiConfig['queries']
 
-export const usualDefaults: ReadDefaults = {
+/** Reads of an agent's own data wait this long, whatever the settings say. */
+const localWaits = {
   waitMsUsual: 300_000,
   waitMsMax: 600_000,
-  discoveryMaxStaleMs: 0,
 }
 
 export interface ReadParts {
   readonly registry: Pick<Registry, 'contact'>
-  readonly defaults: ReadDefaults
+  readonly settings: Pick<ApiConfig, 'queries'>
 }
 
 /** With Consul's names. */
@@ -49,7 +42,7 @@ export function readOptions(call: Call, parts: ReadParts, cacheable = false): Re
   // Errors are reported in the same order as in Consul.
   const control = parseCacheControl(request.headers['cache-control'])
   const asked = query.empty ? undefined : askedMode(query, parts)
-  const waitMs = waitOf(query, parts.defaults)
+  const waitMs = waitOf(query, parts.settings.queries)
   const index = indexOf(query)
   if (!cacheable || !query.has('cached')) {
     const mode = asked ?? (query.has('leader') ? 'default' : usualMode(call, parts))
@@ -84,8 +77,8 @@ function askedMode(query: QueryString, { registry }: ReadParts): Consistency | u
   return registry.contact().lastContactMs <= (maxStaleMs || Infinity) ? 'stale' : 'default'
 }
 
-function usualMode({ request }: Call, { registry, defaults }: ReadParts): Consistency {
-  const { discoveryMaxStaleMs } = defaults
+function usualMode({ request }: Call, { registry, settings }: ReadParts): Consistency {
+  const { discoveryMaxStaleMs } = settings.queries
   if (discoveryMaxStaleMs <= 0 || !request.route.isDiscovery) return 'default'
   return registry.contact().lastContactMs <= discoveryMaxStaleMs ? 'stale' : 'default'
 }
@@ -97,7 +90,7 @@ function indexOf(query: QueryString): number {
   return Number(index)
 }
 
-export function waitOf(query: QueryString, { waitMsUsual, waitMsMax } = usualDefaults): number {
+export function waitOf(query: QueryString, { waitMsUsual, waitMsMax } = localWaits): number {
   const wait = query.first('wait')
   if (!wait) return waitMsUsual
   const waitMs = parseDurationMs(wait)

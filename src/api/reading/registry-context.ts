@@ -4,12 +4,13 @@ import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
+import type { ApiConfig } from '../../config/config.ts'
 import type { Command } from '../../state/commands/command.ts'
 import type { Answers, Question } from './answers.ts'
 import type { BlockingQueries } from './blocking-queries.ts'
 import type { Call } from '../call.ts'
 import { answerNear, nearOf } from './near.ts'
-import { readOptions, refuseForeign, type ReadDefaults } from './read-options.ts'
+import { readOptions, refuseForeign } from './read-options.ts'
 import type { Rights } from '../rights.ts'
 import { runSteps } from '../../base/steps.ts'
 import { doneReply, encodedReply } from '../replies.ts'
@@ -27,12 +28,7 @@ export interface RegistryContext {
   readonly log: Logger
   readonly answers: Answers
   readonly blocking: BlockingQueries
-  readonly defaults: ReadDefaults
-  readonly kvValueBytesMax: number
-  readonly areCoordinatesKept: boolean
-  readonly checksKeyNames: boolean
-  readonly transactionBytesMax: number
-  readonly sessionTtlMinMs: number
+  readonly settings: ApiConfig
   /** `allow` while access control is disabled. */
   readonly defaultPolicy: 'allow' | 'deny'
   /** The node or service with this IP address, given as hexadecimal digits; undefined if there is none. */

@@ -17,7 +17,7 @@ const dimensions = 8
 /** Clients use the error to find out whether coordinates are enabled. */
 export function ifKept(run: Run<RegistryContext>): Run<RegistryContext> {
   return (context, call) =>
-    context.areCoordinatesKept
+    context.settings.coordinates
       ? run(context, call)
       : errorReply(failure('api.disabled', { reason: 'Coordinate support disabled' }))
 }

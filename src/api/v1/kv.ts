@@ -114,7 +114,7 @@ export function writeKv(context: RegistryContext, { rest: key, query, request }:
   refuseConflicts(query, ['cas', 'acquire', 'release'])
   const flags = unsigned(query, 'flags') ?? 0n
   const cas = unsigned(query, 'cas')
-  const { kvValueBytesMax: bytesMax } = context
+  const { kvValueBytesMax: bytesMax } = context.settings.limits
   const bytes = request.body.length
   if (bytes > bytesMax) {
     const limit = `max size: ${bytesMax} bytes. See limits.kv_max_value_size.`
@@ -157,8 +157,8 @@ export function requireKey(key: string): void {
 }
 
 /** If enabled, rejects names that a proxy might read as another path. */
-export function refuseBadKey({ checksKeyNames }: RegistryContext, key: string): void {
-  if (!checksKeyNames || !/^[ /]| $|\.\.|%/.test(key)) return
+export function refuseBadKey({ settings }: RegistryContext, key: string): void {
+  if (!settings.checksKeyNames || !/^[ /]| $|\.\.|%/.test(key)) return
   const reasons: readonly (readonly [RegExp, string])[] = [
     [/^\//, `must not begin with a '/'`],
     [/^ | $/, 'must not begin or end with a space'],

@@ -35,7 +35,7 @@ export async function createSession(
   context: RegistryContext,
   { request, query, rights }: Call,
 ): Promise<ApiReply> {
-  const { registry, sessionTtlMinMs } = context
+  const { registry, settings } = context
   refuseForeign(query, registry.datacenter)
   const body = readSession(request.body)
   const id = registry.newId()
@@ -43,7 +43,7 @@ export async function createSession(
   if (node === '') throw refusal('Must provide Node')
   rights.require('session', 'write', nodeNameIn(registry.state, node))
   const session: SessionData = { ...body, id, node, behavior: behaviorOf(body) }
-  refuseTtl(body.ttl, sessionTtlMinMs)
+  refuseTtl(body.ttl, settings.sessionTtlMinMs)
   const { index, result } = await registry.write({ type: 'create-session', session })
   if ('refused' in result)
     throw refusal(`apply failed: ${result.refused}${sessionCheckAdvice(context, session)}`)

@@ -69,7 +69,8 @@ async function readAll(context: RegistryContext, call: Call): Promise<ApiReply> 
   return { ...reply, headers: { ...headers, ...reply.headers } }
 }
 
-function checkedBody({ transactionBytesMax, kvValueBytesMax }: RegistryContext, call: Call): TransactionBody {
+function checkedBody({ settings }: RegistryContext, call: Call): TransactionBody {
+  const { transactionBytesMax, kvValueBytesMax } = settings.limits
   const bytesMax = Math.max(transactionBytesMax, kvValueBytesMax)
   if (call.request.body.length > bytesMax) {
     throw tooLarge(`Request body too large, max size: ${bytesMax} bytes. See limits.txn_max_req_len.`)

@@ -193,7 +193,10 @@ export interface ConfigWithAcl extends AgentConfig {
   readonly acl: AclConfig
 }
 
-export const withAcl = (config: AgentConfig): ConfigWithAcl => ({ ...config, acl: settingsOf(config, aclSettings) })
+export const withAcl = (config: AgentConfig): ConfigWithAcl => ({
+  ...config,
+  acl: settingsOf(config, aclSettings),
+})
 
 const shown = (token: Secret | undefined): string => (token ? 'hidden' : '')
 
