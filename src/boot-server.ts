@@ -5,7 +5,7 @@ import type { Shutdown } from './base/shutdown.ts'
 import type { Role, RoleParts } from './boot-client.ts'
 import { methodsOf } from './consul-rpc/index.ts'
 import { StateDirectory } from './dns/index.ts'
-import { loadServerFeatures, openFeatures, type ServerFeature } from './features/feature.ts'
+import { loadServerFeatures, loadTables, openFeatures, type ServerFeature } from './features/feature.ts'
 import { features } from './features/features.ts'
 import type { Registry } from './ports/registry.ts'
 import { openServer, type ServerApi } from './server/server.ts'
@@ -22,6 +22,7 @@ export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Prom
     tools,
     network,
     resources,
+    tables: await loadTables(features),
     methods: methodsOf(serverFeatures),
     classify: routes.classify,
     elsewhere: (request) => elsewhere(request, config.datacenter),

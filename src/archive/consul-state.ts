@@ -1,17 +1,19 @@
 import { hash } from 'node:crypto'
 import { Conversion, isConsulSnapshot, type Omission } from './consul/index.ts'
+import type { Table } from '../state/index.ts'
 
 export { isConsulSnapshot, type Omission }
 
 /** Passes on our own `state.bin` as it is, and converts that of Consul. `omit` receives what is left out. */
 export async function* inOurFormat(
+  tables: readonly Table[],
   state: AsyncIterable<Buffer>,
   omit: (omission: Omission) => void,
 ): AsyncGenerator<Buffer> {
   let conversion: Conversion | undefined
   let isFirst = true
   for await (const chunk of state) {
-    if (isFirst && isConsulSnapshot(chunk)) conversion = new Conversion(sha256, omit)
+    if (isFirst && isConsulSnapshot(chunk)) conversion = new Conversion(tables, sha256, omit)
     isFirst = false
     if (conversion) yield* conversion.add(chunk)
     else yield chunk

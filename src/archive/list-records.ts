@@ -1,17 +1,16 @@
 import type { Omission } from './consul/index.ts'
 import { inOurFormat } from './consul-state.ts'
-import { readSnapshot, type ListedRecord } from '../state/index.ts'
+import { readSnapshot, type ListedRecord, type Table } from '../state/index.ts'
 import { kvText, versionText } from '../consul-json/kv.ts'
 import { checkJson } from '../consul-json/check.ts'
 import { coordinateJson } from '../consul-json/coordinate.ts'
 import { nodeJson } from '../consul-json/node.ts'
 import { nodeServiceJson } from '../consul-json/service.ts'
-import { preparedQueryJson } from '../features/queries/json.ts'
 import { sessionJson } from '../consul-json/session.ts'
 
 /** With the names that Consul uses for the records of its snapshots. */
 export interface ShownRecord {
-  readonly type: RecordType
+  readonly type: string
   readonly bytes: number
   /** For KVS records. */
   readonly key: string
@@ -19,29 +18,13 @@ export interface ShownRecord {
   json(): string
 }
 
-type RecordType =
-  | 'KVS'
-  | 'Tombstone'
-  | 'KeyVersion'
-  | 'KeyVersionLimits'
-  | 'Register'
-  | 'CoordinateBatchUpdate'
-  | 'Session'
-  | 'LockDelay'
-  | 'PreparedQuery'
-  | 'Autopilot'
-  | 'Index'
-  | 'ACLPolicy'
-  | 'ACLRole'
-  | 'ACLToken'
-  | 'ACLAuthMethod'
-  | 'ACLBindingRule'
-  | `not supported: ${string}`
-
 /** Lists every record of a `state.bin`. Throws `snapshot.damaged` if the format is wrong. */
-export async function* listRecords(state: AsyncIterable<Buffer>): AsyncGenerator<ShownRecord> {
+export async function* listRecords(
+  tables: readonly Table[],
+  state: AsyncIterable<Buffer>,
+): AsyncGenerator<ShownRecord> {
   const found: ShownRecord[] = []
-  const reader = readSnapshot((record) => found.push(shown(record)))
+  const reader = readSnapshot(tables, (record) => found.push(shown(record)))
   const omit = ({ type, name, data = {} }: Omission): void => {
     found.push({
       type: `not supported: ${type}`,
@@ -50,7 +33,7 @@ export async function* listRecords(state: AsyncIterable<Buffer>): AsyncGenerator
       json: () => JSON.stringify({ name, data }),
     })
   }
-  for await (const chunk of inOurFormat(state, omit)) {
+  for await (const chunk of inOurFormat(tables, state, omit)) {
     reader.add(chunk)
     yield* found.splice(0)
   }
@@ -68,22 +51,21 @@ const types = {
   coordinate: 'CoordinateBatchUpdate',
   session: 'Session',
   'lock-delay': 'LockDelay',
-  'prepared-query': 'PreparedQuery',
   autopilot: 'Autopilot',
   index: 'Index',
-  policies: 'ACLPolicy',
-  roles: 'ACLRole',
-  tokens: 'ACLToken',
-  authMethods: 'ACLAuthMethod',
-  bindingRules: 'ACLBindingRule',
 } as const
 
 function shown(record: ListedRecord): ShownRecord {
+  if (record.type === 'declared') {
+    const { decodedAs, decode, record: type } = record.table
+    const json = (): string => JSON.stringify((decode ?? type.toJson)(record.record))
+    return { type: decodedAs, bytes: record.bytes, key: '', json }
+  }
   const key = record.type === 'key' ? record.record.key : ''
   return { type: types[record.type], bytes: record.bytes, key, json: () => jsonOf(record) }
 }
 
-function jsonOf({ type, record }: ListedRecord): string {
+function jsonOf({ type, record }: Exclude<ListedRecord, { type: 'declared' }>): string {
   switch (type) {
     case 'key':
     case 'deleted-key':
@@ -100,16 +82,9 @@ function jsonOf({ type, record }: ListedRecord): string {
       return JSON.stringify(coordinateJson(record))
     case 'session':
       return JSON.stringify(sessionJson(record))
-    case 'prepared-query':
-      return JSON.stringify(preparedQueryJson(record))
     case 'key-version-limits':
     case 'lock-delay':
     case 'autopilot':
-    case 'policies':
-    case 'roles':
-    case 'tokens':
-    case 'authMethods':
-    case 'bindingRules':
       return JSON.stringify(record)
     case 'index':
       return JSON.stringify({ Key: record.name, Value: record.index })

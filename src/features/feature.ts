@@ -7,6 +7,7 @@ import type { Endpoint, Handlers } from '../api/routing/route.ts'
 import type { Stop } from '../base/stop.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { FeatureSettings } from '../config/feature-settings.ts'
+import type { Findings } from '../archive/finding.ts'
 import type { Methods } from '../consul-rpc/methods/method.ts'
 import type { DeclaredName } from '../dns/declared-name.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
@@ -15,6 +16,7 @@ import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { ServerTasks } from '../server/tasks.ts'
+import type { Table } from '../state/index.ts'
 
 /** Every agent and the command line load this part, so it imports only small tables. Code is behind `import()`. */
 export interface Feature {
@@ -27,6 +29,10 @@ export interface Feature {
   readonly dnsNames?: readonly DeclaredName[]
   /** Runs on every agent before it opens a port. Returns undefined, and loads nothing, if the feature is not used here. */
   open?(agent: AgentBasics): Promise<FeatureOnAgent> | undefined
+  /** Loads the replicated tables. Every server has all of them, because the log may contain their commands. */
+  readonly tables?: () => Promise<{ readonly tables: readonly Table[] }>
+  /** Loads what `migrate` reports about the feature's records in a Consul cluster. */
+  readonly findings?: () => Promise<{ readonly findings: Findings }>
   /** Loads the part that only servers need: the exports of the feature's `server.ts`. */
   readonly server?: () => Promise<ServerFeature>
 }
@@ -103,4 +109,9 @@ export async function openFeatures<Ports, Opened>(
     if (opening) opened.push(await opening)
   }
   return opened
+}
+
+export async function loadTables(features: readonly Feature[]): Promise<readonly Table[]> {
+  const loaded = await Promise.all(features.flatMap(({ tables }) => (tables ? [tables()] : [])))
+  return loaded.flatMap(({ tables }) => tables)
 }

@@ -11,7 +11,7 @@ import type { StateMachine } from '../raft/index.ts'
 /** Connects Raft to the state store: log entries in, results out. */
 export function stateMachine(state: StateStore): StateMachine {
   return {
-    apply: (index, data) => state.apply(index, decodeCommand(data), timeOf(data)),
+    apply: (index, data) => state.apply(index, decodeCommand(data, state.schema), timeOf(data)),
     flush: () => state.flush(),
     snapshot: () => state.snapshot(),
     restore: (origin) => state.restore(origin),
@@ -21,8 +21,8 @@ export function stateMachine(state: StateStore): StateMachine {
 /** A command as log entry. It has the time if the state keeps versions of keys. */
 export function entryOf(
   command: Command,
-  { versionLimits, formatLevel }: Pick<StateReader, 'versionLimits' | 'formatLevel'>,
+  { versionLimits, formatLevel, schema }: Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema'>,
 ): Buffer {
   const writtenAt = versionLimits.perKey > 0 ? Math.floor(Date.now() / 1_000) : undefined
-  return encodeCommand(command, writtenAt, formatLevel)
+  return encodeCommand(command, writtenAt, formatLevel, schema)
 }

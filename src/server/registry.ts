@@ -6,7 +6,6 @@ import { failure, isFailure } from '../base/failure.ts'
 import type { Meter } from '../base/metrics.ts'
 import type { RaftServer } from '../raft/index.ts'
 import {
-  levelOf,
   type Command,
   type CommandResult,
   type Adoption,
@@ -105,7 +104,7 @@ export class ServerRegistry implements Registry {
     this.#nodeName = settings.nodeName
     this.#proposed = metrics.meter('raft.apply')
     this.#commitTime = metrics.meter('raft.commitTime')
-    this.#written = writeTimes(metrics)
+    this.#written = writeTimes(metrics, this.state.schema)
     this.#leaderLoss = new LeaderLoss({ raft, clock }, { limitMs: settings.holdMs })
     this.#coordinates = new CoordinateBatches({ clock, state, write: (command) => this.write(command) })
     void parts.pools.then((pools) => (this.#pools = pools))
@@ -194,7 +193,7 @@ export class ServerRegistry implements Registry {
     const { state } = this
     const clock = this.#clock
     const beganMs = clock.nowMs()
-    levels.require(levelOf(command.type))
+    levels.require(this.state.schema.levelOf(command.type))
     const unchanged = unchangedAt({ raft, state }, command, this.#holdMs)
     const at = unchanged && (await unchanged)
     if (at !== undefined) return { index: at, result: { done: true } }

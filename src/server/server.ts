@@ -14,7 +14,7 @@ import type { ApiRequest } from '../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
 import { streamOptions } from '../rpc/outgoing-stream.ts'
-import { StateStore } from '../state/index.ts'
+import { StateStore, type Table } from '../state/index.ts'
 import type { CertificateApi } from './consul-certificates.ts'
 import { ownServer } from './own-server.ts'
 import { openServerPort } from './port.ts'
@@ -33,6 +33,8 @@ export interface ServerParts<Api extends ServerApi> {
   readonly network: Network
   readonly resources: Resources
   readonly methods: Methods
+  /** The tables of all features. */
+  readonly tables: readonly Table[]
   readonly classify: (request: ApiRequest) => ClassifiedRequest
   /** The other datacenter that a request is for; undefined for our own. */
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
@@ -80,7 +82,7 @@ async function open<Api extends ServerApi>(
   const log = parts.tools.log.child({ area: 'server' })
   const tools = { clock, random, log, metrics }
   const grpc = new GrpcServer(streamOptions)
-  const state = new StateStore()
+  const state = new StateStore(parts.tables)
   const group = await openGroup(
     { config, nodeId, tools: parts.tools, network, grpc, state, onFatal },
     shutdown,

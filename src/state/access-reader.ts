@@ -1,34 +1,29 @@
-import type { AccessKind, AccessReader } from './access.ts'
-import type { Query } from './reader.ts'
-import type { AccessTables } from './tables/access-tables.ts'
-import type { Tables } from './tables/tables.ts'
-import { accessTopic, foldCase } from './topics.ts'
+import type { AccessKind, AccessReader, AccessRecord } from './access.ts'
+import type { StateReader } from './reader.ts'
+import type { TableRef } from './schema/table.ts'
+import { foldCase } from './topics.ts'
 
-/** `tables` must return the current tables, because a restored snapshot replaces them. */
-export function accessReader(tables: () => Tables): AccessReader {
-  const one = <T>(kind: AccessKind, id: string, read: (access: AccessTables) => T): Query<T> => {
-    const topic = accessTopic(kind)
-    return {
-      key: `${topic} ${id}`,
-      topics: [topic],
-      run: () => ({ index: tables().scopes.indexOf(topic), value: read(tables().access) }),
-    }
-  }
+/** The feature `acl` declares these tables. The core finds them by name, because it checks the rights of every request. */
+export const accessTables: {
+  readonly [K in AccessKind]: TableRef<AccessRecord<K>, 'name' | 'secret', never>
+} = {
+  policies: { name: 'policy' },
+  roles: { name: 'role' },
+  tokens: { name: 'token' },
+  authMethods: { name: 'auth method' },
+  bindingRules: { name: 'binding rule' },
+}
+
+export function accessReader(state: Pick<StateReader, 'table'>): AccessReader {
   return {
-    all: (kind) => {
-      const topic = accessTopic(kind)
-      return {
-        key: topic,
-        topics: [topic],
-        run: () => tables().scopes.answer(topic, () => tables().access.of(kind).all()),
-      }
-    },
-    one: (kind, id) => one(kind, `id ${id}`, (access) => access.of(kind).get(id)),
-    named: (kind, name) => one(kind, `name ${name}`, (access) => access.of(kind).named(foldCase(name))),
-    tokenBySecret: (secretHash) => tables().access.of('tokens').named(secretHash),
-    removedAfter: (kind, index) => tables().access.removedAfter(kind, index),
+    all: (kind) => state.table(accessTables[kind]).all(),
+    one: (kind, id) => state.table(accessTables[kind]).get(id),
+    named: (kind, name) =>
+      state.table(accessTables[kind]).select(`name ${name}`, (rows) => rows.find('name', foldCase(name))),
+    tokenBySecret: (secretHash) => state.table(accessTables.tokens).rows().find('secret', secretHash),
+    removedAfter: (kind, index) => state.table(accessTables[kind] as TableRef).removedAfter(index),
     get bootstrappedAt() {
-      return tables().access.bootstrappedAt
+      return state.table(accessTables.tokens).rows().mark
     },
   }
 }

@@ -2,95 +2,19 @@
  * Access control as stored in the state: tokens, and what grants them
  * permissions. Fields have the same meaning as in Consul.
  */
+import type { authMethod, bindingRule, grants, policy, role, token } from '../records/access.ts'
+import type { ObjectOf } from '../records/record.ts'
+import type { TypeOf } from '../records/types.ts'
 import type { Query } from './reader.ts'
 import type { Stamped } from './records.ts'
+import type { Unstamped } from './schema/table.ts'
 
-export interface PolicyData {
-  readonly id: string
-  /** Unique, ignoring case. */
-  readonly name: string
-  readonly description: string
-  /** HCL or JSON, exactly as written by the user. */
-  readonly rules: string
-  /** If empty, the policy is valid in all datacenters. */
-  readonly datacenters: readonly string[]
-  /**
-   * Hash of the fields that users can change, in base64. Here and
-   * below it is set before the command is proposed.
-   */
-  readonly hash: string
-}
-
-/** The fields that tokens and roles have in common. */
-export interface Grants {
-  /**
-   * Ids. Missing policies are ignored, because in a secondary
-   * datacenter a policy may arrive after its tokens.
-   */
-  readonly policies: readonly string[]
-  readonly serviceIdentities: readonly {
-    readonly serviceName: string
-    readonly datacenters: readonly string[]
-  }[]
-  readonly nodeIdentities: readonly { readonly nodeName: string; readonly datacenter: string }[]
-  readonly templatedPolicies: readonly {
-    readonly templateName: string
-    /** The variable `Name`. Empty if the template has none. */
-    readonly name: string
-    readonly datacenters: readonly string[]
-  }[]
-}
-
-export interface RoleData extends Grants {
-  readonly id: string
-  /** Unique, ignoring case. */
-  readonly name: string
-  readonly description: string
-  readonly hash: string
-}
-
-export interface TokenData extends Grants {
-  /** Identifies the token where its secret must not appear. */
-  readonly accessorId: string
-  readonly secretId: string
-  /** SHA-256 of the secret in base64, by which tokens are looked up. */
-  readonly secretHash: string
-  readonly description: string
-  /** Ids, like `policies`. */
-  readonly roles: readonly string[]
-  /** Whether the token is valid only in this datacenter. Local tokens are not replicated. */
-  readonly isLocal: boolean
-  /** Name of the auth method whose login created the token. Empty for other tokens. */
-  readonly authMethod: string
-  /** Wall clock time. Undefined if the token does not expire. */
-  readonly expiresAtMs: number | undefined
-  readonly createdAtMs: number
-  readonly hash: string
-}
-
-export interface AuthMethodData {
-  /** Unique, ignoring case. */
-  readonly name: string
-  readonly type: string
-  readonly displayName: string
-  readonly description: string
-  /** 0 if its tokens do not expire. */
-  readonly maxTokenTtlMs: number
-  readonly tokenLocality: '' | 'local' | 'global'
-  /** Exactly as written by the user. The fields depend on the type. */
-  readonly config: Readonly<Record<string, unknown>>
-}
-
-export interface BindingRuleData {
-  readonly id: string
-  readonly description: string
-  readonly authMethod: string
-  readonly selector: string
-  readonly bindType: 'service' | 'node' | 'role' | 'policy' | 'templated-policy'
-  readonly bindName: string
-  /** The variable `Name` of a templated policy. Undefined if it has none. */
-  readonly bindVariable: string | undefined
-}
+export type Grants = ObjectOf<typeof grants>
+export type PolicyData = Unstamped<TypeOf<typeof policy>>
+export type RoleData = Unstamped<TypeOf<typeof role>>
+export type TokenData = Unstamped<TypeOf<typeof token>>
+export type AuthMethodData = Unstamped<TypeOf<typeof authMethod>>
+export type BindingRuleData = Unstamped<TypeOf<typeof bindingRule>>
 
 export interface AccessData {
   readonly policies: PolicyData

@@ -2,7 +2,6 @@
  * The latest changes, for clients that follow them. Every server keeps them, so
  * that a client can continue with another one.
  */
-import type { AccessKind } from './access.ts'
 import { History } from './history.ts'
 import type { KvRecord } from './records.ts'
 
@@ -29,22 +28,27 @@ export interface ServiceMark {
   readonly service: string
 }
 
-/** A token, policy or other record of access control was deleted. */
-export interface AccessRemoval {
+/** A record of a declared table was deleted. */
+export interface Removal {
   readonly index: number
-  readonly kind: AccessKind
-  readonly id: string
+  readonly key: string
 }
 
 export class Changes {
   readonly keys = new History<KeyChange>()
   readonly instances = new History<InstanceMark>()
   readonly services = new History<ServiceMark>()
-  readonly accessRemovals = new History<AccessRemoval>()
+  readonly #removals = new Map<string, History<Removal>>()
+
+  removalsFrom(table: string): History<Removal> {
+    const history = this.#removals.get(table) ?? new History()
+    this.#removals.set(table, history)
+    return history
+  }
 
   /** Called after a snapshot was restored, since nothing is known about the changes before it. */
   beginAt(index: number): void {
-    for (const history of [this.keys, this.instances, this.services, this.accessRemovals])
+    for (const history of [this.keys, this.instances, this.services, ...this.#removals.values()])
       history.forget(index)
   }
 }

@@ -10,10 +10,13 @@ import type {
   ServiceInstance,
   ServiceRecord,
   SessionRecord,
+  Stamped,
 } from './records.ts'
 import type { AccessReader } from './access.ts'
 import type { InstanceMark, KeyChange, ServiceMark } from './changes.ts'
-import type { PreparedQueryReader } from './prepared-query.ts'
+import type { Schema } from './schema/schema.ts'
+import type { TableRef } from './schema/table.ts'
+import type { TableQueries } from './schema/table-queries.ts'
 import type { RegisterCommand, SetMetadataCommand } from './commands/command.ts'
 import type { Operation, TransactionOutcome } from './commands/operations.ts'
 import type { KeyVersion, VersionLimits } from './tables/key-versions.ts'
@@ -96,7 +99,7 @@ export interface StateSizes {
 
 /** Estimated memory of the state. */
 export interface StateUsage {
-  /** Keys with their values, the catalog, sessions, prepared queries and access control. */
+  /** Keys with their values, the catalog, sessions and the declared tables. */
   readonly recordBytes: number
   /** Versions of keys, tombstones and lock delays. They have limits of their own, and deletes add to them. */
   readonly historyBytes: number
@@ -113,7 +116,11 @@ export interface CatalogLookup {
 }
 
 /** The registry as known to one server, with synchronous reads. Returned values are immutable. */
-export interface StateReader extends PreparedQueryReader {
+export interface StateReader {
+  readonly schema: Schema
+  table<Row extends Stamped, Unique extends string, Group extends string>(
+    table: TableRef<Row, Unique, Group>,
+  ): TableQueries<Row, Unique, Group>
   readonly access: AccessReader
   /** A restore replaces it, so do not keep it. */
   readonly catalog: CatalogLookup

@@ -1,5 +1,4 @@
 /** The parts of the state that change independently. Each query reads exactly one of them. */
-import type { AccessKind } from './access.ts'
 import type { Topic } from './reader.ts'
 import type { CheckStatus } from './records.ts'
 
@@ -24,21 +23,20 @@ export const sessionsTopic: Topic = 'sessions'
 export const sessionTopic = (id: string): Topic => `session:${id}`
 export const nodeSessionsTopic = (node: string): Topic => `node-sessions:${foldCase(node)}`
 export const lockDelaysTopic: Topic = 'lock-delays'
-export const preparedQueriesTopic: Topic = 'prepared-queries'
-export const preparedQueryTopic = (id: string): Topic => `prepared-query:${id}`
-/** Not in `tableTopics`, because snapshots must not mention access control if it is not used. */
-export const accessTopic = (kind: AccessKind): Topic => `access:${kind}`
-/** The topics that always exist. */
-export const tableTopics: readonly Topic[] = [
-  nodesTopic,
-  nodesWithServicesTopic,
-  servicesTopic,
-  coordinatesTopic,
-  sessionsTopic,
-  lockDelaysTopic,
-  preparedQueriesTopic,
-  ...(['any', 'passing', 'warning', 'critical'] as const).map(checksTopic),
-]
+
+/** The topics that always exist, in the order of snapshots. `declared` are those of declared tables. */
+export function permanentTopics(declared: readonly Topic[]): readonly Topic[] {
+  return [
+    nodesTopic,
+    nodesWithServicesTopic,
+    servicesTopic,
+    coordinatesTopic,
+    sessionsTopic,
+    lockDelaysTopic,
+    ...declared,
+    ...(['any', 'passing', 'warning', 'critical'] as const).map(checksTopic),
+  ]
+}
 
 export const nodesWithChecksTopics: readonly Topic[] = [nodesWithServicesTopic, checksTopic('any')]
 

@@ -3,9 +3,9 @@ import fc from 'fast-check'
 import { beforeEach, expect, test } from 'vitest'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { exactHeader } from '../../src/ports/route.ts'
-import { StateStore } from '../../src/state/index.ts'
 import { tokens } from '../support/access-control.ts'
 import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'
+import { newStore } from '../support/new-store.ts'
 
 type Json = Readonly<Record<string, unknown>>
 
@@ -121,7 +121,7 @@ test('usual records need neither more memory nor a newer format level', async ()
 test('a restored snapshot has the same records and the same bytes', async () => {
   await register({ Locality: { Region: 'r', Zone: '' } }, { Tags: [], Connect: { Native: true } })
   const chunks = [...world.registry.state.snapshot()]
-  const copy = new StateStore()
+  const copy = newStore()
   const restoring = copy.restore()
   for (const chunk of chunks) restoring.add(chunk)
   restoring.finish(world.registry.state.applied)

@@ -7,13 +7,15 @@ import { openArchive } from '../../src/archive/read-archive.ts'
 import { Writer } from '../../src/base/msgpack/writer.ts'
 import { Conversion, isConsulSnapshot, type Omission } from '../../src/archive/consul/index.ts'
 import { writeValue, type Fields } from '../../src/base/msgpack/value.ts'
-import { StateStore } from '../../src/state/index.ts'
+import { type StateStore } from '../../src/state/index.ts'
+import { allTables, newStore } from '../support/new-store.ts'
+import { preparedQueries } from '../../src/features/queries/table.ts'
 
 const samples = join(import.meta.dirname, '../releases/consul')
 const sha256 = (text: string): string => hash('sha256', text, 'base64')
 
 function convert(state: Buffer, chunkBytes = state.length, omissions: Omission[] = []): Buffer {
-  const conversion = new Conversion(sha256, (omission) => omissions.push(omission))
+  const conversion = new Conversion(allTables, sha256, (omission) => omissions.push(omission))
   const chunks: Buffer[] = []
   for (let at = 0; at < state.length; at += chunkBytes)
     chunks.push(...conversion.add(state.subarray(at, at + chunkBytes)))
@@ -22,7 +24,7 @@ function convert(state: Buffer, chunkBytes = state.length, omissions: Omission[]
 }
 
 function restored(state: Buffer): StateStore {
-  const store = new StateStore()
+  const store = newStore()
   const restore = store.restore()
   restore.add(convert(state))
   restore.finish(1_000)
@@ -163,7 +165,7 @@ describe('a snapshot of a cluster that imports the service db from its peer stag
   })
 
   test('keeps queries for the peer and the mesh from finding local instances', () => {
-    const queries = restored(state).preparedQueries().run().value
+    const queries = restored(state).table(preparedQueries).all().run().value
     const searches = Object.fromEntries(queries.map(({ name, search }) => [name, search]))
     expect(searches).toMatchObject({
       staged: { nodeMeta: { 'proconsul-not-supported': 'Peer' } },
@@ -187,7 +189,7 @@ test.each(['Partition', 'Namespace'])('a record of another %s does not become a 
 
 test('a query for a sameness group finds nothing, and is listed', () => {
   const state = stateWith(7, { ID: 'q', Service: { Service: 'db', SamenessGroup: 'all' } })
-  expect(restored(state).preparedQueries().run().value[0]?.search.nodeMeta).toEqual({
+  expect(restored(state).table(preparedQueries).all().run().value[0]?.search.nodeMeta).toEqual({
     'proconsul-not-supported': 'SamenessGroup',
   })
   expect(omissionsOf(state)).toMatchObject([{ name: 'q', data: { 'Service.SamenessGroup': 'all' } }])

@@ -22,13 +22,14 @@ import {
   aToken,
   Registry,
 } from '../state/builders.ts'
+import { allTables } from '../support/new-store.ts'
 
 const sha256 = (text: string): string => hash('sha256', text, 'base64')
 
 /** Without the indexes of lists and the keys that were deleted, which Consul has in a form of its own. */
 function recordsOf(snapshot: Iterable<Buffer>): readonly string[] {
   const found: string[] = []
-  const reader = readSnapshot(({ type, record }) => {
+  const reader = readSnapshot(allTables, ({ type, record }) => {
     if (!/^(?:index|deleted-key|lock-delay)$/.test(type)) found.push(textOf({ type, record } as ListedRecord))
   })
   for (const chunk of snapshot) reader.add(chunk)
@@ -50,9 +51,9 @@ const textOf = (record: ListedRecord): string =>
   })
 
 function* thereAndBack(snapshot: Iterable<Buffer>): Generator<Buffer> {
-  const conversion = new Conversion(sha256, ({ type }) => expect.fail(`${type} is lost`))
+  const conversion = new Conversion(allTables, sha256, ({ type }) => expect.fail(`${type} is lost`))
   let isFirst = true
-  for (const chunk of inConsulFormat(snapshot, 'dc1')) {
+  for (const chunk of inConsulFormat(allTables, snapshot, 'dc1')) {
     if (isFirst) expect(isConsulSnapshot(chunk)).toBe(true)
     isFirst = false
     yield* conversion.add(chunk)
@@ -197,7 +198,7 @@ test('servers lose their node IDs, so that new servers of Consul can take their 
   const stream = new RecordStream((type, value) => {
     if (type === types.registration) nodes.push(fieldsOf(value))
   })
-  for (const chunk of inConsulFormat(registry.store.snapshot(), 'dc1')) stream.add(chunk)
+  for (const chunk of inConsulFormat(allTables, registry.store.snapshot(), 'dc1')) stream.add(chunk)
   // Consul applies each registration to the node, so the last one counts.
   expect(Object.fromEntries(nodes.map(({ Node, ID }) => [textIn(Node), textIn(ID)]))).toEqual({
     'a-server': '',

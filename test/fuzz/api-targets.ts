@@ -23,6 +23,7 @@ import { cases } from '../compat/case.ts'
 import { agentWorld } from '../support/agent-world.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import type { Target } from './targets.ts'
+import { allTables } from '../support/new-store.ts'
 
 const noBody = Buffer.alloc(0)
 const bytesOf = (texts: readonly string[]): Buffer[] => texts.map((text) => Buffer.from(text))
@@ -130,6 +131,7 @@ export const apiTargets: readonly Target[] = [
     open: () => (input) =>
       refusing(() => {
         const conversion = new Conversion(
+          allTables,
           (text) => text,
           () => {},
         )

@@ -6,10 +6,11 @@ import { readPolicy } from '../../src/access/read-policy.ts'
 import { policiesOf } from '../../src/access/token-policies.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import type { Access, Resource } from '../../src/ports/access.ts'
-import { StateStore, type Grants, type TokenData } from '../../src/state/index.ts'
+import { type Grants, type TokenData } from '../../src/state/index.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
+import { newStore } from '../support/new-store.ts'
 
 const net = await claimNet()
 const management = '11111111-2222-3333-4444-555555555555'
@@ -144,7 +145,7 @@ test.each(servers.map((server, at) => [defaults[at] as 'allow' | 'deny', server]
       })
       expect(reply.status).toBe(200)
       const answers = (await reply.json()) as readonly { readonly Allow: boolean }[]
-      const implied = policiesOf(grants, { access: new StateStore().access, datacenter: 'dc1' })
+      const implied = policiesOf(grants, { access: newStore().access, datacenter: 'dc1' })
       const texts = [...policies, ...implied.map(({ rules }) => rules)]
       const ours = authorizers.of(texts.map((rules) => readPolicy(rules, 'request')))
       const allows = ({ Resource, Access, Segment }: Question): boolean =>

@@ -10,13 +10,15 @@ import { silentLogger } from '../../src/base/logger.ts'
 import { EntryType, type Entry } from '../../src/raft/core/types.ts'
 import { Interpreter } from '../../src/raft/driver/interpreter.ts'
 import { FileSnapshotStore, DiskLog } from '../../src/raft/index.ts'
-import { StateStore, timeOf } from '../../src/state/index.ts'
+import { type StateStore, timeOf } from '../../src/state/index.ts'
 import { FrameReader } from '../../src/state/snapshot/frames.ts'
-import { kinds, levelOfKind } from '../../src/state/snapshot/snapshot-format.ts'
+import { kinds } from '../../src/state/snapshot/snapshot-format.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { memoryFolder } from '../support/memory-folder.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { newStore } from '../support/new-store.ts'
+import { preparedQueries } from '../../src/features/queries/table.ts'
 
 const net = await claimNet()
 
@@ -53,7 +55,7 @@ async function replay(dataDir: string, seen: (entry: Entry, state: StateStore) =
   const log = new DiskLog(raft, { node, cluster: 'dc1' })
   const snapshots = new FileSnapshotStore(join(raft, 'snapshots'), silentLogger)
   const { lastIndex } = await log.open()
-  const state = new StateStore()
+  const state = newStore()
   const interpreter = new Interpreter(stateMachine(state))
   const snapshot = await snapshots.newest()
   if (snapshot) {
@@ -160,14 +162,16 @@ test.each(written)('every kind of entry, command and record of $release is there
   expect(commands).toEqual(new Set(codes))
   const records = new Set<number>()
   new FrameReader((kind) => records.add(kind)).add((await saved(release, 'killed')).state)
+  const { schema } = newStore()
+  const known = [...Object.values(kinds), ...schema.kinds.map(({ kind }) => kind)]
   expect(records).toEqual(
-    new Set(Object.values(kinds).filter((kind) => levelOfKind(kind) <= level && !missing.includes(kind))),
+    new Set(known.filter((kind) => (schema.levelOfKind(kind) ?? 0) <= level && !missing.includes(kind))),
   )
 })
 
 test.each(releases)('a backup of %s can be restored', async (release) => {
   const { state: backup, index } = await saved(release, 'killed')
-  const state = new StateStore()
+  const state = newStore()
   state.apply(1, { type: 'raise-format-level', level: newestLevel })
   const adoption = state.adoption(index)
   const restore = state.restore('log')
@@ -175,7 +179,7 @@ test.each(releases)('a backup of %s can be restored', async (release) => {
   adoption.end()
   restore.finish(index)
   expect(String(state.kv('plain').run().value?.value)).toBe('value')
-  expect(state.preparedQueries().run().value).toMatchObject([{ name: 'find-db' }])
+  expect(state.table(preparedQueries).all().run().value).toMatchObject([{ name: 'find-db' }])
 })
 
 interface Check {

@@ -5,21 +5,23 @@ import { expect, test } from 'vitest'
 import { inOurFormat } from '../../src/archive/consul-state.ts'
 import { inConsulFormat } from '../../src/archive/consul/index.ts'
 import { listRecords } from '../../src/archive/list-records.ts'
-import { decodeCommand, encodeCommand, StateStore, timeOf } from '../../src/state/index.ts'
+import { decodeCommand, encodeCommand, timeOf } from '../../src/state/index.ts'
 import { replay, type RecordedLog } from './replay.ts'
+import { allTables, newStore } from '../support/new-store.ts'
 
+const { schema } = newStore()
 const file = readFileSync(new URL('0.3.0/log.json.gz', import.meta.url))
 const recorded = JSON.parse(gunzipSync(file).toString()) as RecordedLog
 
 test('the log of 0.3.0 gives the same entries, results, hashes and snapshots as it did there', async () => {
   const observations = await replay(recorded.entries, {
-    newStore: () => new StateStore(),
-    decode: decodeCommand,
-    encode: encodeCommand,
+    newStore: () => newStore(),
+    decode: (entry) => decodeCommand(entry, schema),
+    encode: (command, writtenAt, level) => encodeCommand(command, writtenAt, level, schema),
     timeOf,
-    toConsul: (snapshot) => inConsulFormat(snapshot, 'dc1'),
-    fromConsul: (state) => inOurFormat(state, () => {}),
-    list: listRecords,
+    toConsul: (snapshot) => inConsulFormat(allTables, snapshot, 'dc1'),
+    fromConsul: (state) => inOurFormat(allTables, state, () => {}),
+    list: (state) => listRecords(allTables, state),
   })
   // The first difference causes all later ones.
   for (const [at, expected] of recorded.observations.entries()) expect(observations[at]).toBe(expected)

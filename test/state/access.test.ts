@@ -6,6 +6,7 @@ import {
   type StateStore,
 } from '../../src/state/index.ts'
 import { aPolicy, aRole, aToken, Registry } from './builders.ts'
+import { allTables } from '../support/new-store.ts'
 
 const aMethod: AuthMethodData = {
   name: 'Kube',
@@ -220,7 +221,7 @@ describe('a snapshot', () => {
 
   test('does not mention access control if it was never used, so that older releases can read it', () => {
     const types = new Set<string>()
-    const reader = readSnapshot(({ type, record }) =>
+    const reader = readSnapshot(allTables, ({ type, record }) =>
       types.add(`${type} ${(record as { name?: string }).name ?? ''}`),
     )
     reader.add(bytesOf(new Registry().store))

@@ -6,15 +6,15 @@ import {
   type Command,
   type CommandResult,
   type NodeData,
-  type PreparedQueryData,
   type RegisterCommand,
   type PolicyData,
   type RoleData,
   type ServiceData,
   type SessionData,
   type TokenData,
-  StateStore,
 } from '../../src/state/index.ts'
+import { newStore } from '../support/new-store.ts'
+import type { PreparedQueryData } from '../../src/features/queries/record.ts'
 
 export const aNode = (fields: Partial<NodeData> = {}): NodeData => ({
   id: '',
@@ -144,7 +144,7 @@ export const aToken = (fields: Partial<TokenData> = {}): TokenData => ({
 
 /** A store with a log: every write gets the next index and wakes the clients that wait for it. */
 export class Registry {
-  readonly store = new StateStore()
+  readonly store = newStore()
   /** Index of the last entry. The first entry belongs to Raft. */
   index = 1
 

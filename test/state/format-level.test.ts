@@ -2,13 +2,14 @@ import { expect, test } from 'vitest'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { encodeFrames, FrameReader } from '../../src/state/snapshot/frames.ts'
 import { kinds, type Head } from '../../src/state/snapshot/snapshot-format.ts'
-import { formatLevelTopic, StateStore, type Command } from '../../src/state/index.ts'
+import { formatLevelTopic, type StateStore, type Command } from '../../src/state/index.ts'
+import { newStore } from '../support/new-store.ts'
 
 const raise = (level: number): Command => ({ type: 'raise-format-level', level })
 const put: Command = { type: 'kv-set', key: 'a', value: Buffer.from('1'), flags: 0, cas: undefined }
 
 function stateAfter(...log: readonly Command[]): StateStore {
-  const state = new StateStore()
+  const state = newStore()
   for (const [at, command] of log.entries()) state.apply(at + 1, command)
   return state
 }
@@ -52,7 +53,7 @@ test('a snapshot has the format of the level, and restores the level', () => {
   expect(headOf(stateAfter(put)).format).toBe(1)
   const raised = stateAfter(put, raise(2))
   expect(headOf(raised).format).toBe(2)
-  const state = new StateStore()
+  const state = newStore()
   restore(state, 'snapshot', raised.snapshot())
   expect(state.formatLevel).toBe(2)
 })
@@ -79,7 +80,7 @@ test('a snapshot of a newer cluster is rewritten for an older one', () => {
 test('records and formats of a later release are refused with a clear error', () => {
   const head = headOf(stateAfter(put))
   const withHead = (format: number) => encodeFrames([[kinds.head, { ...head, format }]])
-  const state = new StateStore()
+  const state = newStore()
   expect(() => restore(state, 'snapshot', withHead(newestLevel + 1))).toThrow('update this server')
   expect(() => restore(state, 'snapshot', withHead(0))).toThrow('format 0')
   const unknown = encodeFrames([

@@ -1,8 +1,12 @@
 /** Older and newer releases read the same logs and snapshots, so these numbers and names never change. */
 import { expect, test } from 'vitest'
-import { encodeCommand, levelOf, type Command } from '../../src/state/index.ts'
+import { encodeCommand, type Command } from '../../src/state/index.ts'
 import { kinds } from '../../src/state/snapshot/snapshot-format.ts'
 import * as topics from '../../src/state/topics.ts'
+import { recordTopic, tableTopic } from '../../src/state/schema/table-topics.ts'
+import { newStore } from '../support/new-store.ts'
+
+const { schema } = newStore()
 
 /** The first byte of each command, and the format level that it requires. */
 const commands: Readonly<Record<Command['type'], readonly [byte: number, level: number]>> = {
@@ -32,7 +36,9 @@ test.each(Object.entries(commands))(
   'the number and level of the command %s never change: %j',
   (name, numbers) => {
     const type = name as Command['type']
-    expect([encodeCommand({ type } as Command)[0], levelOf(type)]).toEqual(numbers)
+    expect([encodeCommand({ type } as Command, undefined, 1, schema)[0], schema.levelOf(type)]).toEqual(
+      numbers,
+    )
   },
 )
 
@@ -55,18 +61,24 @@ test('the numbers of snapshot record kinds never change', () => {
     session: 20,
     lockDelay: 21,
     coordinate: 40,
-    preparedQuery: 41,
-    accessPolicy: 60,
-    accessRole: 61,
-    accessToken: 62,
-    authMethod: 63,
-    bindingRule: 64,
-    accessBootstrap: 65,
   })
+  expect(schema.kinds.map(({ kind, table, mark }) => [(mark ?? table).name, kind, table.level])).toEqual([
+    ['prepared query', 41, 1],
+    ['policy', 60, 2],
+    ['role', 61, 2],
+    ['token', 62, 2],
+    ['auth method', 63, 2],
+    ['binding rule', 64, 2],
+    ['access-bootstrap', 65, 2],
+  ])
+})
+
+test('every command of a table is listed here', () => {
+  for (const { type } of schema.commands) expect(Object.keys(commands)).toContain(type)
 })
 
 test('the names of topics in a snapshot never change', () => {
-  expect(topics.tableTopics).toEqual([
+  expect(schema.permanentTopics).toEqual([
     'nodes',
     'nodes-with-services',
     'services',
@@ -86,8 +98,8 @@ test('the names of topics in a snapshot never change', () => {
     topics.serviceChecksTopic('A'),
     topics.sessionTopic('a'),
     topics.nodeSessionsTopic('A'),
-    topics.preparedQueryTopic('a'),
-    topics.accessTopic('authMethods'),
+    recordTopic(schema.table('prepared query'), 'a'),
+    tableTopic(schema.table('auth method')),
   ]).toEqual([
     'node:a',
     'node-checks:a',

@@ -1,12 +1,13 @@
 /** What a state remembers of deleted records. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { readSnapshot, StateStore, type Command } from '../../src/state/index.ts'
+import { readSnapshot, type StateStore, type Command } from '../../src/state/index.ts'
 import { anyCommand, queryIds } from './any-command.ts'
+import { allTables, newStore } from '../support/new-store.ts'
 
 function leftIn(store: StateStore): string[] {
   const left: string[] = []
-  const reader = readSnapshot(({ type, record }) => {
+  const reader = readSnapshot(allTables, ({ type, record }) => {
     left.push(type === 'index' ? (record as { name: string }).name : type)
   })
   for (const chunk of store.snapshot()) reader.add(chunk)
@@ -25,14 +26,14 @@ test('after everything was deleted and reaped, no trace of it remains, whatever 
   const seed = Number(process.env['STATE_SEED'] ?? 1)
   fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 40 }), (log) => {
-      const store = new StateStore()
+      const store = newStore()
       let index = 1
       for (const command of log) store.apply((index += 1), command)
       for (const command of ending) {
         const delays = store.lockDelays().run().value
         store.apply((index += 1), command.type === 'end-lock-delays' ? { ...command, delays } : command)
       }
-      expect(leftIn(store)).toEqual(leftIn(new StateStore()))
+      expect(leftIn(store)).toEqual(leftIn(newStore()))
     }),
     { seed, numRuns: 300 },
   )

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import {
   decodeCommand,
   encodeCommand,
-  StateStore,
+  type StateStore,
   type Command,
   type CommandResult,
   type Query,
@@ -14,6 +14,8 @@ import type { CheckRecord } from '../../src/state/records.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { anyCommand, keys, queryIds, sessionIds, statuses } from './any-command.ts'
 import { NaiveRegistry, type Outcome } from './naive-registry.ts'
+import { newStore } from '../support/new-store.ts'
+import { preparedQueries, preparedQueryFor } from '../../src/features/queries/table.ts'
 
 interface Question {
   readonly query: Query<unknown>
@@ -80,13 +82,13 @@ function allQuestions(store: StateStore, model: NaiveRegistry): Question[] {
       query: store.lockDelays(),
       answer: () => model.delays.toSorted((a, b) => (a.key < b.key ? -1 : 1)),
     },
-    { query: store.preparedQueries(), answer: () => model.preparedQueries },
+    { query: store.table(preparedQueries).all(), answer: () => model.preparedQueries },
     ...queryIds.map((id) => ({
-      query: store.preparedQuery(id),
+      query: store.table(preparedQueries).get(id),
       answer: () => model.preparedQueries.find((query) => query.id === id),
     })),
     ...['', 'WEB', 'Web-xy', queryIds[0] ?? ''].map((name) => ({
-      query: store.preparedQueryFor(name),
+      query: preparedQueryFor(store, name),
       answer: () => model.preparedQueryFor(name),
       scope: () => model.preparedQueries,
     })),
@@ -111,8 +113,8 @@ function servicesOf(model: NaiveRegistry): [string, string[]][] {
 
 /** Applies a log to a store and to the model, and compares answers and indexes after every entry. */
 function replay(log: readonly Command[]): void {
-  const store = new StateStore()
-  const replica = new StateStore()
+  const store = newStore()
+  const replica = newStore()
   const model = new NaiveRegistry()
   const clients = allQuestions(store, model).map(({ query, answer, scope = answer }) => ({
     query,
@@ -135,7 +137,7 @@ function replay(log: readonly Command[]): void {
     store.flush()
     if (isRegistration && 'done' in result) expect(isKnown).toBe(store.hash() === hash)
     expect(outcomeOf(result)).toEqual([model.apply(index, command), model.outcome])
-    replica.apply(index, decodeCommand(encodeCommand(command)))
+    replica.apply(index, decodeCommand(encodeCommand(command, undefined, 1, store.schema), store.schema))
     expect(replica.hash()).toBe(store.hash())
     expect(store.sizes()).toEqual(sizesOf(model))
     for (const client of clients) {
@@ -204,7 +206,7 @@ test('100 000 entries have the results of the model, and so have all queries in 
   const commands = fc.sample(anyCommand, { seed, numRuns: 4_000 })
   // Many short logs, because commands refer to small indexes.
   for (let log = 0; log < 2_500; log++) {
-    const store = new StateStore()
+    const store = newStore()
     const model = new NaiveRegistry()
     const questions = allQuestions(store, model)
     const asked = new Map<Question, Sight>()
@@ -238,7 +240,7 @@ function look({ query, answer, scope = answer }: Question, last: Sight | undefin
 
 test('states that differ in a single value have different hashes', () => {
   const hashes = ['x', 'y', 'xx'].map((value) => {
-    const store = new StateStore()
+    const store = newStore()
     store.apply(2, { type: 'kv-set', key: 'a', value: Buffer.from(value), flags: 0, cas: undefined })
     return store.hash()
   })

@@ -13,14 +13,14 @@ import type {
   NodeCoordinate,
   NodeRecord,
   Operation,
-  PreparedQueryRecord,
   RegisterCommand,
   ServiceInstance,
   ServiceRecord,
   SessionRecord,
-  SetPreparedQueryCommand,
   TransactionOutcome,
 } from '../../src/state/index.ts'
+import type { PreparedQueryRecord } from '../../src/features/queries/record.ts'
+import type { SetPreparedQueryCommand } from '../../src/features/queries/table.ts'
 
 interface Stamps {
   readonly createIndex: number
@@ -120,8 +120,7 @@ export class NaiveRegistry {
       case 'set-autopilot':
       case 'limit-key-versions':
       // Other tests cover these.
-      case 'change-access':
-      case 'bootstrap-access':
+      default:
         return 'done'
     }
   }

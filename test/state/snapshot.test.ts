@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { StateStore, type Command, type Query } from '../../src/state/index.ts'
+import { type StateStore, type Command, type Query } from '../../src/state/index.ts'
 import { anyCommand, keys, sessionIds, statuses } from './any-command.ts'
 import { aCheck, anAutopilot, aService, Registry } from './builders.ts'
+import { newStore } from '../support/new-store.ts'
 
 const anyEntry: fc.Arbitrary<Command> = fc.oneof(
   { weight: 12, arbitrary: anyCommand },
@@ -22,7 +23,7 @@ function apply(store: StateStore, log: readonly Command[], after = 1): number {
 }
 
 function stateAfter(log: readonly Command[]): StateStore {
-  const store = new StateStore()
+  const store = newStore()
   apply(store, log)
   return store
 }
@@ -111,7 +112,7 @@ test('an incomplete or altered snapshot is refused with a clear error, and chang
     altered[at] = 0xc1
     // Within a string, any byte is valid. Only checksums can detect that.
     try {
-      restore(new StateStore(), altered)
+      restore(newStore(), altered)
     } catch (error) {
       expect(error).toEqual(refused)
     }
@@ -125,8 +126,8 @@ test('a snapshot of a later release is refused with the advice to update', () =>
   const [first] = stateAfter([]).snapshot()
   const headLength = 5 + (first as Buffer).readUInt32BE(1)
   const later = Buffer.concat([(first as Buffer).subarray(0, headLength), unknownRecord])
-  expect(() => restore(new StateStore(), later)).toThrow('records of kind 200')
-  expect(() => restore(new StateStore(), later)).toThrow('update this server')
+  expect(() => restore(newStore(), later)).toThrow('records of kind 200')
+  expect(() => restore(newStore(), later)).toThrow('update this server')
 })
 
 test('restoring a snapshot wakes every waiting client once', () => {
@@ -168,7 +169,7 @@ test('chunks are short, even for a value of a megabyte', () => {
   for (let at = 0; at < 5_000; at += 1) registry.set(`key/${at}`)
   const chunks = [...registry.store.snapshot()]
   expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThanOrEqual(256 * 1024)
-  const store = new StateStore()
+  const store = newStore()
   restore(store, Buffer.concat(chunks), 300_000, 10_000)
   expect(bytesOf(store).equals(Buffer.concat(chunks))).toBe(true)
 })
@@ -222,7 +223,7 @@ test('a snapshot of a cluster with a longer log keeps its indexes, and later wri
       })
       expect(ours.kv('a').run().index).toBe(highest + 1)
 
-      const restarted = new StateStore()
+      const restarted = newStore()
       restore(restarted, bytesOf(ours), 100, position + 2)
       apply(ours, more, position + 2)
       apply(restarted, more, position + 2)

@@ -7,12 +7,12 @@ import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { failure } from '../../src/base/failure.ts'
 import {
-  StateStore,
   type Command,
   type CommandResult,
   type NodeCoordinate,
   type SessionRecord,
 } from '../../src/state/index.ts'
+import { newStore } from './new-store.ts'
 
 /** A registry of one server without a log: commands are applied as they come. */
 export class LocalRegistry implements Registry {
@@ -23,7 +23,7 @@ export class LocalRegistry implements Registry {
   otherServers: readonly ApiHandler[] = []
   /** Those of them that did not answer lately. */
   readonly silent = new Set<string>()
-  readonly state = new StateStore()
+  readonly state = newStore()
   /** The modes in which reads asked for leave. */
   readonly barriers: Consistency[] = []
   /** What the next reads have to wait for. */

@@ -1,6 +1,6 @@
 /** Measures the registry of a server from outside, with the names that Consul dashboards use. */
 import type { MeterName, Metrics } from '../../base/metrics.ts'
-import type { Command, StateReader } from '../../state/index.ts'
+import type { Command, Schema, StateReader } from '../../state/index.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 
 /** Sizes, counted on demand. */
@@ -27,13 +27,17 @@ const metersByWrite: Partial<Record<Command['type'], MeterName>> = {
   transaction: 'txn.apply',
   'create-session': 'session.apply',
   'end-sessions': 'session.apply',
-  'set-prepared-query': 'prepared-query.apply',
 }
 
 /** The returned function records how long each write took. */
-export function writeTimes(metrics: Metrics): (type: Command['type'], tookMs: number) => void {
+export function writeTimes(
+  metrics: Metrics,
+  { commands }: Schema,
+): (type: Command['type'], tookMs: number) => void {
+  const declared = commands.flatMap(({ type, meter }) => (meter ? [[type, meter] as const] : []))
+  const names = [...Object.entries(metersByWrite), ...declared]
   const meters = new Map(
-    Object.entries(metersByWrite).map(([type, name]) => [type as Command['type'], metrics.meter(name)]),
+    names.flatMap(([type, name]) => (name ? [[type, metrics.meter(name)] as const] : [])),
   )
   return (type, tookMs) => meters.get(type)?.add(tookMs)
 }

@@ -2,7 +2,7 @@
 import type { ApiReply } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { exactHeader } from '../../ports/route.ts'
-import { levelOf } from '../../state/commands/command-levels.ts'
+import { levelOf } from '../../state/commands/core-commands.ts'
 import type { RegisterCommand } from '../../state/commands/command.ts'
 import type { CheckData } from '../../state/records.ts'
 import type { Call } from '../call.ts'

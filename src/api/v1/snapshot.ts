@@ -27,7 +27,11 @@ export async function saveSnapshot(context: RegistryContext, call: Call): Promis
   const headers = { ...freshness(registry, index), 'Content-Type': 'application/x-gzip' }
   // Imported when needed, here and below, because client agents load this file but handle no snapshots.
   const state = forConsul
-    ? (await import('../../archive/consul/index.ts')).inConsulFormat(content, registry.datacenter)
+    ? (await import('../../archive/consul/index.ts')).inConsulFormat(
+        registry.state.schema.tables,
+        content,
+        registry.datacenter,
+      )
     : content
   return { ...emptyReply, headers, stream: writeArchive({ meta, state, nowMs }) }
 }
@@ -45,7 +49,7 @@ export async function restoreSnapshot({ registry, log }: RegistryContext, call: 
   const { state } = await openArchive(stream ?? [body])
   const { countsInWords, inOurFormat } = await import('../../archive/consul-state.ts')
   const omissions: Omission[] = []
-  const content = inOurFormat(state, (omission) => {
+  const content = inOurFormat(registry.state.schema.tables, state, (omission) => {
     if (omission.data !== undefined) omissions.push({ ...omission, data: undefined })
   })
   const appliedIndex = await registry.restore(content)

@@ -3,33 +3,21 @@ import { failure } from '../../base/failure.ts'
 import { newestLevel } from '../../base/format-level.ts'
 import { Malformed } from '../../base/msgpack/malformed.ts'
 import { Reader } from '../../base/msgpack/reader.ts'
-import type { AccessKind } from '../../state/access.ts'
 import { encodeFrames, type Frame } from '../../state/snapshot/frames.ts'
 import {
   kinds,
-  kindsOfAccess,
-  type AccessBootstrap,
   type End,
   type Head,
   type IndexRow,
+  type MarkRow,
 } from '../../state/snapshot/snapshot-format.ts'
 import { rowOf } from '../../state/snapshot/snapshot-writer.ts'
 import { StateHash } from '../../state/state-hash.ts'
 import * as topics from '../../state/topics.ts'
-import { authMethod, bindingRule, policy, role, tokenOf, type HashOf } from './access-records.ts'
-import {
-  autopilot,
-  check,
-  coordinate,
-  key,
-  node,
-  preparedQuery,
-  service,
-  session,
-} from './catalog-records.ts'
+import { autopilot, check, coordinate, key, node, service, session } from './catalog-records.ts'
 import { asForeign, lostFields, type Omission } from './omissions.ts'
 import { RecordStream } from './record-stream.ts'
-import { bootstrapIndex, types } from './record-types.ts'
+import { types } from './record-types.ts'
 import {
   fieldsOf,
   foreignScopeOf,
@@ -41,6 +29,9 @@ import {
   type Fields,
   type Value,
 } from '../../base/msgpack/value.ts'
+import { Schema } from '../../state/schema/schema.ts'
+import type { ConversionTools, Table } from '../../state/schema/table.ts'
+import { tableTopic } from '../../state/schema/table-topics.ts'
 
 /** Consul's servers keep these for themselves. Some contain private keys. */
 const internalTypes: Readonly<Record<number, string>> = {
@@ -64,16 +55,23 @@ export function isConsulSnapshot(chunk: Buffer): boolean {
 
 export class Conversion {
   readonly #stream = new RecordStream((type, value) => this.#convert(type, fieldsOf(value), value))
-  readonly #hashOf: HashOf
+  readonly #schema: Schema
+  readonly #tools: ConversionTools
   readonly #omit: (omission: Omission) => void
   /** Nodes with everything on them, until their coordinates have arrived. By case-folded name. */
   #hosts = new Map<string, Frame[]>()
-  readonly #topics = new Set<string>(topics.tableTopics)
+  readonly #topics: Set<string>
   #frames: Frame[] = []
   #count = 0
 
-  constructor(hashOf: HashOf, omit: (omission: Omission) => void) {
-    this.#hashOf = hashOf
+  constructor(
+    tables: readonly Table[],
+    hashOf: ConversionTools['hashOf'],
+    omit: (omission: Omission) => void,
+  ) {
+    this.#schema = new Schema(tables)
+    this.#topics = new Set(this.#schema.permanentTopics)
+    this.#tools = { hashOf, add: ({ name }, record) => this.#addDeclared(this.#schema.table(name), record) }
     this.#omit = omit
   }
 
@@ -121,35 +119,24 @@ export class Conversion {
   }
 
   #convert(type: number, fields: Fields, value: Value): void {
-    const foreign = asForeign(type, fields)
+    const table = this.#schema.tables.find(({ consul }) => consul !== 'none' && consul.type === type)
+    const foreign = asForeign(table ?? type, fields)
     if (foreign) return this.#omit(foreign)
-    for (const omission of lostFields(type, fields)) this.#omit(omission)
+    for (const omission of lostFields(table ?? type, fields)) this.#omit(omission)
     if (type === types.registration) return this.#addRegistration(fields)
     if (type === types.coordinates) return this.#addCoordinates(value)
-    if (internalTypes[type] !== undefined) return this.#omitInternal(internalTypes[type])
+    if (!table && internalTypes[type] !== undefined) return this.#omitInternal(internalTypes[type])
     this.#releaseHosts()
+    if (table && table.consul !== 'none') {
+      return this.#addDeclared(table, table.consul.convert?.(fields, this.#tools) ?? table.record.read(value))
+    }
     switch (type) {
       case types.key:
         return this.#addKey(fields)
       case types.session:
         return this.#add(kinds.session, session.read(value))
-      case types.preparedQuery:
-        return this.#add(kinds.preparedQuery, preparedQuery.read(value))
       case types.autopilot:
         return this.#add(kinds.autopilot, autopilot.read(value))
-      case types.token: {
-        const { token, policy: own } = tokenOf(fields, this.#hashOf)
-        if (own) this.#addAccess('policies', own)
-        return this.#addAccess('tokens', token)
-      }
-      case types.policy:
-        return this.#addAccess('policies', policy.read(value))
-      case types.role:
-        return this.#addAccess('roles', role.read(value))
-      case types.authMethod:
-        return this.#addAccess('authMethods', authMethod.read(value))
-      case types.bindingRule:
-        return this.#addAccess('bindingRules', bindingRule.read(value))
       case types.index:
         return this.#addIndex(fields)
       case types.tombstone:
@@ -171,9 +158,9 @@ export class Conversion {
     this.#frames.push([kind, record])
   }
 
-  #addAccess(kind: AccessKind, record: unknown): void {
-    this.#topics.add(topics.accessTopic(kind))
-    this.#add(kindsOfAccess[kind], record)
+  #addDeclared(table: Table, record: unknown): void {
+    this.#topics.add(tableTopic(table))
+    this.#add(table.snapshotKind, record)
   }
 
   /** Only a key written with unusual programs has a name that is not valid UTF-8. */
@@ -231,8 +218,8 @@ export class Conversion {
 
   /** The other indexes are those of whole tables. */
   #addIndex({ Key, Value: index }: Fields): void {
-    if (textOf(Key) !== bootstrapIndex) return
-    this.#frames.push([kinds.accessBootstrap, { index: numberOf(index) } satisfies AccessBootstrap])
+    const marked = this.#schema.kinds.find(({ mark }) => mark?.consulKey === textOf(Key))
+    if (marked) this.#add(marked.kind, { index: numberOf(index) } satisfies MarkRow)
   }
 
   #omitInternal(type: string): void {

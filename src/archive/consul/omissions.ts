@@ -1,18 +1,9 @@
 /** What a conversion leaves out: whole records, and fields of records that it keeps. */
-import { authMethod, bindingRule, policy, role, token } from './access-records.ts'
-import {
-  autopilot,
-  check,
-  foreignFieldOf,
-  key,
-  node,
-  preparedQuery,
-  service,
-  session,
-} from './catalog-records.ts'
-import type { Codec } from './codec.ts'
+import { autopilot, check, key, node, service, session } from './catalog-records.ts'
 import { types } from './record-types.ts'
 import { fieldsOf, foreignScopeOf, plain, textOf, type Fields, type Value } from '../../base/msgpack/value.ts'
+import type { Type } from '../../records/types.ts'
+import { labelOf, type Table } from '../../state/schema/table.ts'
 
 /** A record or a field that has no counterpart here, such as the settings of a service mesh. */
 export interface Omission {
@@ -22,26 +13,39 @@ export interface Omission {
   readonly data: unknown
 }
 
-/** `id`: the fields that name a record, in order of preference. */
-type Kind = readonly [type: string, codec: Pick<Codec<unknown>, 'unread'>, id: readonly string[]]
+/** What messages need to know of a type of records. */
+interface Kind {
+  readonly what: string
+  readonly record: Pick<Type<unknown>, 'unread'>
+  nameOf(fields: Fields): string
+  readonly consequenceOf?: ((path: string, fields: Fields) => string | undefined) | undefined
+}
+
+/** `id` is the field that names a record. */
+function kindOf(what: string, record: Kind['record'], id: string): Kind {
+  return { what, record, nameOf: (fields) => textOf(fields[id]) }
+}
+
+function kindOfTable(table: Table): Kind {
+  const { name, record, consul } = table
+  const consequenceOf = consul === 'none' ? undefined : consul.consequenceOf
+  return { what: name, record, nameOf: (fields) => labelOf(table, record.read(fields)), consequenceOf }
+}
 
 const kinds: Readonly<Record<number, Kind>> = {
-  [types.registration]: ['node', node, ['Node']],
-  [types.key]: ['key', key, ['Key']],
-  [types.session]: ['session', session, ['ID']],
-  [types.preparedQuery]: ['prepared query', preparedQuery, ['Name', 'ID']],
-  [types.autopilot]: ['autopilot configuration', autopilot, []],
-  [types.token]: ['token', token, ['AccessorID']],
-  [types.policy]: ['policy', policy, ['Name']],
-  [types.role]: ['role', role, ['Name']],
-  [types.authMethod]: ['auth method', authMethod, ['Name']],
-  [types.bindingRule]: ['binding rule', bindingRule, ['ID']],
+  [types.registration]: kindOf('node', node, 'Node'),
+  [types.key]: kindOf('key', key, 'Key'),
+  [types.session]: kindOf('session', session, 'ID'),
+  [types.autopilot]: { what: 'autopilot configuration', record: autopilot, nameOf: () => '' },
 }
+
+const portsLost = (path: string): string | undefined =>
+  path === 'Ports' ? 'it keeps its default port' : undefined
 
 /** Each service and check comes in a registration of its own, which repeats the node. */
 const parts: readonly (readonly [field: string, kind: Kind])[] = [
-  ['Service', ['service', service, ['ID']]],
-  ['Check', ['check', check, ['CheckID']]],
+  ['Service', { ...kindOf('service', service, 'ID'), consequenceOf: portsLost }],
+  ['Check', kindOf('check', check, 'CheckID')],
 ]
 
 interface Subject {
@@ -50,24 +54,24 @@ interface Subject {
   readonly host?: Fields
 }
 
-function subjectOf(type: number, fields: Fields): Subject | undefined {
+function subjectOf(type: number | Table, fields: Fields): Subject | undefined {
   const part = type === types.registration && parts.find(([field]) => fields[field] !== undefined)
   if (part) return { kind: part[1], fields: fieldsOf(fields[part[0]]), host: fields }
-  const kind = kinds[type]
+  const kind = typeof type === 'number' ? kinds[type] : kindOfTable(type)
   return kind && { kind, fields }
 }
 
-function nameOf({ kind: [, , id], fields, host }: Subject): string {
-  const name = id.map((field) => textOf(fields[field])).find(Boolean) ?? ''
+function nameOf({ kind, fields, host }: Subject): string {
+  const name = kind.nameOf(fields)
   return host ? `${name} on ${textOf(host['Node'])}` : name
 }
 
 /** The omission of a record that belongs to a peer, a partition or a namespace. Its name may also be that of a local one. */
-export function asForeign(type: number, fields: Fields): Omission | undefined {
+export function asForeign(type: number | Table, fields: Fields): Omission | undefined {
   const subject = subjectOf(type, fields)
   const scope = subject && (foreignScopeOf(subject.fields) ?? foreignScopeOf(fields))
   if (!scope) return undefined
-  const [what] = subject.kind
+  const { what } = subject.kind
   return {
     type: scope.field === 'PeerName' ? `imported ${what}` : `${what} of another ${scope.field.toLowerCase()}`,
     name: `${nameOf(subject)} from ${scope.name}`,
@@ -76,21 +80,20 @@ export function asForeign(type: number, fields: Fields): Omission | undefined {
 }
 
 /** An omission for each field with a value that the converted record lacks. */
-export function lostFields(type: number, fields: Fields): readonly Omission[] {
+export function lostFields(type: number | Table, fields: Fields): readonly Omission[] {
   const subject = subjectOf(type, fields)
   if (!subject) return []
-  const [what, codec] = subject.kind
-  return (codec.unread?.(subject.fields) ?? []).map((path) => ({
+  const { what, record } = subject.kind
+  return (record.unread?.(subject.fields) ?? []).map((path) => ({
     type: `field ${path} of ${what}${consequenceOf(path, subject)}`,
     name: nameOf(subject),
     data: { [path]: plain(valueAt(subject.fields, path.split('.'))) },
   }))
 }
 
-function consequenceOf(path: string, { kind: [, codec], fields }: Subject): string {
-  if (codec === service && path === 'Ports') return ' (it keeps its default port)'
-  const isEmptied = codec === preparedQuery && path === `Service.${foreignFieldOf(fields['Service'])}`
-  return isEmptied ? ' (it finds nothing)' : ''
+function consequenceOf(path: string, { kind, fields }: Subject): string {
+  const consequence = kind.consequenceOf?.(path, fields)
+  return consequence === undefined ? '' : ` (${consequence})`
 }
 
 /** Stops at a list or a map on the way, and returns all of it. */

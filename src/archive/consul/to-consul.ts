@@ -2,42 +2,28 @@
 import { Writer } from '../../base/msgpack/writer.ts'
 import type { Coordinate } from '../../base/coordinate.ts'
 import type {
-  AuthMethodRecord,
-  BindingRuleRecord,
-  PolicyRecord,
-  RoleRecord,
-  TokenRecord,
-} from '../../state/access.ts'
-import type { PreparedQueryRecord } from '../../state/prepared-query.ts'
-import type {
   AutopilotRecord,
   CheckRecord,
   NodeRecord,
   ServiceRecord,
   SessionRecord,
+  Stamped,
 } from '../../state/records.ts'
 import {
-  kinds,
-  type AccessBootstrap,
+  byKind,
+  type EveryKind,
   type Head,
   type IndexRow,
   type KeyRow,
+  type MarkRow,
 } from '../../state/snapshot/snapshot-format.ts'
 import { SnapshotReader } from '../../state/snapshot/snapshot-reader.ts'
 import { recordOf } from '../../state/snapshot/snapshot-restore.ts'
-import { authMethod, bindingRule, policy, role, token } from './access-records.ts'
-import {
-  autopilot,
-  check,
-  coordinate,
-  key,
-  node,
-  preparedQuery,
-  service,
-  session,
-} from './catalog-records.ts'
-import { bootstrapIndex, types } from './record-types.ts'
+import { autopilot, check, coordinate, key, node, service, session } from './catalog-records.ts'
+import { types } from './record-types.ts'
 import { fieldsOf, writeValue, type Fields, type Value } from '../../base/msgpack/value.ts'
+import { Schema, type TableKind } from '../../state/schema/schema.ts'
+import type { Table } from '../../state/schema/table.ts'
 
 /** Slightly more than the usual chunk of our own snapshots. */
 const chunkBytes = 128 * 1024
@@ -49,21 +35,25 @@ const serverService = 'consul'
  * The result can be iterated more than once if `snapshot` can. Chunks are empty where Consul has no such records, so that
  * each takes little time. Throws `snapshot.damaged`.
  */
-export function inConsulFormat(snapshot: Iterable<Buffer>, datacenter: string): Iterable<Buffer> {
-  return { [Symbol.iterator]: () => convert(snapshot, datacenter) }
+export function inConsulFormat(
+  tables: readonly Table[],
+  snapshot: Iterable<Buffer>,
+  datacenter: string,
+): Iterable<Buffer> {
+  return { [Symbol.iterator]: () => convert(new Schema(tables), snapshot, datacenter) }
 }
 
-function* convert(snapshot: Iterable<Buffer>, datacenter: string): Generator<Buffer> {
+function* convert(schema: Schema, snapshot: Iterable<Buffer>, datacenter: string): Generator<Buffer> {
   let writer = new Writer(chunkBytes)
-  const records = recordWriter(datacenter, (type, value) => {
+  const write: Write = (type, value) => {
     if (type !== undefined) writer.byte(type)
     writeValue(writer, value)
-  })
-  const writers = new Map<number, ((body: never) => void) | undefined>(
-    Object.entries(kinds).map(([name, kind]) => [kind, records[name as keyof typeof kinds]]),
-  )
-  const reader = new SnapshotReader((kind, body) => {
-    writers.get(kind)?.(body as never)
+  }
+  const writers = byKind(recordWriter(datacenter, write))
+  const reader = new SnapshotReader(schema, (kind, body) => {
+    const declared = schema.kind(kind)
+    if (declared) writeDeclared(declared, body, write)
+    else writers.get(kind)?.(body as never)
   })
   for (const chunk of snapshot) {
     reader.add(chunk)
@@ -73,14 +63,16 @@ function* convert(snapshot: Iterable<Buffer>, datacenter: string): Generator<Buf
   reader.end()
 }
 
-/** Undefined for what Consul does not store. */
-type RecordWriter = { readonly [K in keyof typeof kinds]: ((body: never) => void) | undefined }
+/** Receives the header without a type, then records. */
+type Write = (type: number | undefined, value: Value) => void
 
-/** `write` receives the header without a type, then records. */
-function recordWriter(
-  datacenter: string,
-  write: (type: number | undefined, value: Value) => void,
-): RecordWriter {
+function writeDeclared({ table: { consul, record }, mark }: TableKind, body: unknown, write: Write): void {
+  if (mark) write(types.index, { Key: mark.consulKey, Value: (body as MarkRow).index })
+  else if (consul !== 'none') write(consul.type, record.write(body as Stamped))
+}
+
+/** Undefined for what Consul does not store. */
+function recordWriter(datacenter: string, write: Write): EveryKind<((body: never) => void) | undefined> {
   /** Everything on a node follows it, and repeats its fields in Consul. */
   let host: Fields = {}
   const tombstone = ([name, index]: IndexRow): void => {
@@ -111,14 +103,6 @@ function recordWriter(
       write(types.coordinates, [{ Node: host['Node'], Coord: coordinate.write(record) }]),
     autopilot: (record: AutopilotRecord) => write(types.autopilot, autopilot.write(record)),
     session: (record: SessionRecord) => write(types.session, session.write(record)),
-    preparedQuery: (record: PreparedQueryRecord) => write(types.preparedQuery, preparedQuery.write(record)),
-    accessPolicy: (record: PolicyRecord) => write(types.policy, policy.write(record)),
-    accessRole: (record: RoleRecord) => write(types.role, role.write(record)),
-    accessToken: (record: TokenRecord) => write(types.token, token.write(record)),
-    authMethod: (record: AuthMethodRecord) => write(types.authMethod, authMethod.write(record)),
-    bindingRule: (record: BindingRuleRecord) => write(types.bindingRule, bindingRule.write(record)),
-    accessBootstrap: ({ index }: AccessBootstrap) =>
-      write(types.index, { Key: bootstrapIndex, Value: index }),
     // Consul has no versions of keys, forgets lock delays with the process, and takes the indexes of lists from the records.
     lockDelay: undefined,
     versionLimits: undefined,

@@ -8,6 +8,8 @@ import type { Command, Help } from '../command.ts'
 import { Refusal } from '../refusal.ts'
 import type { World } from '../world.ts'
 import { fileOf, openFile } from './snapshot.ts'
+import { loadTables } from '../../features/feature.ts'
+import { features } from '../../features/features.ts'
 
 interface FileCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
   readonly flags: F
@@ -30,7 +32,7 @@ function fileCommand<F extends FlagTable>({ flags, run, ...help }: FileCommand<F
       const file = await decrypted(await openFile(fileOf(rest)), values)
       try {
         const { meta, state } = await openArchive(file)
-        await run({ meta, records: listRecords(state) }, values, world)
+        await run({ meta, records: listRecords(await loadTables(features), state) }, values, world)
         return 0
       } catch (error) {
         if (error instanceof Refusal) throw error

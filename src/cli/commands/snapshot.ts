@@ -12,6 +12,8 @@ import { decrypted } from '../backup/open-backup.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
 import type { World } from '../world.ts'
+import { loadTables } from '../../features/feature.ts'
+import { features } from '../../features/features.ts'
 
 const attemptsMax = 5
 
@@ -97,7 +99,7 @@ async function send(archive: () => Promise<Readable>, api: AgentApi): Promise<vo
 async function omissionsIn(archive: AsyncIterable<Buffer>): Promise<readonly Omission[]> {
   const omissions: Omission[] = []
   const { state } = await openArchive(archive)
-  const content = inOurFormat(state, (omission) => {
+  const content = inOurFormat(await loadTables(features), state, (omission) => {
     if (omission.data !== undefined) omissions.push(omission)
   })
   for await (const _ of content);

@@ -6,6 +6,8 @@ import type { AgentApi } from '../agent-api.ts'
 import { Refusal } from '../refusal.ts'
 import { Content } from './content.ts'
 import { longRequest } from './long-request.ts'
+import { loadTables } from '../../features/feature.ts'
+import { features } from '../../features/features.ts'
 
 /** `stale`: also from a server without a leader. */
 export function fetchArchive(api: AgentApi, { stale = false } = {}): Promise<Buffer> {
@@ -18,10 +20,12 @@ export async function readArchive(
   take: (record: ListedRecord) => void,
 ): Promise<readonly Omission[]> {
   const omissions: Omission[] = []
+  const tables = await loadTables(features)
   try {
     const { state } = await openArchive([bytes])
-    const reader = readSnapshot(take)
-    for await (const chunk of inOurFormat(state, (omission) => omissions.push(omission))) reader.add(chunk)
+    const reader = readSnapshot(tables, take)
+    for await (const chunk of inOurFormat(tables, state, (omission) => omissions.push(omission)))
+      reader.add(chunk)
     reader.end()
   } catch (error) {
     throw new Refusal(`Error reading the snapshot: ${(error as Error).message}`)
@@ -30,7 +34,7 @@ export async function readArchive(
 }
 
 export async function contentOf(bytes: Buffer): Promise<Content> {
-  const content = new Content(Date.now())
+  const content = new Content(await loadTables(features), Date.now())
   await readArchive(bytes, (record) => content.add(record))
   return content.end()
 }

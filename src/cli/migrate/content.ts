@@ -1,48 +1,30 @@
 /** What a snapshot contains, record by record, so that two clusters can be compared. Indexes do not count. */
 import { hash } from 'node:crypto'
-import { reservedIdPrefix } from '../../access/built-in.ts'
 import { exactText } from '../../base/syntax/exact-json.ts'
-import type { ListedRecord } from '../../state/index.ts'
+import type { ListedRecord, Table } from '../../state/index.ts'
+import { commandsOf } from '../../state/schema/schema.ts'
+import { labelOf } from '../../state/schema/table.ts'
 
-/** In the order in which they are shown. */
-export const parts = [
-  'key',
-  'lock',
-  'service',
-  'check',
-  'external node',
-  'session',
-  'prepared query',
-  'token',
-  'policy',
-  'role',
-  'auth method',
-  'binding rule',
-] as const
-export type Part = (typeof parts)[number]
-
-/**
- * What only people and programs write. Agents register their hosts again by themselves, and locks, sessions and tokens
- * end by themselves.
- */
-const ownParts: ReadonlySet<Part> = new Set([
-  'key',
-  'external node',
-  'prepared query',
-  'policy',
-  'role',
-  'auth method',
-  'binding rule',
-])
+/** In the order in which they are shown. The declared tables follow. */
+const coreParts = ['key', 'lock', 'service', 'check', 'external node', 'session']
+/** One of `coreParts`, or the name of a table. */
+type Part = string
 
 export class Content {
   readonly #hashes = new Map<string, string>()
   readonly #counts = new Map<Part, number>()
   readonly #nowMs: number
+  readonly #parts: readonly Part[]
+  /** What only people and programs write. Agents register their hosts again, and locks and sessions end by themselves. */
+  readonly #ownParts: ReadonlySet<Part>
   #host: ListedRecord[] = []
 
-  /** Expired tokens do not count. */
-  constructor(nowMs: number) {
+  /** `nowMs` tells which records have expired. */
+  constructor(tables: readonly Table[], nowMs: number) {
+    const ageOf = (table: Table): number => commandsOf(table)[0]?.number ?? Number.MAX_SAFE_INTEGER
+    const lasting = tables.filter(({ migrate }) => !migrate?.isTransient)
+    this.#parts = [...coreParts, ...tables.toSorted((a, b) => ageOf(a) - ageOf(b)).map(({ name }) => name)]
+    this.#ownParts = new Set(['key', 'external node', ...lasting.map(({ name }) => name)])
     this.#nowMs = nowMs
   }
 
@@ -62,21 +44,11 @@ export class Content {
       }
       case 'session':
         return this.#put('session', listed.record.id, listed.record)
-      case 'prepared-query':
-        return this.#put('prepared query', listed.record.name || listed.record.id, listed.record)
-      case 'policies':
-        // The leader replaces the built-in policies by those of its own release.
-        if (listed.record.id.startsWith(reservedIdPrefix)) return
-        return this.#put('policy', listed.record.name, listed.record)
-      case 'roles':
-        return this.#put('role', listed.record.name, listed.record)
-      case 'tokens':
-        if ((listed.record.expiresAtMs ?? Infinity) <= this.#nowMs) return
-        return this.#put('token', listed.record.accessorId, listed.record)
-      case 'authMethods':
-        return this.#put('auth method', listed.record.name, listed.record)
-      case 'bindingRules':
-        return this.#put('binding rule', listed.record.id, listed.record)
+      case 'declared': {
+        const { table, record } = listed
+        if (table.migrate?.isIgnored?.(record, this.#nowMs)) return
+        return this.#put(table.name, labelOf(table, record), record)
+      }
       // Servers maintain these themselves.
       case 'autopilot':
       case 'coordinate':
@@ -100,7 +72,7 @@ export class Content {
 
   /** How many records there are of each kind, without kinds that have none. */
   get counts(): readonly (readonly [Part, number])[] {
-    return parts.flatMap((part) => {
+    return this.#parts.flatMap((part) => {
       const count = this.#counts.get(part)
       return count === undefined ? [] : [[part, count] as const]
     })
@@ -117,6 +89,7 @@ export class Content {
 
   /** What people or programs wrote to `copy` after it was one. */
   addedTo(copy: Content): readonly string[] {
+    const isOwn = (name: string): boolean => this.#ownParts.has(name.split('\0', 1)[0] as Part)
     return copy.#notIn(this).filter(isOwn).map(shown)
   }
 
@@ -165,4 +138,3 @@ function comparable(value: unknown): unknown {
 
 /** As people call it, such as `key config/port`. */
 const shown = (name: string): string => name.replace('\0', ' ')
-const isOwn = (name: string): boolean => ownParts.has(name.split('\0', 1)[0] as Part)

@@ -1,17 +1,10 @@
 /** What the owner of this Consul cluster must know before the migration, by importance. Pure. */
 import type { Omission } from '../../archive/consul-state.ts'
 import type { AgentSelf } from './agent-status.ts'
-import type { Survey, Trouble } from './survey.ts'
+import type { Survey } from './survey.ts'
+import type { Finding, Importance } from '../../archive/finding.ts'
 
-/** `solve`: before the migration. `lost`: does not move. `different`: moves, and behaves differently. */
-export type Importance = 'solve' | 'lost' | 'different'
-
-export interface Finding {
-  readonly importance: Importance
-  readonly text: string
-  /** What it applies to. */
-  readonly names: readonly string[]
-}
+export type { Finding, Importance }
 
 export interface Facts {
   readonly consul: AgentSelf
@@ -81,51 +74,6 @@ function* aboutSettings({ consul, datacenters, members }: Facts): Iterable<Findi
   if (AutoConfig?.Enabled) yield find('lost', 'auto_config, so each agent needs a configuration of its own')
 }
 
-/** In this order. The names follow. */
-const troubles: readonly (readonly [Trouble, Importance, string])[] = [
-  [
-    'sidecar',
-    'lost',
-    'proxies and gateways of the service mesh, which are in the catalog, but without configuration',
-  ],
-  [
-    'unsupported login',
-    'lost',
-    'auth methods of types that are not supported, so nobody can log in with them',
-  ],
-  [
-    'invalid selector',
-    'solve',
-    'These binding rules would match nobody, because their selectors are not valid here. Rewrite or delete them',
-  ],
-  [
-    'stricter selector',
-    'different',
-    'These binding rules no longer select tokens that lack a claim, because they refuse an empty one',
-  ],
-  ['refused service', 'different', 'Agents refuse these services when they register again'],
-  [
-    'refused query',
-    'different',
-    'These prepared queries are copied, but do not work and cannot be saved again',
-  ],
-  [
-    'refused policy',
-    'different',
-    'These policies keep their effect, but cannot be saved again without a correction',
-  ],
-  [
-    'long value',
-    'different',
-    'These values are copied, but can only be written again with a larger limits.kv_max_value_size',
-  ],
-  [
-    'alias check',
-    'different',
-    'Alias checks tolerate three failed requests to the servers before they become critical',
-  ],
-]
-
 function* aboutRecords({ survey, omissions }: Facts): Iterable<Finding> {
   const unsupported = omissions.filter(({ data }) => data !== undefined)
   for (const [type, all] of Map.groupBy(unsupported, (each) => each.type)) {
@@ -135,10 +83,7 @@ function* aboutRecords({ survey, omissions }: Facts): Iterable<Finding> {
       all.flatMap(({ name }) => name || []),
     )
   }
-  for (const [trouble, importance, text] of troubles) {
-    const names = survey.troubles.get(trouble)
-    if (names) yield find(importance, text, names)
-  }
+  yield* survey.findings()
 }
 
 type Setting = string | boolean | undefined

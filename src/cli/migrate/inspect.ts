@@ -5,11 +5,13 @@ import { fetchArchive, readArchive } from './archive.ts'
 import type { Consul } from './consul.ts'
 import type { Facts, Member } from './findings.ts'
 import { Survey } from './survey.ts'
+import { loadTables } from '../../features/feature.ts'
+import { features } from '../../features/features.ts'
 
 export async function inspect(consul: Consul, ours: AgentSelf | undefined): Promise<Facts> {
   const { address, self } = await consul.find()
   const agent = consul.agentAt(address)
-  const survey = new Survey(Date.now())
+  const survey = await newSurvey(Date.now())
   const omissions = await readArchive(await fetchArchive(agent), (record) => survey.add(record))
   survey.end()
   return {
@@ -21,6 +23,15 @@ export async function inspect(consul: Consul, ours: AgentSelf | undefined): Prom
     omissions,
     ours,
   }
+}
+
+/** A survey with the tables and findings of all features. */
+export async function newSurvey(nowMs: number): Promise<Survey> {
+  const loaded = await Promise.all(features.flatMap(({ findings }) => (findings ? [findings()] : [])))
+  return new Survey(
+    { tables: await loadTables(features), findings: loaded.map(({ findings }) => findings) },
+    nowMs,
+  )
 }
 
 async function authMethodsOf(agent: AgentApi): Promise<readonly string[] | undefined> {

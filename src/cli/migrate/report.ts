@@ -1,5 +1,5 @@
 /** The result of an inspection, as text and as JSON. Pure. */
-import type { Content, Part } from './content.ts'
+import type { Content } from './content.ts'
 import { isServer, type Facts, type Finding, type Importance } from './findings.ts'
 
 export interface Report {
@@ -60,7 +60,7 @@ export function countsText(content: Content): string {
   return counts.length > 0 ? counts.join(', ') : 'nothing'
 }
 
-function counted(count: number, what: Part | 'server' | 'client'): string {
+function counted(count: number, what: string): string {
   const many = what.endsWith('y') && !what.endsWith('key') ? `${what.slice(0, -1)}ies` : `${what}s`
   return `${count.toLocaleString('en')} ${count === 1 ? what : many}`
 }

@@ -9,8 +9,8 @@ import { tokenWithPolicies } from '../../access/new-token.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Registry } from '../../ports/registry.ts'
-import { levelOf } from '../../state/index.ts'
 import type { ConfigWithAcl } from './settings.ts'
+import { changeAccess } from './commands.ts'
 
 interface KeeperParts {
   readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'hashOf' | 'newId' | 'nowMs'>
@@ -39,7 +39,7 @@ export function keepAccess(
   const look = async (): Promise<void> => {
     let nextMs = lookAgainMs
     try {
-      if (registry.state.formatLevel >= levelOf('change-access')) {
+      if (registry.state.formatLevel >= changeAccess.level) {
         if (isPrimary) await writeMissingBuiltIns(registry)
         if (isPrimary) await keepInitialToken()
         await removeExpired(parts, isPrimary)

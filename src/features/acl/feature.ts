@@ -11,5 +11,7 @@ export const acl: Feature = {
     agent.config.acl.enabled
       ? import('./on-agent.ts').then(({ openOnAgent }) => openOnAgent(agent))
       : undefined,
+  tables: () => import('./tables.ts'),
+  findings: () => import('./findings.ts'),
   server: () => import('./server.ts'),
 }

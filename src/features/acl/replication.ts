@@ -8,8 +8,9 @@ import type { Replication } from '../../ports/acl.ts'
 import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { apiRequest, type ApiReply, type ApiRequest } from '../../ports/request.ts'
-import { levelOf, type AccessRecord } from '../../state/index.ts'
 import type { ConfigWithAcl } from './settings.ts'
+import type { AccessRecord } from '../../state/index.ts'
+import { changeAccess } from './commands.ts'
 
 export interface ReplicatorParts {
   readonly registry: Pick<Registry, 'state' | 'inDatacenter' | 'write' | 'nowMs'>
@@ -155,7 +156,7 @@ export class Replicator {
 
   async #write(kind: Kind, records: ReadonlyMap<string, Copied>, { isWhole, removed }: Page): Promise<void> {
     const { registry } = this.#parts
-    if (registry.state.formatLevel < levelOf('change-access')) {
+    if (registry.state.formatLevel < changeAccess.level) {
       throw new Error('some servers here must be upgraded first')
     }
     const known = this.#copied(kind)

@@ -2,7 +2,7 @@
 import { shuffle } from '../../base/random.ts'
 import { distanceFrom, nearestFirst } from '../../api/reading/near.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
-import type { Search } from '../../state/prepared-query.ts'
+import type { Search } from './record.ts'
 import type { Labels, ServiceInstance } from '../../state/records.ts'
 
 export function wanted(search: Search): (instance: ServiceInstance) => boolean {

@@ -1,8 +1,7 @@
 /** Searches other datacenters for a prepared query that finds no instances here. */
 import { Cancellation } from '../../base/cancellation.ts'
-import type { Search } from '../../state/prepared-query.ts'
+import { search as searchType, type Search } from './record.ts'
 import { encodeJson } from '../../consul-json/encode.ts'
-import { searchJson } from './json.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { tokenHeaders } from '../../api/rights.ts'
 import type { Asked, Found } from './run.ts'
@@ -23,7 +22,7 @@ export async function searchElsewhere(
   { mode, limit, request }: Asked,
 ): Promise<Omit<Found, 'isPartial'>> {
   const query = `limit=${limit}${mode === 'default' ? '' : `&${mode}`}`
-  const body = encodeJson(searchJson(search))
+  const body = encodeJson(searchType.toJson(search))
   const headers = tokenHeaders(request)
   const cancellation = new Cancellation()
   const forget = request.cancellation.onCancel(() => cancellation.cancel())

@@ -7,5 +7,7 @@ export const queries: Feature = {
   name: 'queries',
   routes: queryRoutes,
   dnsNames: [queryName],
+  tables: () => import('./table.ts'),
+  findings: () => import('./findings.ts'),
   server: () => import('./server.ts'),
 }

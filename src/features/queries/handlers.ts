@@ -2,15 +2,12 @@
 import type { Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
-import type {
-  PreparedQueryData,
-  PreparedQueryRecord,
-  SetPreparedQueryCommand,
-} from '../../state/prepared-query.ts'
+import { preparedQuery, type PreparedQueryData, type PreparedQueryRecord } from './record.ts'
+import { preparedQueries, preparedQueryFor, type SetPreparedQueryCommand } from './table.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
 import type { Call } from '../../api/call.ts'
 import { enclosed, encodeJson, encodeRows } from '../../consul-json/encode.ts'
-import { preparedQueryJson, readPreparedQuery } from './json.ts'
+import { readPreparedQuery } from './json.ts'
 import { lookupFault } from '../../consul-json/uuid.ts'
 import { joined } from '../../api/reading/narrowing.ts'
 import { wanted } from './choice.ts'
@@ -27,10 +24,10 @@ import { askingNode } from '../../api/v1/session.ts'
 
 export function listQueries(context: RegistryContext, call: Call): Promise<ApiReply> {
   return read(context, call, {
-    query: context.registry.state.preparedQueries(),
+    query: context.registry.state.table(preparedQueries).all(),
     form: '',
     visible: visibleQueries,
-    encode: (queries) => encodeRows(queries, (query) => JSON.stringify(preparedQueryJson(query))),
+    encode: (queries) => encodeRows(queries, (query) => JSON.stringify(preparedQuery.toJson(query))),
   })
 }
 
@@ -58,7 +55,7 @@ export async function updateQuery(
   const id = idOf(rest, 'Prepared Query lookup failed: ')
   const body = readPreparedQuery(request.body.length === 0 ? nothing : request.body)
   requireWrite(rights, body.query)
-  requireWrite(rights, context.registry.state.preparedQuery(id).run().value)
+  requireWrite(rights, context.registry.state.table(preparedQueries).get(id).run().value)
   return { ...emptyReply, appliedIndex: await set(context, { id, isNew: false, query: body.query }) }
 }
 
@@ -69,7 +66,7 @@ export async function deleteQuery(
   if (parts(rest).verb !== undefined) return notAllowed(request.method, ['GET'])
   refuseForeign(query, context.registry.datacenter)
   const id = idOf(rest, 'Prepared Query lookup failed: ')
-  requireWrite(rights, context.registry.state.preparedQuery(id).run().value)
+  requireWrite(rights, context.registry.state.table(preparedQueries).get(id).run().value)
   return { ...emptyReply, appliedIndex: await set(context, { id, isNew: false, query: undefined }) }
 }
 
@@ -87,7 +84,7 @@ async function set(
   const { index, result } = await registry.write({ type: 'set-prepared-query', ...command })
   if ('refused' in result) {
     // Consul looks up the query before the write, and reports all other errors when it applies the write.
-    const isUnknown = !command.isNew && !registry.state.preparedQuery(command.id).run().value
+    const isUnknown = !command.isNew && !registry.state.table(preparedQueries).get(command.id).run().value
     throw refusal(isUnknown ? result.refused : `raft apply failed: ${result.refused}`)
   }
   return index
@@ -102,11 +99,11 @@ export function readQuery(context: RegistryContext, call: Call): Promise<ApiRepl
 
 async function readById(context: RegistryContext, call: Call): Promise<ApiReply> {
   const reply = await read(context, call, {
-    query: context.registry.state.preparedQuery(idOf(call.rest)),
+    query: context.registry.state.table(preparedQueries).get(idOf(call.rest)),
     form: '',
     visible: visibleQuery,
     permission: ({ value: query }) => (query && hasName(query) ? readOf(query, call.rights) : undefined),
-    encode: (query) => query && encodeJson([preparedQueryJson(query)]),
+    encode: (query) => query && encodeJson([preparedQuery.toJson(query)]),
   })
   return reply.status === 404 ? errorReply(unknownQuery()) : reply
 }
@@ -165,7 +162,7 @@ async function explain(context: RegistryContext, call: Call, name: string): Prom
   const { resource, access, name: needed } = readOf(query, rights)
   rights.require(resource, access, needed)
   const shown = rights.authorizer ? withoutToken(query, rights.authorizer) : query
-  const body = { Query: preparedQueryJson(shown), ...metaOf(context, options) }
+  const body = { Query: preparedQuery.toJson(shown), ...metaOf(context, options) }
   return jsonReply(body, 200, headersOf(context, options))
 }
 
@@ -187,7 +184,7 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
     await call.rights.renew()
   }
   const headers = { ...freshness(registry, sourceOf(context, call.rest).run().index), ...options.headers }
-  if (!state.preparedQueryFor(call.rest).run().value) return errorReply(unknownQuery(), headers)
+  if (!preparedQueryFor(state, call.rest).run().value) return errorReply(unknownQuery(), headers)
   const query = queryFor(state, call.rest)
   const near = nearOf(context, call, query)
   const runner = await withTokenOf(query, call)
@@ -202,7 +199,7 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
 /** Everything that the answer for a name depends on. True if it needs no other datacenter. */
 function sourceOf({ registry }: RegistryContext, name: string): Query<boolean> {
   const { state } = registry
-  const kept = state.preparedQueryFor(name)
+  const kept = preparedQueryFor(state, name)
   const query = kept.run().value
   if (!query) return { ...kept, run: () => ({ index: kept.run().index, value: true }) }
   const { search } = rendered(query, name)
@@ -257,9 +254,9 @@ function metaOf({ registry }: RegistryContext, { headers }: ReadOptions): object
 const unknownQuery = (): RegistryError => failure('api.not-found', { reason: 'Query not found' })
 
 function queryFor(state: StateReader, name: string): PreparedQueryRecord {
-  const found = state.preparedQueryFor(name).run().value
+  const found = preparedQueryFor(state, name).run().value
   if (found) return rendered(found, name)
-  throw state.preparedQuery(name.toLowerCase()).run().value
+  throw state.table(preparedQueries).get(name.toLowerCase()).run().value
     ? refusal('prepared query templates can only be resolved up by name, not by ID')
     : unknownQuery()
 }

@@ -1,7 +1,7 @@
 /** Runs a prepared query here, and in its failover datacenters if there are no results. */
 import type { Consistency } from '../../ports/registry.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
-import type { Search } from '../../state/prepared-query.ts'
+import type { Search } from './record.ts'
 import type { ServiceInstance } from '../../state/records.ts'
 import type { Call } from '../../api/call.ts'
 import { encodeRows, wholeOf, type Encoded } from '../../consul-json/encode.ts'

@@ -1,7 +1,7 @@
 /** Templates: prepared queries that apply to every name with their prefix. */
 import { failure, isFailure } from '../../base/failure.ts'
 import { compilePattern, type Pattern } from '../../base/pattern.ts'
-import type { PreparedQueryData, Search } from '../../state/prepared-query.ts'
+import type { PreparedQueryData, Search } from './record.ts'
 
 /** Compiled once for each query; records never change. */
 const patterns = new WeakMap<object, Pattern>()

@@ -1,7 +1,7 @@
 /** Decides which prepared queries callers may see, and whether with their tokens. */
 import type { Visibility } from '../../api/reading/visibility.ts'
 import type { Authorizer } from '../../ports/access.ts'
-import type { PreparedQueryRecord } from '../../state/prepared-query.ts'
+import type { PreparedQueryRecord } from './record.ts'
 import { hiddenToken } from './json.ts'
 
 /** Whether it is so decides what is shown, not what the caller needs. */

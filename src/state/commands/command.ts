@@ -4,7 +4,7 @@
  */
 import type { AccessCommand } from '../access.ts'
 import type { Operation, TransactionOutcome } from './operations.ts'
-import type { SetPreparedQueryCommand } from '../prepared-query.ts'
+import type { ChangeTableCommand } from '../schema/change-table.ts'
 import type { VersionLimits } from '../tables/key-versions.ts'
 import type {
   AutopilotData,
@@ -146,7 +146,7 @@ export interface TransactionCommand {
   readonly operations: readonly Operation[]
 }
 
-export type Command =
+export type CoreCommand =
   | RegisterCommand
   | DeregisterCommand
   | KvSetCommand
@@ -162,8 +162,16 @@ export type Command =
   | EndLockDelaysCommand
   | KvLockCommand
   | TransactionCommand
-  | SetPreparedQueryCommand
-  | AccessCommand
+
+/** A feature whose table has a command of its own adds the type here, with `declare module`. */
+export interface FeatureCommands {
+  readonly access: AccessCommand
+}
+
+/** The commands that declared tables apply. */
+export type TableCommand = ChangeTableCommand | FeatureCommands[keyof FeatureCommands]
+
+export type Command = CoreCommand | TableCommand
 
 /**
  * `done` is false if a compare-and-set did not match or a lock is held. `refused` contains the error for an

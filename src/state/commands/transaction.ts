@@ -11,8 +11,12 @@ import type {
   OperationRow,
   TransactionOutcome,
 } from './operations.ts'
+import { Schema } from '../schema/schema.ts'
 import { Tables } from '../tables/tables.ts'
 import { Watchers } from '../watchers.ts'
+
+/** Operations see no declared table, and no hook can make one fail. */
+const noTables = new Schema([])
 
 /** Tries the operations on a copy first, so that nothing ever has to be undone. */
 export function transact(
@@ -34,7 +38,7 @@ export function tryOperations(
 
 /** An independent copy of what the operations can see. */
 export function branchFor(tables: Tables, operations: readonly Operation[]): Tables {
-  const branch = new Tables(new Watchers(), new Changes())
+  const branch = new Tables(noTables, new Watchers(), new Changes())
   branch.kv.branchFrom(tables.kv)
   branch.sessions.branchFrom(tables.sessions)
   branchCatalog(tables.catalog, branch.catalog, operations)

@@ -8,18 +8,21 @@ import { failure } from '../../base/failure.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import type { AutopilotRecord, LockDelay, Stamped } from '../records.ts'
 import {
+  byKind,
   kinds,
-  levelOfKind,
-  type AccessBootstrap,
+  levels,
   type End,
   type Head,
   type IndexOffset,
   type IndexRow,
   type KeyRow,
+  type MarkRow,
   type VersionRow,
 } from './snapshot-format.ts'
 import { SnapshotReader } from './snapshot-reader.ts'
 import { SnapshotFootprint } from '../usage/snapshot-footprint.ts'
+import { recordBytes } from '../usage/footprint.ts'
+import type { Schema } from '../schema/schema.ts'
 
 export interface Owner {
   /** The last entry of our log. */
@@ -40,25 +43,33 @@ export interface Adoption {
   recordBytes(): number
 }
 
-export function adoption(owner: Owner): Adoption {
+export function adoption(schema: Schema, owner: Owner): Adoption {
   let frames: Frame[] = []
   let offset = owner.indexOffset
   let count = 0
   const footprint = new SnapshotFootprint()
+  const lower: Lower = (index) => Math.min(index, owner.position + offset)
   const add = (kind: number, body: unknown): void => {
     frames.push([kind, body])
     footprint.add(kind, body)
     count += 1
   }
-  const reader = new SnapshotReader((kind, body) => {
+  const reader = new SnapshotReader(schema, (kind, body) => {
     // The offset of this cluster follows the head instead, so the records are counted anew.
     if (kind === kinds.indexOffset) return
-    if (isDispensable(kind) && owner.formatLevel < levelOfKind(kind)) return
     if (kind === kinds.end) return add(kind, { records: count } satisfies End)
-    if (kind === kinds.head && owner.formatLevel >= levelOfKind(kinds.indexOffset)) {
+    const needed = schema.levelOfKind(kind) ?? Infinity
+    if (needed > owner.formatLevel) {
+      if (isDispensable(kind)) return
+      throw tooNew(needed, owner.formatLevel)
+    }
+    if (kind === kinds.head && owner.formatLevel >= levels.indexOffset) {
       offset = Math.max(offset, (body as Head).applied - owner.position)
     }
-    add(kind, adopted(kind, body, { ...owner, applied: owner.position + offset }))
+    const declared = schema.kind(kind)
+    if (declared && !declared.mark) footprint.bytes += recordBytes(body as Stamped)
+    const adopt: Adopt = adopters.get(kind) ?? (declared?.mark ? markRow : stamped)
+    add(kind, adopt(body as never, lower, owner))
     if (kind === kinds.head && offset > 0) add(kinds.indexOffset, { offset } satisfies IndexOffset)
   })
   return {
@@ -75,62 +86,49 @@ export function adoption(owner: Owner): Adoption {
 /** Without earlier versions of keys, a backup can still be restored in a cluster with an older level. */
 const isDispensable = (kind: number): boolean => kind === kinds.versionLimits || kind === kinds.keyVersion
 
-/** `applied` is the highest index that the result may have. */
-function adopted(
-  kind: number,
-  body: unknown,
-  { applied, metadata, formatLevel }: Owner & { readonly applied: number },
-): unknown {
-  const needed = levelOfKind(kind)
-  if (needed > formatLevel) throw tooNew(needed, formatLevel)
-  const lower = (index: number): number => Math.min(index, applied)
-  switch (kind) {
-    case kinds.head: {
-      const head = body as Head
-      const reaped = { reapedKeys: lower(head.reapedKeys), reapedScopes: lower(head.reapedScopes) }
-      const own = { format: formatLevel, metadata }
-      return { ...head, ...reaped, ...own, applied: lower(head.applied) } satisfies Head
-    }
-    case kinds.key: {
-      const [key, value, flags, lockIndex, session, createIndex, modifyIndex, ...rest] = body as KeyRow
-      const indexes = [lower(createIndex), lower(modifyIndex)] as const
-      return [key, value, flags, lockIndex, session, ...indexes, ...rest] satisfies KeyRow
-    }
-    case kinds.endedKey:
-    case kinds.endedPrefix:
-    case kinds.endedScope:
-    case kinds.scope: {
-      const [name, index] = body as IndexRow
-      return [name, lower(index)] satisfies IndexRow
-    }
-    case kinds.lockDelay: {
-      const delay = body as LockDelay
-      return { ...delay, since: lower(delay.since) }
-    }
-    case kinds.accessBootstrap:
-      return { index: lower((body as AccessBootstrap).index) } satisfies AccessBootstrap
-    case kinds.keyVersion: {
-      const [key, value, flags, index, ...others] = body as VersionRow
-      return [key, value, flags, lower(index), ...others] satisfies VersionRow
-    }
-    case kinds.autopilot: {
-      const record = body as AutopilotRecord
-      // Servers of older releases can only read whole numbers here.
-      const wholeMs = Math.max(0, Math.round(record.serverStabilizationMs))
-      const serverStabilizationMs = Math.min(wholeMs, Number.MAX_SAFE_INTEGER)
-      const [createIndex, modifyIndex] = [lower(record.createIndex), lower(record.modifyIndex)]
-      return { ...record, serverStabilizationMs, createIndex, modifyIndex } satisfies AutopilotRecord
-    }
-    case kinds.versionLimits:
-    case kinds.coordinate:
-      return body
-    default: {
-      const record = body as Stamped
-      const { createIndex, modifyIndex } = record
-      return { ...record, createIndex: lower(createIndex), modifyIndex: lower(modifyIndex) }
-    }
-  }
+/** Limits an index to the highest one that the result may have. */
+type Lower = (index: number) => number
+type Adopt = (body: never, lower: Lower, owner: Owner) => unknown
+
+const unchanged: Adopt = (body) => body
+const indexRow = ([name, index]: IndexRow, lower: Lower): IndexRow => [name, lower(index)]
+const markRow = ({ index }: MarkRow, lower: Lower): MarkRow => ({ index: lower(index) })
+
+function stamped<T extends Stamped>(record: T, lower: Lower): T {
+  return { ...record, createIndex: lower(record.createIndex), modifyIndex: lower(record.modifyIndex) }
 }
+
+const adopters = byKind<Adopt>({
+  head(head: Head, lower, { formatLevel, metadata }): Head {
+    const reaped = { reapedKeys: lower(head.reapedKeys), reapedScopes: lower(head.reapedScopes) }
+    return { ...head, ...reaped, format: formatLevel, metadata, applied: lower(head.applied) }
+  },
+  key([key, value, flags, lockIndex, session, createIndex, modifyIndex, ...rest]: KeyRow, lower): KeyRow {
+    return [key, value, flags, lockIndex, session, lower(createIndex), lower(modifyIndex), ...rest]
+  },
+  keyVersion([key, value, flags, index, ...others]: VersionRow, lower): VersionRow {
+    return [key, value, flags, lower(index), ...others]
+  },
+  autopilot(record: AutopilotRecord, lower): AutopilotRecord {
+    // Servers of older releases can only read whole numbers here.
+    const wholeMs = Math.max(0, Math.round(record.serverStabilizationMs))
+    return stamped({ ...record, serverStabilizationMs: Math.min(wholeMs, Number.MAX_SAFE_INTEGER) }, lower)
+  },
+  lockDelay: (delay: LockDelay, lower): LockDelay => ({ ...delay, since: lower(delay.since) }),
+  node: stamped,
+  service: stamped,
+  check: stamped,
+  session: stamped,
+  endedKey: indexRow,
+  endedPrefix: indexRow,
+  endedScope: indexRow,
+  scope: indexRow,
+  versionLimits: unchanged,
+  coordinate: unchanged,
+  // `adoption` replaces these two.
+  indexOffset: unchanged,
+  end: unchanged,
+})
 
 function tooNew(needed: number, formatLevel: number): Error {
   const reason = `it contains records of format level ${needed}, but this cluster has level ${formatLevel}; update all of its servers first`

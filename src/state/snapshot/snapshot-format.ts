@@ -1,8 +1,6 @@
-import { firstLevel } from '../../base/format-level.ts'
-import type { AccessKind } from '../access.ts'
 import type { VersionLimits } from '../tables/key-versions.ts'
 
-/** Kinds of records in a snapshot. The numbers never change, because snapshots outlive releases. */
+/** The core's kinds of records in a snapshot; declared tables add theirs. The numbers never change, because snapshots outlive releases. */
 export const kinds = {
   head: 1,
   key: 2,
@@ -21,39 +19,43 @@ export const kinds = {
   session: 20,
   lockDelay: 21,
   coordinate: 40,
-  preparedQuery: 41,
-  accessPolicy: 60,
-  accessRole: 61,
-  accessToken: 62,
-  authMethod: 63,
-  bindingRule: 64,
-  accessBootstrap: 65,
 } as const
 
-export const kindsOfAccess: Readonly<Record<AccessKind, number>> = {
-  policies: kinds.accessPolicy,
-  roles: kinds.accessRole,
-  tokens: kinds.accessToken,
-  authMethods: kinds.authMethod,
-  bindingRules: kinds.bindingRule,
+export type KindName = keyof typeof kinds
+
+/** Whatever handles snapshots has an entry for every kind, so a forgotten one does not compile. */
+export type EveryKind<T> = { readonly [Name in KindName]: T }
+
+/** Returns the entries by the number of their kind. */
+export function byKind<T>(entries: EveryKind<T>): ReadonlyMap<number, T> {
+  return new Map(Object.entries(kinds).map(([name, kind]) => [kind, entries[name as KindName]]))
 }
 
-/** Kinds unknown to 0.1.0, with the format level that introduced them. */
-const levels: Readonly<Record<number, number>> = {
-  [kinds.indexOffset]: 2,
-  [kinds.accessPolicy]: 2,
-  [kinds.accessRole]: 2,
-  [kinds.accessToken]: 2,
-  [kinds.authMethod]: 2,
-  [kinds.bindingRule]: 2,
-  [kinds.accessBootstrap]: 2,
-  [kinds.versionLimits]: 3,
-  [kinds.keyVersion]: 3,
+/** The format level that introduced each kind. */
+export const levels: EveryKind<number> = {
+  head: 1,
+  key: 1,
+  endedKey: 1,
+  node: 1,
+  service: 1,
+  check: 1,
+  scope: 1,
+  endedScope: 1,
+  autopilot: 1,
+  end: 1,
+  endedPrefix: 1,
+  indexOffset: 2,
+  versionLimits: 3,
+  keyVersion: 3,
+  session: 1,
+  lockDelay: 1,
+  coordinate: 1,
 }
+const levelsByKind = byKind(levels)
 
-/** A snapshot may only contain these records if its `format` is at least this. */
-export function levelOfKind(kind: number): number {
-  return levels[kind] ?? firstLevel
+/** Undefined unless the kind is one of the core. */
+export function levelOfKind(kind: number): number | undefined {
+  return levelsByKind.get(kind)
 }
 
 export interface Head {
@@ -103,8 +105,8 @@ export interface IndexOffset {
   readonly offset: number
 }
 
-/** When the first token with all permissions was created. */
-export interface AccessBootstrap {
+/** The `Mark` of a declared table. Missing while it is 0. */
+export interface MarkRow {
   readonly index: number
 }
 

@@ -1,6 +1,4 @@
 import type { Coordinate } from '../../base/coordinate.ts'
-import type { AccessKind, AccessRecord } from '../access.ts'
-import type { PreparedQueryRecord } from '../prepared-query.ts'
 import type {
   AutopilotRecord,
   CheckRecord,
@@ -9,19 +7,21 @@ import type {
   ServiceRecord,
   LockDelay,
   SessionRecord,
+  Stamped,
 } from '../records.ts'
 import {
-  kinds,
-  kindsOfAccess,
-  type AccessBootstrap,
+  byKind,
   type IndexOffset,
   type IndexRow,
   type KeyRow,
+  type MarkRow,
   type VersionRow,
 } from './snapshot-format.ts'
 import { SnapshotReader } from './snapshot-reader.ts'
 import type { KeyVersion, VersionLimits } from '../tables/key-versions.ts'
 import { recordOf, versionOf } from './snapshot-restore.ts'
+import { Schema, type TableKind } from '../schema/schema.ts'
+import type { Table } from '../schema/table.ts'
 
 /** A snapshot record in a form for users and programs. */
 export type ListedRecord = { readonly bytes: number } & (
@@ -35,48 +35,59 @@ export type ListedRecord = { readonly bytes: number } & (
   | { readonly type: 'autopilot'; readonly record: AutopilotRecord }
   | { readonly type: 'session'; readonly record: SessionRecord }
   | { readonly type: 'lock-delay'; readonly record: LockDelay }
-  | { readonly type: 'prepared-query'; readonly record: PreparedQueryRecord }
-  | { [Kind in AccessKind]: { readonly type: Kind; readonly record: AccessRecord<Kind> } }[AccessKind]
+  | { readonly type: 'declared'; readonly table: Table; readonly record: Stamped }
   | { readonly type: 'index'; readonly record: { readonly name: string; readonly index: number } }
 )
 
 /**
  * `take` receives every record except those about the snapshot itself. Both methods throw `snapshot.damaged`.
  */
-export function readSnapshot(take: (record: ListedRecord) => void): Pick<SnapshotReader, 'add' | 'end'> {
-  return new SnapshotReader((kind, body, bytes) => {
-    if (kind === kinds.head || kind === kinds.end) return
-    take({ bytes, ...listed(kind, body) } as ListedRecord)
+export function readSnapshot(
+  tables: readonly Table[],
+  take: (record: ListedRecord) => void,
+): Pick<SnapshotReader, 'add' | 'end'> {
+  const schema = new Schema(tables)
+  return new SnapshotReader(schema, (kind, body, bytes) => {
+    const declared = schema.kind(kind)
+    const listed = declared ? listedOf(declared, body) : listers.get(kind)?.(body as never)
+    if (listed) take({ bytes, ...listed } as ListedRecord)
   })
 }
 
-const types: Readonly<Record<number, ListedRecord['type']>> = {
-  [kinds.versionLimits]: 'key-version-limits',
-  [kinds.node]: 'node',
-  [kinds.service]: 'service',
-  [kinds.check]: 'check',
-  [kinds.coordinate]: 'coordinate',
-  [kinds.autopilot]: 'autopilot',
-  [kinds.session]: 'session',
-  [kinds.lockDelay]: 'lock-delay',
-  [kinds.preparedQuery]: 'prepared-query',
-  ...Object.fromEntries(Object.entries(kindsOfAccess).map(([name, kind]) => [kind, name as AccessKind])),
+interface Listed {
+  readonly type: ListedRecord['type']
+  readonly table?: Table
+  readonly record: unknown
 }
 
-function listed(kind: number, body: unknown): { type: ListedRecord['type']; record: unknown } {
-  if (kind === kinds.key) {
-    const record = recordOf(body as KeyRow)
-    return { type: record.createIndex === 0 ? 'deleted-key' : 'key', record }
-  }
-  if (kind === kinds.keyVersion) return { type: 'key-version', record: versionOf(body as VersionRow) }
-  if (kind === kinds.accessBootstrap) {
-    return { type: 'index', record: { name: 'access-bootstrap', index: (body as AccessBootstrap).index } }
-  }
-  if (kind === kinds.indexOffset) {
-    return { type: 'index', record: { name: 'offset', index: (body as IndexOffset).offset } }
-  }
-  const type = types[kind]
-  if (type) return { type, record: body }
-  const [name, index] = body as IndexRow
-  return { type: 'index', record: { name, index } }
+const as =
+  (type: Listed['type']) =>
+  (record: unknown): Listed => ({ type, record })
+const indexRow = ([name, index]: IndexRow): Listed => ({ type: 'index', record: { name, index } })
+
+function listedOf({ table, mark }: TableKind, body: unknown): Listed {
+  return mark ? indexRow([mark.name, (body as MarkRow).index]) : { type: 'declared', table, record: body }
 }
+
+const listers = byKind<(body: never) => Listed | undefined>({
+  head: () => undefined,
+  end: () => undefined,
+  key(row: KeyRow) {
+    const record = recordOf(row)
+    return { type: record.createIndex === 0 ? 'deleted-key' : 'key', record }
+  },
+  keyVersion: (row: VersionRow) => ({ type: 'key-version', record: versionOf(row) }),
+  versionLimits: as('key-version-limits'),
+  node: as('node'),
+  service: as('service'),
+  check: as('check'),
+  coordinate: as('coordinate'),
+  autopilot: as('autopilot'),
+  session: as('session'),
+  lockDelay: as('lock-delay'),
+  indexOffset: ({ offset }: IndexOffset) => indexRow(['offset', offset]),
+  endedKey: indexRow,
+  endedPrefix: indexRow,
+  scope: indexRow,
+  endedScope: indexRow,
+})

@@ -2,13 +2,16 @@ import { firstLevel, newestLevel } from '../../base/format-level.ts'
 import { failure, isFailure, type RegistryError } from '../../base/failure.ts'
 import { FrameReader, type TakeFrame } from './frames.ts'
 import { isWellFormed } from './record-shapes.ts'
-import { kinds, levelOfKind, type End, type Head } from './snapshot-format.ts'
+import { kinds, type End, type Head, type MarkRow } from './snapshot-format.ts'
+import { count } from '../../records/types.ts'
+import type { Schema, TableKind } from '../schema/schema.ts'
 
 /** Kinds of records that follow the node they belong to. */
 const onNode: ReadonlySet<number> = new Set([kinds.service, kinds.check, kinds.coordinate])
 
 /** Decodes a snapshot, and throws `snapshot.damaged` if it is invalid. */
 export class SnapshotReader {
+  readonly #schema: Schema
   readonly #take: TakeFrame
   readonly #frames = new FrameReader((kind, body, bytes) => this.#receive(kind, body, bytes))
   #count = 0
@@ -18,7 +21,8 @@ export class SnapshotReader {
   #format = firstLevel
 
   /** `take` receives the records in order, each with all required fields. */
-  constructor(take: TakeFrame, formatMax = newestLevel) {
+  constructor(schema: Schema, take: TakeFrame, formatMax = newestLevel) {
+    this.#schema = schema
     this.#take = take
     this.#formatMax = formatMax
   }
@@ -42,8 +46,9 @@ export class SnapshotReader {
   #receive(kind: number, body: unknown, bytes: number): void {
     if (this.#complete) throw damaged('there is data after its end')
     if ((this.#count === 0) !== (kind === kinds.head)) throw foreign()
-    const usable = levelOfKind(kind) > this.#format ? undefined : isWellFormed(kind, body)
-    if (usable === undefined) throw unknown(`records of kind ${kind}`)
+    if ((this.#schema.levelOfKind(kind) ?? Infinity) > this.#format) throw unknown(`records of kind ${kind}`)
+    const declared = this.#schema.kind(kind)
+    const usable = declared ? accepts(declared, body) : isWellFormed(kind, body)
     if (!usable) throw damaged(`record ${this.#count + 1} has a missing or invalid field`)
     this.#checkPlace(kind, body)
     this.#take(kind, body, bytes)
@@ -66,6 +71,10 @@ export class SnapshotReader {
     if (format < firstLevel || format > this.#formatMax) throw unknown(`format ${format}`)
     this.#format = format
   }
+}
+
+function accepts({ table, mark }: TableKind, body: unknown): boolean {
+  return mark ? count.accepts((body as MarkRow | undefined)?.index) : table.record.accepts(body)
 }
 
 function damaged(reason: string): RegistryError {

@@ -1,7 +1,6 @@
 import type { Coordinate } from '../../base/coordinate.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { Host } from '../catalog/host.ts'
-import type { PreparedQueryRecord } from '../prepared-query.ts'
 import type {
   AutopilotRecord,
   CheckRecord,
@@ -10,54 +9,64 @@ import type {
   ServiceRecord,
   LockDelay,
   SessionRecord,
+  Stamped,
 } from '../records.ts'
-import type { AccessKind, AccessRecord } from '../access.ts'
 import {
-  kinds,
-  kindsOfAccess,
-  type AccessBootstrap,
+  byKind,
   type Head,
   type IndexOffset,
   type IndexRow,
   type KeyRow,
+  type MarkRow,
   type VersionRow,
   type VersionSettings,
 } from './snapshot-format.ts'
 import type { ChangeRow, Content, KeyVersion } from '../tables/key-versions.ts'
 import { shared } from '../tables/same-content.ts'
 import type { Tables } from '../tables/tables.ts'
-
-const accessKindOf = new Map(Object.entries(kindsOfAccess).map(([name, kind]) => [kind, name as AccessKind]))
+import type { Table } from '../schema/table.ts'
 
 /**
  * Adds the records of a snapshot to empty tables, in the order in which they were written. Most records are usually the same in
  * the `present` state, and are shared with it, so that the two states together need little more memory than one.
  */
 export function filler(tables: Tables, present: Tables): (kind: number, body: unknown) => void {
-  const { kv, catalog, scopes, sessions, preparedQueries, access } = tables
+  const { kv, catalog, scopes, sessions, schema } = tables
   let host: Host | undefined
+  const core = byKind<(body: never) => unknown>({
+    head: (head: Head) => tables.restoreHead(head),
+    indexOffset: ({ offset }: IndexOffset) => (tables.indexOffset = offset),
+    autopilot: (record: AutopilotRecord) => (tables.autopilot = record),
+    key: (row: KeyRow) => kv.restore(recordOf(row), present.kv),
+    versionLimits: (settings: VersionSettings) => kv.versions.restoreSettings(settings),
+    keyVersion: (row: VersionRow) => kv.restoreVersion(changeOf(row)),
+    endedKey: (row: IndexRow) => kv.tombstones.add(...row),
+    endedPrefix: (row: IndexRow) => kv.restoreRange(...row),
+    node: (record: NodeRecord) => (host = restoreNode(record)),
+    service: (record: ServiceRecord) => restoreService(hostOf(), record),
+    check: (record: CheckRecord) => restoreCheck(hostOf(), record),
+    coordinate: (record: Coordinate) => (hostOf().coordinate = record),
+    session: (record: SessionRecord) => sessions.restore(record),
+    lockDelay: (record: LockDelay) => sessions.delays.restore(record),
+    scope: (row: IndexRow) => scopes.restore(...row),
+    endedScope: (row: IndexRow) => scopes.tombstones.add(...row),
+    // The reader compares the number of records.
+    end: () => {},
+  })
   return (kind, body) => {
-    if (kind === kinds.key) kv.restore(recordOf(body as KeyRow), present.kv)
-    else if (kind === kinds.endedKey) kv.tombstones.add(...(body as IndexRow))
-    else if (kind === kinds.endedPrefix) kv.restoreRange(...(body as IndexRow))
-    else if (kind === kinds.versionLimits) kv.versions.restoreSettings(body as VersionSettings)
-    else if (kind === kinds.keyVersion) kv.restoreVersion(changeOf(body as VersionRow))
-    else if (kind === kinds.node) host = restoreNode(body as NodeRecord)
-    else if (kind === kinds.service) restoreService(hostOf(), body as ServiceRecord)
-    else if (kind === kinds.check) restoreCheck(hostOf(), body as CheckRecord)
-    else if (kind === kinds.coordinate) hostOf().coordinate = body as Coordinate
-    else if (kind === kinds.scope) scopes.restore(...(body as IndexRow))
-    else if (kind === kinds.endedScope) scopes.tombstones.add(...(body as IndexRow))
-    else if (kind === kinds.autopilot) tables.autopilot = body as AutopilotRecord
-    else if (kind === kinds.session) sessions.restore(body as SessionRecord)
-    else if (kind === kinds.lockDelay) sessions.delays.restore(body as LockDelay)
-    else if (kind === kinds.preparedQuery) preparedQueries.restore(body as PreparedQueryRecord)
-    else if (kind === kinds.head) tables.restoreHead(body as Head)
-    else if (kind === kinds.indexOffset) tables.indexOffset = (body as IndexOffset).offset
-    else if (kind === kinds.accessBootstrap) access.bootstrappedAt = (body as AccessBootstrap).index
-    else if (accessKindOf.has(kind)) {
-      access.of(accessKindOf.get(kind) as AccessKind).put(body as AccessRecord<AccessKind>)
-    }
+    const restore = core.get(kind)
+    if (restore) return void restore(body as never)
+    const declared = schema.kind(kind)
+    invariant(declared, 'the reader refuses unknown kinds', { kind })
+    if (declared.mark) tables.rows(declared.table).mark = (body as MarkRow).index
+    else restoreRow(declared.table, body as Stamped)
+  }
+
+  function restoreRow(table: Table, record: Stamped): void {
+    const rows = tables.rows(table)
+    const key = rows.keyOf(record)
+    rows.unload(key)
+    rows.load(shared(present.rows(table).get(key), record))
   }
 
   function restoreNode(record: NodeRecord): Host {

@@ -3,17 +3,16 @@ import type { HostCopy } from '../catalog/host.ts'
 import type { KvRecord } from '../records.ts'
 import {
   kinds,
-  kindsOfAccess,
-  type AccessBootstrap,
   type End,
+  type EveryKind,
   type Head,
   type IndexOffset,
   type IndexRow,
   type KeyRow,
+  type MarkRow,
   type VersionRow,
   type VersionSettings,
 } from './snapshot-format.ts'
-import { accessKinds, type AccessTables } from '../tables/access-tables.ts'
 import type { ChangeRow } from '../tables/key-versions.ts'
 import type { Tables } from '../tables/tables.ts'
 import type { Tombstone } from '../tables/tombstones.ts'
@@ -25,8 +24,7 @@ import type { Tombstone } from '../tables/tombstones.ts'
 export function writeSnapshot(tables: Tables): Iterable<Buffer> {
   const { applied, formatLevel, indexOffset, hash, metadata, autopilot, kv, scopes, catalog } = tables
   const [sessions, lockDelays] = [tables.sessions.all(), tables.sessions.delays.all()]
-  const preparedQueries = tables.preparedQueries.all()
-  const access = accessFrames(tables.access)
+  const declared = declaredFrames(tables)
   const head: Head = {
     format: formatLevel,
     applied,
@@ -43,25 +41,32 @@ export function writeSnapshot(tables: Tables): Iterable<Buffer> {
   const hosts = catalog.copy()
   const indexes = scopes.indexes()
   const endedScopes = scopes.tombstones.copy()
-  const parts = (): Iterable<Frame>[] => [
-    [[kinds.head, head]],
-    indexOffset > 0 ? [[kinds.indexOffset, { offset: indexOffset } satisfies IndexOffset]] : [],
-    autopilot ? [[kinds.autopilot, autopilot]] : [],
-    keyFrames(keys),
-    settings.perKey > 0 ? [[kinds.versionLimits, settings]] : [],
-    versionFrames(versions),
-    tombstoneFrames(kinds.endedKey, endedKeys),
-    tombstoneFrames(kinds.endedPrefix, endedPrefixes),
-    hostFrames(hosts),
-    framesOf(kinds.session, sessions),
-    framesOf(kinds.lockDelay, lockDelays),
-    framesOf(kinds.preparedQuery, preparedQueries),
-    ...access,
-    scopeFrames(indexes),
-    tombstoneFrames(kinds.endedScope, endedScopes),
-  ]
-  return { [Symbol.iterator]: () => encodeFrames(numbered(parts())) }
+  // In the order of the snapshot.
+  const parts = (): EveryKind<Iterable<Frame>> & { readonly declared: Iterable<Frame> } => ({
+    head: [[kinds.head, head]],
+    indexOffset: indexOffset > 0 ? [[kinds.indexOffset, { offset: indexOffset } satisfies IndexOffset]] : [],
+    autopilot: autopilot ? [[kinds.autopilot, autopilot]] : [],
+    key: keyFrames(keys),
+    versionLimits: settings.perKey > 0 ? [[kinds.versionLimits, settings]] : [],
+    keyVersion: versionFrames(versions),
+    endedKey: tombstoneFrames(kinds.endedKey, endedKeys),
+    endedPrefix: tombstoneFrames(kinds.endedPrefix, endedPrefixes),
+    node: hostFrames(hosts),
+    service: withTheirNode,
+    check: withTheirNode,
+    coordinate: withTheirNode,
+    session: framesOf(kinds.session, sessions),
+    lockDelay: framesOf(kinds.lockDelay, lockDelays),
+    declared,
+    scope: scopeFrames(indexes),
+    endedScope: tombstoneFrames(kinds.endedScope, endedScopes),
+    // `numbered` adds it.
+    end: [],
+  })
+  return { [Symbol.iterator]: () => encodeFrames(numbered(Object.values(parts()))) }
 }
+
+const withTheirNode: readonly Frame[] = []
 
 /** Ends with the number of records, so that a reader can detect missing ones. */
 function* numbered(parts: readonly Iterable<Frame>[]): Generator<Frame> {
@@ -94,14 +99,18 @@ function* versionFrames(changes: Iterable<ChangeRow>): Generator<Frame> {
   }
 }
 
-/** Empty for a cluster without access control, so that older releases can read its snapshots. */
-function accessFrames(access: AccessTables): readonly Iterable<Frame>[] {
-  const { bootstrappedAt } = access
-  const records = accessKinds.map((kind) => ({ kind: kindsOfAccess[kind], records: access.of(kind).all() }))
-  return [
-    ...records.map(({ kind, records: all }) => ({ [Symbol.iterator]: () => framesOf(kind, all) })),
-    bootstrappedAt > 0 ? [[kinds.accessBootstrap, { index: bootstrappedAt } satisfies AccessBootstrap]] : [],
-  ]
+/** An empty table writes nothing, so that releases without it can read the snapshot. */
+function declaredFrames(tables: Tables): Iterable<Frame> {
+  const copies = tables.schema.kinds.map(({ kind, table, mark }) => {
+    const rows = tables.rows(table)
+    if (!mark) return { kind, bodies: rows.all() }
+    return { kind, bodies: rows.mark > 0 ? [{ index: rows.mark } satisfies MarkRow] : [] }
+  })
+  return {
+    *[Symbol.iterator]() {
+      for (const { kind, bodies } of copies) yield* framesOf(kind, bodies)
+    },
+  }
 }
 
 /** Everything on a node follows its record. */

@@ -1,6 +1,5 @@
 import type { Answer, Topic } from '../reader.ts'
 import { emptyIndex, Tombstones, type ReapLimits } from './tombstones.ts'
-import { tableTopics } from '../topics.ts'
 import type { Watchers } from '../watchers.ts'
 
 interface Scope {
@@ -19,9 +18,9 @@ export class Scopes {
   readonly #joint = new Map<readonly Topic[], Answer<unknown>>()
   readonly #watchers: Watchers
 
-  constructor(watchers: Watchers) {
+  constructor(watchers: Watchers, permanent: readonly Topic[]) {
     this.#watchers = watchers
-    for (const table of tableTopics) this.restore(table, emptyIndex)
+    for (const topic of permanent) this.restore(topic, emptyIndex)
   }
 
   indexes(): readonly (readonly [topic: Topic, index: number])[] {

@@ -2,7 +2,6 @@ import type { CommandResult, KvLockCommand } from '../commands/command.ts'
 import type { KvTable } from './kv-table.ts'
 import { LockDelays } from './lock-delays.ts'
 import { endOfPrefix, OrderedMap } from './ordered-map.ts'
-import type { PreparedQueryTable } from './prepared-query-table.ts'
 import type { SessionData, SessionRecord } from '../records.ts'
 import type { Scopes } from './scopes.ts'
 import type { StateHash } from '../state-hash.ts'
@@ -13,9 +12,9 @@ import { sessionBytes } from '../usage/footprint.ts'
 interface Parts {
   readonly scopes: Scopes
   readonly kv: KvTable
-  /** Some queries end with a session. */
-  readonly preparedQueries: PreparedQueryTable
   readonly hash: StateHash
+  /** Runs the hooks of the declared tables. */
+  sessionEnded(id: string, index: number): void
 }
 
 const done: CommandResult = { done: true }
@@ -114,7 +113,7 @@ export class SessionTable {
   }
 
   #end(session: SessionRecord, index: number): void {
-    const { scopes, kv, preparedQueries, hash } = this.#parts
+    const { scopes, kv, hash } = this.#parts
     this.#sessions.delete(session.id)
     this.#byNode.delete(slotOf(session))
     for (const check of checksOf(session)) this.#byCheck.delete(checkSlotOf(session, check))
@@ -124,7 +123,7 @@ export class SessionTable {
     if (!this.#hasAny(session.node)) scopes.end(topics.nodeSessionsTopic(session.node), index)
     hash.number(-session.createIndex)
     hash.number(index)
-    preparedQueries.endWith(session.id, index)
+    this.#parts.sessionEnded(session.id, index)
     this.delays.begin(kv.endLocks(session, index), session.lockDelayMs, index)
   }
 

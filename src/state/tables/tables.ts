@@ -1,12 +1,13 @@
 import { firstLevel, newestLevel } from '../../base/format-level.ts'
-import { AccessTables } from './access-tables.ts'
 import { Catalog } from '../catalog/catalog.ts'
 import type { Changes } from '../changes.ts'
 import type { SetMetadataCommand } from '../commands/command.ts'
 import { KvTable } from './kv-table.ts'
-import { PreparedQueryTable } from './prepared-query-table.ts'
 import type { StateUsage } from '../reader.ts'
-import type { AutopilotRecord } from '../records.ts'
+import { Rows } from '../schema/rows.ts'
+import { undeclared, type Schema } from '../schema/schema.ts'
+import type { StateWriter, TableRef } from '../schema/table.ts'
+import type { AutopilotRecord, Stamped } from '../records.ts'
 import { Scopes } from './scopes.ts'
 import { SessionTable } from './session-table.ts'
 import { StateHash } from '../state-hash.ts'
@@ -16,16 +17,19 @@ import type { Watchers } from '../watchers.ts'
 type MetadataKey = SetMetadataCommand['key']
 
 /** Everything that log entries change: the content of a snapshot, which a restore replaces as a whole. */
-export class Tables {
+export class Tables implements StateWriter {
+  readonly schema: Schema
+  readonly watchers: Watchers
+  readonly changes: Changes
   readonly hash = new StateHash()
   readonly metadata = new Map<MetadataKey, string>()
   autopilot: AutopilotRecord | undefined
   readonly scopes: Scopes
   readonly kv: KvTable
-  readonly preparedQueries: PreparedQueryTable
   readonly sessions: SessionTable
   readonly catalog: Catalog
-  readonly access: AccessTables
+  /** The declared tables, by name. */
+  readonly #declared = new Map<string, Rows>()
   /** Index of the newest applied entry. */
   applied = 0
   /**
@@ -35,13 +39,29 @@ export class Tables {
   indexOffset = 0
   #formatLevel = firstLevel
 
-  constructor(watchers: Watchers, changes: Changes) {
-    this.scopes = new Scopes(watchers)
-    this.kv = new KvTable(watchers, this.hash, changes.keys)
-    this.preparedQueries = new PreparedQueryTable(this.scopes, this.hash)
+  constructor(schema: Schema, watchers: Watchers, changes: Changes) {
+    const [scopes, { hash }] = [new Scopes(watchers, schema.permanentTopics), this]
+    this.schema = schema
+    this.watchers = watchers
+    this.changes = changes
+    this.scopes = scopes
+    this.kv = new KvTable(watchers, hash, changes.keys)
     this.sessions = new SessionTable(this)
-    this.access = new AccessTables(this.scopes, this.hash, changes.accessRemovals)
-    this.catalog = new Catalog({ scopes: this.scopes, hash: this.hash, sessions: this.sessions, changes })
+    this.catalog = new Catalog({ scopes, hash, sessions: this.sessions, changes })
+    for (const table of schema.tables) {
+      const removals = changes.removalsFrom(table.name)
+      this.#declared.set(table.name, new Rows(table, { scopes, hash, removals }))
+    }
+  }
+
+  rows<Row extends Stamped, Unique extends string, Group extends string>({
+    name,
+  }: TableRef<Row, Unique, Group>): Rows<Row, Unique, Group> {
+    return (this.#declared.get(name) ?? undeclared(name)) as unknown as Rows<Row, Unique, Group>
+  }
+
+  sessionEnded(id: string, index: number): void {
+    for (const { onSessionEnd } of this.schema.tables) onSessionEnd?.(id, this, index)
   }
 
   /** Determines what the log and snapshots may contain. */
@@ -50,10 +70,11 @@ export class Tables {
   }
 
   usage(): StateUsage {
-    const { kv, catalog, sessions, preparedQueries, access, scopes } = this
+    const { kv, catalog, sessions, scopes } = this
+    let recordBytes = kv.bytes + catalog.usage.bytes + sessions.bytes
+    for (const rows of this.#declared.values()) recordBytes += rows.bytes
     return {
-      recordBytes:
-        kv.bytes + catalog.usage.bytes + sessions.bytes + preparedQueries.bytes + access.usage.bytes,
+      recordBytes,
       historyBytes: kv.versions.bytes + kv.tombstones.bytes + scopes.tombstones.bytes + sessions.delays.bytes,
     }
   }

@@ -123,7 +123,7 @@ export function lockDelayBytes(key: string): number {
   return overhead.lockDelay + stringBytes(key)
 }
 
-/** For prepared queries and the records of access control. Data counts the same with and without its id and indexes. */
+/** For the records of declared tables. Data counts the same with and without its id and indexes. */
 export function recordBytes(record: object): number {
   let bytes = overhead.other
   for (const [name, value] of Object.entries(record)) if (name !== 'id') bytes += dataBytes(value)

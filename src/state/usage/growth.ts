@@ -1,12 +1,10 @@
 /** Predicts how a command would change the size of the records. Conditions, such as a check-and-set, are assumed to hold. */
-import type { AccessData, AccessKind, ChangeAccessCommand } from '../access.ts'
 import type { Catalog } from '../catalog/catalog.ts'
 import { storedCheckBytes } from '../catalog/host.ts'
 import type { Command, KvLockCommand, KvSetCommand, RegisterCommand } from '../commands/command.ts'
 import type { Operation } from '../commands/operations.ts'
 import { branchFor, runOperations } from '../commands/transaction.ts'
 import type { ServiceData } from '../records.ts'
-import { accessKinds, type AccessTables } from '../tables/access-tables.ts'
 import type { KvTable } from '../tables/kv-table.ts'
 import type { Tables } from '../tables/tables.ts'
 import {
@@ -14,7 +12,6 @@ import {
   inheritedBytes,
   keyBytes,
   nodeBytes,
-  recordBytes,
   serviceBytes,
   serviceNameBytes,
   sessionBytes,
@@ -43,12 +40,6 @@ export function growthOf(tables: Tables, command: Command, roomBytes: number): n
       return sessionBytes(command.session)
     case 'transaction':
       return transactionGrowth(tables, command.operations, roomBytes)
-    case 'set-prepared-query':
-      return bytesOf(command.query) - bytesOf(tables.preparedQueries.get(command.id))
-    case 'change-access':
-      return accessGrowth(tables.access, command)
-    case 'bootstrap-access':
-      return recordBytes(command.token)
     case 'kv-delete':
     case 'deregister':
     case 'end-sessions':
@@ -60,10 +51,10 @@ export function growthOf(tables: Tables, command: Command, roomBytes: number): n
     case 'raise-format-level':
     case 'limit-key-versions':
       return 0
+    default:
+      return tables.schema.command(command.type).growth(command, tables)
   }
 }
-
-const bytesOf = (record: object | undefined): number => (record ? recordBytes(record) : 0)
 
 function keyGrowth(kv: KvTable, command: KvSetCommand | KvLockCommand): number {
   const { key, value } = command
@@ -98,21 +89,6 @@ function registrationGrowth(catalog: Catalog, command: RegisterCommand): number 
     if (known) bytes -= storedCheckBytes(known) + (known.serviceId === old?.id ? shift : 0)
     // Adding up the tags for all further checks would take long.
     if (bytes > writeBytesMax) break
-  }
-  return bytes
-}
-
-function accessGrowth(access: AccessTables, { set, remove }: ChangeAccessCommand): number {
-  let bytes = 0
-  for (const kind of accessKinds) {
-    const table = access.of<AccessKind>(kind)
-    const records: readonly AccessData[AccessKind][] = set[kind] ?? []
-    const replaced = new Set((remove[kind] ?? []).map((id) => table.get(id)))
-    for (const data of records) {
-      bytes += recordBytes(data)
-      replaced.add(table.replacedBy(data))
-    }
-    for (const old of replaced) bytes -= bytesOf(old)
   }
   return bytes
 }

@@ -1,19 +1,10 @@
 import type { CheckRecord, NodeRecord, ServiceRecord, SessionRecord } from '../records.ts'
 import { storedCheckBytes } from '../catalog/host.ts'
-import { kinds, kindsOfAccess, type KeyRow } from '../snapshot/snapshot-format.ts'
+import { kinds, type KeyRow } from '../snapshot/snapshot-format.ts'
 import { foldCase } from '../topics.ts'
-import {
-  keyBytes,
-  nodeBytes,
-  recordBytes,
-  serviceBytes,
-  serviceNameBytes,
-  sessionBytes,
-} from './footprint.ts'
+import { keyBytes, nodeBytes, serviceBytes, serviceNameBytes, sessionBytes } from './footprint.ts'
 
-const plainKinds: ReadonlySet<number> = new Set([kinds.preparedQuery, ...Object.values(kindsOfAccess)])
-
-/** Adds up what the records of a snapshot will count as `StateUsage.recordBytes`, without keeping them. */
+/** Adds up what the core's records in a snapshot will count as `StateUsage.recordBytes`, without keeping them. */
 export class SnapshotFootprint {
   bytes = 0
   readonly #serviceNames = new Set<string>()
@@ -43,6 +34,6 @@ function frameBytes(kind: number, body: unknown): number {
     case kinds.session:
       return sessionBytes(body as SessionRecord)
     default:
-      return plainKinds.has(kind) ? recordBytes(body as object) : 0
+      return 0
   }
 }

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { Content } from '../../../src/cli/migrate/content.ts'
-import { readSnapshot, StateStore, type Command } from '../../../src/state/index.ts'
+import { readSnapshot, type Command } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService, aSession } from '../../state/builders.ts'
+import { allTables, newStore } from '../../support/new-store.ts'
 
 const serfHealth = aCheck({ id: 'serfHealth' })
 const set = (key: string, value: string): Command => ({
@@ -21,10 +22,10 @@ const register = (name: string, service: string, checks = [serfHealth], meta = {
 
 /** The content of a cluster that got these writes, whose log began at `from`. */
 function contentAfter(commands: readonly Command[], from = 1): Content {
-  const state = new StateStore()
+  const state = newStore()
   for (const [at, command] of commands.entries()) state.apply(from + at, command)
-  const content = new Content(0)
-  const reader = readSnapshot((record) => content.add(record))
+  const content = new Content(allTables, 0)
+  const reader = readSnapshot(allTables, (record) => content.add(record))
   for (const chunk of state.snapshot()) reader.add(chunk)
   reader.end()
   return content.end()

@@ -6,8 +6,9 @@ import type { AgentSelf } from '../../../src/cli/migrate/agent-status.ts'
 import { readArchive } from '../../../src/cli/migrate/archive.ts'
 import { findingsOf, type Facts, type Finding } from '../../../src/cli/migrate/findings.ts'
 import { reportJson, reportText } from '../../../src/cli/migrate/report.ts'
-import { Survey } from '../../../src/cli/migrate/survey.ts'
-import type { ListedRecord } from '../../../src/state/index.ts'
+import { newSurvey } from '../../../src/cli/migrate/inspect.ts'
+import { authMethods, bindingRules, policies } from '../../../src/features/acl/tables.ts'
+import type { ListedRecord, Table } from '../../../src/state/index.ts'
 
 const samples = join(import.meta.dirname, '../../releases/consul')
 const selfOf = (Version: string, DebugConfig: object = {}): AgentSelf => ({
@@ -17,8 +18,15 @@ const selfOf = (Version: string, DebugConfig: object = {}): AgentSelf => ({
 })
 const member = (Name: string, role: string) => ({ Name, Tags: { role } })
 
+const listed = (type: string | Table, record: object): ListedRecord =>
+  ({
+    ...(typeof type === 'string' ? { type } : { type: 'declared', table: type }),
+    bytes: 0,
+    record,
+  }) as ListedRecord
+
 async function factsOf(release: string, more: Partial<Facts> = {}): Promise<Facts> {
-  const survey = new Survey(0)
+  const survey = await newSurvey(0)
   const archive = readFileSync(join(samples, `${release}.snap`))
   const omissions = await readArchive(archive, (record) => survey.add(record))
   survey.end()
@@ -93,13 +101,12 @@ test.each([
   expect(texts(findingsOf(facts)).join('\n')).toContain(says)
 })
 
-test('records that would be refused here are named with the reason', () => {
-  const survey = new Survey(0)
+test('records that would be refused here are named with the reason', async () => {
+  const survey = await newSurvey(0)
   const stamp = { createIndex: 1, modifyIndex: 1 }
   const service = { node: 'n', id: 's', name: 's', kind: '', tags: [], address: '', port: 1, ...stamp }
   const weights = { passing: 1, warning: 1 }
-  const add = (type: string, record: object): void =>
-    survey.add({ type, bytes: 0, record } as unknown as ListedRecord)
+  const add = (type: string | Table, record: object): void => survey.add(listed(type, record))
   add('service', {
     ...service,
     weights,
@@ -107,22 +114,20 @@ test('records that would be refused here are named with the reason', () => {
     meta: { 'bad key': '1' },
     taggedAddresses: undefined,
   })
-  add('policies', { id: 'p', name: 'misspelt', rules: 'kye "a" { policy = "read" }', ...stamp })
+  add(policies, { id: 'p', name: 'misspelt', rules: 'kye "a" { policy = "read" }', ...stamp })
   add('key', { key: 'large', value: Buffer.alloc(600_000), flags: 0, ...stamp })
-  add('authMethods', { name: 'sso', type: 'oidc', ...stamp })
-  const found = [...survey.troubles].map(([trouble, names]) => `${trouble}: ${names.join()}`)
-  expect(found).toEqual([
-    expect.stringMatching(/^refused service: s on n: Invalid Service Meta/) as unknown,
-    expect.stringMatching(/^refused policy: misspelt: .*kye/) as unknown,
-    'long value: large',
-    'unsupported login: sso (oidc)',
+  add(authMethods, { name: 'sso', type: 'oidc', ...stamp })
+  expect(texts(survey.end().findings())).toEqual([
+    expect.stringMatching(/^different: Agents refuse .*: s on n: Invalid Service Meta/) as unknown,
+    expect.stringMatching(/^lost: auth methods of types .*: sso \(oidc\)$/) as unknown,
+    expect.stringMatching(/^different: These policies .*: misspelt: .*kye/) as unknown,
+    expect.stringMatching(/^different: These values .*: large$/) as unknown,
   ])
 })
 
 test('binding rules that would select other logins are named before the move', async () => {
-  const survey = new Survey(0)
-  const add = (type: string, record: object): void =>
-    survey.add({ type, bytes: 0, record } as unknown as ListedRecord)
+  const survey = await newSurvey(0)
+  const add = (type: string | Table, record: object): void => survey.add(listed(type, record))
   const rules = [
     ['service', 'nomad', '"nomad_service" in value'],
     ['task', 'nomad', '"nomad_service" not in value'],
@@ -132,9 +137,9 @@ test('binding rules that would select other logins are named before the move', a
     ['wrong', 'k8s', 'value.job == web'],
     ['lost', 'aws', 'entity_name == web'],
   ]
-  for (const [id, authMethod, selector] of rules) add('bindingRules', { id, authMethod, selector })
+  for (const [id, authMethod, selector] of rules) add(bindingRules, { id, authMethod, selector })
   const types = { nomad: 'jwt', k8s: 'kubernetes', aws: 'aws-iam' }
-  for (const [name, type] of Object.entries(types)) add('authMethods', { name, type })
+  for (const [name, type] of Object.entries(types)) add(authMethods, { name, type })
   const found = texts(findingsOf(await factsOf('1.21.4', { survey: survey.end() })))
   expect(found.filter((text) => text.includes('binding rules'))).toEqual([
     expect.stringMatching(/^solve: .*: wrong of k8s: Selector "value" is not valid$/),

@@ -1,6 +1,6 @@
 /** Fills a state with each kind of record, and prints its real and its estimated memory as JSON. Needs `--expose-gc`. */
 import { randomUUID } from 'node:crypto'
-import { decodeCommand, encodeCommand, StateStore, type Command } from '../../../src/state/index.ts'
+import { decodeCommand, encodeCommand, type StateStore, type Command } from '../../../src/state/index.ts'
 import {
   aCheck,
   aCoordinate,
@@ -11,6 +11,7 @@ import {
   aSession,
   aToken,
 } from '../builders.ts'
+import { newStore } from '../../support/new-store.ts'
 
 const count = 8_192
 /** What the C library needs for each `ArrayBuffer`, which V8 does not report. */
@@ -110,12 +111,12 @@ function memoryBytes(): number {
 }
 
 function filled({ commands }: Workload): StateStore {
-  const store = new StateStore()
+  const store = newStore()
   let index = 2
   store.apply(index, { type: 'raise-format-level', level: 3 })
   for (let at = 0; at < count; at++) {
     for (const command of commands(at))
-      store.apply(++index, decodeCommand(encodeCommand(command, undefined, 3)))
+      store.apply(++index, decodeCommand(encodeCommand(command, undefined, 3, store.schema), store.schema))
   }
   // Readers leave cached objects behind.
   for (const name of store.services().run().value.keys()) store.instances(name).run()
@@ -123,7 +124,7 @@ function filled({ commands }: Workload): StateStore {
 }
 
 function restored(original: StateStore): StateStore {
-  const store = new StateStore()
+  const store = newStore()
   const restore = store.restore()
   for (const chunk of original.snapshot()) restore.add(chunk)
   restore.finish(original.applied)

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { StateStore } from '../../../src/state/index.ts'
 import { anyCommand } from '../any-command.ts'
 import { aPolicy, aToken, Registry } from '../builders.ts'
+import { newStore } from '../../support/new-store.ts'
 
 const anyLog = fc.array(anyCommand, { minLength: 20, maxLength: 60 })
 
@@ -13,7 +13,7 @@ function newRegistry(): Registry {
 }
 
 function expectSameAfterRestore({ store, index }: Registry): void {
-  const copy = new StateStore()
+  const copy = newStore()
   const [restore, adoption] = [copy.restore(), store.adoption(index)]
   for (const chunk of store.snapshot()) restore.add(chunk)
   restore.finish(index)

@@ -1,0 +1,126 @@
+/** The effects of the two log commands of access control. They are released, so the order of their steps never changes. */
+import type {
+  AccessData,
+  AccessKind,
+  BootstrapAccessCommand,
+  ChangeAccessCommand,
+  RoleRecord,
+  TokenRecord,
+} from '../../state/access.ts'
+import { accessTables } from '../../state/access-reader.ts'
+import type { CommandDeclaration, StateView, StateWriter, TableRef } from '../../state/schema/table.ts'
+import type { Stamped } from '../../state/records.ts'
+import { foldCase } from '../../state/topics.ts'
+
+const kinds = ['policies', 'roles', 'tokens', 'authMethods', 'bindingRules'] as const
+const tableOf = (kind: AccessKind): TableRef => accessTables[kind]
+
+export const changeAccess: CommandDeclaration<ChangeAccessCommand> = {
+  type: 'change-access',
+  number: 60,
+  level: 2,
+  apply({ set, remove }, state, index) {
+    for (const kind of ['policies', 'roles', 'tokens'] as const) {
+      const refused = conflictOf(state, kind, { set: set[kind] ?? [], remove: remove[kind] ?? [] })
+      if (refused !== undefined) return { refused }
+    }
+    for (const kind of kinds) removeAll(state, kind, { ids: remove[kind] ?? [], index })
+    for (const kind of kinds) for (const data of set[kind] ?? []) state.rows(tableOf(kind)).put(data, index)
+    return { done: true }
+  },
+  growth: ({ set, remove }, state) =>
+    kinds.reduce(
+      (sum, kind) => sum + state.rows(tableOf(kind)).growth(set[kind] ?? [], remove[kind] ?? []),
+      0,
+    ),
+}
+
+export const bootstrapAccess: CommandDeclaration<BootstrapAccessCommand> = {
+  type: 'bootstrap-access',
+  number: 61,
+  level: 2,
+  apply({ token, resetIndex }, state, index) {
+    const tokens = state.rows(accessTables.tokens)
+    if (resetIndex !== tokens.mark) return { done: false }
+    const refused = conflictOf(state, 'tokens', { set: [token], remove: [] })
+    if (refused !== undefined) return { refused }
+    tokens.mark = index
+    tokens.put(token, index)
+    return { done: true }
+  },
+  growth: ({ token }, state) => state.rows(accessTables.tokens).growth([token], []),
+}
+
+type Named = 'policies' | 'roles' | 'tokens'
+
+/** Records that the same command changes or removes may release their names. */
+function conflictOf(
+  state: StateView,
+  kind: Named,
+  { set, remove }: { readonly set: readonly AccessData[Named][]; readonly remove: readonly string[] },
+): string | undefined {
+  const rows = state.rows(tableOf(kind))
+  const changing = new Set([...remove.map(foldCase), ...set.map((data) => rows.keyOf(data))])
+  const taken = set.find((data) => {
+    const holder =
+      'name' in data ? rows.find('name', foldCase(data.name)) : rows.find('secret', data.secretHash)
+    return holder !== undefined && !changing.has(rows.keyOf(holder))
+  })
+  if (!taken) return undefined
+  if (!('name' in taken)) return 'another token has this SecretID'
+  const what = kind === 'policies' ? 'Policy' : 'Role'
+  return `Invalid ${what}: A ${what} with Name ${JSON.stringify(taken.name)} already exists`
+}
+
+/** Also removes the links to each record, or what was made with it. */
+function removeAll(
+  state: StateWriter,
+  kind: AccessKind,
+  { ids, index }: { readonly ids: readonly string[]; readonly index: number },
+): void {
+  if (kind === 'policies' || kind === 'roles') {
+    const holders = kind === 'policies' ? (['roles', 'tokens'] as const) : (['tokens'] as const)
+    const unlinkers = holders.map((holder) => unlinker(state, holder, kind))
+    for (const id of ids) {
+      const removed = state
+        .rows<{ readonly id: string } & Stamped, string, string>(accessTables[kind])
+        .delete(id, index)
+      if (removed) for (const unlink of unlinkers) unlink(removed.id, index)
+    }
+    return
+  }
+  for (const id of ids) {
+    const removed = state.rows(tableOf(kind)).delete(id, index)
+    if (removed && kind === 'authMethods') removeMadeWith(state, id, index)
+  }
+}
+
+type Holder = RoleRecord | TokenRecord
+
+/** Removes a policy or role from all records that link to it. One pass over the holders serves all calls. */
+function unlinker(
+  state: StateWriter,
+  kind: 'roles' | 'tokens',
+  links: 'policies' | 'roles',
+): (id: string, index: number) => void {
+  const rows = state.rows<Holder, string, string>(accessTables[kind])
+  const linksOf = (record: Partial<TokenRecord>): readonly string[] => record[links] ?? []
+  let holders: ReadonlyMap<string, readonly { readonly key: string }[]> | undefined
+  const pairsOf = (record: Holder) =>
+    [...new Set(linksOf(record))].map((link) => ({ link, key: rows.keyOf(record) }))
+  return (id, index) => {
+    holders ??= Map.groupBy(rows.all().flatMap(pairsOf), ({ link }) => link)
+    for (const { key } of holders.get(id) ?? []) {
+      const record = rows.get(key) as Holder
+      rows.put({ ...record, [links]: linksOf(record).filter((each) => each !== id) }, index)
+    }
+  }
+}
+
+function removeMadeWith(state: StateWriter, name: string, index: number): void {
+  const isOurs = ({ authMethod }: { readonly authMethod: string }): boolean =>
+    foldCase(authMethod) === foldCase(name)
+  const [rules, tokens] = [state.rows(accessTables.bindingRules), state.rows(accessTables.tokens)]
+  for (const { id } of rules.all().filter(isOurs)) rules.delete(id, index)
+  for (const { accessorId } of tokens.all().filter(isOurs)) tokens.delete(accessorId, index)
+}

@@ -1,0 +1,46 @@
+/** What `migrate` reports about the access control of a Consul cluster. Pure. */
+import { readPolicy } from '../../access/read-policy.ts'
+import { about, refusalsOf, type Findings } from '../../archive/finding.ts'
+import { compileSelector, jwtFields, kubernetesFields } from './login/selector.ts'
+import { authMethods, bindingRules, policies } from './tables.ts'
+
+/** By the type of the auth method. Other types are not supported. */
+const selectorFields = new Map([
+  ['jwt', jwtFields],
+  ['kubernetes', kubernetesFields],
+])
+
+export const findings: Findings = (recordsOf) => {
+  const methods = recordsOf(authMethods)
+  const fieldsByMethod = new Map(methods.map(({ name, type }) => [name, selectorFields.get(type)]))
+  const rules = recordsOf(bindingRules).flatMap(({ id, authMethod, selector }) => {
+    const fields = fieldsByMethod.get(authMethod)
+    return fields ? [{ name: `${id} of ${authMethod}`, selector: compileSelector(selector, fields) }] : []
+  })
+  return [
+    ...about(
+      methods.flatMap(({ name, type }) => (selectorFields.has(type) ? [] : `${name} (${type})`)),
+      'lost',
+      'auth methods of types that are not supported, so nobody can log in with them',
+    ),
+    ...about(
+      rules.flatMap(({ name, selector }) => ('fault' in selector ? `${name}: ${selector.fault}` : [])),
+      'solve',
+      'These binding rules would match nobody, because their selectors are not valid here. Rewrite or delete them',
+    ),
+    ...about(
+      rules.flatMap(({ name, selector }) =>
+        !('fault' in selector) && selector.isStricterThanConsul ? name : [],
+      ),
+      'different',
+      'These binding rules no longer select tokens that lack a claim, because they refuse an empty one',
+    ),
+    ...about(
+      recordsOf(policies).flatMap(({ name, rules: text }) =>
+        refusalsOf(name, () => readPolicy(text, 'request')),
+      ),
+      'different',
+      'These policies keep their effect, but cannot be saved again without a correction',
+    ),
+  ]
+}

@@ -1,0 +1,101 @@
+/** Prepared queries: saved searches for service instances. Fields have the same meaning as in Consul. */
+import { fieldsOf, foreignScopeOf, hasValue, listOf, type Value } from '../../base/msgpack/value.ts'
+import { field, record, stamps, within } from '../../records/record.ts'
+import {
+  choice,
+  flag,
+  labels,
+  list,
+  number,
+  orNil,
+  text,
+  texts,
+  type Type,
+  type TypeOf,
+} from '../../records/types.ts'
+import type { Unstamped } from '../../state/schema/table.ts'
+
+const datacenters = list(within('Datacenter', text, { unsupported: { Peer: '' }, jsonOrder: ['Peer'] }))
+
+/** Targets in peers, partitions and namespaces cannot be asked. */
+const targets: Type<readonly string[]> = {
+  ...datacenters,
+  read: (value) =>
+    datacenters
+      .read(listOf(value).filter((target) => !foreignScopeOf(fieldsOf(target))))
+      .filter((name) => name !== ''),
+}
+
+const failover = record({
+  /** Number of nearest datacenters to try before the listed ones. */
+  nearestN: field('NearestN', number),
+  datacenters: field('Datacenters', orNil(texts)),
+  /** Equivalent to `datacenters`, as written by newer clients. */
+  targets: field('Targets', orNil(targets)),
+})
+
+const localSearch = record(
+  {
+    service: field('Service', text),
+    /** Where else to look if no instance is found. */
+    failover: field('Failover', failover),
+    onlyPassing: field('OnlyPassing', flag),
+    ignoreCheckIds: field('IgnoreCheckIDs', orNil(texts)),
+    /** A node, or `_agent` for that of the caller. If empty, the order is random. */
+    near: field('Near', text),
+    /** A tag with the prefix `!` must be absent. */
+    tags: field('Tags', orNil(texts)),
+    nodeMeta: field('NodeMeta', labels),
+    serviceMeta: field('ServiceMeta', labels),
+  },
+  { unsupported: { SamenessGroup: '', Connect: false, Peer: '' }, jsonOrder: ['Service', 'SamenessGroup'] },
+)
+
+/** Selects instances of a service. */
+export type Search = TypeOf<typeof localSearch>
+
+/** The field by which a search of Consul asks for other instances than those in our catalog, if it does. */
+export function foreignFieldOf(value: Value): string | undefined {
+  const fields = fieldsOf(value)
+  return foreignScopeOf(fields)?.field ?? ['Peer', 'Connect'].find((name) => hasValue(fields[name]))
+}
+
+/**
+ * A search for other instances gets a condition that no node meets. Leaving the query out would not do: a template
+ * could then answer for its name, with local instances.
+ */
+export const search: Type<Search> = {
+  ...localSearch,
+  read(value) {
+    const read = localSearch.read(value)
+    const foreign = foreignFieldOf(value)
+    return foreign ? { ...read, nodeMeta: { ...read.nodeMeta, 'proconsul-not-supported': foreign } } : read
+  },
+}
+
+const templateType = choice('', 'name_prefix_match')
+
+const template = record({
+  /** Empty if the query is not a template. `readPreparedQuery` refuses other types with Consul's message. */
+  type: field('Type', { ...templateType, fromJson: text.fromJson } as typeof templateType),
+  regexp: field('Regexp', text),
+  removeEmptyTags: field('RemoveEmptyTags', flag),
+})
+
+export const preparedQuery = record({
+  /** A lower-case UUID. */
+  id: field('ID', text),
+  /** For a template, the prefix of the names that it answers. If empty, the query is only found by its id. */
+  name: field('Name', text),
+  /** The query is deleted when this session ends. Empty if there is none. */
+  session: field('Session', text),
+  token: field('Token', text),
+  template: field('Template', template),
+  search: field('Service', search),
+  /** TTL of DNS answers as written by the user, e.g. `10s`. If empty, that of the service applies. */
+  ttl: field('DNS', within('TTL', text)),
+  ...stamps,
+})
+
+export type PreparedQueryRecord = TypeOf<typeof preparedQuery>
+export type PreparedQueryData = Omit<Unstamped<PreparedQueryRecord>, 'id'>

@@ -1,0 +1,157 @@
+/** Tokens, and what grants them permissions. Fields have the same meaning as in Consul. */
+import { fieldsOf, textOf } from '../base/msgpack/value.ts'
+import * as decode from './decode.ts'
+import { field, internal, record, stamps, within } from './record.ts'
+import { anything, base64, choice, flag, list, milliseconds, text, texts, time, type Type } from './types.ts'
+
+const omitted = { empty: 'omitted' } as const
+const description = field('Description', text)
+/** If empty, the record is valid in all datacenters. */
+const datacenters = field('Datacenters', texts, omitted)
+/** Of the fields that users can change. The leader sets it before it proposes the command. */
+const hash = field('Hash', base64, { isAssigned: true })
+
+/** Ids of policies or roles. Answers add their current names. */
+const links = list(within('ID', text, { ignored: ['Name'] }))
+
+const variables = decode.optional(decode.object({ name: decode.text }))
+
+/** The only variable of templates. JSON calls it `name`; msgpack calls it `Name`, or `name` in some releases. */
+const variable: Type<string | undefined> = {
+  shape: { kind: 'object', fields: { name: text.shape } },
+  read(value) {
+    const { Name, name } = fieldsOf(value)
+    return value === undefined ? undefined : textOf(Name ?? name)
+  },
+  write: (value) => (value === undefined ? undefined : { Name: value }),
+  toJson: (value) => (value === undefined ? undefined : { name: value }),
+  fromJson: (value, at) => variables(value, at)?.name,
+  accepts: (value) => value === undefined || text.accepts(value),
+}
+
+const variableOrEmpty: Type<string> = {
+  ...variable,
+  read: (value) => variable.read(value) ?? '',
+  write: (value) => variable.write(value || undefined),
+  fromJson: (value, at) => variable.fromJson(value, at) ?? '',
+}
+
+const serviceIdentity = record({ serviceName: field('ServiceName', text), datacenters })
+const nodeIdentity = record({ nodeName: field('NodeName', text), datacenter: field('Datacenter', text) })
+const templatedPolicy = record(
+  {
+    templateName: field('TemplateName', text),
+    /** Empty if the template has no variable. */
+    name: field('TemplateVariables', variableOrEmpty, omitted),
+    datacenters,
+  },
+  { ignored: ['TemplateID'] },
+)
+
+/** The fields that tokens and roles have in common. */
+export const grants = {
+  /** Missing policies are ignored, because in a secondary datacenter a policy may arrive after its tokens. */
+  policies: field('Policies', links, omitted),
+  serviceIdentities: field('ServiceIdentities', list(serviceIdentity), omitted),
+  nodeIdentities: field('NodeIdentities', list(nodeIdentity), omitted),
+  templatedPolicies: field('TemplatedPolicies', list(templatedPolicy), omitted),
+}
+
+export const policy = record({
+  id: field('ID', text),
+  /** Unique, ignoring case. */
+  name: field('Name', text),
+  description,
+  /** HCL or JSON, exactly as written by the user. */
+  rules: field('Rules', text),
+  datacenters,
+  hash,
+  ...stamps,
+})
+
+export const role = record({
+  id: field('ID', text),
+  /** Unique, ignoring case. */
+  name: field('Name', text),
+  description,
+  ...grants,
+  hash,
+  ...stamps,
+})
+
+const timeOrZero: Type<number> = {
+  ...time,
+  read: (value) => time.read(value) ?? 0,
+  fromJson: (value, at) => time.fromJson(value, at) ?? 0,
+  accepts: Number.isFinite,
+}
+
+export const token = record(
+  {
+    /** Identifies the token where its secret must not appear. */
+    accessorId: field('AccessorID', text),
+    secretId: field('SecretID', text),
+    description,
+    ...grants,
+    roles: field('Roles', links, omitted),
+    /** Whether the token is valid only in this datacenter. Local tokens are not replicated. */
+    isLocal: field('Local', flag),
+    /** Name of the auth method whose login created the token. Empty for other tokens. */
+    authMethod: field('AuthMethod', text, omitted),
+    /** Wall clock time. Undefined if the token does not expire. */
+    expiresAtMs: field('ExpirationTime', time),
+    createdAtMs: field('CreateTime', timeOrZero),
+    hash,
+    ...stamps,
+    /** SHA-256 of the secret in base64, by which tokens are looked up. */
+    secretHash: internal(text),
+  },
+  {
+    // The table of tokens converts the first two, and the third only serves to compute `ExpirationTime`.
+    ignored: ['Type', 'Rules', 'ExpirationTTL'],
+    jsonOrder: ['AccessorID', 'SecretID', 'Description', 'Policies', 'Roles'],
+  },
+)
+
+export const authMethod = record(
+  {
+    /** Unique, ignoring case. */
+    name: field('Name', text),
+    type: field('Type', text),
+    displayName: field('DisplayName', text, omitted),
+    description: field('Description', text, omitted),
+    /** 0 if its tokens do not expire. */
+    maxTokenTtlMs: field('MaxTokenTTL', milliseconds, omitted),
+    tokenLocality: field('TokenLocality', choice('', 'local', 'global'), omitted),
+    /** Exactly as written by the user. The fields depend on the type. */
+    config: field('Config', anything),
+    ...stamps,
+  },
+  {
+    jsonOrder: [
+      'MaxTokenTTL',
+      'Name',
+      'Type',
+      'DisplayName',
+      'Description',
+      'TokenLocality',
+      'CreateIndex',
+      'ModifyIndex',
+    ],
+  },
+)
+
+type BindType = 'service' | 'node' | 'role' | 'policy' | 'templated-policy'
+
+export const bindingRule = record({
+  id: field('ID', text),
+  description,
+  authMethod: field('AuthMethod', text),
+  selector: field('Selector', text),
+  /** Not a `choice`, which would turn a type of a newer Consul into one that grants something else. */
+  bindType: field('BindType', text as Type<BindType>),
+  bindName: field('BindName', text),
+  /** The variable of a templated policy. Undefined if it has none. */
+  bindVariable: field('BindVars', variable),
+  ...stamps,
+})

@@ -1,0 +1,87 @@
+import { sessionFault } from '../catalog/refusals.ts'
+import type { Tables } from '../tables/tables.ts'
+import * as topics from '../topics.ts'
+import type {
+  Command,
+  CommandResult,
+  RaiseFormatLevelCommand,
+  SetAutopilotCommand,
+  SetMetadataCommand,
+} from './command.ts'
+import { transact } from './transaction.ts'
+
+/** Hands a command to the table that it changes. */
+export function applyCommand(tables: Tables, command: Command, index: number): CommandResult {
+  const { kv, catalog, scopes, sessions } = tables
+  switch (command.type) {
+    case 'kv-set':
+      return kv.set(command, index)
+    case 'kv-delete':
+      return kv.delete(command, index)
+    case 'register':
+    case 'register-as-sent':
+      return catalog.register(command, index)
+    case 'deregister':
+      return catalog.deregister(command, index)
+    case 'reap-tombstones':
+      kv.reap(command)
+      scopes.reap(command)
+      return { done: true }
+    case 'set-metadata':
+      return setMetadata(tables, command)
+    case 'raise-format-level':
+      return raiseFormatLevel(tables, command)
+    case 'set-coordinates':
+      return catalog.setCoordinates(command, index)
+    case 'set-autopilot':
+      return setAutopilot(tables, command, index)
+    case 'limit-key-versions':
+      kv.versions.limits = command.limits
+      return { done: true }
+    case 'create-session': {
+      const refused = sessionFault(command.session, catalog.host(command.session.node))
+      return refused === undefined ? sessions.create(command.session, index) : { refused }
+    }
+    case 'end-sessions':
+      return sessions.end(command.ids, index)
+    case 'end-lock-delays':
+      sessions.delays.end(command, index)
+      return { done: true }
+    case 'kv-lock':
+      return sessions.lock(command, index)
+    case 'kv-unlock':
+      return sessions.unlock(command, index)
+    case 'transaction': {
+      const outcome = transact(tables, command.operations, index)
+      return { done: 'rows' in outcome, outcome }
+    }
+    default:
+      return tables.schema.command(command.type).apply(command, tables, index)
+  }
+}
+
+function setMetadata(tables: Tables, { key, value }: SetMetadataCommand): CommandResult {
+  const { metadata, hash } = tables
+  if (metadata.has(key)) return { done: false }
+  metadata.set(key, value)
+  tables.watchers.touch(topics.metadataTopic)
+  hash.text(key)
+  hash.text(value)
+  return { done: true }
+}
+
+function raiseFormatLevel(tables: Tables, { level }: RaiseFormatLevelCommand): CommandResult {
+  if (!tables.raiseFormatLevel(level)) return { done: false }
+  tables.watchers.touch(topics.formatLevelTopic)
+  tables.hash.text(`format-level ${level}`)
+  return { done: true }
+}
+
+function setAutopilot(tables: Tables, { settings, cas }: SetAutopilotCommand, index: number): CommandResult {
+  const old = tables.autopilot
+  if (cas !== undefined && cas !== (old?.modifyIndex ?? 0)) return { done: false }
+  tables.autopilot = { ...settings, createIndex: old?.createIndex ?? index, modifyIndex: index }
+  tables.watchers.touch(topics.autopilotTopic)
+  tables.hash.text(JSON.stringify(settings))
+  return { done: true }
+}

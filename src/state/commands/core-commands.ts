@@ -1,0 +1,42 @@
+import type { CoreCommand } from './command.ts'
+
+/**
+ * The first byte of each command's entries, and the format level that introduced it. The numbers never change, because
+ * logs outlive releases. If the format of a body changes, it gets a new number.
+ */
+export const coreCommands = {
+  'kv-set': { number: 1, level: 1 },
+  register: { number: 2, level: 1 },
+  deregister: { number: 3, level: 1 },
+  'kv-delete': { number: 4, level: 1 },
+  'reap-tombstones': { number: 5, level: 1 },
+  'set-metadata': { number: 6, level: 1 },
+  'set-autopilot': { number: 7, level: 1 },
+  'raise-format-level': { number: 8, level: 2 },
+  'register-as-sent': { number: 9, level: 3 },
+  'limit-key-versions': { number: 10, level: 3 },
+  'create-session': { number: 20, level: 1 },
+  'end-sessions': { number: 21, level: 1 },
+  'end-lock-delays': { number: 22, level: 1 },
+  'kv-lock': { number: 23, level: 1 },
+  'kv-unlock': { number: 24, level: 1 },
+  transaction: { number: 25, level: 1 },
+  'set-coordinates': { number: 40, level: 1 },
+} as const satisfies Record<CoreCommand['type'], { number: number; level: number }>
+
+/** First bytes that are not the number of a command. */
+export const otherNumbers = {
+  /** An entry may begin with this number and the time at which it was written, before the first byte of its command. */
+  timed: 11,
+  /** A registration as a row, which format level 3 permits. */
+  registrationRow: 12,
+} as const
+
+export function isCoreType(type: string): type is CoreCommand['type'] {
+  return Object.hasOwn(coreCommands, type)
+}
+
+/** Returns the format level that the cluster must have before this command may be written to the log. */
+export function levelOf(type: CoreCommand['type']): number {
+  return coreCommands[type].level
+}

@@ -1,0 +1,247 @@
+import type { Coordinate } from '../base/coordinate.ts'
+import type { AccessReader } from './access.ts'
+import { accessReader } from './access-reader.ts'
+import type { Catalog } from './catalog/catalog.ts'
+import { inSteps } from './catalog/preparation.ts'
+import { newest, type KeyChange } from './changes.ts'
+import type { Operation, TransactionOutcome } from './commands/operations.ts'
+import { tryOperations } from './commands/transaction.ts'
+import { prefixQuery } from './prefix-query.ts'
+import type {
+  Followed,
+  InstanceChange,
+  ListQuery,
+  NodeWithChecks,
+  NodeWithServices,
+  Query,
+  ServiceChange,
+  Topic,
+} from './reader.ts'
+import type {
+  AutopilotRecord,
+  CheckRecord,
+  CheckStatus,
+  KvRecord,
+  LockDelay,
+  NodeCoordinate,
+  NodeRecord,
+  ServiceInstance,
+  SessionRecord,
+  Stamped,
+} from './records.ts'
+import { undeclared, type Schema } from './schema/schema.ts'
+import type { TableRef } from './schema/table.ts'
+import { tableQueries, type TableQueries } from './schema/table-queries.ts'
+import { scopedQuery } from './scoped-query.ts'
+import { withLock, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
+import type { SessionTable } from './tables/session-table.ts'
+import type { Tables } from './tables/tables.ts'
+import { emptyIndex } from './tables/tombstones.ts'
+import * as topics from './topics.ts'
+
+/** The questions of `StateReader`. A query reads `tables` when it runs, because a restore replaces them. */
+export class StateQueries {
+  readonly schema: Schema
+  readonly access: AccessReader = accessReader(this)
+  protected tables: Tables
+  /** Index at which this state began: that of the restored snapshot, or 0. */
+  protected origin = 0
+  readonly #current = (): Tables => this.tables
+  readonly #declared: ReadonlyMap<string, unknown>
+
+  constructor(tables: Tables) {
+    this.tables = tables
+    this.schema = tables.schema
+    this.#declared = new Map(this.schema.tables.map((each) => [each.name, tableQueries(each, this.#current)]))
+  }
+
+  table<Row extends Stamped, Unique extends string, Group extends string>({
+    name,
+  }: TableRef<Row, Unique, Group>): TableQueries<Row, Unique, Group> {
+    return (this.#declared.get(name) ?? undeclared(name)) as TableQueries<Row, Unique, Group>
+  }
+
+  kv(key: string): Query<KvRecord | undefined> {
+    const topic = topics.kvTopic(key)
+    return { key: topic, topics: [topic], run: () => this.tables.kv.get(key) }
+  }
+
+  kvVersions(key: string): Query<readonly KeyVersion[]> {
+    const { topics, run } = this.kv(key)
+    return {
+      key: `kv-versions:${key}`,
+      topics,
+      run: () => {
+        const current = run()
+        const versions = this.tables.kv.versions.of(key, current)
+        return { index: current.index, value: withLock(versions, current.value) }
+      },
+    }
+  }
+
+  get versionLimits(): VersionLimits {
+    return this.tables.kv.versions.limits
+  }
+
+  kvList(prefix: string): ListQuery<KvRecord> {
+    return prefixQuery(() => this.tables.kv, prefix, {
+      key: topics.kvPrefixTopic(prefix),
+      run: (kv) => kv.list(prefix),
+      pages: (kv) => kv.pages(prefix),
+    })
+  }
+
+  kvKeys(prefix: string, separator: string): ListQuery<string> {
+    const cut = { prefix, separator }
+    return prefixQuery(() => this.tables.kv, prefix, {
+      key: `kv-keys:${separator.length}:${separator}${prefix}`,
+      run: (kv) => kv.keys(cut),
+      pages: (kv) => kv.keyPages(cut),
+    })
+  }
+
+  nodes(): Query<readonly NodeRecord[]> {
+    return this.#inCatalog(topics.nodesTopic, (catalog) => catalog.nodes())
+  }
+
+  services(): Query<ReadonlyMap<string, readonly string[]>> {
+    return this.#inCatalog(topics.servicesTopic, (catalog) => catalog.services())
+  }
+
+  instances(service: string): Query<readonly ServiceInstance[]> {
+    const all = this.#inCatalog(topics.instancesTopic(service), (catalog) => catalog.instances(service))
+    return inSteps(all, () => this.tables.catalog.prepareService(service, 'instances'))
+  }
+
+  node(name: string): Query<NodeWithServices | undefined> {
+    return this.#inCatalog(topics.nodeTopic(name), (catalog) => catalog.node(name))
+  }
+
+  nodesWithServices(): Query<readonly NodeWithServices[]> {
+    const all = this.#inCatalog(topics.nodesWithServicesTopic, (catalog) => catalog.nodesWithServices())
+    return inSteps(all, () => this.tables.catalog.prepareNodes())
+  }
+
+  nodesWithChecks(): Query<readonly NodeWithChecks[]> {
+    return {
+      key: 'nodes-with-checks',
+      topics: topics.nodesWithChecksTopics,
+      run: () => this.tables.catalog.nodesWithChecks(),
+      prepare: () => this.tables.catalog.prepareNodes(),
+    }
+  }
+
+  nodeChecks(node: string): Query<readonly CheckRecord[]> {
+    return this.#inCatalog(topics.nodeChecksTopic(node), (catalog) => catalog.nodeChecks(node))
+  }
+
+  serviceChecks(service: string): Query<readonly CheckRecord[]> {
+    const all = this.#inCatalog(topics.serviceChecksTopic(service), (each) => each.serviceChecks(service))
+    return inSteps(all, () => this.tables.catalog.prepareService(service, 'checks'))
+  }
+
+  checksInState(status: CheckStatus | 'any'): Query<readonly CheckRecord[]> {
+    return this.#inCatalog(topics.checksTopic(status), (catalog) => catalog.checksInState(status))
+  }
+
+  coordinates(): Query<readonly NodeCoordinate[]> {
+    return this.#inCatalog(topics.coordinatesTopic, (catalog) => catalog.coordinates())
+  }
+
+  coordinateOf(node: string): Coordinate | undefined {
+    return this.tables.catalog.coordinateOf(node)
+  }
+
+  autopilot(): Query<AutopilotRecord | undefined> {
+    const topic = topics.autopilotTopic
+    return {
+      key: topic,
+      topics: [topic],
+      run: () => {
+        const { autopilot } = this.tables
+        return { index: autopilot?.modifyIndex ?? emptyIndex, value: autopilot }
+      },
+    }
+  }
+
+  sessions(): Query<readonly SessionRecord[]> {
+    return this.#inSessions(topics.sessionsTopic, (sessions) => sessions.all())
+  }
+
+  session(id: string): Query<SessionRecord | undefined> {
+    return this.#inSessions(topics.sessionTopic(id), (sessions) => sessions.get(id))
+  }
+
+  nodeSessions(node: string): Query<readonly SessionRecord[]> {
+    return this.#inSessions(topics.nodeSessionsTopic(node), (sessions) => sessions.onNode(node))
+  }
+
+  lockDelays(): Query<readonly LockDelay[]> {
+    return this.#inSessions(topics.lockDelaysTopic, (sessions) => sessions.delays.all())
+  }
+
+  keyChanges(key: string, { recurse }: { readonly recurse: boolean }): Followed<KeyChange> {
+    const isWanted = recurse
+      ? (change: KeyChange) => change.key.startsWith(key)
+      : (change: KeyChange) => change.key === key
+    // Streams report changes of the keys themselves, and no others.
+    const own = { topics: [topics.kvPrefixTopic(key)], run: () => this.tables.kv.list(key) }
+    return this.#follow(recurse ? own : this.kv(key), (index) =>
+      this.tables.changes.keys.after(index, isWanted),
+    )
+  }
+
+  instanceChanges(service: string): Followed<InstanceChange> {
+    const name = topics.foldCase(service)
+    return this.#follow(this.instances(service), (index) => {
+      const marks = this.tables.changes.instances.after(
+        index,
+        (mark) => topics.foldCase(mark.service) === name,
+      )
+      return (
+        marks &&
+        newest(marks, ({ node, id }) => `${node}\0${id}`).map((mark) => ({
+          ...mark,
+          after: this.tables.catalog.instance(mark),
+        }))
+      )
+    })
+  }
+
+  serviceChanges(): Followed<ServiceChange> {
+    return this.#follow(this.services(), (index) => {
+      const marks = this.tables.changes.services.after(index, () => true)
+      return (
+        marks &&
+        newest(marks, ({ service }) => service).map((mark) => ({
+          ...mark,
+          tags: this.tables.catalog.tags(mark.service),
+        }))
+      )
+    })
+  }
+
+  tryTransaction(operations: readonly Operation[]): TransactionOutcome {
+    return tryOperations(this.tables, operations, this.tables.applied)
+  }
+
+  /**
+   * If nothing changed since the index, no changes are missing, even
+   * if the history does not reach back that far.
+   */
+  #follow<T>(
+    { topics, run }: Pick<Query<unknown>, 'topics' | 'run'>,
+    after: (index: number) => readonly T[] | undefined,
+  ): Followed<T> {
+    const isQuiet = (index: number): boolean => index >= this.origin && run().index <= index
+    return { topics, after: (index) => after(index) ?? (isQuiet(index) ? [] : undefined) }
+  }
+
+  #inSessions<T>(topic: Topic, read: (sessions: SessionTable) => T): Query<T> {
+    return scopedQuery(this.#current, topic, ({ sessions }) => read(sessions))
+  }
+
+  #inCatalog<T>(topic: Topic, read: (catalog: Catalog) => T): Query<T> {
+    return scopedQuery(this.#current, topic, ({ catalog }) => read(catalog))
+  }
+}

@@ -1,0 +1,189 @@
+/** The records of one declared table, with their secondary indexes. */
+import type { Removal } from '../changes.ts'
+import type { History } from '../history.ts'
+import type { Stamped } from '../records.ts'
+import type { StateHash } from '../state-hash.ts'
+import { OrderedMap } from '../tables/ordered-map.ts'
+import type { Scopes } from '../tables/scopes.ts'
+import { foldCase } from '../topics.ts'
+import { recordBytes } from '../usage/footprint.ts'
+import type { Table, Unstamped } from './table.ts'
+import { groupTopic, recordTopic, tableTopic } from './table-topics.ts'
+
+export interface RowReader<Row extends Stamped, Unique extends string, Group extends string> {
+  readonly size: number
+  /** See `Mark`. 0 until it is set. */
+  readonly mark: number
+  /** Sorted by key. */
+  all(): readonly Row[]
+  get(key: string): Row | undefined
+  find(unique: Unique, value: string): Row | undefined
+  /** Sorted by key. */
+  where(group: Group, value: string): readonly Row[]
+  keyOf(data: Unstamped<Row>): string
+  /** The bytes that these writes and deletions would add. */
+  growth(written: readonly Unstamped<Row>[], deleted: readonly string[]): number
+}
+
+interface Parts {
+  readonly scopes: Scopes
+  readonly hash: StateHash
+  readonly removals: History<Removal>
+}
+
+type ValueOf = (data: object) => string | undefined
+
+export class Rows<
+  Row extends Stamped = Stamped,
+  Unique extends string = string,
+  Group extends string = string,
+> implements RowReader<Row, Unique, Group> {
+  mark = 0
+  readonly #table: Table
+  readonly #parts: Parts
+  readonly #byKey = new OrderedMap<Row>()
+  readonly #unique = new Map<string, { valueOf: ValueOf; rows: Map<string, Row> }>()
+  /** Each tree is sorted by `prefixOf` the value, then by key. */
+  readonly #groups = new Map<string, { valueOf: ValueOf; rows: OrderedMap<Row> }>()
+  #bytes = 0
+
+  constructor(table: Table, parts: Parts) {
+    this.#table = table
+    this.#parts = parts
+    for (const [name, valueOf] of Object.entries(table.unique ?? {})) {
+      this.#unique.set(name, { valueOf, rows: new Map() })
+    }
+    for (const [name, valueOf] of Object.entries(table.groups ?? {})) {
+      this.#groups.set(name, { valueOf, rows: new OrderedMap() })
+    }
+  }
+
+  get size(): number {
+    return this.#byKey.size
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  all(): readonly Row[] {
+    return this.#byKey.valuesArray()
+  }
+
+  get(key: string): Row | undefined {
+    return this.#byKey.get(storedKey(this.#table, key))
+  }
+
+  find(unique: Unique, value: string): Row | undefined {
+    return this.#unique.get(unique)?.rows.get(value)
+  }
+
+  where(group: Group, value: string): readonly Row[] {
+    const found = this.#groups.get(group)?.rows.getRange(prefixOf(value), prefixOf(value, ';')) ?? []
+    return found.map(([, record]) => record)
+  }
+
+  keyOf(data: Unstamped<Row>): string {
+    return storedKey(this.#table, this.#table.key(data))
+  }
+
+  growth(written: readonly Unstamped<Row>[], deleted: readonly string[]): number {
+    const keys = [...deleted, ...written.map((data) => this.keyOf(data))]
+    const replaced = new Set(keys.flatMap((key) => this.get(key) ?? []))
+    let bytes = 0
+    for (const data of written) bytes += recordBytes(data)
+    for (const record of replaced) bytes -= recordBytes(record)
+    return bytes
+  }
+
+  /** The record that `put` would store. */
+  stamped(data: Unstamped<Row>, index: number): Row {
+    const createIndex = this.get(this.keyOf(data))?.createIndex ?? index
+    return { ...data, createIndex, modifyIndex: index } as Row
+  }
+
+  /** Adds or replaces a record, without any check. */
+  put(data: Unstamped<Row>, index: number): void {
+    const key = this.keyOf(data)
+    const after = this.stamped(data, index)
+    const before = this.unload(key)
+    this.load(after)
+    this.#changed(key, { before, after, index })
+  }
+
+  /** Returns the record, if there was one. */
+  delete(key: string, index: number): Row | undefined {
+    const before = this.unload(key)
+    if (!before) return undefined
+    this.#changed(key, { before, after: undefined, index })
+    this.#parts.removals.add({ index, key: this.#table.key(before) })
+    return before
+  }
+
+  /** Stores a record with a new key, and leaves hash and topics alone. For restores and trials. */
+  load(record: Row): void {
+    const key = this.keyOf(record)
+    this.#byKey.set(key, record)
+    this.#bytes += recordBytes(record)
+    for (const { valueOf, rows } of this.#unique.values()) {
+      const value = valueOf(record)
+      if (value !== undefined) rows.set(value, record)
+    }
+    for (const { valueOf, rows } of this.#groups.values()) {
+      const value = valueOf(record)
+      if (value !== undefined) rows.set(prefixOf(value) + key, record)
+    }
+  }
+
+  /** The reverse of `load`. */
+  unload(given: string): Row | undefined {
+    const key = storedKey(this.#table, given)
+    const record = this.#byKey.get(key)
+    if (!record) return undefined
+    this.#byKey.delete(key)
+    this.#bytes -= recordBytes(record)
+    for (const { valueOf, rows } of this.#unique.values()) {
+      const value = valueOf(record)
+      // Another record may have taken over the value in the same command.
+      if (value !== undefined && rows.get(value) === record) rows.delete(value)
+    }
+    for (const { valueOf, rows } of this.#groups.values()) {
+      const value = valueOf(record)
+      if (value !== undefined) rows.delete(prefixOf(value) + key)
+    }
+    return record
+  }
+
+  #changed(key: string, change: { before: Row | undefined; after: Row | undefined; index: number }): void {
+    const [table, { scopes, hash }] = [this.#table, this.#parts]
+    const { before, after, index } = change
+    if (table.released?.hash) table.released.hash(hash, change)
+    else {
+      hash.number(index)
+      hash.text(after ? JSON.stringify(after) : key)
+    }
+    const touch = (topic: string | undefined, isEmpty: boolean): void => {
+      if (topic === undefined) return
+      scopes.move(topic, index)
+      if (isEmpty) scopes.end(topic, index)
+    }
+    touch(tableTopic(table), false)
+    touch(recordTopic(table, storedKey(table, key)), !after)
+    for (const [group, { valueOf, rows }] of this.#groups) {
+      for (const value of new Set([before && valueOf(before), after && valueOf(after)])) {
+        if (value === undefined) continue
+        const first = rows.getPairOrNextHigher(prefixOf(value))?.[0]
+        touch(groupTopic(table, group, value), !first?.startsWith(prefixOf(value)))
+      }
+    }
+  }
+}
+
+export function storedKey({ keysIgnoreCase }: Table, key: string): string {
+  return keysIgnoreCase ? foldCase(key) : key
+}
+
+/** Begins with the length, so that no value is the prefix of another. With `;`, it sorts after all keys of the value. */
+function prefixOf(value: string, end = ':'): string {
+  return `${value.length}:${value}${end}`
+}

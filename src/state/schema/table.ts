@@ -1,0 +1,162 @@
+/** A feature declares each of its tables once. The state, snapshots, archives and `migrate` iterate over the declarations. */
+import type { MeterName } from '../../base/metrics.ts'
+import type { Fields } from '../../base/msgpack/value.ts'
+import type { RecordType } from '../../records/record.ts'
+import type { CommandResult, TableCommand } from '../commands/command.ts'
+import type { CatalogLookup, Topic } from '../reader.ts'
+import type { SessionRecord, Stamped } from '../records.ts'
+import type { StateHash } from '../state-hash.ts'
+import type { RowReader, Rows } from './rows.ts'
+
+/** A record as a command has it: the table adds the indexes. */
+export type Unstamped<Row> = Omit<Row, keyof Stamped>
+
+/** Finds a table by its name, with the types of its records and of its secondary indexes. */
+export interface TableRef<
+  Row extends Stamped = Stamped,
+  Unique extends string = string,
+  Group extends string = string,
+> {
+  /** What users call one record, such as `auth method`. Snapshots contain it in topics, so it never changes. */
+  readonly name: string
+  /** Exists only for the compiler. */
+  readonly types?: { readonly row: Row; readonly unique: Unique; readonly group: Group }
+}
+
+/** What `check` may read. */
+export interface StateView {
+  rows<Row extends Stamped, Unique extends string, Group extends string>(
+    table: TableRef<Row, Unique, Group>,
+  ): RowReader<Row, Unique, Group>
+  readonly catalog: CatalogLookup
+  readonly sessions: { get(id: string): SessionRecord | undefined }
+}
+
+/** What a command or a hook may change. */
+export interface StateWriter extends StateView {
+  rows<Row extends Stamped, Unique extends string, Group extends string>(
+    table: TableRef<Row, Unique, Group>,
+  ): Rows<Row, Unique, Group>
+}
+
+/** A log command with effects of its own. Several tables may list the same one. */
+export interface CommandDeclaration<Own extends TableCommand = TableCommand> {
+  readonly type: Own['type']
+  /** The first byte of its log entries. */
+  readonly number: number
+  /** The format level that introduced the command. */
+  readonly level: number
+  /** Measures how long the write took. */
+  readonly meter?: MeterName | undefined
+  /** Pure. A refusal is a result, and changes nothing. */
+  apply(command: Own, state: StateWriter, index: number): CommandResult
+  /** The bytes that the command would add, for the quota. */
+  growth(command: Own, state: StateView): number
+}
+
+/** Why a change is invalid, or undefined. Pure. `state` already contains all changes of the command. */
+type Check<Row> = (record: Row, state: StateView) => string | undefined
+
+type Writes<Row> =
+  | {
+      /** The first byte of the command that `changeTable` creates. */
+      readonly command: number
+      readonly check: Check<Row>
+      readonly checkDelete?: Check<Row>
+      readonly meter?: MeterName
+    }
+  | { readonly command: readonly CommandDeclaration[] }
+
+/** How Consul's snapshots contain the records. */
+interface ConsulForm<Row> {
+  /** The number of the record type there. */
+  readonly type: number
+  /** Replaces `record.read` where a record needs more than its fields. */
+  readonly convert?: (fields: Fields, tools: ConversionTools) => Row
+  /** What users lose with a field that `record.unread` reports, if that is not obvious. */
+  readonly consequenceOf?: (path: string, fields: Fields) => string | undefined
+}
+
+export interface ConversionTools {
+  /** SHA-256 in base64. */
+  hashOf(text: string): string
+  /** Adds a further record to the converted snapshot. */
+  add<Row extends Stamped>(table: TableRef<Row>, record: Row): void
+}
+
+/** One log index that a table keeps beside its records, as `Rows.mark`. */
+export interface Mark {
+  /** In `snapshot decode`. */
+  readonly name: string
+  readonly snapshotKind: number
+  /** Its name among the indexes in Consul's snapshots. */
+  readonly consulKey: string
+}
+
+/** What tables of earlier releases do differently. Snapshots and the state hash depend on it. */
+interface Released<Row> {
+  /** Replaces the derived topic of the whole table, which then also serves groups. */
+  readonly topic: Topic
+  /** Without it, single records have the topic of the table too. */
+  readonly topicOf?: (key: string) => Topic
+  /** Snapshots contain the topic of the table before its first record. */
+  readonly hasTopicWhileEmpty?: true
+  readonly hash?: (
+    hash: StateHash,
+    change: { readonly before: Row | undefined; readonly after: Row | undefined; readonly index: number },
+  ) => void
+}
+
+/** The value under which an index lists a record, or undefined to leave it out. */
+type Indexes<Row, Name extends string> = {
+  readonly [N in Name]: (data: Unstamped<Row>) => string | undefined
+}
+
+type Declaration<Row, Unique extends string, Group extends string> = Writes<Row> & {
+  readonly name: string
+  readonly record: RecordType<Row>
+  readonly key: (data: Unstamped<Row>) => string
+  readonly snapshotKind: number
+  /** The format level that introduced the table. */
+  readonly level: number
+  /** With `none`, snapshots for Consul leave the records out. */
+  readonly consul: ConsulForm<Row> | 'none'
+  /** The type of the records in `snapshot inspect` and `snapshot decode`. */
+  readonly decodedAs: string
+  /** Replaces `record.toJson` in `snapshot decode`. */
+  readonly decode?: (record: Row) => unknown
+  /** How messages name a record, if not by its key. */
+  readonly label?: (record: Row) => string
+  readonly keysIgnoreCase?: true
+  /** Secondary indexes with one record for each value. `changeTable` refuses a second one. */
+  readonly unique?: Indexes<Row, Unique>
+  /** Secondary indexes with any number of records for each value. */
+  readonly groups?: Indexes<Row, Group>
+  readonly mark?: Mark
+  /** Runs in the log entry that ends a session, whatever ends it. */
+  readonly onSessionEnd?: (id: string, state: StateWriter, index: number) => void
+  /** How `migrate` compares the records of two clusters. */
+  readonly migrate?: {
+    readonly isIgnored?: (record: Row, nowMs: number) => boolean
+    /** Records come and go without users, so further ones in the new cluster are no sign that it is in use. */
+    readonly isTransient?: true
+  }
+  readonly released?: Released<Row>
+}
+
+/** The core handles all tables alike, so only the `TableRef` keeps the type of the records. */
+export type Table<
+  Row extends Stamped = Stamped,
+  Unique extends string = string,
+  Group extends string = string,
+> = Declaration<Stamped, string, string> & TableRef<Row, Unique, Group>
+
+export function table<Row extends Stamped, Unique extends string = never, Group extends string = never>(
+  declaration: Declaration<Row, Unique, Group>,
+): Table<Row, Unique, Group> {
+  return declaration as unknown as Table<Row, Unique, Group>
+}
+
+export function labelOf({ label, key }: Table, record: Stamped): string {
+  return (label ?? key)(record)
+}
