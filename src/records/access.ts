@@ -2,7 +2,19 @@
 import { fieldsOf, textOf } from '../base/msgpack/value.ts'
 import * as decode from './decode.ts'
 import { field, internal, record, stamps, within } from './record.ts'
-import { anything, base64, choice, flag, list, milliseconds, text, texts, time, type Type } from './types.ts'
+import {
+  anything,
+  base64,
+  choice,
+  flag,
+  isObject,
+  list,
+  milliseconds,
+  text,
+  texts,
+  time,
+  type Type,
+} from './types.ts'
 
 const omitted = { empty: 'omitted' } as const
 const description = field('Description', text)
@@ -14,7 +26,9 @@ const hash = field('Hash', base64, { isAssigned: true })
 /** Ids of policies or roles. Answers add their current names. */
 const links = list(within('ID', text, { ignored: ['Name'] }))
 
-const variables = decode.optional(decode.object({ name: decode.text }))
+const enterprise = decode.each(decode.onlyDefault, 'Namespace', 'Partition')
+
+const variables = decode.optional(decode.object({ Name: decode.text }))
 
 /** The only variable of templates. JSON calls it `name`; msgpack calls it `Name`, or `name` in some releases. */
 const variable: Type<string | undefined> = {
@@ -25,7 +39,9 @@ const variable: Type<string | undefined> = {
   },
   write: (value) => (value === undefined ? undefined : { Name: value }),
   toJson: (value) => (value === undefined ? undefined : { name: value }),
-  fromJson: (value, at) => variables(value, at)?.name,
+  // Names in requests match in any case, but those in answers do not.
+  fromJson: (value, at) =>
+    at === undefined && isObject(value) ? decode.text(value['name']) : variables(value, at)?.Name,
   accepts: (value) => value === undefined || text.accepts(value),
 }
 
@@ -57,17 +73,20 @@ export const grants = {
   templatedPolicies: field('TemplatedPolicies', list(templatedPolicy), omitted),
 }
 
-export const policy = record({
-  id: field('ID', text),
-  /** Unique, ignoring case. */
-  name: field('Name', text),
-  description,
-  /** HCL or JSON, exactly as written by the user. */
-  rules: field('Rules', text),
-  datacenters,
-  hash,
-  ...stamps,
-})
+export const policy = record(
+  {
+    id: field('ID', text),
+    /** Unique, ignoring case. */
+    name: field('Name', text),
+    description,
+    /** HCL or JSON, exactly as written by the user. */
+    rules: field('Rules', text),
+    datacenters,
+    hash,
+    ...stamps,
+  },
+  { alsoAccepted: enterprise },
+)
 
 export const role = record({
   id: field('ID', text),
@@ -113,6 +132,9 @@ export const token = record(
   },
 )
 
+/** The handler refuses other texts, with Consul's message. */
+const locality = choice('', 'local', 'global')
+
 export const authMethod = record(
   {
     /** Unique, ignoring case. */
@@ -122,12 +144,17 @@ export const authMethod = record(
     description: field('Description', text, omitted),
     /** 0 if its tokens do not expire. */
     maxTokenTtlMs: field('MaxTokenTTL', milliseconds, omitted),
-    tokenLocality: field('TokenLocality', choice('', 'local', 'global'), omitted),
+    tokenLocality: field(
+      'TokenLocality',
+      { ...locality, fromJson: text.fromJson } as typeof locality,
+      omitted,
+    ),
     /** Exactly as written by the user. The fields depend on the type. */
     config: field('Config', anything),
     ...stamps,
   },
   {
+    alsoAccepted: { ...enterprise, Hash: decode.ignored, NamespaceRules: decode.unsupported },
     jsonOrder: [
       'MaxTokenTTL',
       'Name',
@@ -143,15 +170,18 @@ export const authMethod = record(
 
 type BindType = 'service' | 'node' | 'role' | 'policy' | 'templated-policy'
 
-export const bindingRule = record({
-  id: field('ID', text),
-  description,
-  authMethod: field('AuthMethod', text),
-  selector: field('Selector', text),
-  /** Not a `choice`, which would turn a type of a newer Consul into one that grants something else. */
-  bindType: field('BindType', text as Type<BindType>),
-  bindName: field('BindName', text),
-  /** The variable of a templated policy. Undefined if it has none. */
-  bindVariable: field('BindVars', variable),
-  ...stamps,
-})
+export const bindingRule = record(
+  {
+    id: field('ID', text),
+    description,
+    authMethod: field('AuthMethod', text),
+    selector: field('Selector', text),
+    /** Not a `choice`, which would turn a type of a newer Consul into one that grants something else. */
+    bindType: field('BindType', text as Type<BindType>),
+    bindName: field('BindName', text),
+    /** The variable of a templated policy. Undefined if it has none. */
+    bindVariable: field('BindVars', variable),
+    ...stamps,
+  },
+  { alsoAccepted: { ...enterprise, Hash: decode.ignored } },
+)

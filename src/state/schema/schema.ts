@@ -1,4 +1,5 @@
 import { firstLevel, newestLevel } from '../../base/format-level.ts'
+import { coreConsulTypes } from '../../records/consul-types.ts'
 import type { Command } from '../commands/command.ts'
 import { coreCommands, isCoreType, levelOf, otherNumbers } from '../commands/core-commands.ts'
 import type { Topic } from '../reader.ts'
@@ -111,7 +112,7 @@ function refuseClashes({ tables, commands, kinds: declared }: Schema): void {
     types.map((type) => [type, type]),
   )
   requireDistinct('snapshot kind', snapshotKinds)
-  requireDistinct('type in snapshots of Consul', consulTypes)
+  requireDistinct('type in snapshots of Consul', [...Object.entries(coreConsulTypes), ...consulTypes])
   requireRange('command number', numbers, { min: 1, max: 255 })
   requireRange('snapshot kind', snapshotKinds, { min: 1, max: 255 })
   const levels = [

@@ -279,6 +279,7 @@ test.each<[object, string]>([
   [{ snapshotKind: 65 }, '"access-bootstrap" and "team" both have the snapshot kind 65'],
   [{ name: 'token' }, 'both have the name token'],
   [{ consul: { type: 17 } }, '"token" and "team" both have the type in snapshots of Consul 17'],
+  [{ consul: { type: 2 } }, '"key" and "team" both have the type in snapshots of Consul 2'],
   [{ level: newestLevel + 1 }, `"team" has the format level ${newestLevel + 1}`],
 ])('a table with %j is refused at the start', (fields, message) => {
   expect(() => new Schema([...allTables, { ...teams, ...fields }])).toThrow(message)

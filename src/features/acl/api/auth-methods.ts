@@ -56,25 +56,25 @@ export async function readAuthMethod(context: AclContext, call: Call): Promise<A
 export async function writeAuthMethod(context: AclContext, { request, rest }: Call): Promise<ApiReply> {
   const body = readAuthMethodBody(request.body)
   const path = request.route.pattern.endsWith('/') ? rest : ''
-  if (path !== '' && body.Name !== '' && body.Name !== path) {
+  if (path !== '' && body.name !== '' && body.name !== path) {
     throw badRequest('AuthMethod Name in URL and payload do not match')
   }
-  const name = path || body.Name
+  const name = path || body.name
   if (name === '') throw refusal('Invalid Auth Method: no Name is set')
   if (!/^[\w-]{1,128}$/.test(name)) {
     throw refusal("Invalid Auth Method: invalid Name. Only alphanumeric characters, '-' and '_' are allowed")
   }
   const existing = context.registry.state.access.one('authMethods', name).run().value
-  const type = body.Type || (existing?.type ?? '')
+  const type = body.type || (existing?.type ?? '')
   if (existing && existing.type !== type) throw refusal('the Type field of an Auth Method is immutable')
   const data: AuthMethodData = {
     name: existing?.name ?? name,
     type,
-    displayName: body.DisplayName,
-    description: body.Description,
-    maxTokenTtlMs: checkedTtl(body.MaxTokenTTL),
-    tokenLocality: localityOf(context, body.TokenLocality),
-    config: body.Config ?? {},
+    displayName: body.displayName,
+    description: body.description,
+    maxTokenTtlMs: checkedTtl(body.maxTokenTtlMs),
+    tokenLocality: localityOf(context, body.tokenLocality),
+    config: body.config,
   }
   await check(context, data)
   return save(context, { kind: 'authMethods', id: name, data }, authMethodJson)

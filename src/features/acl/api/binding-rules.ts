@@ -44,11 +44,11 @@ export async function writeBindingRule(context: AclContext, { request, rest }: C
   const { access } = registry.state
   const body = readBindingRuleBody(request.body)
   const path = request.route.pattern.endsWith('/') ? rest : ''
-  if (body.ID !== '' && body.ID !== path) throw badRequest('BindingRule ID in URL and payload do not match')
+  if (body.id !== '' && body.id !== path) throw badRequest('BindingRule ID in URL and payload do not match')
   if (path !== '' && uuidFault(path) !== undefined) throw refusal('Binding Rule ID invalid UUID')
   const existing = path === '' ? undefined : access.one('bindingRules', path).run().value
   if (path !== '' && !existing) throw refusal(`cannot find binding rule ${path}`)
-  const methodName = body.AuthMethod || (existing?.authMethod ?? '')
+  const methodName = body.authMethod || (existing?.authMethod ?? '')
   if (existing && existing.authMethod !== methodName) {
     throw refusal('the AuthMethod field of an Binding Rule is immutable')
   }
@@ -57,12 +57,12 @@ export async function writeBindingRule(context: AclContext, { request, rest }: C
   if (!method) throw refusal(`cannot find auth method with name ${JSON.stringify(methodName)}`)
   const data: BindingRuleData = {
     id: existing?.id ?? registry.newId(),
-    description: body.Description,
+    description: body.description,
     authMethod: method.name,
-    selector: body.Selector,
-    bindType: typeOf(body.BindType),
-    bindName: body.BindName,
-    bindVariable: body.BindVars?.Name,
+    selector: body.selector,
+    bindType: typeOf(body.bindType),
+    bindName: body.bindName,
+    bindVariable: body.bindVariable,
   }
   checkRule(data, await authMethodOf(method, context), context)
   return save(context, { kind: 'bindingRules', id: data.id, data }, bindingRuleJson)

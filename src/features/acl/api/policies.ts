@@ -56,7 +56,7 @@ async function readOne(
 
 export const createPolicy = inPrimary((context, { request }) => {
   const body = readPolicyBody(request.body)
-  if (body.ID !== '') {
+  if (body.id !== '') {
     throw failure('api.bad-request', { reason: 'Cannot specify the ID when creating a new policy' })
   }
   return savePolicy(context, body)
@@ -64,19 +64,19 @@ export const createPolicy = inPrimary((context, { request }) => {
 
 export const updatePolicy = inPrimary((context, { request, rest }) => {
   const body = readPolicyBody(request.body)
-  if (body.ID !== '' && body.ID !== rest) {
+  if (body.id !== '' && body.id !== rest) {
     throw failure('api.bad-request', { reason: 'Policy ID in URL and payload do not match' })
   }
-  return savePolicy(context, { ...body, ID: rest })
+  return savePolicy(context, { ...body, id: rest })
 })
 
 type Body = ReturnType<typeof readPolicyBody>
 
 function savePolicy(context: AclContext, body: Body): Promise<ApiReply> {
   const { registry } = context
-  const { ID, Name: name, Description: description, Rules: rules, Datacenters: datacenters } = body
-  const existing = ID === '' ? undefined : registry.state.access.one('policies', ID).run().value
-  if (ID !== '' && !existing) throw refusal(`cannot find policy ${ID}`)
+  const { name, description, rules, datacenters } = body
+  const existing = body.id === '' ? undefined : registry.state.access.one('policies', body.id).run().value
+  if (body.id !== '' && !existing) throw refusal(`cannot find policy ${body.id}`)
   if (name !== existing?.name) checkName(name)
   checkBuiltIn(body, existing)
   if (rules !== existing?.rules) refuseLarge(rules)
@@ -116,13 +116,13 @@ function refuseLarge(rules: string): void {
   if (excess) throw badRequest(`Invalid ACL rules: ${excess}; split them into several policies`)
 }
 
-function checkBuiltIn({ Rules, Datacenters }: Body, existing: PolicyRecord | undefined): void {
+function checkBuiltIn({ rules, datacenters }: Body, existing: PolicyRecord | undefined): void {
   const builtIn = builtInPolicies.find(({ id }) => id === existing?.id)
   if (!builtIn) return
-  if (Datacenters.length > 0) {
+  if (datacenters.length > 0) {
     throw refusal(`Changing the Datacenters of the builtin ${builtIn.name} policy is not permitted`)
   }
-  if (Rules !== existing?.rules) {
+  if (rules !== existing?.rules) {
     throw refusal(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`)
   }
 }

@@ -1,4 +1,8 @@
-/** Tokens, policies, roles, auth methods and binding rules in requests. */
+/**
+ * Tokens, policies, roles, auth methods and binding rules in requests. Requests for tokens and roles differ from
+ * their records: they may link by name, and give a lifetime instead of a time.
+ */
+import { authMethod, bindingRule, policy } from '../../../records/access.ts'
 import {
   count,
   decodeBody,
@@ -12,7 +16,6 @@ import {
   onlyDefault,
   optional,
   text,
-  unsupported,
   type Reader,
 } from '../../../consul-json/decode.ts'
 
@@ -55,34 +58,9 @@ const tokenFields = object({
   ...enterprise,
 })
 
-const policyFields = object({
-  ...each(text, 'ID', 'Name', 'Description', 'Rules'),
-  Datacenters: list(text),
-  ...stamps,
-  ...enterprise,
-})
-
 const roleFields = object({
   ...each(text, 'ID', 'Name', 'Description'),
   ...grants,
-  ...stamps,
-  ...enterprise,
-})
-
-const anything: Reader<unknown> = (value) => value
-
-const authMethodFields = object({
-  ...each(text, 'Name', 'Type', 'DisplayName', 'Description', 'TokenLocality'),
-  MaxTokenTTL: duration,
-  Config: dictionary(anything),
-  NamespaceRules: unsupported,
-  ...stamps,
-  ...enterprise,
-})
-
-const bindingRuleFields = object({
-  ...each(text, 'ID', 'Description', 'AuthMethod', 'Selector', 'BindType', 'BindName'),
-  BindVars: optional(object({ Name: text })),
   ...stamps,
   ...enterprise,
 })
@@ -111,10 +89,10 @@ function bodyReader<T>(fields: Reader<T>, trouble: string): (body: Buffer) => T 
 }
 
 export const readTokenBody = bodyReader(tokenFields, 'Token decoding failed')
-export const readPolicyBody = bodyReader(policyFields, 'Policy decoding failed')
+export const readPolicyBody = bodyReader(policy.fromJson, 'Policy decoding failed')
 export const readRoleBody = bodyReader(roleFields, 'Role decoding failed')
-export const readAuthMethodBody = bodyReader(authMethodFields, 'AuthMethod decoding failed')
-export const readBindingRuleBody = bodyReader(bindingRuleFields, 'BindingRule decoding failed')
+export const readAuthMethodBody = bodyReader(authMethod.fromJson, 'AuthMethod decoding failed')
+export const readBindingRuleBody = bodyReader(bindingRule.fromJson, 'BindingRule decoding failed')
 export const readLoginBody = bodyReader(loginFields, 'Failed to decode request body')
 export const readAuthorizations = bodyReader(authorizationFields, 'Failed to decode request body')
 export const readExplanationBody = bodyReader(explanationFields, 'Failed to decode request body')
