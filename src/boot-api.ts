@@ -1,35 +1,23 @@
 /** Assembles what programs on the host talk to: HTTP, watches and DNS. */
 import type { Host } from './agent/host.ts'
-import { withExplanation } from './agent/membership/formation.ts'
 import { membershipsOf, type Pools } from './agent/membership/pools.ts'
 import type { Network } from './agent/network.ts'
 import { WatchRunner } from './agent/programs/watch-runner.ts'
 import type { Telemetry } from './agent/telemetry/telemetry.ts'
 import type { AgentContext } from './api/agent-context.ts'
 import { startListeners } from './api/http/listeners.ts'
-import {
-  auditLog,
-  createAgentApi,
-  fromNode,
-  joinApis,
-  logged,
-  measured,
-  withOwnNode,
-  withToken,
-  withWanAddresses,
-  type Audit,
-  type RouteTable,
-} from './api/index.ts'
+import { auditLog, createAgentApi, type Audit, type RouteTable } from './api/index.ts'
 import type { Handlers } from './api/routing/route.ts'
 import type { LogFeed } from './base/logger.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import type { Role } from './boot-client.ts'
+import { agentLayers, ownLayers } from './boot-layers.ts'
 import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
 import { startDns } from './dns/index.ts'
 import { features } from './features/features.ts'
 import { openAuditFiles } from './log/audit-files.ts'
-import type { AgentTokens, TokenPurpose } from './ports/agent-tokens.ts'
+import type { AgentTokens } from './ports/agent-tokens.ts'
 import type { ApiHandler } from './ports/request.ts'
 import type { ClassifiedHandler } from './ports/route.ts'
 import type { Tools } from './ports/tools.ts'
@@ -60,21 +48,21 @@ export function catalogApi({
   role,
   tokens,
 }: Pick<ApiParts, 'routes' | 'role' | 'tokens'>): ApiHandler {
-  return routes.classified(withOwnToken(role.handler, tokens, 'agent'))
+  return routes.classified(ownLayers(tokens, role.handler))
 }
 
 export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<RunningApis> {
-  const { config, routes, role, tokens } = parts
-  const { clock, random, log, metrics } = parts.tools
-  const cluster = fromNode(config.nodeName, withOwnNode(role.handler, config.nodeName))
-  const api = withOwnToken(joinApis({ agent: agentApi(parts), registry: cluster }), tokens, 'default')
-  await serveHttp(api, parts, shutdown)
+  const { config, tools, routes, role, tokens } = parts
+  const { clock, random, log, metrics } = tools
+  const { servers } = parts.network
+  const entrances = agentLayers({ config, tools, servers, tokens, agentApi: agentApi(parts) }, role.handler)
+  await serveHttp(entrances.http, parts, shutdown)
 
-  const watches = new WatchRunner({ api: routes.classified(api), clock, log })
+  const watches = new WatchRunner({ api: routes.classified(entrances.watches), clock, log })
   watches.set(config.watches)
   shutdown.push(() => watches.set([]))
 
-  const handler = routes.classified(withOwnToken(cluster, tokens, 'dns'))
+  const handler = routes.classified(entrances.dns)
   const access = role.control && { callers: role.control.callers, secret: () => tokens?.get('dns') ?? '' }
   const declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? [])
   const dnsParts = { registry: role.registry, handler, declaredNames, access, clock, random, log, metrics }
@@ -86,14 +74,6 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
       watches.set(next.watches)
     },
   }
-}
-
-function withOwnToken(
-  handler: ClassifiedHandler,
-  tokens: AgentTokens | undefined,
-  purpose: TokenPurpose,
-): ClassifiedHandler {
-  return tokens ? withToken(handler, () => tokens.get(purpose)) : handler
 }
 
 function agentApi({ config, tools, routes, role, self, pools, host, handlers }: ApiParts): ClassifiedHandler {
@@ -115,12 +95,10 @@ function agentApi({ config, tools, routes, role, self, pools, host, handlers }: 
   })
 }
 
-function serveHttp(api: ClassifiedHandler, parts: ApiParts, shutdown: Shutdown): Promise<void> {
+function serveHttp(handler: ClassifiedHandler, parts: ApiParts, shutdown: Shutdown): Promise<void> {
   const { config, limits, routes } = parts
-  const { clock, log, metrics } = parts.tools
-  const { servers, certificates, autoEncrypt } = parts.network
-  const observed = logged(measured(withExplanation(api, servers), { clock, metrics }), { clock, log })
-  const handler = config.translateWanAddrs ? withWanAddresses(observed, config.datacenter) : observed
+  const { log } = parts.tools
+  const { certificates, autoEncrypt } = parts.network
   const tls = autoEncrypt?.forHttps(certificates.https) ?? certificates.https
   const connectionsPerClient = () => limits().httpConnectionsPerClient
   const listenerParts = { handler, routes, audit: openAudit(parts), tls, connectionsPerClient, log }

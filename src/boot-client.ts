@@ -4,14 +4,15 @@ import type { Pools } from './agent/membership/pools.ts'
 import type { Network } from './agent/network.ts'
 import { collectStartGarbage } from './agent/start-garbage.ts'
 import type { Resources } from './agent/telemetry/resources.ts'
-import { elsewhere, withoutAcl, type AccessControl, type RouteTable } from './api/index.ts'
+import { elsewhere, type AccessControl, type RouteTable } from './api/index.ts'
 import type { Shutdown } from './base/shutdown.ts'
+import { clientLayers } from './boot-layers.ts'
 import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
 import type { AgentAccess } from './features/feature.ts'
 import type { OwnServer } from './ports/own-server.ts'
 import type { RegistryReader } from './ports/registry.ts'
-import type { ClassifiedHandler } from './ports/route.ts'
+import type { ClassifiedHandler, Layer } from './ports/route.ts'
 import type { Tools } from './ports/tools.ts'
 
 export interface RoleParts {
@@ -25,6 +26,8 @@ export interface RoleParts {
   readonly routes: RouteTable
   /** Undefined if access control is disabled. */
   readonly access: AgentAccess | undefined
+  /** The layers of features, which only client agents use. */
+  readonly beforeForwarder: readonly Layer[]
   readonly onFatal: (error: Error) => void
 }
 
@@ -44,7 +47,7 @@ export interface Role {
 const rebalanceMs = 120_000
 
 export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Promise<Role> {
-  const { config, limits, routes, access } = parts
+  const { config, limits, routes, access, beforeForwarder } = parts
   const { clock, random, log, metrics } = parts.tools
   const { link, servers, autoEncrypt } = parts.network
   const rate = () => ({ perSecond: limits().rpcRate, burst: limits().rpcBurst })
@@ -53,9 +56,10 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
     { holdMs: config.holdMs, rebalanceMs, rate, answerMs: config.limits.rpcClientMs },
   )
   shutdown.push(collectStartGarbage(clock))
-  if (!access) return { handler: withoutAcl(handle), control: undefined }
+  const handler = clientLayers({ hasAccessControl: access !== undefined, beforeForwarder }, handle)
+  if (!access) return { handler, control: undefined }
   const ask = routes.classified(handle)
   const { control, stop } = await access.onClient(autoEncrypt?.beforeResolving(ask) ?? ask)
   shutdown.push(stop)
-  return { handler: handle, control }
+  return { handler, control }
 }

@@ -3,6 +3,7 @@ import { certificateIssuer } from './agent/tls/client-authority.ts'
 import { createRegistryApi, elsewhere, type AccessControl } from './api/index.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import type { Role, RoleParts } from './boot-client.ts'
+import { serverLayers } from './boot-layers.ts'
 import { methodsOf } from './consul-rpc/index.ts'
 import { StateDirectory } from './dns/index.ts'
 import { loadServerFeatures, loadTables, openFeatures, type ServerFeature } from './features/feature.ts'
@@ -26,6 +27,7 @@ export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Prom
     methods: methodsOf(serverFeatures),
     classify: routes.classify,
     elsewhere: (request) => elsewhere(request, config.datacenter),
+    stackLayers: serverLayers,
     openApi: (opened) => openApi(opened, serverFeatures, parts),
     onFatal,
   })

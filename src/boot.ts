@@ -55,9 +55,10 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const used = await openFeatures(features, { config, tools, conditions: resources.conditions })
   const access = used.find((feature) => feature.access)?.access
   const tokens = access?.tokens
+  const beforeForwarder = used.flatMap((feature) => feature.beforeForwarder ?? [])
 
   const role = await openRole(
-    { config, nodeId, limits, tools, network, resources, routes, access, onFatal },
+    { config, nodeId, limits, tools, network, resources, routes, access, beforeForwarder, onFatal },
     shutdown,
   )
   const { server } = role

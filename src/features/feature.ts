@@ -14,6 +14,7 @@ import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { ConditionSink } from '../ports/conditions.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
+import type { Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { ServerTasks } from '../server/tasks.ts'
 import type { Table } from '../state/index.ts'
@@ -55,6 +56,8 @@ export interface AgentBasics {
 export interface FeatureOnAgent {
   /** For the routes that this agent answers itself. */
   readonly handlers?: Handlers<AgentContext>
+  /** On client agents, the last layer before the forwarder. It is called once, before `start`. */
+  readonly beforeForwarder?: Layer
   /** Only access control has this. */
   readonly access?: AgentAccess
   /** Runs when the agent is in its gossip pool and has its local services, before it serves HTTP. */

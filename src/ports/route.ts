@@ -77,6 +77,9 @@ export interface ClassifiedRequest extends ApiRequest {
 
 export type ClassifiedHandler = (request: ClassifiedRequest) => Promise<ApiReply>
 
+/** A step on the way of a request: it answers the request, or passes it to `next`. boot-layers.ts lists them all. */
+export type Layer = (next: ClassifiedHandler) => ClassifiedHandler
+
 /** Whether requests with this method may change something. */
 export function isWriteMethod(method: string): boolean {
   return method !== 'GET' && method !== 'HEAD' && method !== 'OPTIONS'

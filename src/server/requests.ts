@@ -1,9 +1,9 @@
-/** The way of a request through a server. */
+/** Creates the request layers that only servers have. boot-layers.ts has their order. */
 import type { Shutdown } from '../base/shutdown.ts'
 import { AgentLink } from '../agent/link/index.ts'
 import type { Network } from '../agent/network.ts'
 import type { Limits } from '../config/limits.ts'
-import type { ClassifiedHandler, ClassifiedRequest } from '../ports/route.ts'
+import type { ClassifiedRequest, Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { RaftServer } from '../raft/index.ts'
 import { DatacenterRouter } from './datacenter-router.ts'
@@ -39,15 +39,20 @@ interface RequestParts {
   readonly router: DatacenterRouter
 }
 
-/** `api` answers from this server's own state. */
-export function serverRequests(api: ClassifiedHandler, parts: RequestParts): ClassifiedHandler {
+export type ServerLayers = Readonly<
+  Record<'toOtherDatacenter' | 'withinRates' | 'untilCaughtUp' | 'toLeader', Layer>
+>
+
+export function createLayers(parts: RequestParts): ServerLayers {
   const { holdMs, limits, raft, router } = parts
   const { clock, log, metrics } = parts.tools
   const { link, servers } = parts.network
-  const atLeader = serverHandler({ raft, link, servers, clock, api }, { holdMs })
-  const caughtUp = untilCaughtUp(atLeader, { raft, link, servers, clock }, holdMs)
   const leads = (): boolean => raft.status().role === 'leader'
-  return router.around(
-    withinRates(caughtUp, { clock, log, metrics, requests: () => limits().requests, leads }),
-  )
+  return {
+    toOtherDatacenter: (next) => router.around(next),
+    withinRates: (next) =>
+      withinRates(next, { clock, log, metrics, requests: () => limits().requests, leads }),
+    untilCaughtUp: (next) => untilCaughtUp(next, { raft, link, servers, clock }, holdMs),
+    toLeader: (next) => serverHandler({ raft, link, servers, clock, api: next }, { holdMs }),
+  }
 }

@@ -20,7 +20,7 @@ import { ownServer } from './own-server.ts'
 import { openServerPort } from './port.ts'
 import { openGroup } from './group.ts'
 import { ServerRegistry } from './registry.ts'
-import { openRouter, serverRequests } from './requests.ts'
+import { createLayers, openRouter, type ServerLayers } from './requests.ts'
 import { startTasks, type ServerTasks } from './tasks.ts'
 import { catchUpConditions } from './until-caught-up.ts'
 
@@ -38,6 +38,8 @@ export interface ServerParts<Api extends ServerApi> {
   readonly classify: (request: ApiRequest) => ClassifiedRequest
   /** The other datacenter that a request is for; undefined for our own. */
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
+  /** Puts the layers of a server in their order, around its API. */
+  readonly stackLayers: (layers: ServerLayers, api: ClassifiedHandler) => ClassifiedHandler
   /** Called once, before the first request arrives. */
   readonly openApi: (registry: Registry) => Promise<Api>
   readonly onFatal: (error: Error) => void
@@ -102,7 +104,8 @@ async function open<Api extends ServerApi>(
   resources.conditions.add(conditions, { logsItself: true })
 
   const api = await parts.openApi(registry)
-  const handler = serverRequests(api.handler, { holdMs: config.holdMs, limits, tools, network, raft, router })
+  const layers = createLayers({ holdMs: config.holdMs, limits, tools, network, raft, router })
+  const handler = parts.stackLayers(layers, api.handler)
   const answer = countedRequests((request) => handler(classify(request)), metrics)
   const { certificates, tasks } = api
   await openServerPort(

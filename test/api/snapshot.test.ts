@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto'
+import { connect } from 'node:net'
 import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { openArchive } from '../../src/archive/read-archive.ts'
@@ -49,6 +51,16 @@ function pack(files: Files): Buffer {
   })
   return gzipSync(Buffer.concat([...parts, tarEnd]))
 }
+
+test('a restore that announces no body is refused like an empty one', async () => {
+  const socket = connect(listener.address.port, listener.address.host)
+  socket.write('PUT /v1/snapshot HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n')
+  const { status, body } = await restore(Buffer.alloc(0))
+  const answer = await text(socket)
+  expect(status).toBeGreaterThanOrEqual(400)
+  expect(answer).toContain(`HTTP/1.1 ${status} `)
+  expect(answer).toContain(body.toString())
+})
 
 test('an archive holds the state, its place in the log, and checksums as sha256sum writes them', async () => {
   await write('a', 'b')

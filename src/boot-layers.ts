@@ -1,0 +1,98 @@
+/**
+ * The way of a request through an agent: all its layers, outermost first. A request enters the list at its source and
+ * goes down until a layer answers it. A layer that the configuration does not need is left out, unless a reload can
+ * switch it on.
+ */
+import { withExplanation } from './agent/membership/formation.ts'
+import type { ServerDirectory } from './agent/membership/server-directory.ts'
+import {
+  fromNode,
+  joinApis,
+  logged,
+  measured,
+  withoutAcl,
+  withOwnNode,
+  withToken,
+  withWanAddresses,
+} from './api/index.ts'
+import type { AgentConfig } from './config/config.ts'
+import type { AgentTokens, TokenPurpose } from './ports/agent-tokens.ts'
+import type { ClassifiedHandler, Layer } from './ports/route.ts'
+import type { Tools } from './ports/tools.ts'
+import type { ServerLayers } from './server/requests.ts'
+
+interface AgentParts {
+  readonly config: Pick<AgentConfig, 'nodeName' | 'datacenter' | 'translateWanAddrs'>
+  readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics'>
+  readonly servers: Pick<ServerDirectory, 'alive' | 'foreign'>
+  /** Undefined if access control is disabled. */
+  readonly tokens: AgentTokens | undefined
+  /** Answers the routes about this agent itself. */
+  readonly agentApi: ClassifiedHandler
+}
+
+/** Where the requests of each source enter. */
+export type Entrances = Readonly<Record<'http' | 'watches' | 'dns', ClassifiedHandler>>
+
+/** On every agent. `role` continues with the list of a server or of a client agent. */
+export function agentLayers(
+  { config, tools, servers, tokens, agentApi }: AgentParts,
+  role: ClassifiedHandler,
+): Entrances {
+  const http: Layers = [
+    config.translateWanAddrs && ((next) => withWanAddresses(next, config.datacenter)),
+    (next) => logged(next, tools),
+    (next) => measured(next, tools),
+    (next) => withExplanation(next, servers),
+  ]
+  // Watches enter here.
+  const local: Layers = [ownToken(tokens, 'default'), (next) => joinApis({ agent: agentApi, registry: next })]
+  // DNS enters here, with its own token.
+  const registry: Layers = [
+    (next) => fromNode(config.nodeName, next),
+    (next) => withOwnNode(next, config.nodeName),
+  ]
+  return {
+    http: stack([...http, ...local, ...registry], role),
+    watches: stack([...local, ...registry], role),
+    dns: stack([ownToken(tokens, 'dns'), ...registry], role),
+  }
+}
+
+/** The agent's own requests, such as those of anti-entropy, enter below the list above. */
+export function ownLayers(tokens: AgentTokens | undefined, role: ClassifiedHandler): ClassifiedHandler {
+  return stack([ownToken(tokens, 'agent')], role)
+}
+
+/** Then, on a server. Requests of other agents enter here. It receives its layers, because client agents do not load them. */
+export function serverLayers(server: ServerLayers, registryApi: ClassifiedHandler): ClassifiedHandler {
+  return stack(
+    [server.toOtherDatacenter, server.withinRates, server.untilCaughtUp, server.toLeader],
+    registryApi,
+  )
+}
+
+interface ClientParts {
+  readonly hasAccessControl: boolean
+  /** From `beforeForwarder` of the features, in their order. */
+  readonly beforeForwarder: readonly Layer[]
+}
+
+/** Or, on a client agent. */
+export function clientLayers(
+  { hasAccessControl, beforeForwarder }: ClientParts,
+  forwarder: ClassifiedHandler,
+): ClassifiedHandler {
+  return stack([!hasAccessControl && withoutAcl, ...beforeForwarder], forwarder)
+}
+
+type Layers = readonly (Layer | false | undefined)[]
+
+function stack(layers: Layers, innermost: ClassifiedHandler): ClassifiedHandler {
+  return layers.reduceRight<ClassifiedHandler>((next, layer) => (layer ? layer(next) : next), innermost)
+}
+
+/** Gives this token of the agent to requests that bring none. */
+function ownToken(tokens: AgentTokens | undefined, purpose: TokenPurpose): Layer | undefined {
+  return tokens && ((next) => withToken(next, () => tokens.get(purpose)))
+}
