@@ -32,7 +32,7 @@ function bodyOf(node: number, count: number, hasCheck: boolean): object {
 
 /** Every registration changes one of `instances` instances of a service. Returns a row of the table. */
 function measure(instances: number, hasCheck: boolean): string {
-  const state = new StateStore()
+  const state = new StateStore([])
   let commands: Command[] = []
   const write = async (command: Command): Promise<unknown> => {
     commands.push(command)

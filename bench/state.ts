@@ -56,7 +56,7 @@ function usedBytes(): number {
 }
 
 function run({ keys, valueBytes, perKey }: Case): Result {
-  const store = new StateStore()
+  const store = new StateStore([])
   store.apply(1, { type: 'raise-format-level', level: 3 })
   store.apply(2, { type: 'limit-key-versions', limits: { perKey, bytes: 8 * 1_048_576 } })
   const random = seededRandom(1)

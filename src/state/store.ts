@@ -22,7 +22,7 @@ export class StateStore extends StateQueries implements StateReader {
   #settled = 0
 
   /** `declared` are the tables of all features. Throws if their numbers clash. */
-  constructor(declared: readonly Table[] = []) {
+  constructor(declared: readonly Table[]) {
     super(new Tables(new Schema(declared), new Watchers(), new Changes()))
   }
 

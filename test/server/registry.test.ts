@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { ServerRegistry } from '../../src/server/registry.ts'
 import { failure } from '../../src/base/failure.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
-import { StateStore } from '../../src/state/index.ts'
 import { ManualClock } from '../support/manual-clock.ts'
+import { newStore } from '../support/new-store.ts'
 
 type Parts = ConstructorParameters<typeof ServerRegistry>[0]
 
@@ -24,7 +24,7 @@ test('a restore that is sent again waits for the first one, whose sender was los
   const parts = {
     group: { raft },
     tools: { clock, metrics: silentMetrics },
-    state: new StateStore(),
+    state: newStore(),
     network: { datacenters: { here: 'dc1' } },
     resources: {},
     pools: new Promise(() => {}),

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { unchangedAt } from '../../src/server/unchanged.ts'
 import type { RaftStatus } from '../../src/raft/index.ts'
-import { StateStore } from '../../src/state/index.ts'
 import { aNode, aService } from '../state/builders.ts'
+import { newStore } from '../support/new-store.ts'
 
 const registered = {
   type: 'register',
@@ -22,7 +22,7 @@ async function again(
   status: Partial<Status> = {},
   afterwards: Partial<Status> = {},
 ): Promise<number | undefined> {
-  const state = new StateStore()
+  const state = newStore()
   state.apply(5, registered)
   let now = { ...leading, ...status }
   const raft = {

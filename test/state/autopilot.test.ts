@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { StateStore } from '../../src/state/index.ts'
 import { anAutopilot } from './builders.ts'
+import { newStore } from '../support/new-store.ts'
 
 test('the settings of autopilot are replaced as a whole, with compare-and-set if requested', () => {
-  const state = new StateStore()
+  const state = newStore()
   const seen: number[] = []
   expect(state.autopilot().run()).toEqual({ index: 1, value: undefined })
   const write = (index: number, minQuorum: number, cas?: number) =>
@@ -28,12 +28,12 @@ test.each([
   { ms: -1_000, wholeMs: 0 },
   { ms: Infinity, wholeMs: Number.MAX_SAFE_INTEGER },
 ])('snapshots with a stabilization time of $ms ms can be read', ({ ms, wholeMs }) => {
-  const state = new StateStore()
+  const state = newStore()
   const settings = anAutopilot({ serverStabilizationMs: ms })
   state.apply(2, { type: 'set-autopilot', settings, cas: undefined })
   const chunks = [...state.snapshot()]
   const restored = (origin: 'log' | 'snapshot', content: readonly Buffer[]): unknown => {
-    const other = new StateStore()
+    const other = newStore()
     const restoring = other.restore(origin)
     for (const chunk of content) restoring.add(chunk)
     restoring.finish(3)
@@ -43,7 +43,7 @@ test.each([
   expect(restored('snapshot', chunks)).toEqual(value)
 
   // Servers of older releases may have to read the content of a backup.
-  const adoption = new StateStore().adoption(2)
+  const adoption = newStore().adoption(2)
   const adopted = chunks.flatMap((chunk) => [...adoption.add(chunk)])
   expect(restored('log', adopted)).toEqual({ ...value, serverStabilizationMs: wholeMs })
 })

@@ -1,9 +1,10 @@
 /** An answer, updated with every later change, equals the next answer. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { StateStore, type Followed, type KvRecord, type ServiceInstance } from '../../src/state/index.ts'
+import { type StateStore, type Followed, type KvRecord, type ServiceInstance } from '../../src/state/index.ts'
 import { anyCommand } from './any-command.ts'
 import { Registry } from './builders.ts'
+import { newStore } from '../support/new-store.ts'
 
 /** Collects the changes, and the index that they reach. */
 class Mirror<Change extends { readonly index: number }, Row> {
@@ -64,7 +65,7 @@ function compare(store: StateStore, { keys, key, instances, services }: ReturnTy
 test('the changes since an answer lead to the next answer, however often they are read', () => {
   fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 40 }), fc.integer({ min: 1, max: 9 }), (commands, pace) => {
-      const store = new StateStore()
+      const store = newStore()
       const mirrors = mirrorsOf(store)
       for (const [at, command] of commands.entries()) {
         store.apply(at + 2, command)

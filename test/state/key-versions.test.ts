@@ -3,8 +3,9 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { StateStore, type Command, type Operation } from '../../src/state/index.ts'
+import { type StateStore, type Command, type Operation } from '../../src/state/index.ts'
 import { anyCommand, keys } from './any-command.ts'
+import { newStore } from '../support/new-store.ts'
 
 const limits = { perKey: 3, bytes: 100_000 }
 const level: Command = { type: 'raise-format-level', level: 3 }
@@ -23,7 +24,7 @@ const remove = (key: string, recurse = false): Command => ({
 
 /** Applies the commands from index 2 on, each at the time 100 + its index. */
 function after(...commands: readonly Command[]): StateStore {
-  const store = new StateStore()
+  const store = newStore()
   for (const [at, command] of commands.entries()) store.apply(at + 2, command, at + 102)
   return store
 }
@@ -83,7 +84,7 @@ test('the current version tells since when the key is locked, whatever is writte
   const locked = [level, ...withSession, set('a', 'one'), lock('one'), lock('two'), set('a', 'three')]
   const store = after(...locked)
   expect(lockedAt(store)).toEqual([107, undefined, undefined])
-  const restored = new StateStore()
+  const restored = newStore()
   const restore = restored.restore()
   restore.add(bytesOf(store))
   restore.finish(locked.length + 1)
@@ -92,7 +93,7 @@ test('the current version tells since when the key is locked, whatever is writte
 })
 
 test('the value from before versions were kept is a version without a time', () => {
-  const store = new StateStore()
+  const store = newStore()
   store.apply(2, set('a', 'old'))
   expect(shown(store, 'a')).toEqual([['old', 2, 0]])
   store.apply(3, limit, 103)
@@ -222,7 +223,7 @@ const bytesOf = (store: StateStore): Buffer => Buffer.concat([...store.snapshot(
 
 test('a cluster with an older format level restores a backup with versions, without them', () => {
   const theirs = after(level, limit, set('a', 'one'), set('a', 'two'))
-  const ours = new StateStore()
+  const ours = newStore()
   ours.apply(2, { type: 'raise-format-level', level: 2 })
   const adoption = ours.adoption(2)
   const restore = ours.restore('log')
@@ -238,7 +239,7 @@ test('a restored server has the same versions, and keeps the same ones later', (
   const small = { perKey: 2, bytes: 2_000 }
   const property = fc.property(log, log, (earlier, later) => {
     const store = after(level, { type: 'limit-key-versions', limits: small }, ...earlier)
-    const restored = new StateStore()
+    const restored = newStore()
     const restore = restored.restore()
     restore.add(bytesOf(store))
     restore.finish(earlier.length + 3)

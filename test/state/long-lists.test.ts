@@ -1,8 +1,9 @@
 /** Lists of more keys than can be read at once without blocking. */
 import { describe, expect, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.ts'
-import { StateStore, type KvRecord, type Query } from '../../src/state/index.ts'
+import { type StateStore, type KvRecord, type Query } from '../../src/state/index.ts'
 import { Registry } from './builders.ts'
+import { newStore } from '../support/new-store.ts'
 
 const many = 10_000
 
@@ -96,7 +97,7 @@ test('a server that restored a snapshot gives long and short lists the same inde
     else if (round % 2 === 0) registry.set(key, `round ${round}`)
     else registry.delete(key)
     if (round === 11) registry.reap()
-    const restored = new StateStore()
+    const restored = newStore()
     const restoring = restored.restore()
     for (const chunk of store.snapshot()) restoring.add(chunk)
     restoring.finish(registry.index)

@@ -1,8 +1,9 @@
 /** Services with thousands of instances, whose lists are updated instead of being built anew. */
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.ts'
-import { StateStore } from '../../src/state/index.ts'
+import { type StateStore } from '../../src/state/index.ts'
 import { aCheck, aNode, aService, Registry } from './builders.ts'
+import { newStore } from '../support/new-store.ts'
 
 const many = 1_100
 
@@ -20,7 +21,7 @@ function filled(): Registry {
 
 /** One that has to build every list anew. */
 function restored(store: StateStore): StateStore {
-  const copy = new StateStore()
+  const copy = newStore()
   const restoring = copy.restore()
   for (const chunk of store.snapshot()) restoring.add(chunk)
   restoring.finish(store.applied)

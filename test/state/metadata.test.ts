@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { metadataTopic, StateStore } from '../../src/state/index.ts'
+import { metadataTopic } from '../../src/state/index.ts'
+import { newStore } from '../support/new-store.ts'
 
 test('the first value of a metadata field is kept, and reported once', () => {
-  const state = new StateStore()
+  const state = newStore()
   const seen: (string | undefined)[] = []
   state.watch([metadataTopic], () => seen.push(state.metadata('cluster-id')))
   expect(state.metadata('cluster-id')).toBeUndefined()

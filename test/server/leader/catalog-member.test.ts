@@ -1,14 +1,15 @@
 import { beforeEach, expect, test } from 'vitest'
 import { absentCommand, catalogCommand, releaseName } from '../../../src/server/leader/catalog-member.ts'
 import type { PoolMember, PoolStatus } from '../../../src/gossip/index.ts'
-import { StateStore, type Command, type NodeData } from '../../../src/state/index.ts'
+import { type StateStore, type Command, type NodeData } from '../../../src/state/index.ts'
 import { aCheck, aService } from '../../state/builders.ts'
+import { newStore } from '../../support/new-store.ts'
 
 let state: StateStore
 let index: number
 
 beforeEach(() => {
-  state = new StateStore()
+  state = newStore()
   index = 0
 })
 

@@ -1,8 +1,9 @@
 import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { StateStore } from '../../../src/state/index.ts'
+import { type StateStore } from '../../../src/state/index.ts'
 import { aCheck, aService, Registry } from '../builders.ts'
 import { largeLog } from './large-log.ts'
+import { newStore } from '../../support/new-store.ts'
 
 const digestOf = (store: StateStore): string =>
   hash('sha256', Buffer.concat([...store.snapshot()])).slice(0, 16)
@@ -21,7 +22,7 @@ test('a stored registration beyond the limits of the API is applied, restored an
   const registry = new Registry()
   const ids = Array.from({ length: 50_000 }, (_, at) => `check-${(at * 7_919) % 50_000}`)
   registry.register({ service: aService(), checks: ids.map((id) => aCheck({ id, serviceId: 'web-1' })) })
-  const copy = new StateStore()
+  const copy = newStore()
   const restore = copy.restore()
   for (const chunk of registry.store.snapshot()) restore.add(chunk)
   restore.finish(registry.index)

@@ -1,12 +1,13 @@
 /** Deletes of more keys than get individual tombstones. */
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.ts'
-import { StateStore, type Command, type Query } from '../../../src/state/index.ts'
+import { type StateStore, type Command, type Query } from '../../../src/state/index.ts'
 import { History } from '../../../src/state/history.ts'
 import { StateHash } from '../../../src/state/state-hash.ts'
 import { KvTable } from '../../../src/state/tables/kv-table.ts'
 import { Watchers } from '../../../src/state/watchers.ts'
 import { Registry } from '../builders.ts'
+import { newStore } from '../../support/new-store.ts'
 
 const many = 3_000
 
@@ -63,7 +64,7 @@ test('keys are counted correctly after the sweep, including those that were writ
   registry.reap()
   expect(store.sizes().keys).toBe(store.kvList('').run().value.length)
   expect(store.sizes().keys).toBe(6)
-  const restored = new StateStore()
+  const restored = newStore()
   const restoring = restored.restore()
   for (const chunk of store.snapshot()) restoring.add(chunk)
   restoring.finish(registry.index)
@@ -75,7 +76,7 @@ test('a server that restored a snapshot in the meantime gives the same answers a
   registry.delete('a/', { recurse: true })
   const deleted = registry.index
   const { store } = registry
-  const restored = new StateStore()
+  const restored = newStore()
   const restoring = restored.restore()
   for (const chunk of store.snapshot()) restoring.add(chunk)
   restoring.finish(registry.index)
