@@ -123,6 +123,10 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Remove services from the agent',
     load: async () => (await import('./commands/services.ts')).servicesDeregister,
   },
+  'checks run': {
+    purpose: 'Run a health check now',
+    load: async () => (await import('./commands/checks.ts')).checksRun,
+  },
   'operator raft list-peers': {
     purpose: 'List the servers in the Raft group',
     load: async () => (await import('./commands/list-peers.ts')).listPeers,

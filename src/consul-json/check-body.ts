@@ -14,6 +14,7 @@ import {
   onlyDefault,
   optional,
   replaced,
+  small,
   text,
 } from '../records/decode.ts'
 
@@ -30,6 +31,8 @@ export const readCheckBody = object(
     ...each(integer, 'SuccessBeforePassing', 'FailuresBeforeWarning', 'FailuresBeforeCritical'),
     H2PingUseTLS: optional(flag),
     Header: dictionary(list(text)),
+    PassingStatuses: list(small),
+    BodyContains: text,
     Shell: ignored,
     Token: text,
     ...each(onlyDefault, 'Namespace', 'Partition'),
@@ -43,7 +46,7 @@ type CheckBody = ReturnType<typeof readCheckBody>
 export function checkDefinition(body: CheckBody, badStatus: string): CheckDefinition {
   const status = body.Status === '' ? 'critical' : parseStatus(body.Status)
   if (!status) throw failure('api.bad-request', { reason: badStatus })
-  const fault = faultOf(body)
+  const fault = faultOf(body) ?? expectationFault(body)
   if (fault) throw failure('api.bad-request', { reason: `Invalid check: ${fault}` })
   return {
     id: body.CheckID || body.ID,
@@ -75,6 +78,27 @@ function faultOf(body: CheckBody): string | undefined {
   if (body.OutputMaxSize < 0) return 'MaxOutputMaxSize must be positive'
   if (body.FailuresBeforeWarning > body.FailuresBeforeCritical)
     return `FailuresBeforeWarning can't be higher than FailuresBeforeCritical`
+  return undefined
+}
+
+const passingStatusesMax = 100
+const bodyContainsBytesMax = 1_024
+
+/** Validates what an HTTP check expects of the response. */
+function expectationFault(body: CheckBody): string | undefined {
+  const { PassingStatuses: statuses, BodyContains: wanted } = body
+  if (statuses.length === 0 && wanted === '') return undefined
+  if (body.HTTP === '')
+    return 'PassingStatuses and BodyContains only apply to HTTP checks; set HTTP, or remove them'
+  if (statuses.length > passingStatusesMax)
+    return `PassingStatuses has ${statuses.length} entries; list at most ${passingStatusesMax}`
+  const invalid = statuses.find((status) => status < 200 || status > 599)
+  if (invalid !== undefined) return `PassingStatuses contains ${invalid}; use HTTP statuses from 200 to 599`
+  const sizeBytes = Buffer.byteLength(wanted)
+  if (sizeBytes > bodyContainsBytesMax)
+    return `BodyContains has ${sizeBytes} bytes; shorten it to ${bodyContainsBytesMax}`
+  if (wanted !== '' && body.Method.toUpperCase() === 'HEAD')
+    return 'BodyContains can never match, because responses to HEAD have no body; use the Method GET'
   return undefined
 }
 
@@ -113,6 +137,8 @@ function httpAction(body: CheckBody): CheckAction {
     headers: body.Header ?? {},
     body: body.Body,
     followsRedirects: !body.DisableRedirects,
+    ...(body.PassingStatuses.length > 0 && { passingStatuses: body.PassingStatuses }),
+    ...(body.BodyContains !== '' && { bodyContains: body.BodyContains }),
     tls: { serverName: body.TLSServerName, skipVerify: body.TLSSkipVerify },
     intervalMs: body.Interval,
     timeoutMs: timeoutOf(body, 10_000),

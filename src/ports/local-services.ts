@@ -27,6 +27,10 @@ export type CheckAction =
       readonly headers: Readonly<Record<string, readonly string[]>>
       readonly body: string
       readonly followsRedirects: boolean
+      /** These statuses pass instead of 2xx. */
+      readonly passingStatuses?: readonly number[]
+      /** The check only passes if the body of the response contains this text. */
+      readonly bodyContains?: string
       readonly tls: TlsTerms
     })
   | (Timing & { readonly kind: 'tcp'; readonly address: string; readonly tls?: TlsTerms | undefined })
@@ -76,6 +80,9 @@ export interface CheckDefinition extends CheckRules {
 export const updateOutcomes = ['updated', 'renewed', 'not-ttl', 'unknown'] as const
 export type UpdateOutcome = (typeof updateOutcomes)[number]
 
+/** What one run of a check found. */
+export type RunResult = Pick<CheckData, 'status' | 'output'>
+
 export interface LocalAgent {
   services(): ReadonlyMap<string, ServiceData>
   checks(): ReadonlyMap<string, CheckData>
@@ -108,6 +115,11 @@ export interface LocalAgent {
   denials(): ReadonlyMap<string, string>
   /** Sets the status of a TTL check, for all services that registered one with this id, or `only` for these of them. */
   updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome
+  /**
+   * Runs a check ahead of its interval, and resolves when the result is `settled`. Resolves with undefined if the check
+   * probes nothing, or is removed or replaced in the meantime.
+   */
+  runCheck(id: string): Promise<RunResult | undefined>
   /**
    * An undefined `reason` ends maintenance. An undefined `serviceId` means the whole node.
    * Resolves with false if the service does not exist.

@@ -84,6 +84,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     passCheck: ['a'],
     warnCheck: ['a'],
     failCheck: ['a'],
+    runCheck: ['a'],
     updateCheck: ['a', { Status: 'passing' }],
     serviceHealth: ['a'],
     serviceHealthByName: ['a'],

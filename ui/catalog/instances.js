@@ -6,6 +6,7 @@ import { copyButton } from '../parts/files.js'
 import { say, verbatim } from '../parts/language.js'
 import { worstChecksFirst } from './causes.js'
 import { maintenanceButtons } from './maintenance.js'
+import { runButton } from './run-check.js'
 import { tagList } from './tags.js'
 
 /**
@@ -82,7 +83,7 @@ export class InstanceRows {
       isOpen &&
         h(
           'div.inside',
-          checkList(checks),
+          checkList(checks, (check) => runButton(check, this.#actions, this.#redraw)),
           labels(service.Meta),
           h(
             'span.actions',

@@ -11,6 +11,7 @@ import { absence } from '../parts/visibility.js'
 import { InstanceRows, addressOf, labels, statusOfInstance, textOfInstance } from './instances.js'
 import { maintenanceButtons } from './maintenance.js'
 import { RoundTrips } from './round-trips.js'
+import { runButton } from './run-check.js'
 import { sessionList } from './sessions.js'
 
 /**
@@ -62,7 +63,7 @@ export function nodeDetail(page, name) {
         found && [
           labels(found.Node.Meta),
           h('h2', say('checksOfNode')),
-          own.length > 0 ? h('div.card', checkList(own)) : h('p.empty', say('noChecksOfNode')),
+          ownChecks(own, actions, page.redraw),
           h('header.heading.minor', h('h2', say('services')), instances.length > 1 && listing.field()),
           instances.length === 0
             ? absence([node], {
@@ -85,6 +86,13 @@ export function nodeDetail(page, name) {
       ]
     },
   }
+}
+
+/** @param {readonly Check[]} checks @param {Actions} actions @param {() => void} redraw */
+function ownChecks(checks, actions, redraw) {
+  if (checks.length === 0) return h('p.empty', say('noChecksOfNode'))
+  const list = checkList(checks, (check) => runButton(check, actions, redraw))
+  return h('div.card', list)
 }
 
 /** @param {Instance} instance */

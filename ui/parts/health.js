@@ -35,8 +35,12 @@ export function inWords(counts) {
   return bad.length > 0 ? bad.join(say('comma')) : say(passing === 1 ? 'passing' : 'allPassing')
 }
 
-/** Critical checks come first and are expanded. @param {readonly Check[]} checks */
-export function checkList(checks) {
+/**
+ * Critical checks come first and are expanded.
+ *
+ * @param {readonly Check[]} checks @param {(check: Check) => import('./dom.js').Child} [buttonsOf]
+ */
+export function checkList(checks, buttonsOf) {
   const sorted = checks.toSorted((a, b) => statuses.indexOf(a.Status) - statuses.indexOf(b.Status))
   return h(
     'div.checks',
@@ -57,6 +61,7 @@ export function checkList(checks) {
         ),
         check.Notes !== '' && h('p', verbatim(check.Notes)),
         (check.Output !== '' || check.Notes === '') && output(check.Output),
+        buttonsOf?.(check),
       )
     }),
   )

@@ -3,6 +3,7 @@ import type {
   AgentServiceHealth,
   Check,
   CheckRegistration,
+  CheckRun,
   ServiceRegistration,
   Status,
 } from '../records/catalog.ts'
@@ -177,6 +178,11 @@ export class Agent extends Endpoints {
     options?: RequestOptions,
   ): Promise<void> {
     return this.write('PUT', path`/v1/agent/check/update/${id}`, { options, body: state, ...repeatable })
+  }
+
+  /** Only in Proconsul: runs a check ahead of its interval, and resolves with the result. */
+  runCheck(id: string, options?: RequestOptions): Promise<CheckRun> {
+    return this.write('PUT', path`/v1/agent/check/run/${id}`, { options })
   }
 
   /** The health of one instance on this agent; undefined if there is none. */

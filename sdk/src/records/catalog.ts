@@ -69,6 +69,12 @@ export interface Check {
   readonly Timeout?: string
 }
 
+/** A check after a run that was requested. */
+export interface CheckRun extends Check {
+  /** What this run found. The check keeps its status until it has as many equal results as it requires. */
+  readonly Result: Pick<Check, 'Status' | 'Output'>
+}
+
 /** An instance of a service with its node and its checks. */
 export interface HealthEntry {
   readonly Node: Node
@@ -112,6 +118,10 @@ export interface CheckDefinition {
   readonly Header?: Readonly<Record<string, readonly string[]>>
   readonly Body?: string
   readonly DisableRedirects?: boolean
+  /** Only in Proconsul: these statuses pass instead of 200 to 299. */
+  readonly PassingStatuses?: readonly number[]
+  /** Only in Proconsul: the body of the response must contain this text. */
+  readonly BodyContains?: string
   readonly TCP?: string
   readonly TCPUseTLS?: boolean
   readonly UDP?: string

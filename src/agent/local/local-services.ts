@@ -22,6 +22,7 @@ import { SharedIds, withOwnIds } from './checks/own-check-ids.ts'
 import {
   type CheckDefinition,
   type LocalAgent,
+  type RunResult,
   type UpdateOutcome,
   updateOutcomes,
 } from '../../ports/local-services.ts'
@@ -35,7 +36,7 @@ import {
 import type { CheckState } from './files/state-journal.ts'
 import { type Changed, RegistrationSaver } from './files/registration-saver.ts'
 import { type Kind, RegistrationTokens } from './registration-tokens.ts'
-import type { LocalAgentParts, LocalAgentSettings, LocalAgentTerms } from './settings.ts'
+import { type LocalAgentParts, type LocalAgentSettings, type LocalAgentTerms, nodeOf } from './settings.ts'
 
 export type { LocalAgentParts, LocalAgentSettings }
 
@@ -298,6 +299,12 @@ export class LocalServices implements LocalAgent {
     return isNews ? 'updated' : 'renewed'
   }
 
+  async runCheck(id: string): Promise<RunResult | undefined> {
+    const result = this.#started ? await this.#live.get(id)?.runNow() : undefined
+    if (result) await this.#entropy.publishOutput(id)
+    return result && { status: result.status, output: this.#settings.discardOutput ? '' : result.output }
+  }
+
   async setMaintenance(serviceId: string | undefined, reason: string | undefined): Promise<boolean> {
     if (serviceId !== undefined && !this.#services.has(serviceId)) return false
     const id = maintenanceCheckId(serviceId)
@@ -489,9 +496,4 @@ export class LocalServices implements LocalAgent {
     this.#ttlLeftMs.set(id, leftMs)
     if (leftMs <= 0) this.#checks.set(id, { ...held.data, status: 'critical', output: expiredOutput(output) })
   }
-}
-
-function nodeOf(settings: LocalAgentSettings): NodeData {
-  const { nodeId, nodeName, address, taggedAddresses, nodeMeta } = settings
-  return { id: nodeId, name: nodeName, address, taggedAddresses, meta: nodeMeta }
 }

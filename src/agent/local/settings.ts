@@ -5,6 +5,7 @@ import type { Random } from '../../base/random.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import type { ChecksConfig } from '../../config/checks.ts'
 import type { Definitions } from '../../config/definitions.ts'
+import type { NodeData } from '../../state/records.ts'
 import type { OwnTls } from './probes/index.ts'
 
 export interface LocalAgentParts {
@@ -39,4 +40,9 @@ export interface LocalAgentSettings extends LocalAgentTerms {
   readonly taggedAddresses: Readonly<Record<string, string>>
   /** Undefined: nothing is saved. */
   readonly dataDir: string | undefined
+}
+
+export function nodeOf(settings: LocalAgentSettings): NodeData {
+  const { nodeId, nodeName, address, taggedAddresses, nodeMeta } = settings
+  return { id: nodeId, name: nodeName, address, taggedAddresses, meta: nodeMeta }
 }

@@ -50,6 +50,7 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
     put('/v1/agent/check/warn/', checks.warn),
     put('/v1/agent/check/fail/', checks.fail),
     put('/v1/agent/check/update/', checks.update),
+    put('/v1/agent/check/run/', checks.run, { exposes: ['/v1/agent/checks'] }),
     get('/v1/agent/health/service/id/', localHealth.readById),
     get('/v1/agent/health/service/name/', localHealth.readByName, { permission: serviceRead }),
   ]),

@@ -66,6 +66,30 @@ export async function deregister(context: AgentContext, call: Call): Promise<Api
   throw unknownCheck(id)
 }
 
+const withoutProbe: ReadonlySet<string> = new Set(['ttl', 'alias', 'maintenance'])
+
+/** Answers with the check and, in `Result`, with what this run found. They differ while the check waits for more results. */
+export async function run(context: AgentContext, { rest: id, rights }: Call): Promise<ApiReply> {
+  const { self, local } = context
+  const before = local.checks().get(id)
+  if (!before) throw unknownCheck(id)
+  requireOwner(context, rights, before)
+  const name = JSON.stringify(id)
+  if (withoutProbe.has(before.type)) {
+    const reason = `Check ${name} has the type ${before.type} and probes nothing; only checks with an Interval can be run`
+    throw failure('api.bad-request', { reason })
+  }
+  const result = await local.runCheck(id)
+  const check = local.checks().get(id)
+  if (!check) throw unknownCheck(id)
+  if (!result)
+    throw failure('api.busy', { reason: `Check ${name} was replaced or stopped before it had a result` })
+  // Another service may have taken the ID in the meantime.
+  requireOwner(context, rights, check)
+  const json = agentCheckJson(check, self.nodeName, local.services().get(check.serviceId))
+  return jsonReply({ ...json, Result: { Status: result.status, Output: result.output } })
+}
+
 export function pass(context: AgentContext, call: Call): Promise<ApiReply> {
   return setStatus(context, call, { status: 'passing', output: call.query.first('note') })
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Random } from '../../../base/random.ts'
 import type { CheckStatus } from '../../../state/records.ts'
-import type { HeldCheck } from './held-check.ts'
+import { type HeldCheck, intervalMsMin } from './held-check.ts'
 import { type Probe, type ProbeResult, foregone } from '../probes/probe.ts'
 import { ResultCounter } from './result-counter.ts'
 
@@ -41,6 +41,9 @@ export class LiveCheck {
   #abortRun = nothing
   #cancelGivingUp: (() => void) | undefined
   #ttlEndsAtMs: number | undefined
+  #lastRunAtMs = -Infinity
+  /** Callers of `runNow` share the result of the next run. */
+  #requested: PromiseWithResolvers<ProbeResult | undefined> | undefined
 
   constructor(parts: LiveCheckParts, held: HeldCheck) {
     this.#parts = parts
@@ -72,6 +75,28 @@ export class LiveCheck {
     this.#cancelNext()
     this.#cancelGivingUp?.()
     this.#abortRun()
+    this.#requested?.resolve(undefined)
+  }
+
+  /**
+   * Brings the next run forward, to one minimum interval after the start of the last one. A run in progress finishes
+   * first, because it may have missed what the caller wants to see. Resolves with undefined if the check probes nothing
+   * or stops. Call it only after `start`.
+   */
+  runNow(): Promise<ProbeResult | undefined> {
+    const { action } = this.held
+    if (this.#stopped || !action || !('intervalMs' in action)) return Promise.resolve(undefined)
+    if (this.#requested) return this.#requested.promise
+    this.#requested = Promise.withResolvers()
+    if (this.#abortRun === nothing) {
+      this.#cancelNext()
+      this.#runAfter(this.#minimumDelayMs(), { pauseMs: action.intervalMs })
+    }
+    return this.#requested.promise
+  }
+
+  #minimumDelayMs(): number {
+    return Math.max(0, this.#lastRunAtMs + intervalMsMin - this.#parts.clock.nowMs())
   }
 
   /** The application reported: restarts its TTL. Does nothing for checks that run by themselves. */
@@ -142,22 +167,28 @@ export class LiveCheck {
     const { action } = this.held
     if (!action || !('intervalMs' in action)) return
     const { clock, onResult } = this.#parts
-    const nextAtMs = clock.nowMs() + pauseMs
+    this.#lastRunAtMs = clock.nowMs()
+    const nextAtMs = this.#lastRunAtMs + pauseMs
+    const requested = this.#requested
+    this.#requested = undefined
     let over = false
     const abort = this.#probe((result) => {
       if (over || this.#stopped) return
       over = true
       cancelTimeout()
       this.#abortRun = nothing
-      this.#runAfter(nextAtMs - clock.nowMs(), { pauseMs: action.intervalMs })
+      const delayMs = this.#requested ? this.#minimumDelayMs() : nextAtMs - clock.nowMs()
+      this.#runAfter(delayMs, { pauseMs: action.intervalMs })
       const news = result.isInconclusive ? undefined : this.#results.weigh(result)
       if (!result.isInconclusive) this.#lacksResult = false
       if (news) onResult(news)
+      requested?.resolve(result)
     })
     const cancelTimeout = clock.after(action.timeoutMs, () => abort('timeout'))
     this.#abortRun = () => {
       cancelTimeout()
       abort('stop')
+      requested?.resolve(undefined)
     }
   }
 

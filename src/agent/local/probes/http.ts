@@ -5,6 +5,7 @@ import type { CheckStatus } from '../../../state/records.ts'
 import { agentThrough } from '../../../base/net/proxy-agent.ts'
 import { cutBytes } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
+import { BodySearch } from './body-search.ts'
 import { dialErrorText, lookup, tlsOptions } from './dial.ts'
 import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
 import { tidyHead } from './tidy-head.ts'
@@ -22,7 +23,7 @@ const agents = {
   'https:': new https.Agent({ keepAlive: false, maxCachedSessions: 0 }),
 }
 
-/** 2xx is passing, 429 warning, everything else critical. Follows redirects. */
+/** 2xx is passing unless the check lists other statuses, 429 is a warning, everything else critical. Follows redirects. */
 export function httpProbe(action: HttpAction, bodyBytesMax: number): Probe {
   // Without a host it means this host, as in Consul.
   const url = URL.parse(action.url.replace(/^(https?:\/\/):/i, '$1localhost:'))
@@ -123,7 +124,9 @@ class HttpRun {
   }
 
   #receive(response: http.IncomingMessage, url: URL, method: string): void {
-    const next = this.#action.followsRedirects ? redirectTarget(response, url) : undefined
+    const { followsRedirects, passingStatuses } = this.#action
+    const isFinal = !followsRedirects || passingStatuses?.includes(response.statusCode ?? 0)
+    const next = isFinal ? undefined : redirectTarget(response, url)
     if (!next) return this.#collect(response)
     // The body may never end.
     response.destroy()
@@ -137,23 +140,29 @@ class HttpRun {
     }
   }
 
-  /** The status line decides the result. An interrupted body only shortens the output. */
+  /** Without `bodyContains`, the status line decides the result, and an interrupted body only shortens the output. */
   #collect(response: http.IncomingMessage): void {
     const { bodyBytesMax } = this.#terms
+    const { method, url, passingStatuses, bodyContains } = this.#action
+    const status = statusOf(response.statusCode ?? 0, passingStatuses)
+    const search = status === 'passing' && bodyContains ? new BodySearch(bodyContains) : undefined
     const chunks: Buffer[] = []
     let sizeBytes = 0
     response.on('data', (chunk: Buffer) => {
-      chunks.push(chunk)
+      if (sizeBytes < bodyBytesMax) chunks.push(chunk)
       sizeBytes += chunk.length
-      if (sizeBytes >= bodyBytesMax) response.destroy()
+      search?.add(chunk)
+      if (sizeBytes >= bodyBytesMax && (!search || search.isOver)) response.destroy()
     })
     response.on('error', () => response.destroy())
     response.on('close', () => {
-      const { method, url } = this.#action
-      const statusLine = `${response.statusCode} ${response.statusMessage}`
+      const missing = search?.fault(response.complete)
+      const isUnexpected = passingStatuses && status !== 'passing'
+      const fault = isUnexpected ? `expected status ${passingStatuses.join(', ')}` : missing
+      const statusLine = `${response.statusCode} ${response.statusMessage}${fault ? ` (${fault})` : ''}`
       const body = cutBytes(Buffer.concat(chunks), bodyBytesMax)
       const output = `HTTP ${method} ${withoutPassword(url)}: ${statusLine} Output: ${body}`
-      this.#done({ status: statusOf(response.statusCode ?? 0), output })
+      this.#done({ status: missing ? 'critical' : status, output })
     })
   }
 
@@ -175,8 +184,8 @@ function named(url: URL, { host }: http.OutgoingHttpHeaders): URL {
   return typeof host === 'string' ? new URL(`http://${host}${url.pathname}${url.search}`) : url
 }
 
-function statusOf(code: number): CheckStatus {
-  if (code >= 200 && code < 300) return 'passing'
+function statusOf(code: number, passing: readonly number[] | undefined): CheckStatus {
+  if (passing ? passing.includes(code) : code >= 200 && code < 300) return 'passing'
   return code === 429 ? 'warning' : 'critical'
 }
 

@@ -52,6 +52,8 @@ interface Outcome {
 export class AntiEntropy {
   readonly #parts: AntiEntropyParts
   readonly #waiting = new Set<() => void>()
+  /** The next pass publishes the output of these checks, although it is not due. */
+  readonly #urgentOutputs = new Set<string>()
   #started = false
   #passing = false
   /** Something changed locally since the last pass began. */
@@ -97,6 +99,13 @@ export class AntiEntropy {
     if (this.#changed) return
     this.#changed = true
     this.#schedule()
+  }
+
+  /** Publishes the output of a check now. Resolves like `settled`. */
+  publishOutput(checkId: string): Promise<void> {
+    this.#urgentOutputs.add(checkId)
+    this.changed()
+    return this.settled()
   }
 
   /** Compares everything soon, because the cluster has a new leader or a server is reachable again. */
@@ -175,7 +184,8 @@ export class AntiEntropy {
     const known = this.#known as KnownContents
     const outputsToo = nowMs >= this.#outputsAtMs
     if (outputsToo) this.#outputsAtMs = nowMs + this.#jittered(outputsEveryMs)
-    const changes = compare(local(), known, outputsToo)
+    const changes = compare(local(), known, outputsToo, this.#urgentOutputs)
+    this.#urgentOutputs.clear()
     if (reads) reportForeign(this.#parts.log, { local: local(), before, changes })
     const sent = withTokens(changes, this.#parts.tokens)
     if (reads) this.#denials.keepOnly(sent)

@@ -26,15 +26,20 @@ const leadersCheck = 'serfHealth'
 
 /**
  * The node comes first, because nothing can be registered without it. The other changes may be sent in any order.
- * `outputsToo`: a check counts as different even if only its output differs.
+ * `outputsToo`: a check counts as different even if only its output differs. That always applies to the IDs in `urgent`.
  */
-export function compare(local: NodeContents, known: NodeContents, outputsToo: boolean): CatalogChange[] {
+export function compare(
+  local: NodeContents,
+  known: NodeContents,
+  outputsToo: boolean,
+  urgent?: ReadonlySet<string>,
+): CatalogChange[] {
   const changes: CatalogChange[] = []
   if (local.node && !sameRecord(local.node, known.node))
     changes.push({ kind: 'register-node', node: local.node })
   const checksByService = new Map<string, CheckData[]>()
   for (const check of local.checks.values()) {
-    if (sameCheck(check, known.checks.get(check.id), outputsToo)) continue
+    if (sameCheck(check, known.checks.get(check.id), outputsToo || urgent?.has(check.id) === true)) continue
     const others = checksByService.get(check.serviceId)
     if (others) others.push(check)
     else checksByService.set(check.serviceId, [check])

@@ -1,0 +1,27 @@
+import { agentCommand } from '../command.ts'
+import { Refusal } from '../refusal.ts'
+
+interface CheckRun {
+  readonly Status: string
+  readonly Result: { readonly Status: string; readonly Output: string }
+}
+
+export const checksRun = agentCommand({
+  purpose: 'Runs a health check of the agent now and prints the result; exits with 2 unless it passes.',
+  usage: '[flags] CHECK-ID',
+  examples: [['Run the check of the instance web-1', 'service:web-1']],
+  flags: {},
+  trouble: 'Error running check',
+  async run({ args, api, world }) {
+    const [id] = args
+    if (!id || args.length > 1)
+      throw new Refusal(
+        `Expected the ID of one check, such as service:web-1, but got ${args.length} arguments`,
+      )
+    const { body } = await api.send('PUT', `/v1/agent/check/run/${encodeURIComponent(id)}`)
+    const { Status: status, Result: result } = api.read<CheckRun>(body)
+    const pending = status === result.Status ? '' : ` (the check is ${status} until more runs agree)`
+    world.print(`${result.Status}${pending}\n${result.Output && `${result.Output.trimEnd()}\n`}`)
+    return result.Status === 'passing' ? 0 : 2
+  },
+})
