@@ -37,7 +37,9 @@ export class StateStore extends StateQueries implements StateReader {
     tables.applied = index
     tables.kv.sweep()
     tables.kv.versions.writtenAt = writtenAt
-    return applyCommand(tables, command, index)
+    const result = applyCommand(tables, command, index)
+    tables.reportInstanceChanges()
+    return result
   }
 
   /** Notifies the watchers of all changes since the last call. Call this after a batch of entries. */

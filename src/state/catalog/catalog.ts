@@ -6,7 +6,7 @@ import type {
   RegisterCommand,
   SetCoordinatesCommand,
 } from '../commands/command.ts'
-import { Host, type Instance, type HostCopy } from './host.ts'
+import { Host, type Instance, type HostCopy, type ShowInstance } from './host.ts'
 import type { Progress } from './kept-list.ts'
 import { OrderedMap } from '../tables/ordered-map.ts'
 import { Preparation } from './preparation.ts'
@@ -45,6 +45,7 @@ interface CatalogParts {
   readonly hash: StateHash
   readonly sessions: SessionTable
   readonly changes: Changes
+  readonly show: ShowInstance
 }
 
 /** Nodes, services and checks. Every change updates the index of the scopes that show it, and no others. */
@@ -59,14 +60,18 @@ export class Catalog {
   /** Sessions end with the nodes and checks that they depend on. */
   readonly #sessions: SessionTable
   readonly #changes: Changes
+  readonly #show: ShowInstance
   readonly #progress: Progress
   readonly #nodesPreparation = new Preparation<Host>(nodesAtOnce, (host) => host.shown)
   /** The latest change of an instance. */
   #lastMark: InstanceMark | undefined
+  /** The instances that changed since the declared tables were last told. */
+  readonly changed: InstanceMark[] = []
   /** Index of the log entry being applied. */
   #index = 0
 
-  constructor({ scopes, hash, sessions, changes }: CatalogParts) {
+  constructor({ scopes, hash, sessions, changes, show }: CatalogParts) {
+    this.#show = show
     this.#scopes = scopes
     this.#hash = hash
     this.#sessions = sessions
@@ -89,7 +94,7 @@ export class Catalog {
 
   /** For an empty catalog. Returns the host that the node's services and checks are added to. */
   restoreNode(record: NodeRecord): Host {
-    const host = new Host(record, this.usage)
+    const host = new Host(record, this.usage, this.#show)
     this.usage.bytes += nodeBytes(record)
     this.#hosts.set(foldCase(record.name), host)
     if (record.id !== '') this.#hostsById.set(record.id, host)
@@ -150,6 +155,17 @@ export class Catalog {
       this.#move(topics.coordinatesTopic)
     }
     return done
+  }
+
+  /** Called when a declared table shows an instance differently. Wakes those who watch its service. */
+  refreshInstance({ node, id }: Pick<InstanceMark, 'node' | 'id'>, index: number): void {
+    const instance = this.host(node)?.instance(id)
+    if (!instance) return
+    this.#index = index
+    instance.invalidate()
+    // The summaries of all services count instances, and have the index of this topic.
+    this.#move(topics.nodesWithServicesTopic)
+    this.#moveInstance(instance.service)
   }
 
   coordinates(): readonly NodeCoordinate[] {
@@ -256,7 +272,7 @@ export class Catalog {
     const old = (known ?? holder)?.record
     const record = this.#newer(this.#nodeRecord(node, old), old)
     if (record === holder?.record) return holder
-    const host = holder ?? new Host(record, this.usage)
+    const host = holder ?? new Host(record, this.usage, this.#show)
     this.usage.bytes += nodeBytes(record) - (holder ? nodeBytes(holder.record) : 0)
     if (host.coordinate && host.record.name !== record.name) this.#move(topics.coordinatesTopic)
     this.#hostsById.delete(host.record.id)
@@ -382,6 +398,7 @@ export class Catalog {
     if (last?.index === index && last.id === id && last.service === name && last.node === node) return
     this.#lastMark = { index, service: name, node, id }
     this.#changes.instances.add(this.#lastMark)
+    this.changed.push(this.#lastMark)
   }
 
   /** Called when the tags of services with these names changed, or the last instance was removed. */

@@ -45,10 +45,14 @@ class Content {
   }
 }
 
+/** Lets the declared tables change what readers see of an instance. */
+export type ShowInstance = (registered: ServiceInstance) => ServiceInstance
+
 /** An instance as readers see it is kept until something on its node changes, so that long lists are quick to build. */
 export class Instance {
   readonly host: Host
   service: ServiceRecord
+  #registered: ServiceInstance | undefined
   #shown: ServiceInstance | undefined
   #checksVersion = 0
 
@@ -59,12 +63,18 @@ export class Instance {
 
   get shown(): ServiceInstance {
     const { host, service } = this
-    const shown = this.#shown
-    const isCurrent = shown?.service === service && shown.node === host.record
-    if (isCurrent && this.#checksVersion === host.checksVersion) return shown
+    const known = this.#registered
+    const isCurrent = known?.service === service && known.node === host.record
+    if (this.#shown && isCurrent && this.#checksVersion === host.checksVersion) return this.#shown
     this.#checksVersion = host.checksVersion
     const checks = [...host.checksOf(''), ...host.checksOf(service.id)]
-    return (this.#shown = { node: host.record, service, checks })
+    this.#registered = { node: host.record, service, checks }
+    return (this.#shown = host.show(this.#registered))
+  }
+
+  /** Called when `show` has another result for the same records. */
+  invalidate(): void {
+    this.#shown = undefined
   }
 }
 
@@ -95,8 +105,10 @@ export class Host {
   nodeChecksChangedAt = -1
   /** Shared by all hosts of a catalog, which add their services and checks. */
   readonly #usage: ByteCount
+  readonly show: ShowInstance
 
-  constructor(record: NodeRecord, usage: ByteCount) {
+  constructor(record: NodeRecord, usage: ByteCount, show: ShowInstance) {
+    this.show = show
     this.record = record
     this.#usage = usage
     this.topic = nodeTopic(record.name)

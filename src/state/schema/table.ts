@@ -2,9 +2,11 @@
 import type { MeterName } from '../../base/metrics.ts'
 import type { Fields } from '../../base/msgpack/value.ts'
 import type { RecordType } from '../../records/record.ts'
+import type { Catalog } from '../catalog/catalog.ts'
+import type { InstanceMark } from '../changes.ts'
 import type { CommandResult, TableCommand } from '../commands/command.ts'
 import type { CatalogLookup, Topic } from '../reader.ts'
-import type { SessionRecord, Stamped } from '../records.ts'
+import type { ServiceInstance, SessionRecord, Stamped } from '../records.ts'
 import type { StateHash } from '../state-hash.ts'
 import type { RowReader, Rows } from './rows.ts'
 
@@ -37,6 +39,7 @@ export interface StateWriter extends StateView {
   rows<Row extends Stamped, Unique extends string, Group extends string>(
     table: TableRef<Row, Unique, Group>,
   ): Rows<Row, Unique, Group>
+  readonly catalog: CatalogLookup & Pick<Catalog, 'instance' | 'instances' | 'refreshInstance'>
 }
 
 /** A log command with effects of its own. Several tables may list the same one. */
@@ -135,6 +138,16 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly mark?: Mark
   /** Runs in the log entry that ends a session, whatever ends it. */
   readonly onSessionEnd?: (id: string, state: StateWriter, index: number) => void
+  /**
+   * Changes what `instances` and `instanceChanges` show of an instance, or returns the same object. The catalog keeps the
+   * result, so whatever changes it must call `catalog.refreshInstance`.
+   */
+  readonly showInstance?: (instance: ServiceInstance, state: StateView) => ServiceInstance
+  /**
+   * Runs at the end of a log entry for each instance that it added, changed, refreshed or removed, possibly more than
+   * once. `catalog.instance(mark)` returns what readers see now.
+   */
+  readonly onInstanceChange?: (mark: InstanceMark, state: StateWriter) => void
   /** How `migrate` compares the records of two clusters. */
   readonly migrate?: {
     readonly isIgnored?: (record: Row, nowMs: number) => boolean

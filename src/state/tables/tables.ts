@@ -6,8 +6,8 @@ import { KvTable } from './kv-table.ts'
 import type { StateUsage } from '../reader.ts'
 import { Rows } from '../schema/rows.ts'
 import { undeclared, type Schema } from '../schema/schema.ts'
-import type { StateWriter, TableRef } from '../schema/table.ts'
-import type { AutopilotRecord, Stamped } from '../records.ts'
+import type { StateWriter, Table, TableRef } from '../schema/table.ts'
+import type { AutopilotRecord, ServiceInstance, Stamped } from '../records.ts'
 import { Scopes } from './scopes.ts'
 import { SessionTable } from './session-table.ts'
 import { StateHash } from '../state-hash.ts'
@@ -30,6 +30,7 @@ export class Tables implements StateWriter {
   readonly catalog: Catalog
   /** The declared tables, by name. */
   readonly #declared = new Map<string, Rows>()
+  readonly #instanceHooks: readonly NonNullable<Table['onInstanceChange']>[]
   /** Index of the newest applied entry. */
   applied = 0
   /**
@@ -47,7 +48,11 @@ export class Tables implements StateWriter {
     this.scopes = scopes
     this.kv = new KvTable(watchers, hash, changes.keys)
     this.sessions = new SessionTable(this)
-    this.catalog = new Catalog({ scopes, hash, sessions: this.sessions, changes })
+    const views = schema.tables.flatMap(({ showInstance }) => showInstance ?? [])
+    const show = (registered: ServiceInstance): ServiceInstance =>
+      views.reduce((instance, view) => view(instance, this), registered)
+    this.#instanceHooks = schema.tables.flatMap(({ onInstanceChange }) => onInstanceChange ?? [])
+    this.catalog = new Catalog({ scopes, hash, sessions: this.sessions, changes, show })
     for (const table of schema.tables) {
       const removals = changes.removalsFrom(table.name)
       this.#declared.set(table.name, new Rows(table, { scopes, hash, removals }))
@@ -62,6 +67,14 @@ export class Tables implements StateWriter {
 
   sessionEnded(id: string, index: number): void {
     for (const { onSessionEnd } of this.schema.tables) onSessionEnd?.(id, this, index)
+  }
+
+  /** Runs at the end of each entry. The list grows while hooks refresh further instances. */
+  reportInstanceChanges(): void {
+    const { changed } = this.catalog
+    if (changed.length === 0) return
+    for (const mark of changed) for (const hook of this.#instanceHooks) hook(mark, this)
+    changed.length = 0
   }
 
   /** Determines what the log and snapshots may contain. */
