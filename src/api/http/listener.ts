@@ -179,7 +179,7 @@ class HttpListener implements Listener {
     }))
   }
 
-  /** Every promise costs a read about 1 % of its time, so the usual path creates only one. */
+  /** Uses callbacks, so that a plain read creates only one promise here. */
   #answer(incoming: IncomingMessage, response: ServerResponse): void {
     const underWay = this.#connections.requestsOn(incoming.socket)
     if (!underWay) return void incoming.resume()

@@ -74,7 +74,7 @@ export async function read<T>(
   const near = question.nodeOf && nearOf(call)
   const answer = near ? answerNear(registry.state, question, { near, viewer }) : answers.get(question, viewer)
   const { index, body, isPartial } = answer instanceof Promise ? await answer : answer
-  // Spreading objects here would cost a read 2 % of its time.
+  // Every read comes here, so the headers are one object that is never copied.
   const headers = freshness(registry, index)
   for (const name in options.headers) headers[name] = options.headers[name] as string
   headers['X-Consul-Query-Backend'] = 'blocking-query'
