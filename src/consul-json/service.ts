@@ -7,6 +7,7 @@ import {
   each,
   flag,
   list,
+  membersOf,
   meshOnly,
   object,
   onlyDefault,
@@ -63,7 +64,9 @@ const readBody = object(bodyFields(serviceFields))
 /** From what another agent wrote, where a field of the wrong type counts as absent. Undefined if there is no service. */
 export function readService(json: unknown): ServiceData | undefined {
   const body = readBody(json)
-  return body.ID === '' ? undefined : serviceOf(body)
+  if (body.ID === '') return undefined
+  // An override can set both weights to 0, which in a registration means the default.
+  return { ...serviceOf(body), ...(membersOf(json)['Weights'] !== undefined && { weights: body.Weights }) }
 }
 
 /** Omits empty fields, except `Meta`. */

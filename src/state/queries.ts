@@ -2,6 +2,7 @@ import type { Coordinate } from '../base/coordinate.ts'
 import type { AccessReader } from './access.ts'
 import { accessReader } from './access-reader.ts'
 import type { Catalog } from './catalog/catalog.ts'
+import type { Host } from './catalog/host.ts'
 import { inSteps } from './catalog/preparation.ts'
 import { newest, type KeyChange } from './changes.ts'
 import type { Operation, TransactionOutcome } from './commands/operations.ts'
@@ -133,6 +134,27 @@ export class StateQueries {
 
   nodeChecks(node: string): Query<readonly CheckRecord[]> {
     return this.#inCatalog(topics.nodeChecksTopic(node), (catalog) => catalog.nodeChecks(node))
+  }
+
+  registeredNode(name: string): Query<NodeWithServices | undefined> {
+    return this.#registered(
+      topics.nodeTopic(name),
+      name,
+      (host) => host && { node: host.record, services: host.services() },
+    )
+  }
+
+  registeredChecks(node: string): Query<readonly CheckRecord[]> {
+    return this.#registered(topics.nodeChecksTopic(node), node, (host) => host?.checks() ?? [])
+  }
+
+  /** The scope keeps only the answer with overlays, but its index covers this one too. */
+  #registered<T>(topic: Topic, node: string, read: (host: Host | undefined) => T): Query<T> {
+    return {
+      key: `registered ${topic}`,
+      topics: [topic],
+      run: () => ({ index: this.tables.scopes.indexOf(topic), value: read(this.tables.catalog.host(node)) }),
+    }
   }
 
   serviceChecks(service: string): Query<readonly CheckRecord[]> {

@@ -105,7 +105,7 @@ export interface StateUsage {
   readonly historyBytes: number
 }
 
-/** Finds single records of the catalog without building a list. Names of nodes ignore case. */
+/** Finds single records of the catalog as registered, without overlays. Names of nodes ignore case. */
 export interface CatalogLookup {
   nodeRecord(name: string): NodeRecord | undefined
   nodeById(id: string): NodeRecord | undefined
@@ -154,6 +154,9 @@ export interface StateReader {
   /** The same with all checks. */
   nodesWithChecks(): Query<readonly NodeWithChecks[]>
   nodeChecks(node: string): Query<readonly CheckRecord[]>
+  /** `node` and `nodeChecks` without overlays: what the agent of the node compares with its own records. */
+  registeredNode(name: string): Query<NodeWithServices | undefined>
+  registeredChecks(node: string): Query<readonly CheckRecord[]>
   /** Sorted by node, then by check id. */
   serviceChecks(service: string): Query<readonly CheckRecord[]>
   checksInState(status: CheckStatus | 'any'): Query<readonly CheckRecord[]>

@@ -127,7 +127,7 @@ test('the first call of an agent of 1.21.4 is understood', async () => {
   caller.data(stream, recorded)
   expect((await caller.reply(stream)).result).toMatchObject({ NodeServices: { Node: null, Services: null } })
   expect(requests).toMatchObject([
-    { method: 'GET', path: '/v1/catalog/node-services/c1', query: 'dc=dc1&stale', headers: {} },
+    { method: 'GET', path: '/v1/catalog/node-services/c1', query: 'dc=dc1&stale&registered', headers: {} },
   ])
 })
 

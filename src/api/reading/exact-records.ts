@@ -94,6 +94,8 @@ function exactServiceJson(service: ServiceRecord): object {
     Tags: orNull(tags),
     TaggedAddresses: taggedAddresses ? (addressesJson(taggedAddresses) ?? {}) : null,
     ...sentFields(service),
+    // An overlay may add tags to the empty list that was sent.
+    ...(tags.length > 0 && { Tags: tags }),
   }
 }
 
@@ -127,4 +129,12 @@ const exact: RecordJson = {
 
 export function recordJson({ request }: Call): RecordJson {
   return request.headers[exactHeader] === undefined ? usual : exact
+}
+
+/**
+ * An agent must not see overlays when it compares its node, or it would try to undo them. Release 0.3.0 does not ask with
+ * `?registered`, so every read without a query counts that an agent has not marked as relayed for an HTTP client.
+ */
+export function wantsRegistered({ request, query }: Call): boolean {
+  return query.has('registered') || (request.query === '' && !request.caller)
 }

@@ -1,7 +1,7 @@
 import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
-import type { NodeWithServices } from '../../state/reader.ts'
+import type { NodeWithServices, Query, StateReader } from '../../state/reader.ts'
 import type { NodeRecord, ServiceRecord } from '../../state/records.ts'
 import { cachedRead, parseCacheControl } from '../reading/cached-read.ts'
 import type { Call } from '../call.ts'
@@ -12,7 +12,7 @@ import { serviceNodeJson } from '../../consul-json/instance.ts'
 import { nodeJson } from '../../consul-json/node.ts'
 import { nodeServiceJson } from '../../consul-json/service.ts'
 import { instancesWanted, nodesWanted, taggedNodes } from '../reading/narrowing.ts'
-import { recordJson, type RecordJson } from '../reading/exact-records.ts'
+import { recordJson, wantsRegistered, type RecordJson } from '../reading/exact-records.ts'
 import { read, type RegistryContext } from '../reading/registry-context.ts'
 import {
   tagsOn,
@@ -103,7 +103,7 @@ export function readNode(context: RegistryContext, call: Call): Promise<ApiReply
   const filter = filterOf(call.query, serviceFields)
   const json = recordJson(call)
   return read(context, call, {
-    query: state.node(nameOf(call, 'node name')),
+    query: nodeQuery(state, call),
     form: json.form + filter.form,
     visible: visibleOnNode(),
     encode: (found) =>
@@ -126,7 +126,7 @@ export function readNodeServices(context: RegistryContext, call: Call): Promise<
   const filter = filterOf(call.query, serviceFields)
   const json = recordJson(call)
   return read(context, call, {
-    query: state.node(nameOf(call, 'node name')),
+    query: nodeQuery(state, call, wantsRegistered(call)),
     form: `list ${json.form}${filter.form}`,
     visible: visibleOnNode(),
     encode: (found) =>
@@ -135,6 +135,15 @@ export function readNodeServices(context: RegistryContext, call: Call): Promise<
         Services: found ? servicesListed(found, filter, json) : null,
       }),
   })
+}
+
+function nodeQuery(
+  state: StateReader,
+  call: Call,
+  isRegistered = call.query.has('registered'),
+): Query<NodeWithServices | undefined> {
+  const name = nameOf(call, 'node name')
+  return isRegistered ? state.registeredNode(name) : state.node(name)
 }
 
 /** Null if there are no services, and an empty list if the filter matches none, as in Consul. */

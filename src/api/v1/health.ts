@@ -9,7 +9,7 @@ import { parseStatus } from '../../consul-json/check.ts'
 import { encodeKept } from '../../consul-json/encode.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { checksWanted, healthyInstancesWanted, type NarrowedChecks } from '../reading/narrowing.ts'
-import { recordJson } from '../reading/exact-records.ts'
+import { recordJson, wantsRegistered } from '../reading/exact-records.ts'
 import { read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleChecks, visibleInstances } from '../reading/visibility.ts'
 import { nameOf } from './catalog.ts'
@@ -32,7 +32,9 @@ export function readService(context: RegistryContext, call: Call): Promise<ApiRe
 
 export function readNodeChecks(context: RegistryContext, call: Call): Promise<ApiReply> {
   noteName(call.rights.authorizer, 'node', nameOf(call, 'node name'))
-  return readChecks(context, call, allOf(context.registry.state.nodeChecks(nameOf(call, 'node name'))))
+  const [{ state }, node] = [context.registry, nameOf(call, 'node name')]
+  const checks = wantsRegistered(call) ? state.registeredChecks(node) : state.nodeChecks(node)
+  return readChecks(context, call, allOf(checks))
 }
 
 export function readServiceChecks(context: RegistryContext, call: Call): Promise<ApiReply> {

@@ -9,6 +9,7 @@ import type {
 import { Host, type Instance, type HostCopy, type ShowInstance } from './host.ts'
 import type { Progress } from './kept-list.ts'
 import { OrderedMap } from '../tables/ordered-map.ts'
+import { differing, Overlays, type Overlay, type OverlayTarget } from './overlay.ts'
 import { Preparation } from './preparation.ts'
 import type { Answer, NodeWithChecks, NodeWithServices, StateSizes } from '../reader.ts'
 import type {
@@ -26,6 +27,7 @@ import type {
 import { sameContent } from '../tables/same-content.ts'
 import type { Scopes } from '../tables/scopes.ts'
 import { missingService, nameConflict } from './refusals.ts'
+import { checkRecordOf, isShownAlike, nodeRecordOf, serviceRecordOf, type Mutable } from './stamping.ts'
 import { ServiceGroup } from './service-group.ts'
 import type { SessionTable } from '../tables/session-table.ts'
 import type { StateHash } from '../state-hash.ts'
@@ -37,8 +39,6 @@ const done: CommandResult = { done: true }
 
 /** Nodes that can be put together with their services in less than a millisecond. */
 const nodesAtOnce = 200
-
-type Mutable<T> = { -readonly [Field in keyof T]: T[Field] }
 
 interface CatalogParts {
   readonly scopes: Scopes
@@ -55,6 +55,7 @@ export class Catalog {
   readonly #hosts = new OrderedMap<Host>()
   readonly #hostsById = new Map<string, Host>()
   readonly #groups = new OrderedMap<ServiceGroup>()
+  readonly #overlays = new Overlays()
   readonly #scopes: Scopes
   readonly #hash: StateHash
   /** Sessions end with the nodes and checks that they depend on. */
@@ -94,7 +95,7 @@ export class Catalog {
 
   /** For an empty catalog. Returns the host that the node's services and checks are added to. */
   restoreNode(record: NodeRecord): Host {
-    const host = new Host(record, this.usage, this.#show)
+    const host = this.#newHost(record)
     this.usage.bytes += nodeBytes(record)
     this.#hosts.set(foldCase(record.name), host)
     if (record.id !== '') this.#hostsById.set(record.id, host)
@@ -103,6 +104,25 @@ export class Catalog {
 
   restoreService(host: Host, record: ServiceRecord): void {
     this.#joinGroup(host.setService(record))
+  }
+
+  /** Sets or removes an overlay. A restore gives no index, and then no scope moves. */
+  setOverlay(target: OverlayTarget, overlay: Overlay | undefined, index?: number): void {
+    const [host, id] = [this.host(target.node), target.serviceId]
+    const instance = host?.instance(id)
+    const [old, oldChecks] = [instance?.overlaid, host?.shownChecksOf(id) ?? []]
+    this.#overlays.set(target, overlay)
+    host?.setOverlays(this.#overlays.on(target.node), id)
+    const hasNewTags = instance && !sameContent(old?.tags, instance.overlaid.tags)
+    if (hasNewTags) this.#joinGroup(instance, old)
+    if (!host || index === undefined) return
+    this.#index = index
+    if (hasNewTags) this.#moveNames(instance.service.name)
+    if (instance && !sameContent(old, instance.overlaid)) {
+      this.#moveNode(host)
+      this.#moveInstance(instance.service)
+    }
+    for (const check of differing(oldChecks, host.shownChecksOf(id))) this.#moveCheck(host, check)
   }
 
   register(command: RegisterCommand, index: number): CommandResult {
@@ -126,11 +146,11 @@ export class Catalog {
     const { record } = host
     const known = service && host.instance(service.id)?.service
     return (
-      (skipNodeUpdate || sameContent(record, this.#nodeRecord(node, record))) &&
-      (!service || sameContent(known, this.#serviceRecord(host, service, known))) &&
+      (skipNodeUpdate || sameContent(record, nodeRecordOf(node, record, this.#index))) &&
+      (!service || sameContent(known, serviceRecordOf(host, service, known, this.#index))) &&
       checks.every((check) => {
         const known = host.check(check.id)
-        return sameContent(known, this.#checkRecord(host, check, known))
+        return sameContent(known, checkRecordOf(host, check, known, this.#index))
       })
     )
   }
@@ -255,28 +275,37 @@ export class Catalog {
   }
 
   nodeChecks(node: string): readonly CheckRecord[] {
-    return this.#hosts.get(foldCase(node))?.checks() ?? []
+    return this.#hosts.get(foldCase(node))?.shownChecks() ?? []
   }
 
   checksInState(status: CheckStatus | 'any'): readonly CheckRecord[] {
     const found: CheckRecord[] = []
     for (const host of this.#hosts.valuesArray()) {
-      for (const check of host.checks()) if (status === 'any' || check.status === status) found.push(check)
+      for (const check of host.shownChecks())
+        if (status === 'any' || check.status === status) found.push(check)
     }
     return found
+  }
+
+  #newHost(record: NodeRecord): Host {
+    const host = new Host(record, this.usage, this.#show)
+    host.setOverlays(this.#overlays.on(record.name), '')
+    return host
   }
 
   #putNode(node: NodeData, holder: Host | undefined): Host {
     const known = node.id === '' ? undefined : this.#hostsById.get(node.id)
     if (known && known !== holder) this.#removeHost(known)
     const old = (known ?? holder)?.record
-    const record = this.#newer(this.#nodeRecord(node, old), old)
+    const record = this.#newer(nodeRecordOf(node, old, this.#index), old)
     if (record === holder?.record) return holder
-    const host = holder ?? new Host(record, this.usage, this.#show)
+    const host = holder ?? this.#newHost(record)
     this.usage.bytes += nodeBytes(record) - (holder ? nodeBytes(holder.record) : 0)
     if (host.coordinate && host.record.name !== record.name) this.#move(topics.coordinatesTopic)
     this.#hostsById.delete(host.record.id)
+    const oldAdded = holder?.shownAddedCheck('')
     host.record = record
+    this.#moveAdded(host, '', oldAdded)
     this.#hosts.set(foldCase(record.name), host)
     if (record.id !== '') this.#hostsById.set(record.id, host)
     this.#move(topics.nodesTopic)
@@ -291,23 +320,25 @@ export class Catalog {
   }
 
   #putService(host: Host, data: ServiceData): void {
-    const old = host.instance(data.id)?.service
-    const record = this.#newer(this.#serviceRecord(host, data, old), old)
+    const { service: old, overlaid: oldOverlaid } = host.instance(data.id) ?? {}
+    const record = this.#newer(serviceRecordOf(host, data, old, this.#index), old)
     if (record === old) return
+    const oldAdded = host.shownAddedCheck(data.id)
     const instance = host.setService(record)
+    this.#moveAdded(host, data.id, oldAdded)
     this.#moveNode(host)
     this.#moveInstance(record)
     if (old?.name !== record.name || !sameContent(old.tags, record.tags)) {
-      this.#joinGroup(instance, old)
+      this.#joinGroup(instance, oldOverlaid)
       this.#moveNames(record.name, old?.name)
       for (const check of host.checksOf(record.id)) this.#putCheck(host, check)
     }
-    if (old && foldCase(old.name) !== foldCase(record.name)) this.#leaveGroup(old)
+    if (oldOverlaid && foldCase(oldOverlaid.name) !== foldCase(record.name)) this.#leaveGroup(oldOverlaid)
   }
 
   #putCheck(host: Host, data: CheckData): void {
     const old = host.check(data.id)
-    const record = this.#newer(this.#checkRecord(host, data, old), old)
+    const record = this.#newer(checkRecordOf(host, data, old, this.#index), old)
     if (record === old) return
     host.setCheck(record)
     if (old && !isShownAlike(old, record)) this.#moveCheck(host, old)
@@ -318,6 +349,8 @@ export class Catalog {
   #removeHost(host: Host): void {
     for (const check of host.checks()) this.#removeCheck(host, check.id)
     for (const service of host.services()) this.#removeService(host, service.id)
+    const added = host.shownAddedCheck('')
+    if (added) this.#moveCheck(host, added)
     const { name, id } = host.record
     this.#sessions.endDependents(name, this.#index)
     this.#hosts.delete(foldCase(name))
@@ -332,10 +365,12 @@ export class Catalog {
   }
 
   #removeService(host: Host, id: string): void {
-    const service = host.instance(id)?.service
+    const service = host.instance(id)?.overlaid
     if (!service) return
     for (const check of host.checksOf(id)) this.#removeCheck(host, check.id)
+    const oldAdded = host.shownAddedCheck(id)
     host.deleteService(id)
+    this.#moveAdded(host, id, oldAdded)
     this.#removed(service)
     this.#moveNode(host)
     this.#moveNames(service.name)
@@ -385,6 +420,14 @@ export class Catalog {
     for (const service of host.services()) this.#moveInstance(service)
   }
 
+  /** The check that an overlay adds comes, goes and changes with its instance or node. */
+  #moveAdded(host: Host, serviceId: string, old: CheckRecord | undefined): void {
+    const added = host.shownAddedCheck(serviceId)
+    if (old === added || sameContent(old, added)) return
+    host.checksVersion++
+    for (const check of [old, added]) if (check) this.#moveCheck(host, check)
+  }
+
   /** Called when the node's record or one of its services changed. */
   #moveNode(host: Host): void {
     this.#move(host.topic, topics.nodesWithServicesTopic)
@@ -413,38 +456,6 @@ export class Catalog {
     for (const topic of changed) this.#scopes.move(topic, this.#index)
   }
 
-  // These three keep the indexes of the old record, so that one with the same content is identical to it. The indexes are
-  // spelled out because a second spread takes a tenth of the time of a registration.
-
-  #nodeRecord(data: NodeData, old: NodeRecord | undefined): Mutable<NodeRecord> {
-    return {
-      ...data,
-      createIndex: old?.createIndex ?? this.#index,
-      modifyIndex: old?.modifyIndex ?? this.#index,
-    }
-  }
-
-  #serviceRecord(host: Host, data: ServiceData, old: ServiceRecord | undefined): Mutable<ServiceRecord> {
-    return {
-      ...data,
-      node: host.record.name,
-      createIndex: old?.createIndex ?? this.#index,
-      modifyIndex: old?.modifyIndex ?? this.#index,
-    }
-  }
-
-  #checkRecord(host: Host, data: CheckData, old: CheckRecord | undefined): Mutable<CheckRecord> {
-    const service = host.instance(data.serviceId)?.service
-    return {
-      ...data,
-      node: host.record.name,
-      serviceName: service?.name ?? '',
-      serviceTags: service?.tags ?? [],
-      createIndex: old?.createIndex ?? this.#index,
-      modifyIndex: old?.modifyIndex ?? this.#index,
-    }
-  }
-
   /** Returns the old record if nothing changed, because an identical write must not wake anyone. */
   #newer<R extends Stamped>(record: Mutable<R>, old: R | undefined): R {
     if (old && sameContent(old, record)) return old
@@ -457,14 +468,4 @@ export class Catalog {
     this.#hash.number(-record.createIndex)
     this.#hash.number(this.#index)
   }
-}
-
-/** Whether readers find both in the same answers. */
-function isShownAlike(old: CheckRecord, record: CheckRecord): boolean {
-  return (
-    old.status === record.status &&
-    old.node === record.node &&
-    old.serviceId === record.serviceId &&
-    old.serviceName === record.serviceName
-  )
 }

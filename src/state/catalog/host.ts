@@ -5,6 +5,7 @@ import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '..
 import { nodeChecksTopic, nodeTopic } from '../topics.ts'
 import { checkBytes, inheritedBytes, serviceBytes, type ByteCount } from '../usage/footprint.ts'
 import { listOf, sizeOf, withCheck, withoutCheck, type CheckGroup } from './check-group.ts'
+import { byId, overlaidChecks, overlayKey, type NodeOverlays, type Overlay } from './overlay.ts'
 
 export function storedCheckBytes(check: CheckRecord): number {
   return checkBytes(check) + inheritedBytes(check.node, check.serviceName, check.serviceTags)
@@ -51,25 +52,29 @@ export type ShowInstance = (registered: ServiceInstance) => ServiceInstance
 /** An instance as readers see it is kept until something on its node changes, so that long lists are quick to build. */
 export class Instance {
   readonly host: Host
+  /** As registered. */
   service: ServiceRecord
-  #registered: ServiceInstance | undefined
+  /** With its overlay. The same object if it has none. */
+  overlaid: ServiceRecord
+  #records: ServiceInstance | undefined
   #shown: ServiceInstance | undefined
   #checksVersion = 0
 
   constructor(host: Host, service: ServiceRecord) {
     this.host = host
     this.service = service
+    this.overlaid = service
   }
 
   get shown(): ServiceInstance {
-    const { host, service } = this
-    const known = this.#registered
+    const { host, overlaid: service } = this
+    const known = this.#records
     const isCurrent = known?.service === service && known.node === host.record
     if (this.#shown && isCurrent && this.#checksVersion === host.checksVersion) return this.#shown
     this.#checksVersion = host.checksVersion
-    const checks = [...host.checksOf(''), ...host.checksOf(service.id)]
-    this.#registered = { node: host.record, service, checks }
-    return (this.#shown = host.show(this.#registered))
+    const checks = [...host.shownChecksOf(''), ...host.shownChecksOf(service.id)]
+    this.#records = { node: host.record, service, checks }
+    return (this.#shown = host.show(this.#records))
   }
 
   /** Called when `show` has another result for the same records. */
@@ -78,7 +83,7 @@ export class Instance {
   }
 }
 
-/** A node with everything registered on it. */
+/** A node with everything registered on it. Only `whole` and the members named `shown…` include overlays. */
 export class Host {
   record: NodeRecord
   coordinate: Coordinate | undefined
@@ -89,7 +94,10 @@ export class Host {
   readonly #checks = new OrderedMap<CheckRecord>()
   /** In the same order. Kept like `shown`. */
   #checkList: readonly CheckRecord[] | undefined
-  /** Grows with every change of a check. */
+  #overlays: NodeOverlays | undefined
+  /** Only with overlays. */
+  #shownChecks: { readonly version: number; readonly list: readonly CheckRecord[] } | undefined
+  /** Grows with every change of a check, as readers see it. */
   checksVersion = 0
   /**
    * Grouped by service id, in the same order. A node may have
@@ -140,13 +148,14 @@ export class Host {
   /** As readers see it. Kept until something changes, because lists of all nodes contain it. */
   get shown(): NodeWithServices {
     if (this.#shown?.node === this.record) return this.#shown
-    return (this.#shown = { node: this.record, services: this.services() })
+    const services = this.#instances.valuesArray().map(({ overlaid }) => overlaid)
+    return (this.#shown = { node: this.record, services })
   }
 
   /** The same with its checks. */
   get whole(): NodeWithChecks {
     const { shown } = this
-    const checks = this.checks()
+    const checks = this.shownChecks()
     const known = this.#whole
     if (known?.node === shown.node && known.services === shown.services && known.checks === checks)
       return known
@@ -179,11 +188,61 @@ export class Host {
     if (known) {
       this.#usage.bytes -= serviceBytes(known.service, known.service.node)
       known.service = service
-      return known
+      return this.#overlay(known)
     }
     const instance = new Instance(this, service)
     this.#instances.set(service.id, instance)
+    return this.#overlay(instance)
+  }
+
+  /** Called when the overlay for this service id has changed. */
+  setOverlays(overlays: NodeOverlays | undefined, serviceId: string): void {
+    this.#overlays = overlays
+    this.#shown = undefined
+    this.checksVersion++
+    const instance = this.#instances.get(serviceId)
+    if (instance) this.#overlay(instance)
+  }
+
+  #overlay(instance: Instance): Instance {
+    const { service } = instance
+    const overlay = this.#overlayOf(service.id)
+    instance.overlaid = overlay ? { ...service, ...overlay.fields(service) } : service
+    if (this.#overlays) this.checksVersion++
     return instance
+  }
+
+  /** The overlay that applies to an instance now, or to the node if the id is empty. */
+  #overlayOf(serviceId: string): Overlay | undefined {
+    if (!this.#overlays) return undefined
+    const name = serviceId === '' ? '' : this.#instances.get(serviceId)?.service.name
+    return name === undefined ? undefined : this.#overlays.get(overlayKey(serviceId, name))
+  }
+
+  shownChecksOf(serviceId: string): readonly CheckRecord[] {
+    const overlay = this.#overlayOf(serviceId)
+    if (!overlay) return this.checksOf(serviceId)
+    const service = this.#instances.get(serviceId)?.overlaid
+    const owner = {
+      node: this.record.name,
+      serviceName: service?.name ?? '',
+      serviceTags: service?.tags ?? [],
+    }
+    return overlaidChecks(this.checksOf(serviceId), overlay, owner)
+  }
+
+  /** The check that an overlay adds to an instance or to the node. */
+  shownAddedCheck(serviceId: string): CheckRecord | undefined {
+    const added = this.#overlayOf(serviceId)?.check
+    return added && this.shownChecksOf(serviceId).find(({ id }) => id === added.id)
+  }
+
+  shownChecks(): readonly CheckRecord[] {
+    if (!this.#overlays) return this.checks()
+    if (this.#shownChecks?.version === this.checksVersion) return this.#shownChecks.list
+    const list = ['', ...this.#instances.keys()].flatMap((id) => this.shownChecksOf(id)).toSorted(byId)
+    this.#shownChecks = { version: this.checksVersion, list }
+    return list
   }
 
   deleteService(id: string): void {
@@ -192,6 +251,7 @@ export class Host {
     const old = this.#instances.get(id)?.service
     if (old) this.#usage.bytes -= serviceBytes(old, old.node)
     this.#instances.delete(id)
+    if (this.#overlays) this.checksVersion++
   }
 
   check(id: string): CheckRecord | undefined {

@@ -39,9 +39,9 @@ export class ServiceGroup {
     return this.#long
   }
 
-  /** Also called when the name or the tags of an instance changed. `old` is its former record in this group. */
+  /** Also called when the name or the tags of an instance changed. `old` is its former record in this group. Tags include overlays. */
   set(instance: Instance, old?: ServiceRecord): void {
-    const { service } = instance
+    const { overlaid: service } = instance
     if (old) this.#tags?.remove(old)
     this.#tags?.add(service)
     this.#instances.set(slotOf(service), instance)
@@ -112,7 +112,7 @@ export class ServiceGroup {
   }
 
   #countTags(): TagCounts {
-    return new TagCounts(this.#instances.valuesArray().map(({ service }) => service))
+    return new TagCounts(this.#instances.valuesArray().map(({ overlaid }) => overlaid))
   }
 }
 
@@ -138,6 +138,6 @@ function* checksByNode(instances: Iterable<Instance>): Generator<readonly CheckR
 
 /** For instances on the same node. */
 function checksOf(instances: readonly Instance[]): readonly CheckRecord[] {
-  const checks = instances.flatMap(({ host, service }) => host.checksOf(service.id))
+  const checks = instances.flatMap(({ host, service }) => host.shownChecksOf(service.id))
   return instances.length > 1 ? checks.toSorted((a, b) => (a.id < b.id ? -1 : 1)) : checks
 }

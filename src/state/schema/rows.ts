@@ -1,4 +1,5 @@
 /** The records of one declared table, with their secondary indexes. */
+import type { Catalog } from '../catalog/catalog.ts'
 import type { Removal } from '../changes.ts'
 import type { History } from '../history.ts'
 import type { Stamped } from '../records.ts'
@@ -29,6 +30,7 @@ interface Parts {
   readonly scopes: Scopes
   readonly hash: StateHash
   readonly removals: History<Removal>
+  readonly catalog: Pick<Catalog, 'setOverlay'>
 }
 
 type ValueOf = (data: object) => string | undefined
@@ -155,13 +157,15 @@ export class Rows<
   }
 
   #changed(key: string, change: { before: Row | undefined; after: Row | undefined; index: number }): void {
-    const [table, { scopes, hash }] = [this.#table, this.#parts]
+    const [table, { scopes, hash, catalog }] = [this.#table, this.#parts]
     const { before, after, index } = change
     if (table.released?.hash) table.released.hash(hash, change)
     else {
       hash.number(index)
       hash.text(after ? JSON.stringify(after) : key)
     }
+    const overlay = table.overlay?.((after ?? before) as Row)
+    if (overlay) catalog.setOverlay(overlay, after && overlay, index)
     const touch = (topic: string | undefined, isEmpty: boolean): void => {
       if (topic === undefined) return
       scopes.move(topic, index)

@@ -3,6 +3,7 @@ import type { MeterName } from '../../base/metrics.ts'
 import type { Fields } from '../../base/msgpack/value.ts'
 import type { RecordType } from '../../records/record.ts'
 import type { Catalog } from '../catalog/catalog.ts'
+import type { Overlay } from '../catalog/overlay.ts'
 import type { InstanceMark } from '../changes.ts'
 import type { CommandResult, TableCommand } from '../commands/command.ts'
 import type { CatalogLookup, Topic } from '../reader.ts'
@@ -148,6 +149,8 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
    * once. `catalog.instance(mark)` returns what readers see now.
    */
   readonly onInstanceChange?: (mark: InstanceMark, state: StateWriter) => void
+  /** Changes how readers see a node or an instance. The key of a record must determine its target, and no two may share one. */
+  readonly overlay?: (record: Row) => Overlay
   /** How `migrate` compares the records of two clusters. */
   readonly migrate?: {
     readonly isIgnored?: (record: Row, nowMs: number) => boolean

@@ -67,6 +67,8 @@ export function filler(tables: Tables, present: Tables): (kind: number, body: un
     const key = rows.keyOf(record)
     rows.unload(key)
     rows.load(shared(present.rows(table).get(key), record))
+    const overlay = table.overlay?.(record)
+    if (overlay) catalog.setOverlay(overlay, overlay)
   }
 
   function restoreNode(record: NodeRecord): Host {

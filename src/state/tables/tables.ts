@@ -55,7 +55,7 @@ export class Tables implements StateWriter {
     this.catalog = new Catalog({ scopes, hash, sessions: this.sessions, changes, show })
     for (const table of schema.tables) {
       const removals = changes.removalsFrom(table.name)
-      this.#declared.set(table.name, new Rows(table, { scopes, hash, removals }))
+      this.#declared.set(table.name, new Rows(table, { scopes, hash, removals, catalog: this.catalog }))
     }
   }
 

@@ -53,8 +53,8 @@ export class NodeCatalog {
   async read(): Promise<KnownContents | string> {
     const name = encodeURIComponent(this.#parts.node.name)
     const replies = await Promise.all([
-      this.#ask('GET', `/v1/catalog/node-services/${name}`),
-      this.#ask('GET', `/v1/health/node/${name}`),
+      this.#ask('GET', `/v1/catalog/node-services/${name}?registered`),
+      this.#ask('GET', `/v1/health/node/${name}?registered`),
     ])
     const [registered, checks] = replies.map(parseReply)
     if (typeof registered === 'string') return registered
