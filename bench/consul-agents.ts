@@ -3,7 +3,7 @@
  * rest, and after a restart of all servers. Both clusters run at the same time.
  *
  *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
- *     node scripts/run.mjs bench/consul-agents.ts /tmp/proconsul [--agents=300] [--seconds=120]
+ *     node scripts/run.mjs bench/consul-agents.ts /tmp/proconsul [--agents=300] [--settle=40] [--seconds=120]
  *
  * `--seconds` is the time at rest; 0 leaves that part out. Uses CPU time instead of elapsed time, because the machine may be
  * busy.
@@ -11,19 +11,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BenchCluster } from './clusters.ts'
 import { ConsulAgent } from './consul-agent.ts'
+import { option } from './option.ts'
 import { serversForConsulAgents, type Product } from './products.ts'
 
-const option = (name: string, usual: number): number => {
-  const given = process.argv.find((argument) => argument.startsWith(`--${name}=`))
-  return given ? Number(given.slice(name.length + 3)) : usual
-}
 const program = process.argv.slice(2).find((argument) => !argument.startsWith('--'))
 const count = option('agents', 300)
 const seconds = option('seconds', 120)
 /** Servers announce a new leader, and each agent compares its records within this time. */
 const announcedMs = 3_000
 const retryMs = 15_000
-const settlingMs = 40_000
+const settlingMs = option('settle', 40) * 1_000
 
 interface Stats {
   readonly Stats: { readonly raft: { readonly applied_index: string } }

@@ -33,8 +33,8 @@ export async function measureDns(
   const those = clusters.filter(({ product }) => product.name !== 'etcd')
   const leaders = await Promise.all(those.map((cluster) => cluster.leader()))
   const termsBefore = await Promise.all(leaders.map(termOf))
-  console.log(`| work | ${those.map(({ product }) => product.name).join(' | ')} |`)
-  console.log(`|---|${those.map(() => '---').join('|')}|`)
+  console.log(`| work | ${those.map(({ product }) => product.name).join(' | ')} | unbound |`)
+  console.log(`|${' --- |'.repeat(those.length + 2)}`)
   for (const questions of work) {
     const speeds = leaders.map((): number[] => [])
     for (let round = 0; round < rounds; round++) {
@@ -57,8 +57,7 @@ export async function measureDns(
   const termsAfter = await Promise.all(leaders.map(termOf))
   const elections = termsAfter.map((term, which) => String(term - (termsBefore[which] ?? Number.NaN)))
   console.log(`| ${['elections during the test', ...elections].join(' | ')} |`)
-  if (unbound)
-    console.log('The last value is that of unbound, which has the same addresses in its configuration.')
+  console.log()
 }
 
 async function termOf({ api }: BenchAgent): Promise<number> {

@@ -5,11 +5,12 @@ const triesEveryMs = 5
 const endsAfterMs = 60_000
 
 /** Prints the time from `kill -9` of the leader until another server accepts a write. */
-export async function failover(cluster: BenchCluster, kills: number): Promise<void> {
-  const [middle, worst] = await failoverMs(cluster, kills)
-  console.log(
-    `writes again after kill -9 of the leader, ${cluster.product.name}: median ${middle} ms, worst ${worst} ms (${kills} kills)`,
-  )
+export async function failover(clusters: readonly BenchCluster[], kills: number): Promise<void> {
+  console.log(`| ${kills} kills of the leader | Median | Worst |\n| --- | --- | --- |`)
+  for (const cluster of clusters) {
+    const [middle, worst] = await failoverMs(cluster, kills)
+    console.log(`| ${cluster.product.name} | ${middle} ms | ${worst} ms |`)
+  }
 }
 
 /** The median and the worst time. */

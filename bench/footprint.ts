@@ -2,7 +2,7 @@
  * Measures an idle client agent: CPU time of its start, memory, and CPU time when idle.
  *
  *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
- *     node scripts/run.mjs bench/footprint.ts /tmp/proconsul [--seconds=60]
+ *     node scripts/run.mjs bench/footprint.ts /tmp/proconsul [--settle=60] [--seconds=60]
  *
  * Uses CPU time instead of elapsed time, because the machine may be busy.
  */
@@ -16,11 +16,14 @@ import { ApiClient } from '../src/api/client/client.ts'
 import { eventually } from '../test/support/eventually.ts'
 import { findProgram } from '../test/support/find-program.ts'
 import { memoryOf } from './memory.ts'
+import { option } from './option.ts'
 import { processorTime } from './processor-time.ts'
+import { ours } from './products.ts'
 
-const given = process.argv.find((argument) => argument.startsWith('--seconds='))
-const seconds = Number(given?.slice('--seconds='.length) ?? 60)
-const ours = process.argv[2] ?? join(import.meta.dirname, '../bin/proconsul')
+const seconds = option('seconds', 60)
+/** The first minute still includes work of the start, such as compiling. */
+const settleSeconds = option('settle', 60)
+const measured = process.argv.slice(2).find((argument) => !argument.startsWith('--')) ?? ours
 const rounds = 3
 
 const median = (values: readonly number[]): number =>
@@ -62,8 +65,7 @@ async function measure(name: string, program: string, net: number): Promise<void
       startTimes.push(processorTime(pid))
       if (round < rounds - 1) client.kill('SIGKILL')
     }
-    // The first minute still includes work of the start, such as compiling.
-    await sleep(60_000)
+    await sleep(settleSeconds * 1_000)
     const before = processorTime(pid)
     await sleep(seconds * 1_000)
     const percent = (100 * (processorTime(pid) - before)) / seconds
@@ -85,6 +87,6 @@ console.log('| | Processor time until it serves | Memory | Of that its own | At 
 console.log('| --- | --- | --- | --- | --- |')
 const consul = findProgram('consul')
 await Promise.all([
-  measure('Proconsul', ours, 51),
+  measure('Proconsul', measured, 51),
   ...(consul === undefined ? [] : [measure('Consul', consul, 52)]),
 ])

@@ -2,7 +2,7 @@
  * Compares a pool of Proconsul with one of Consul, each with one server and clients: how long it takes until all
  * members know of a failure, whether a pause of two seconds causes false alarms, and the cost of an idle agent.
  *
- *     node scripts/run.mjs bench/gossip.ts [--agents=20] [--kills=3] [--rest=30] [--only=proconsul]
+ *     node scripts/run.mjs bench/gossip.ts [--agents=20] [--kills=3] [--settle=30] [--rest=30] [--only=proconsul]
  *
  * Each pool has its own network namespace, to count its traffic. This needs root and iproute2.
  */
@@ -13,12 +13,13 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiClient } from '../src/api/client/client.ts'
 import { findProgram } from '../test/support/find-program.ts'
-import { memoryOf } from './memory.ts'
+import { ours } from './products.ts'
 
 const option = (name: string, usual: string): string =>
   process.argv.find((argument) => argument.startsWith(`--${name}=`))?.slice(name.length + 3) ?? usual
 const count = Number(option('agents', '20'))
 const kills = Number(option('kills', '3'))
+const settleSeconds = Number(option('settle', '30'))
 const restSeconds = Number(option('rest', '30'))
 /** Starting a hundred agents on two cores takes a while. */
 const patienceMs = 600_000
@@ -28,7 +29,6 @@ interface Measured {
   readonly startSeconds: number
   readonly cpuPercent: number
   readonly bytesPerSecond: number
-  readonly unsharedMegabytes: number
   readonly failedAfterSeconds: readonly number[]
   /** How often a member that was suspended for two seconds was marked as failed. */
   readonly falseAlarms: number
@@ -78,10 +78,6 @@ class Agent {
     const fields = readFileSync(`/proc/${this.#process?.pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
     return (Number(fields[11]) + Number(fields[12])) / 100
   }
-
-  unsharedMegabytes(): number {
-    return memoryOf(this.#process?.pid).unshared
-  }
 }
 
 const mean = (values: readonly number[]): number =>
@@ -111,14 +107,13 @@ async function atRest(
   clients: readonly Agent[],
 ): Promise<Omit<Measured, 'startSeconds' | 'failedAfterSeconds' | 'falseAlarms'>> {
   // Waits until the traffic and compilation of the start are over.
-  await sleep(30_000)
+  await sleep(settleSeconds * 1_000)
   const cpu = (): number => mean(clients.map((agent) => agent.cpuSeconds()))
   const before = { cpu: cpu(), bytes: sentBytes() }
   await sleep(restSeconds * 1_000)
   return {
     cpuPercent: (100 * (cpu() - before.cpu)) / restSeconds,
     bytesPerSecond: (sentBytes() - before.bytes) / restSeconds / count,
-    unsharedMegabytes: mean(clients.map((agent) => agent.unsharedMegabytes())),
   }
 }
 
@@ -183,7 +178,7 @@ function apart(program: string): Promise<Measured> {
 }
 
 async function compare(): Promise<void> {
-  const programs = { proconsul: join(import.meta.dirname, '../bin/proconsul'), consul: findProgram('consul') }
+  const programs = { proconsul: ours, consul: findProgram('consul') }
   const only = option('only', '')
   const chosen = Object.entries(programs).filter(([name, file]) => file && (only === '' || only === name))
   const measured = await Promise.all(chosen.map(([, file]) => apart(file as string)))
@@ -196,9 +191,8 @@ async function compare(): Promise<void> {
     one.failedAfterSeconds.map((seconds) => `${seconds.toFixed(1)} s`).join(', '),
   )
   row('False alarms after 2 s of SIGSTOP', ({ falseAlarms }) => String(falseAlarms))
-  row('CPU of a client at rest', ({ cpuPercent }) => `${cpuPercent.toFixed(2)} % of a core`)
+  row('CPU of a client in this pool', ({ cpuPercent }) => `${cpuPercent.toFixed(2)} % of a core`)
   row('Sent by an agent at rest', ({ bytesPerSecond }) => `${bytesPerSecond.toFixed(0)} bytes/s`)
-  row('Memory of a client', ({ unsharedMegabytes }) => `${unsharedMegabytes.toFixed(0)} MB`)
 }
 
 const program = option('inside', '')

@@ -5,7 +5,6 @@
  *     node scripts/run.mjs bench/page.ts [--changes=10]
  */
 import { spawn } from 'node:child_process'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Page } from 'playwright-core'
 import { ApiClient } from '../src/api/client/client.ts'
@@ -13,6 +12,7 @@ import { openPage, startBrowser } from '../test/browser/browser-page.ts'
 import { eventually } from '../test/support/eventually.ts'
 import { option } from './option.ts'
 import { processorTime } from './processor-time.ts'
+import { ours } from './products.ts'
 
 const changes = option('changes', 10)
 const services = 1_500
@@ -157,8 +157,7 @@ async function measure(page: Page, view: string, pid: number): Promise<void> {
   console.log(`| ${[`/ui/${view}`, ...cells].join(' | ')} |`)
 }
 
-const program = join(import.meta.dirname, '../bin/proconsul')
-const agent = spawn(program, ['agent', '-dev', `-bind=${host}`, `-client=${host}`], { stdio: 'ignore' })
+const agent = spawn(ours, ['agent', '-dev', `-bind=${host}`, `-client=${host}`], { stdio: 'ignore' })
 const browser = await startBrowser()
 try {
   await eventually('the agent leads', () => put('/v1/kv/ready', '').then(() => true))
@@ -166,6 +165,7 @@ try {
   const first = await openPage(browser, [])
   await measureArrival(first)
   await first.close()
+  console.log(`| View | At rest | With other changes | Page | Server |\n|${' --- |'.repeat(5)}`)
   for (const view of Object.keys(views)) {
     const page = await openPage(browser, [])
     await measure(page, view, agent.pid ?? 0)

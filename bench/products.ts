@@ -33,7 +33,7 @@ function consulLike(name: string, program: string, flags: readonly string[] = []
     args({ number, hosts, dataDir }) {
       const host = hosts[number - 1]
       const role = number > 3 ? [] : ['-server', '-bootstrap-expect=3']
-      const args = ['agent', ...role, `-node=${name}-${number}`, `-bind=${host}`]
+      const args = ['agent', ...role, `-node=${name.replaceAll(/\W/g, '-')}-${number}`, `-bind=${host}`]
       args.push(`-client=${host}`, `-data-dir=${dataDir}`, '-retry-interval=1s', '-log-level=error')
       args.push('-config-dir', join(import.meta.dirname, 'config'), ...flags)
       return number > 1 ? [...args, `-retry-join=${hosts[0]}`] : args
@@ -94,7 +94,8 @@ function etcd(program: string): Product {
   }
 }
 
-const ours = join(import.meta.dirname, '../bin/proconsul')
+/** The program that `PROCONSUL=FILE` names, or the command of the clone, which runs the sources. */
+export const ours = process.env['PROCONSUL'] ?? join(import.meta.dirname, '../bin/proconsul')
 
 /** A given program of ours, with the usual timings instead of the fastest, for long runs on a busy machine. */
 export function steadyProduct(program = ours): Product {
@@ -130,11 +131,15 @@ export function serversForConsulAgents(program = ours): readonly Product[] {
   ]
 }
 
-/** Proconsul first, then the products found on this machine. */
-export function products(): readonly Product[] {
+/** Proconsul first, then older releases by their names, then the products found on this machine. */
+export function products(
+  program = ours,
+  releases: Readonly<Record<string, string>> = {},
+): readonly Product[] {
   const [consul, etcdProgram] = [findProgram('consul'), findProgram('etcd')]
   return [
-    consulLike('proconsul', ours),
+    consulLike('proconsul', program),
+    ...Object.entries(releases).map(([name, file]) => consulLike(name, file)),
     ...(consul ? [consulLike('consul', consul)] : []),
     ...(etcdProgram ? [etcd(etcdProgram)] : []),
   ]

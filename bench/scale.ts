@@ -3,7 +3,7 @@
  * and the delay of a change to thousands of blocking queries. Gossip takes no part, because the nodes are only records.
  *
  *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
- *     node scripts/run.mjs bench/scale.ts /tmp/proconsul [--nodes=10000] [--instances=20] [--watchers=4000]
+ *     node scripts/run.mjs bench/scale.ts /tmp/proconsul [--nodes=10000] [--instances=20] [--watchers=4000] [--rounds=5]
  */
 import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -20,6 +20,8 @@ const nodes = option('nodes', 10_000)
 /** On each node. */
 const instances = option('instances', 20)
 const watchers = option('watchers', 4_000)
+/** Of updates, and of kills of the leader. */
+const rounds = option('rounds', 5)
 const services = 1_000
 const writers = 16
 /** Consul's limit is 128 operations per transaction. */
@@ -116,13 +118,13 @@ try {
   await startAgain(follower, 'Start with an empty disk, with a snapshot from the leader')
 
   const leader = await cluster.leader()
-  const times = await wakeUps(leader, product.port, { watchers, rounds: 5 })
+  const times = await wakeUps(leader, product.port, { watchers, rounds })
   const sorted = times.toSorted((a, b) => a - b).map((ms) => `${(ms / 1_000).toFixed(1)} s`)
   print(
     `The last of ${watchers.toLocaleString('en-US')} blocking queries has its answer after one update`,
     `median ${sorted[sorted.length >> 1]}, worst ${sorted.at(-1)}`,
   )
-  const [middle, worst] = await failoverMs(cluster, 5)
+  const [middle, worst] = await failoverMs(cluster, rounds)
   print('Writes again after `kill -9` of the leader', `median ${middle} ms, worst ${worst} ms`)
 } finally {
   await cluster.stop()

@@ -42,7 +42,7 @@ async function createTokens(api: ApiClient): Promise<string[]> {
 }
 
 /** Changes 500 services for a while, and counts how often queries for other services return. */
-async function disturbances(api: ApiClient): Promise<string> {
+async function disturbances(api: ApiClient): Promise<readonly number[]> {
   for (let number = 0; number < 500; number++) await register(api, `busy-${number}`, { node: number % 50 })
   await register(api, 'quiet', { node: 60 })
   const endMs = performance.now() + seconds * 1_000
@@ -62,10 +62,17 @@ async function disturbances(api: ApiClient): Promise<string> {
     await register(api, `busy-${number}`, { node: number % 50, port: 1_000 + changes })
     await sleep(10)
   }
-  const [quiet, absent] = await woken
-  return `${changes} changes in ${seconds} s woke the watcher of a quiet service ${quiet} times, of an absent one ${absent} times`
+  return [changes, ...(await woken)]
 }
 
+const titles = [
+  'Median',
+  'Worst',
+  `Other changes in ${seconds} s`,
+  'Woken, unchanged service',
+  'Woken, missing service',
+]
+console.log(`| ${watchers} queries | ${titles.join(' | ')} |\n|${' --- |'.repeat(titles.length + 1)}`)
 const compared = identities > 0 ? withAndWithoutAccessControl() : products()
 for (const [at, product] of compared.entries()) {
   if (product.name === 'etcd') continue
@@ -75,11 +82,8 @@ for (const [at, product] of compared.entries()) {
     const leader = await cluster.leader()
     const tokens = await createTokens(leader.api)
     const times = await wakeUps(leader, product.port, { watchers, rounds, tokens })
-    const shown = times.map((ms) => ms.toFixed(0)).join(', ')
-    console.log(
-      `${product.name}: the last of ${watchers} watchers has its answer after ${median(times).toFixed(0)} ms (${shown})`,
-    )
-    console.log(`${product.name}: ${await disturbances(leader.api)}`)
+    const shown = [median(times), Math.max(...times)].map((ms) => `${ms.toFixed(0)} ms`)
+    console.log(`| ${[product.name, ...shown, ...(await disturbances(leader.api))].join(' | ')} |`)
   } finally {
     await cluster.stop()
   }

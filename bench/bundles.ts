@@ -1,0 +1,42 @@
+/** Builds the bundles that users install, of this clone and of older releases, so that both are measured alike. */
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+const root = join(import.meta.dirname, '..')
+
+/** A folder that lasts as long as this process. Below it, the packages of this clone are found, such as the bundler. */
+function workFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'proconsul-bundle-'))
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  return folder
+}
+
+function run(program: string, ...args: readonly string[]): string {
+  return execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).trim()
+}
+
+/** Returns the command `proconsul` of this clone. */
+export function ourBundle(): string {
+  const folder = workFolder()
+  run(process.execPath, join(root, 'scripts/build.ts'), join(folder, 'dist'))
+  cpSync(join(root, 'bin'), join(folder, 'bin'), { recursive: true })
+  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
+  return join(folder, 'bin/proconsul')
+}
+
+/** Returns the command `proconsul` of a release, which its own script bundles with its own libraries. */
+export function releaseBundle(release: string): string {
+  const sources = run(join(root, 'scripts/get-release.sh'), release)
+  const packages = join(sources, 'node_modules')
+  const folder = join(workFolder(), release)
+  mkdirSync(folder)
+  cpSync(`${sources}/`, folder, { recursive: true, dereference: true, filter: (path) => path !== packages })
+  symlinkSync(packages, join(folder, 'node_modules'))
+  run(process.execPath, join(folder, 'scripts/build.ts'))
+  // The launcher prefers sources.
+  rmSync(join(folder, 'src'), { recursive: true })
+  return join(folder, 'bin/proconsul')
+}
