@@ -33,8 +33,13 @@ const filtered: readonly (readonly [endpoints: string, fields: rows.Fields])[] =
   ['/v1/internal/ui/nodes', rows.nodeInfoFields],
 ]
 
+const helps = await Promise.all(
+  Object.entries(commandTable).map(async ([name, entry]) => [name, (await entry.load()).help] as const),
+)
+
 const generated: Readonly<Record<string, string>> = {
-  commands: await listCommands(),
+  'index of commands': indexOfCommands(),
+  commands: helps.map(([name, help]) => describe(name, help)).join('\n\n'),
   'flags for reaching an agent': flagTable({ ...reachFlags, ...clusterFlags }),
   settings: listSettings(),
   'settings refused': listForeign('refused'),
@@ -81,11 +86,16 @@ function flagTable(flags: FlagTable): string {
   )
 }
 
-async function listCommands(): Promise<string> {
-  const commands = Object.entries(commandTable).map(async ([name, entry]) =>
-    describe(name, (await entry.load()).help),
-  )
-  return (await Promise.all(commands)).join('\n\n')
+/** One row for each first word, with a link to the section of every command. */
+function indexOfCommands(): string {
+  const link = (text: string, name: string): string => `[${code(text)}](#${name.replaceAll(' ', '-')})`
+  const groups = Map.groupBy(Object.keys(commandTable), (name) => name.split(' ')[0] ?? name)
+  const rows = [...groups].map(([word, names]) => {
+    const below = names.filter((name) => name !== word).map((name) => link(name.slice(word.length + 1), name))
+    const own = commandTable[word]
+    return [own ? link(word, word) : code(word), [own?.purpose, below.join(', ')].filter(Boolean).join(': ')]
+  })
+  return table(['Command', 'Purpose or subcommands'], rows)
 }
 
 function describe(name: string, { purpose, usage, examples, flags }: Help): string {
