@@ -88,3 +88,46 @@ test.each(translated)('%s has the commands of the English page', (page) => {
   const english = page === 'README.zh-CN.md' ? 'README.md' : page.replace('zh-CN/', '')
   expect(commandsOf(english)).toEqual(expect.arrayContaining(commandsOf(page)))
 })
+
+const tracked = execFileSync('git', ['ls-files'], { cwd: root, encoding: 'utf8' }).trim().split('\n')
+
+/** Every tracked file and folder, under each ending of its path: a document may write `raft/core/log.ts` or `log.ts`. */
+const knownNames = new Set(
+  tracked.flatMap((file) => {
+    const parts = file.split('/')
+    return parts.flatMap((_, from) =>
+      parts.slice(from).map((_, more) => parts.slice(from, from + more + 1).join('/')),
+    )
+  }),
+)
+
+/** A name in the repository has the extension of a source file, or begins with one of its folders. */
+const sourceName =
+  /^(?:(?:src|test|bench|scripts|sdk|ui|proto|docs|examples)\/[\w./*-]*|\w[\w./*-]*\.(?:ts|mjs|proto|lua|md))$/
+const areas = new Set(globSync('*', { cwd: join(root, 'src') }))
+
+function namesIn(document: string): string[] {
+  const text = readFileSync(join(root, document), 'utf8')
+  const code = [...text.matchAll(/^ *```[^]*?^ *```|`[^`]+`/gm)].flatMap(([span]) =>
+    span.split(/[\s`'"(),]+/),
+  )
+  // Documents for contributors also name folders relative to `src/`. In the manual, such names are keys.
+  const isArea = (word: string): boolean =>
+    /DESIGN|CONTRIBUTING|architecture/.test(document) &&
+    /^[a-z-]+\/[a-z/-]+$/.test(word) &&
+    areas.has(word.split('/')[0] ?? '')
+  return code.filter((word) => sourceName.test(word) || isArea(word))
+}
+
+function exists(name: string): boolean {
+  if (name.includes('*')) return globSync([name, `src/**/${name}`], { cwd: root }).length > 0
+  return knownNames.has(name.replace(/\/$/, ''))
+}
+
+test('every source file and folder that a document names exists', () => {
+  const documents = tracked.filter((file) => file.endsWith('.md') && file !== 'CHANGELOG.md')
+  const named = documents.flatMap((document) => namesIn(document).map((name) => ({ document, name })))
+  expect(named.length).toBeGreaterThan(300)
+  const missing = named.filter(({ name }) => !exists(name))
+  expect(missing.map(({ document, name }) => `${document}: ${name}`)).toEqual([])
+})

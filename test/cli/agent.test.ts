@@ -131,7 +131,7 @@ test('the output starts with the identity and addresses of the agent, then the l
     '        Datacenter: dc1',
     '            Server: yes, a single one in memory; no data is saved',
     '      HTTP address: 127.0.0.1:8500 (only for this host, not encrypted)',
-    '          Web page: http://127.0.0.1:8500/ui/',
+    '            Web UI: http://127.0.0.1:8500/ui/',
     '       DNS address: 127.0.0.1:8600 (.consul)',
     '    Gossip address: 127.0.0.1:8301 (not encrypted)',
     '       Server port: 8300 (only for this host, not encrypted)',

@@ -14,7 +14,7 @@ export function banner(config: AgentConfig): string {
     ['Server', describeRole(config)],
     ['HTTP address', httpAddress(config)],
     ...(config.httpsHosts.length > 0 ? [['HTTPS address', httpsAddress(config)]] : []),
-    ...(config.ui ? [['Web page', pageAddress(config)]] : []),
+    ...(config.ui ? [['Web UI', pageAddress(config)]] : []),
     ['DNS address', describeDns(dns)],
     [
       'Gossip address',
