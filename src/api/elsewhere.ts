@@ -1,7 +1,7 @@
 /** Finds the datacenter that a request is for. */
 import type { ClassifiedRequest } from '../ports/route.ts'
 import { RegistryError } from '../base/failure.ts'
-import { decodeBody, object, text } from '../consul-json/decode.ts'
+import { decodeBody, object, text } from '../records/decode.ts'
 import { QueryString } from './query-string.ts'
 
 const readDatacenter = object({ Datacenter: text }, { unknown: 'ignored' })

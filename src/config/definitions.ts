@@ -1,7 +1,7 @@
 /** Services and checks in configuration files. They have the same format as registration requests. */
 import { readServiceBody, serviceRegistration } from '../consul-json/agent-service-body.ts'
 import { checkDefinition, readCheckBody } from '../consul-json/check-body.ts'
-import { decodeTrusted, type Reader } from '../consul-json/decode.ts'
+import { decodeTrusted, type Reader } from '../records/decode.ts'
 import { failure, RegistryError } from '../base/failure.ts'
 import type { ServiceData } from '../state/records.ts'
 import type { CheckDefinition } from '../ports/local-services.ts'

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { acceptsGzip } from '../../src/api/http/compression.ts'
 import { encodeRows, wholeOf } from '../../src/consul-json/encode.ts'
 import { indented, indentJson } from '../../src/api/http/indent.ts'
-import { decodeBody, dictionary, duration, object, text, unsupported } from '../../src/consul-json/decode.ts'
+import { decodeBody, dictionary, duration, object, text, unsupported } from '../../src/records/decode.ts'
 import { QueryString } from '../../src/api/query-string.ts'
 import { cleanPath, isUnprintable } from '../../src/api/http/request-path.ts'
 

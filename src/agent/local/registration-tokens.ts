@@ -1,7 +1,7 @@
 /** The tokens that were sent with registrations of services and checks. The agent uses them to update the catalog. */
 import type { CheckData } from '../../state/records.ts'
 import type { Definitions } from '../../config/definitions.ts'
-import { membersOf, text } from '../../consul-json/decode.ts'
+import { membersOf, text } from '../../records/decode.ts'
 
 /** For registrations without a token. */
 interface Fallback {

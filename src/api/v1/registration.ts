@@ -20,7 +20,7 @@ import {
   text,
   unsupported,
   type Reader,
-} from '../../consul-json/decode.ts'
+} from '../../records/decode.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
 import { defaultPort, refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
 import { uuidFault } from '../../consul-json/uuid.ts'

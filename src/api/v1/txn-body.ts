@@ -13,7 +13,7 @@ import {
   text,
   type Reader,
   unsupported,
-} from '../../consul-json/decode.ts'
+} from '../../records/decode.ts'
 import { checkBodyFields } from '../../consul-json/check.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'

@@ -1,6 +1,6 @@
 /** Decodes records from the API of a server, as far as DNS needs them. */
 import { readStatus } from '../../consul-json/check.ts'
-import { membersOf } from '../../consul-json/decode.ts'
+import { membersOf } from '../../records/decode.ts'
 import { node } from '../../records/node.ts'
 import { readService } from '../../consul-json/service.ts'
 import type { Instance, Node, AddressOwner } from './directory.ts'

@@ -2,7 +2,7 @@
 import { tokenPurposes, type AgentTokens, type TokenPurpose } from '../../ports/agent-tokens.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
-import { decodeBody, object, text } from '../../consul-json/decode.ts'
+import { decodeBody, object, text } from '../../records/decode.ts'
 import type { AgentContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
 import { emptyReply } from '../../api/replies.ts'

@@ -2,7 +2,7 @@ import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { readCheck } from '../../../consul-json/check.ts'
-import { membersOf } from '../../../consul-json/decode.ts'
+import { membersOf } from '../../../records/decode.ts'
 import {
   createFollow,
   decodeJson,

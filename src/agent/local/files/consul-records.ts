@@ -5,7 +5,7 @@ import { checkDefinition, readCheckBody } from '../../../consul-json/check-body.
 import type { ServiceData } from '../../../state/records.ts'
 import { defaultPort, readService } from '../../../consul-json/service.ts'
 import { readStatus } from '../../../consul-json/check.ts'
-import { membersOf, text } from '../../../consul-json/decode.ts'
+import { membersOf, text } from '../../../records/decode.ts'
 import { type HeldCheck, holdCheck, holdMaintenance, maintenanceCheckId } from '../checks/held-check.ts'
 import type { CheckState } from './state-journal.ts'
 

@@ -2,7 +2,7 @@ import { appendFile, readFile } from 'node:fs/promises'
 import type { Logger } from '../../../base/logger.ts'
 import type { CheckStatus } from '../../../state/records.ts'
 import { readStatus } from '../../../consul-json/check.ts'
-import { membersOf, text } from '../../../consul-json/decode.ts'
+import { membersOf, text } from '../../../records/decode.ts'
 import { replaceFile } from '../../../base/files/replace-file.ts'
 import { fileWrites, writeRetryMs } from '../../../base/files/write-queue.ts'
 

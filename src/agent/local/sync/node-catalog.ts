@@ -5,7 +5,7 @@ import type { CheckData, NodeData, ServiceData } from '../../../state/records.ts
 import { type ApiHandler, type ApiReply, apiRequest } from '../../../ports/request.ts'
 import { readService, serviceJson } from '../../../consul-json/service.ts'
 import { checkDataJson, readCheck } from '../../../consul-json/check.ts'
-import { membersOf } from '../../../consul-json/decode.ts'
+import { membersOf } from '../../../records/decode.ts'
 import { outerNodeJson, readNode } from '../../../consul-json/node.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
 import type { SentChange } from './denials.ts'

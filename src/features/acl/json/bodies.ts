@@ -17,7 +17,7 @@ import {
   optional,
   text,
   type Reader,
-} from '../../../consul-json/decode.ts'
+} from '../../../records/decode.ts'
 
 /** By id, or by name if there is no id. */
 export interface LinkBody {

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../base/clock.ts'
 import { failure, RegistryError } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { decodeTrusted, type Reader } from '../../../consul-json/decode.ts'
+import { decodeTrusted, type Reader } from '../../../records/decode.ts'
 import type { Fields } from '../../../api/filter/fields.ts'
 
 export interface Surroundings {

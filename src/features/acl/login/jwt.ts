@@ -1,7 +1,7 @@
 /** JWTs of any issuer, verified with fixed keys, a JWKS, or the keys that OIDC discovery finds. */
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose'
-import { dictionary, duration, each, list, object, text } from '../../../consul-json/decode.ts'
+import { dictionary, duration, each, list, object, text } from '../../../records/decode.ts'
 import { authFailure, readConfig } from './auth-method.ts'
 import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
 import { listValues, singleValues, type Claims } from './claims.ts'

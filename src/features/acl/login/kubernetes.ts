@@ -1,6 +1,6 @@
 /** Service accounts of Kubernetes. Its API server verifies their tokens. */
 import { X509Certificate } from 'node:crypto'
-import { each, object, text } from '../../../consul-json/decode.ts'
+import { each, object, text } from '../../../records/decode.ts'
 import { authFailure, readConfig, type AuthMethod, type VerifiedIdentity } from './auth-method.ts'
 import { fetchJson } from './fetch-json.ts'
 import { kubernetesFields } from './selector.ts'
