@@ -66,7 +66,7 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   const access = role.control && { callers: role.control.callers, secret: () => tokens?.get('dns') ?? '' }
   const declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? [])
   const dnsParts = { registry: role.registry, handler, declaredNames, access, clock, random, log, metrics }
-  const dns = await startDns(dnsParts, config.dns, config.datacenter)
+  const dns = await startDns({ ...dnsParts, layer: role.directoryLayer }, config.dns, config.datacenter)
   shutdown.push(() => dns.stop())
   return {
     reconfigure(next) {

@@ -9,10 +9,11 @@ import type { Shutdown } from './base/shutdown.ts'
 import { clientLayers } from './boot-layers.ts'
 import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
-import type { AgentAccess } from './features/feature.ts'
+import type { DirectoryLayer } from './dns/directory/directory.ts'
+import type { AgentAccess, FeatureOnAgent, FeatureOnClient } from './features/feature.ts'
 import type { OwnServer } from './ports/own-server.ts'
 import type { RegistryReader } from './ports/registry.ts'
-import type { ClassifiedHandler, Layer } from './ports/route.ts'
+import type { ClassifiedHandler } from './ports/route.ts'
 import type { Tools } from './ports/tools.ts'
 
 export interface RoleParts {
@@ -26,12 +27,12 @@ export interface RoleParts {
   readonly routes: RouteTable
   /** Undefined if access control is disabled. */
   readonly access: AgentAccess | undefined
-  /** The layers of features, which only client agents use. */
-  readonly beforeForwarder: readonly Layer[]
+  /** Those that this agent uses. */
+  readonly used: readonly FeatureOnAgent[]
   readonly onFatal: (error: Error) => void
 }
 
-/** What differs between a server and a client agent. Only servers have the optional members. */
+/** What differs between a server and a client agent. Each optional member belongs to one of them. */
 export interface Role {
   /** Answers requests for the registry: a server from its state, a client agent by asking a server. */
   readonly handler: ClassifiedHandler
@@ -39,6 +40,7 @@ export interface Role {
   readonly control: AccessControl | undefined
   readonly server?: OwnServer
   readonly registry?: RegistryReader
+  readonly directoryLayer?: DirectoryLayer | undefined
   /** Call when the gossip pools are open. */
   joinCluster?(pools: Pools): void
 }
@@ -47,7 +49,7 @@ export interface Role {
 const rebalanceMs = 120_000
 
 export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Promise<Role> {
-  const { config, limits, routes, access, beforeForwarder } = parts
+  const { config, limits, routes, access } = parts
   const { clock, random, log, metrics } = parts.tools
   const { link, servers, autoEncrypt } = parts.network
   const rate = () => ({ perSecond: limits().rpcRate, burst: limits().rpcBurst })
@@ -56,10 +58,21 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
     { holdMs: config.holdMs, rebalanceMs, rate, answerMs: config.limits.rpcClientMs },
   )
   shutdown.push(collectStartGarbage(clock))
-  const handler = clientLayers({ hasAccessControl: access !== undefined, beforeForwarder }, handle)
-  if (!access) return { handler, control: undefined }
-  const ask = routes.classified(handle)
-  const { control, stop } = await access.onClient(autoEncrypt?.beforeResolving(ask) ?? ask)
-  shutdown.push(stop)
-  return { handler, control }
+  const direct = routes.classified(handle)
+  const ask = autoEncrypt?.beforeResolving(direct) ?? direct
+  const resolver = await access?.onClient(ask)
+  if (resolver) shutdown.push(resolver.stop)
+  const started: FeatureOnClient[] = []
+  for (const feature of parts.used) {
+    const running = await feature.onClient?.({ ask, tokens: access?.tokens })
+    if (!running) continue
+    shutdown.push(() => running.stop())
+    started.push(running)
+  }
+  const beforeForwarder = started.flatMap((feature) => feature.beforeForwarder ?? [])
+  return {
+    handler: clientLayers({ hasAccessControl: access !== undefined, beforeForwarder }, handle),
+    control: resolver?.control,
+    directoryLayer: started.find((feature) => feature.directory)?.directory,
+  }
 }

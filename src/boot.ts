@@ -55,10 +55,9 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const used = await openFeatures(features, { config, tools, conditions: resources.conditions })
   const access = used.find((feature) => feature.access)?.access
   const tokens = access?.tokens
-  const beforeForwarder = used.flatMap((feature) => feature.beforeForwarder ?? [])
 
   const role = await openRole(
-    { config, nodeId, limits, tools, network, resources, routes, access, beforeForwarder, onFatal },
+    { config, nodeId, limits, tools, network, resources, routes, access, used, onFatal },
     shutdown,
   )
   const { server } = role
@@ -75,7 +74,18 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   for (const feature of used) if (feature.start) shutdown.push(feature.start({ local }))
   const departure = new Departure({ server, pools, local }, config)
   const leave = (force: boolean) => lifecycle.leaveOnRequest(departure, force)
-  const self = describeSelf({ current, nodeId, pools, local, server, certificates, resources, leave, reload })
+  const self = describeSelf({
+    current,
+    nodeId,
+    pools,
+    local,
+    server,
+    certificates,
+    resources,
+    used,
+    leave,
+    reload,
+  })
   const handlers = used.flatMap((feature) => feature.handlers ?? [])
   const apis = await startApis(
     { config, limits, tools, network, routes, role, tokens, self, pools, host, handlers },

@@ -18,6 +18,8 @@ interface SelfSources extends Pick<AgentSelf, 'leave' | 'reload'> {
   readonly server: OwnServer | undefined
   readonly certificates: Certificates
   readonly resources: Resources
+  /** The features that this agent uses. */
+  readonly used: readonly Partial<Pick<AgentSelf, 'stats'>>[]
 }
 
 export function describeSelf(sources: SelfSources): AgentSelf {
@@ -37,7 +39,10 @@ export function describeSelf(sources: SelfSources): AgentSelf {
       return debugConfigOf(current.config, nodeId)
     },
     coordinate: () => (config.coordinates ? pools.lan.coordinate() : undefined),
-    stats: () => statsOf({ config, pools, local, server, certificates, disk, conditions }),
+    stats: () => {
+      const core = statsOf({ config, pools, local, server, certificates, disk, conditions })
+      return sources.used.reduce((all, feature) => ({ ...all, ...feature.stats?.() }), core)
+    },
     leave,
     reload,
   }

@@ -71,6 +71,11 @@ export class Rights {
     return request && (tokenOf(request) !== '' || request.headers[omissionsHeader]) ? omission : {}
   }
 
+  /** Undefined if the token does not expire. */
+  get expiresAtMs(): number | undefined {
+    return this.#caller?.expiresAtMs
+  }
+
   get isListingRestricted(): boolean {
     return this.#control?.isListingRestricted ?? false
   }

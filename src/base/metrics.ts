@@ -141,6 +141,21 @@ export const metricTable = {
     help: 'Requests above the rates in `limits.request_limits`; refused in mode enforcing, only counted in mode permissive',
   },
 
+  'cache.hits': { kind: 'counter', help: 'HTTP reads that a client agent answered from its cache' },
+  'cache.misses': { kind: 'counter', help: 'HTTP reads that allow the cache, but were sent to a server' },
+  'cache.entries_count': { kind: 'gauge', help: 'Services, nodes, keys and lists in the cache' },
+  'cache.bytes': { kind: 'gauge', help: 'Size of the records in the cache, as JSON' },
+  'cache.evicted': { kind: 'gauge', help: 'Entries removed from the full cache, since the start' },
+  'cache.age': { kind: 'gauge', help: 'Time since the oldest entry of the cache was known to be current' },
+  'cache.queries_blocking': { kind: 'gauge', help: 'Blocking queries that wait at the cache' },
+  'cache.streams': { kind: 'gauge', help: 'Streams through which caches follow this server' },
+  'cache.subscriptions': { kind: 'gauge', help: 'Entries that these streams keep current' },
+  'cache.feeds': {
+    kind: 'gauge',
+    help: 'Different ones among them; a server encodes each change once for each',
+  },
+  'cache.sent_bytes': { kind: 'counter', help: 'Bytes that this server sent to caches' },
+
   'dns.query': { kind: 'sample', help: 'Time to answer a DNS query, including recursors' },
   'dns.domain_query': { kind: 'sample', help: 'Time to answer a DNS query for a name' },
   'dns.ptr_query': { kind: 'sample', help: 'Time to answer a reverse lookup (PTR)' },

@@ -9,6 +9,7 @@ import type { Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
 import type { DeclaredName } from './declared-name.ts'
 import { openBatch } from './sockets/batch.ts'
+import type { DirectoryLayer } from './directory/directory.ts'
 import { alwaysFresh, freshnessOf } from './directory/freshness.ts'
 import { GuardedDirectory } from './directory/guarded-directory.ts'
 import { RemoteDirectory } from './directory/remote-directory.ts'
@@ -24,6 +25,8 @@ export interface DnsParts {
   readonly registry: RegistryReader | undefined
   /** Sends requests to a server. */
   readonly handler: ApiHandler
+  /** Only on a client agent. */
+  readonly layer?: DirectoryLayer | undefined
   /** The names that features add. */
   readonly declaredNames: readonly DeclaredName[]
   readonly clock: Clock
@@ -53,7 +56,7 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
   endings.push(() => far.stop())
   const rights = parts.access && new NameRights({ ...parts, ...parts.access, log })
   const responder = new Responder(
-    { ...parts, ...source(parts, far, rights), log, wallNowMs: Date.now, rights },
+    { ...parts, ...source(parts, far, rights), log, wallNowMs: Date.now },
     config,
     datacenter,
   )
@@ -81,16 +84,23 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
 }
 
 function source(
-  { registry, clock }: DnsParts,
+  { registry, layer, clock }: DnsParts,
   far: RemoteDirectory,
   rights: NameRights | undefined,
-): Pick<ResponderParts, 'directory' | 'freshnessOf'> {
-  if (!registry) return { directory: far, freshnessOf: () => alwaysFresh }
+): Pick<ResponderParts, 'directory' | 'freshnessOf' | 'rights'> {
+  if (layer) {
+    const directory = layer(far, rights && (() => rights.authorizer))
+    // The layer knows the rights from disk, so queries need not wait for a server to resolve them.
+    const unawaited = rights && { refresh: (nowMs?: number) => rights.refresh(nowMs), pending: undefined }
+    return { directory, freshnessOf: () => alwaysFresh, rights: unawaited }
+  }
+  if (!registry) return { directory: far, freshnessOf: () => alwaysFresh, rights }
   const all = new StateDirectory(registry.state, clock)
   const near = rights ? new GuardedDirectory(all, () => rights.authorizer) : all
   const isComplete = (): boolean => registry.isCaughtUp() && (rights?.isKnown ?? true)
   return {
     directory: new CombinedDirectory(near, far, isComplete),
     freshnessOf: (settings) => freshnessOf(registry, clock, settings),
+    rights,
   }
 }

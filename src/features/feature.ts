@@ -10,6 +10,7 @@ import type { FeatureSettings } from '../config/feature-settings.ts'
 import type { Findings } from '../archive/finding.ts'
 import type { Methods } from '../consul-rpc/methods/method.ts'
 import type { DeclaredName } from '../dns/declared-name.ts'
+import type { DirectoryLayer } from '../dns/directory/directory.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { ConditionSink } from '../ports/conditions.ts'
 import type { Registry } from '../ports/registry.ts'
@@ -56,10 +57,12 @@ export interface AgentBasics {
 export interface FeatureOnAgent {
   /** For the routes that this agent answers itself. */
   readonly handlers?: Handlers<AgentContext>
-  /** On client agents, the last layer before the forwarder. It is called once, before `start`. */
-  readonly beforeForwarder?: Layer
   /** Only access control has this. */
   readonly access?: AgentAccess
+  /** Runs on a client agent when it can send requests to servers. */
+  onClient?(client: ClientPorts): Promise<FeatureOnClient>
+  /** Sections for `proconsul info`. */
+  stats?(): Readonly<Record<string, Readonly<Record<string, string>>>>
   /** Runs when the agent is in its gossip pool and has its local services, before it serves HTTP. */
   start?(agent: AgentPorts): Stop
   /** Takes over a reloaded configuration, which is valid. It must not throw. */
@@ -68,6 +71,21 @@ export interface FeatureOnAgent {
 
 export interface AgentPorts {
   readonly local: LocalServices
+}
+
+export interface ClientPorts {
+  /** Sends a request of the feature itself to any server of the datacenter. */
+  readonly ask: ApiHandler
+  /** Undefined if access control is disabled. */
+  readonly tokens: AgentTokens | undefined
+}
+
+export interface FeatureOnClient {
+  /** The last layer before the forwarder. It is called once, before `start`. */
+  readonly beforeForwarder?: Layer
+  /** Only the cache has this. */
+  readonly directory?: DirectoryLayer
+  stop(): Promise<void>
 }
 
 export interface AgentAccess {

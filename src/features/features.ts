@@ -1,10 +1,11 @@
 /** The only list of features. They start in this order and stop in reverse order. */
 import { schemaOf } from '../config/settings.ts'
 import { acl } from './acl/feature.ts'
+import { cache } from './cache/feature.ts'
 import type { Feature } from './feature.ts'
 import { queries } from './queries/feature.ts'
 
-export const features: readonly Feature[] = [acl, queries]
+export const features: readonly Feature[] = [acl, queries, cache]
 
 /** The settings of the core and of all features. */
 export const schema = schemaOf(features.flatMap(({ settings }) => settings ?? []))

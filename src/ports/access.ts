@@ -73,6 +73,8 @@ export interface Caller {
   /** Identifies the token in logs and error messages, where its secret must never appear. */
   readonly accessorId: string
   readonly authorizer: Authorizer
+  /** By the wall clock. Undefined if the token does not expire. */
+  readonly expiresAtMs?: number | undefined
   /** Everything is denied because no server could tell the rights. An answer filtered by them would be wrong. */
   readonly isUnresolved?: boolean
 }

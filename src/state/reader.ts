@@ -187,6 +187,8 @@ export interface StateReader {
   readonly formatLevel: number
   /** Index of the newest applied log entry. */
   readonly applied: number
+  /** An index minus this is a position in the log. Only the restore of a foreign snapshot raises it. */
+  readonly indexOffset: number
   /** Watchers were notified of all changes up to this index. */
   readonly settled: number
   /** Calls `run` once, after the batch of log entries that changed one of the topics. */

@@ -144,6 +144,10 @@ export class StateStore extends StateQueries implements StateReader {
     return Math.max(this.tables.applied, this.origin)
   }
 
+  get indexOffset(): number {
+    return this.tables.indexOffset
+  }
+
   get settled(): number {
     return this.#settled
   }

@@ -9,7 +9,7 @@ import { BatchedWakes } from './batched-wakes.ts'
 import { runSteps } from '../../base/steps.ts'
 
 interface BlockingQueryParts {
-  readonly state: StateReader
+  readonly state: Pick<StateReader, 'watch' | 'restores' | 'settled'>
   readonly leaderLoss: Registry['leaderLoss']
   readonly clock: Clock
   readonly random: Random

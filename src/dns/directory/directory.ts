@@ -1,3 +1,4 @@
+import type { Authorizer } from '../../ports/access.ts'
 import type { Query, Topic } from '../../state/reader.ts'
 import type { CheckRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
 import type { DeclaredName, DeclaredResult } from '../declared-name.ts'
@@ -48,6 +49,12 @@ export interface Directory {
   /** Calls `run` once, when one of the topics changes. */
   watch(topics: readonly Topic[], run: () => void): () => void
 }
+
+/**
+ * Answers names on a client agent before `remote` asks a server. It applies the rights itself, also while the agent
+ * cannot resolve them. `viewer` returns what the agent knows of them, if access control is enabled.
+ */
+export type DirectoryLayer = (remote: Directory, viewer: (() => Authorizer) | undefined) => Directory
 
 /** The part of the directory that the state of a server provides. */
 export type LocalDirectory = Omit<Directory, 'declared' | 'datacenters'>

@@ -141,8 +141,9 @@ export class RemoteCallers implements Callers {
       rules: Rules,
       record: undefined,
     }))
-    const caller = { accessorId: rights.AccessorID, authorizer: this.#compiler.compile(policies) }
-    return { caller, expiresAtMs: rights.ExpiresAtMs ?? Infinity }
+    const { AccessorID: accessorId, ExpiresAtMs: expiresAtMs } = rights
+    const caller = { accessorId, expiresAtMs, authorizer: this.#compiler.compile(policies) }
+    return { caller, expiresAtMs: expiresAtMs ?? Infinity }
   }
 }
 

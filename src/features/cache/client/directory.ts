@@ -1,0 +1,104 @@
+/** DNS on a client agent. Services and nodes of this datacenter come from the cache, all else from servers. */
+import type { Clock } from '../../../base/clock.ts'
+import { stopAll, type Stop } from '../../../base/stop.ts'
+import type { DnsConfig } from '../../../config/dns.ts'
+import { isHealthy } from '../../../dns/answer/service-rows.ts'
+import { pending, type Directory, type Pending } from '../../../dns/directory/directory.ts'
+import type { Authorizer } from '../../../ports/access.ts'
+import type { NodeWithServices, Query, Topic } from '../../../state/reader.ts'
+import type { ServiceInstance } from '../../../state/records.ts'
+import { foldCase } from '../../../state/topics.ts'
+import type { Subject } from '../protocol.ts'
+import type { Cache, Held } from './cache.ts'
+import type { Contact } from './entry.ts'
+import { withOwnInstances, type OwnRecords } from './own-records.ts'
+
+export interface DirectoryParts {
+  readonly cache: Cache
+  readonly clock: Clock
+  readonly remote: Directory
+  /** Of the token for DNS. */
+  readonly secret: () => string
+  /** Its rights as far as the agent knows them. Undefined while access control is disabled. */
+  readonly viewer: (() => Authorizer) | undefined
+  readonly settings: () => Pick<DnsConfig, 'allowStale' | 'maxStaleMs' | 'onlyPassing'>
+  readonly own: () => OwnRecords
+}
+
+export function cachedDirectory(parts: DirectoryParts): Directory {
+  const { cache, remote, viewer, own } = parts
+
+  /** Undefined if servers must answer. */
+  const find = (subject: Subject, datacenter: string | undefined): Held | undefined => {
+    if (datacenter !== undefined || !parts.settings().allowStale) return undefined
+    const held = cache.use(parts.secret(), subject)
+    return held && held.view.standingOf(held.entry) !== 'refused' ? held : undefined
+  }
+  const seesOwn = (service?: string): boolean => {
+    const rights = viewer?.()
+    if (!rights) return true
+    return (
+      rights.allows('node', 'read', own().node.name) &&
+      (!service || rights.allows('service', 'read', service))
+    )
+  }
+
+  return {
+    instances(service, datacenter) {
+      const name = foldCase(service)
+      const held = find(`service:${name}`, datacenter)
+      if (!held) return remote.instances(service, datacenter)
+      const listed = valueOf<readonly ServiceInstance[]>(held, parts)
+      if (!isCutOff(held) || !seesOwn(name)) return queryOf(held, listed)
+      const all = withOwnInstances(listed === pending ? [] : listed, name, own())
+      // Without the other instances, "none is healthy" would be a guess.
+      const isUsable = all.some((instance) => isHealthy(instance, parts.settings().onlyPassing))
+      return queryOf(held, listed !== pending || isUsable ? all : pending)
+    },
+    node(name, datacenter) {
+      const held = find(`node:${foldCase(name)}`, datacenter)
+      if (!held) return remote.node(name, datacenter)
+      const { node } = own()
+      const isOwn = isCutOff(held) && foldCase(name) === foldCase(node.name) && seesOwn()
+      return queryOf(held, isOwn ? { node } : valueOf<NodeWithServices | undefined>(held, parts))
+    },
+    datacenters: () => remote.datacenters(),
+    declared: (declaration, name, scope) => remote.declared(declaration, name, scope),
+    addressOwner: (address) => remote.addressOwner(address),
+    watch: (topics, run) => watch(parts, topics, run),
+  }
+}
+
+function valueOf<T>({ view, entry }: Held, { clock, settings }: DirectoryParts): T | Pending {
+  if (view.standingOf(entry) !== 'usable') return pending
+  const ageMs = clock.nowMs() - (entry.contact as Contact).currentAtMs
+  return ageMs < settings().maxStaleMs ? (entry.value as T) : pending
+}
+
+const isCutOff = ({ view, entry }: Held): boolean => view.isDown(entry)
+
+const queryOf = <T>({ entry }: Held, value: T): Query<T> => ({
+  key: entry.topic,
+  topics: [entry.topic],
+  run: () => ({ index: 1, value }),
+})
+
+/** The topics may belong to both directories, because an alias can lead from one to the other. */
+function watch({ cache, remote, clock }: DirectoryParts, topics: readonly Topic[], run: () => void): Stop {
+  let isWaiting = true
+  const once = (): void => {
+    if (!isWaiting) return
+    stop()
+    run()
+  }
+  const [own, others] = [topics.filter(isCacheTopic), topics.filter((topic) => !isCacheTopic(topic))]
+  const stop = stopAll([
+    () => (isWaiting = false),
+    others.length > 0 ? remote.watch(others, once) : undefined,
+    // An entry may have left while the same lookup added another.
+    ...own.map((topic) => cache.entryAt(topic)?.watch(once) ?? void clock.soon(once)),
+  ])
+  return stop
+}
+
+const isCacheTopic = (topic: Topic): boolean => topic.startsWith('cache:')

@@ -1,0 +1,101 @@
+/** Answers a read from one entry, with the handler that a server would use. */
+import type { Call } from '../../../api/call.ts'
+import type { Answers } from '../../../api/reading/answers.ts'
+import type { ReadDefaults } from '../../../api/reading/read-options.ts'
+import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import type { Route, Run } from '../../../api/routing/route.ts'
+import * as catalog from '../../../api/v1/catalog.ts'
+import * as health from '../../../api/v1/health.ts'
+import { readKv } from '../../../api/v1/kv.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { exactHeader, type RouteFacts } from '../../../ports/route.ts'
+import type { Query, StateReader } from '../../../state/reader.ts'
+import { foldCase } from '../../../state/topics.ts'
+import type { Kind, Subject } from '../protocol.ts'
+import type { Content, Entry } from './entry.ts'
+
+interface Endpoint {
+  readonly kind: Kind
+  /** With these parameters, the handler reads more of the state than the subject. */
+  readonly beyond?: readonly string[]
+}
+
+const endpoints = new Map<unknown, Endpoint>([
+  [health.readService, { kind: 'service', beyond: ['near'] }],
+  [health.readServiceChecks, { kind: 'service-checks', beyond: ['near', 'node-meta'] }],
+  [health.readNodeChecks, { kind: 'node-checks', beyond: ['near'] }],
+  [health.readChecksInState, { kind: 'checks', beyond: ['near', 'node-meta'] }],
+  [catalog.readService, { kind: 'service', beyond: ['near'] }],
+  [catalog.listServices, { kind: 'services', beyond: ['filter', 'node-meta'] }],
+  [catalog.listNodes, { kind: 'nodes', beyond: ['near'] }],
+  [catalog.readNode, { kind: 'node' }],
+  [catalog.readNodeServices, { kind: 'node' }],
+  [readKv, { kind: 'key', beyond: ['keys', 'history'] }],
+])
+
+const statuses = new Set(['any', 'passing', 'warning', 'critical'])
+
+const handlerOf = (route: RouteFacts): Run<RegistryContext> => (route as Route<RegistryContext>).handler
+
+export const isKeyRead = (route: RouteFacts): boolean => handlerOf(route) === readKv
+
+/** The one subject that determines the answer. Undefined if there is none. */
+export function subjectOf({ request, query, rest }: Call): Subject | undefined {
+  const { kind, beyond = [] } = endpoints.get(handlerOf(request.route)) ?? {}
+  if (!kind || request.headers[exactHeader] || beyond.some((name) => query.has(name))) return undefined
+  if (kind === 'services' || kind === 'nodes') return `${kind}:`
+  if (kind === 'key' && query.has('recurse')) return `prefix:${rest}`
+  if (rest === '' || (kind === 'checks' && !statuses.has(rest))) return undefined
+  return `${kind}:${kind === 'key' ? rest : foldCase(rest)}`
+}
+
+export interface AnswerParts {
+  readonly datacenter: string
+  /** Keeps encoded answers for all entries. */
+  readonly answers: Answers
+  readonly defaults: ReadDefaults
+  readonly contact: ReturnType<Registry['contact']>
+}
+
+/** Never waits for a change. Rights play no part, because the entry only has rows that its token may see. */
+export function answerFrom(entry: Entry, call: Call, parts: AnswerParts): ApiReply | Promise<ApiReply> {
+  const { datacenter, answers, contact } = parts
+  // The server has checked the name of a key.
+  const settings = { queries: parts.defaults, checksKeyNames: false }
+  const registry = { datacenter, state: stateOf(entry), contact: () => contact, readBarrier: () => undefined }
+  const context = {
+    registry,
+    answers,
+    blocking: neverWaiting,
+    settings,
+  }
+  // These handlers use nothing else, which the comparison with a server's answers proves.
+  return handlerOf(call.request.route)(context as unknown as RegistryContext, call)
+}
+
+const neverWaiting = { untilNewer: (): Promise<void> => Promise.resolve() }
+const noNodes: Query<unknown> = { key: '', topics: [], run: () => ({ index: 1, value: [] }) }
+
+/** A state in which the query that the handler needs returns the entry. */
+function stateOf(entry: Entry): Partial<Record<keyof StateReader, () => Query<unknown>>> {
+  const { index, generation } = entry.content as Content
+  const answer = { index, value: entry.value }
+  const query = { key: `${entry.topic}.${generation}`, topics: [], run: () => answer, pages: () => undefined }
+  const own = (): Query<unknown> => query
+  // Handlers of checks count the nodes, only to decide whether they work in steps.
+  return { nodes: () => noNodes, [queryNames[entry.kind]]: own }
+}
+
+const queryNames: Readonly<Record<Kind, keyof StateReader>> = {
+  service: 'instances',
+  'service-checks': 'serviceChecks',
+  services: 'services',
+  node: 'node',
+  'node-checks': 'nodeChecks',
+  nodes: 'nodes',
+  checks: 'checksInState',
+  key: 'kv',
+  prefix: 'kvList',
+  rights: 'access',
+}

@@ -1,0 +1,41 @@
+/** Which entries leave the cache first. */
+import type { Entry } from './entry.ts'
+
+/** An entry in use stays for as long as Consul's agents keep theirs. */
+const usedIdleMsMax = 3 * 86_400_000
+const otherIdleMsMax = 600_000
+/** DNS clients have given up by then. */
+const unloadedIdleMsMax = 5_000
+/** After this time without a reader, an entry makes room for a new one. */
+const disusedMs = 3_600_000
+
+export const rank = { missing: 0, askedOnce: 1, disused: 2, inUse: 3, pinned: 4 } as const
+
+/** A new entry only displaces those below `inUse`. */
+export function rankOf(entry: Entry, nowMs: number): number {
+  if (entry.isPinned) return rank.pinned
+  if (entry.waiting > 0) return rank.inUse
+  if (!entry.hasExisted && entry.kind !== 'rights') return rank.missing
+  if (!entry.isRepeated) return rank.askedOnce
+  return nowMs - entry.usedAtMs > disusedMs ? rank.disused : rank.inUse
+}
+
+/** Among those in use, the newest comes first: it is the one that does not fit. */
+export function inOrderOfEviction<T extends { readonly entry: Entry }>(
+  all: readonly T[],
+  nowMs: number,
+): T[] {
+  return all.toSorted(({ entry: a }, { entry: b }) => {
+    const [rankA, rankB] = [rankOf(a, nowMs), rankOf(b, nowMs)]
+    return rankA - rankB || (rankA < rank.inUse ? a.usedAtMs - b.usedAtMs : b.createdAtMs - a.createdAtMs)
+  })
+}
+
+/** While no server confirms an entry, it could not be fetched again, so it stays. */
+export function isIdle(entry: Entry, nowMs: number, isDown: boolean): boolean {
+  const own = rankOf(entry, nowMs)
+  if (own >= rank.inUse) return false
+  const idleMs = nowMs - entry.usedAtMs
+  if (!entry.contact) return idleMs > unloadedIdleMsMax
+  return !isDown && idleMs > (own === rank.disused ? usedIdleMsMax : otherIdleMsMax)
+}

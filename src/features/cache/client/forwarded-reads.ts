@@ -1,0 +1,115 @@
+/** Reads that the cache cannot compute. A server answers them, and without one their last reply does. */
+import type { Call } from '../../../api/call.ts'
+import { readOptions, type ReadDefaults, type ReadOptions } from '../../../api/reading/read-options.ts'
+import { tokenOf } from '../../../api/rights.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { codeOf } from '../../../base/error-code.ts'
+import { ownBytes } from '../../../base/own-bytes.ts'
+import { pause } from '../../../base/pause.ts'
+import { withTimeout } from '../../../base/timeout.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
+import type { Cache, Held } from './cache.ts'
+import { LastReplies } from './last-replies.ts'
+
+/** If the cache has an answer, a server gets this long for a better one. */
+export const patienceMs = 1_000
+
+export interface ForwardParts {
+  readonly cache: Cache
+  readonly forward: ClassifiedHandler
+  readonly clock: Clock
+  readonly defaults: ReadDefaults
+  readonly bytesMax: () => number
+}
+
+export type LeaderContact = ReturnType<Registry['contact']>
+
+/** How a server with this contact to its leader would treat the read. Mode `stale` means that its age is acceptable. */
+export function optionsAt(contact: LeaderContact, call: Call, defaults: ReadDefaults): ReadOptions {
+  return readOptions(call, { registry: { contact: () => contact }, settings: { queries: defaults } }, true)
+}
+
+/** Whether the reply only says that nobody could answer. */
+export function isOutage(reply: ApiReply): boolean {
+  return /^(agent\.no-servers|raft\.|link\.|dc\.unreachable|limits\.)/.test(codeOf(reply) ?? '')
+}
+
+/** The same blocking query, for the rest of its time. */
+export function withWait(request: ClassifiedRequest, waitMs: number): ClassifiedRequest {
+  return { ...request, query: `wait=${Math.max(1, Math.ceil(waitMs))}ms&${request.query}` }
+}
+
+export class ForwardedReads {
+  readonly #parts: ForwardParts
+  readonly #replies: LastReplies
+
+  constructor(parts: ForwardParts) {
+    this.#parts = parts
+    this.#replies = new LastReplies(() => parts.bytesMax() / 8)
+  }
+
+  async read(call: Call, { index, waitMs }: ReadOptions): Promise<ApiReply> {
+    const { cache, clock, forward } = this.#parts
+    const { request } = call
+    // Its stream tells whether the token still has the same rights, and whether servers are there.
+    const held = cache.use(tokenOf(request), 'rights:')
+    if (!held) return forward(request)
+    const untilMs = clock.nowMs() + (index > 0 ? waitMs : 0)
+    for (let asked = request; ; asked = withWait(request, untilMs - clock.nowMs())) {
+      const isDown = held.view.isDown(held.entry)
+      const last = isDown || index === 0 ? this.#last(held, call) : undefined
+      const reply = last && isDown ? undefined : await this.#ask(held, asked, last !== undefined)
+      if (reply && !isOutage(reply)) return reply
+      const fallback = this.#last(held, call)
+      if (!fallback) return reply ?? forward(request)
+      const leftMs = untilMs - clock.nowMs()
+      const isNewer = Number(fallback.headers['X-Consul-Index']) > index
+      if (isNewer || leftMs <= 0 || request.cancellation.cancelled) return fallback
+      await pause(clock, Math.min(leftMs, patienceMs), request.cancellation)
+    }
+  }
+
+  /** Undefined if there is a fallback and the server takes too long. Its reply is still kept then. */
+  #ask(held: Held, request: ClassifiedRequest, hasFallback: boolean): Promise<ApiReply | undefined> {
+    const { clock, forward } = this.#parts
+    const asked = forward(request).then((reply) => {
+      this.#keep(held, request, reply)
+      return reply
+    })
+    return hasFallback ? withTimeout(clock, patienceMs, asked) : asked
+  }
+
+  #keep(held: Held, request: ClassifiedRequest, reply: ApiReply): void {
+    const { clock } = this.#parts
+    if (isOutage(reply) || request.cancellation.cancelled) return
+    // The first reply may arrive before the stream has told the rights.
+    if (held.view.standingOf(held.entry) === 'loading') {
+      return void held.entry.watch(() => this.#keep(held, request, reply))
+    }
+    const key = keyOf(held, request)
+    if (reply.status !== 200 || reply.stream) return this.#replies.delete(key)
+    this.#replies.set(key, { reply: { ...reply, body: ownBytes(reply.body) }, receivedAtMs: clock.nowMs() })
+  }
+
+  /** Undefined if there is none that the caller may read and would accept at its age. */
+  #last(held: Held, call: Call): ApiReply | undefined {
+    const { clock, defaults } = this.#parts
+    const last = this.#replies.get(keyOf(held, call.request))
+    if (!last || held.entry.isDropped || !held.view.permits(last.receivedAtMs)) return undefined
+    const { reply, receivedAtMs } = last
+    const ageMs =
+      Math.round(clock.nowMs() - receivedAtMs) + Number(reply.headers['X-Consul-Lastcontact'] ?? 0)
+    const options = optionsAt({ knownLeader: false, lastContactMs: ageMs }, call, defaults)
+    if (options.mode !== 'stale') return undefined
+    const age = { 'X-Consul-Knownleader': 'false', 'X-Consul-Lastcontact': String(ageMs) }
+    return { ...reply, headers: { ...reply.headers, ...age, ...options.headers } }
+  }
+}
+
+/** A revoked token gets another entry, and other rights have another ID, so neither finds the replies from before. */
+function keyOf({ view, entry }: Held, { path, query, headers }: ClassifiedRequest): string {
+  const asked = query.split('&').filter((part) => !/^(index|wait|max_stale|stale|cached)(=|$)/.test(part))
+  return [entry.topic, view.head?.rights, path, asked.join('&'), headers['x-forwarded-for']].join('\0')
+}

@@ -1,0 +1,242 @@
+/** The layer in front of the forwarder. It answers from the cache what callers accept from there. */
+import { callOf, type Call } from '../../../api/call.ts'
+import { elsewhere } from '../../../api/elsewhere.ts'
+import { refuseEnterprise } from '../../../api/enterprise.ts'
+import { Answers } from '../../../api/reading/answers.ts'
+import { BlockingQueries } from '../../../api/reading/blocking-queries.ts'
+import type { ReadOptions } from '../../../api/reading/read-options.ts'
+import { errorReply } from '../../../api/replies.ts'
+import { Rights, tokenOf } from '../../../api/rights.ts'
+import { Cancellation } from '../../../base/cancellation.ts'
+import { failure, RegistryError } from '../../../base/failure.ts'
+import { InvariantViolation } from '../../../base/invariant.ts'
+import type { Meter } from '../../../base/metrics.ts'
+import { withTimeout } from '../../../base/timeout.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
+import type { Tools } from '../../../ports/tools.ts'
+import type { Query } from '../../../state/reader.ts'
+import { isKeyKind } from '../protocol.ts'
+import type { Held } from './cache.ts'
+import { answerFrom, isKeyRead, subjectOf } from './endpoints.ts'
+import type { Contact, Content, Entry } from './entry.ts'
+import {
+  ForwardedReads,
+  isOutage,
+  optionsAt,
+  patienceMs,
+  withWait,
+  type ForwardParts,
+  type LeaderContact,
+} from './forwarded-reads.ts'
+import { OwnWrites } from './own-writes.ts'
+import { isUnknownToken } from './stream.ts'
+
+export interface ReadParts extends ForwardParts, Tools {
+  readonly datacenter: string
+}
+
+const current: LeaderContact = { knownLeader: true, lastContactMs: 0 }
+
+export class CachedReads {
+  readonly #parts: ReadParts
+  readonly #forwarded: ForwardedReads
+  readonly #answers: Answers
+  readonly #blocking: BlockingQueries
+  /** Those that blocking queries wait for, by topic. */
+  readonly #awaited = new Map<string, Entry>()
+  /** Any write may change a key, since it may end a session. */
+  readonly #writes: OwnWrites
+  readonly #catalogWrites: OwnWrites
+  readonly #hits: Meter
+  readonly #misses: Meter
+
+  constructor(parts: ReadParts) {
+    const { clock, random, metrics } = parts
+    this.#parts = parts
+    this.#forwarded = new ForwardedReads({ ...parts, forward: this.#forward })
+    this.#answers = new Answers({ bytesMax: parts.bytesMax() / 4 }, { restores: 0 })
+    const watch = ([topic = '']: readonly string[], run: () => void) =>
+      (this.#awaited.get(topic) as Entry).watch(run)
+    const never = new Cancellation()
+    this.#blocking = new BlockingQueries({
+      state: { restores: 0, settled: 0, watch },
+      leaderLoss: () => never,
+      clock,
+      random,
+    })
+    this.#writes = new OwnWrites(clock)
+    this.#catalogWrites = new OwnWrites(clock)
+    this.#hits = metrics.meter('cache.hits')
+    this.#misses = metrics.meter('cache.misses')
+    metrics.gauge('cache.queries_blocking', () => this.#blocking.waiting)
+  }
+
+  /** Only programs read from the cache. The agent's own requests, such as those of anti-entropy, have no caller. */
+  readonly handle: ClassifiedHandler = (request) => {
+    const { route, query, caller } = request
+    if (route.isWrite) return this.#write(request)
+    const isAsked = query.includes('stale') || query.includes('cached')
+    if (!caller || !(isAsked || this.#parts.defaults.discoveryMaxStaleMs > 0))
+      return this.#parts.forward(request)
+    return this.#read(request).catch((error: unknown) => {
+      if (error instanceof RegistryError) return errorReply(error)
+      if (error instanceof InvariantViolation) throw error
+      this.#parts.log.error('internal error while reading from the cache', { error })
+      return errorReply(failure('api.internal'))
+    })
+  }
+
+  async #write(request: ClassifiedRequest): Promise<ApiReply> {
+    const reply = await this.#parts.forward(request)
+    const { route } = request
+    // Writes of access control may go to the log of the primary datacenter.
+    const isInOurLog = !route.needsAccessControl && elsewhere(request, this.#parts.datacenter) === undefined
+    if (reply.appliedIndex === undefined || !isInOurLog) return reply
+    this.#writes.note(reply.appliedIndex)
+    if (route.isDiscovery || route.isFile) this.#catalogWrites.note(reply.appliedIndex)
+    return reply
+  }
+
+  readonly #forward: ClassifiedHandler = async (request) => {
+    const { cache, forward, datacenter } = this.#parts
+    this.#misses.add(1)
+    const reply = await forward(request)
+    if (isUnknownToken(reply) && elsewhere(request, datacenter) === undefined) cache.revoke(tokenOf(request))
+    return reply
+  }
+
+  async #read(request: ClassifiedRequest): Promise<ApiReply> {
+    const { cache, forward, datacenter } = this.#parts
+    const { route } = request
+    const isKey = isKeyRead(route)
+    const asked = (isKey || route.hasAddresses) && this.#parse(request)
+    if (!asked) return forward(request)
+    const { call, options } = asked
+    const isCached = call.query.has('cached')
+    if (!isCached && options.mode !== 'stale') return forward(request)
+    const isHere = elsewhere(request, datacenter) === undefined && !call.query.first('peer')
+    const subject = isHere ? subjectOf(call) : undefined
+    if (!subject) {
+      return isCached || (isHere && route.isDiscovery)
+        ? this.#forwarded.read(call, options)
+        : forward(request)
+    }
+    // Following a key costs more than reading it once.
+    const held = cache.use(tokenOf(request), subject, isKey && !isCached ? 'again' : 'now')
+    return held ? this.#readEntry(held, call, options) : this.#forward(request)
+  }
+
+  /** Undefined for an invalid request. A server then reports its errors in the usual order. */
+  #parse(request: ClassifiedRequest): { readonly call: Call; readonly options: ReadOptions } | undefined {
+    try {
+      const call = callOf(request)
+      refuseEnterprise(request, call.query)
+      return { call, options: optionsAt(current, call, this.#parts.defaults) }
+    } catch (error) {
+      if (error instanceof RegistryError) return undefined
+      throw error
+    }
+  }
+
+  async #readEntry(held: Held, call: Call, { index, waitMs }: ReadOptions): Promise<ApiReply> {
+    const { clock } = this.#parts
+    const { view, entry } = held
+    const isMiss = !entry.contact
+    let { request } = call
+    if (view.standingOf(entry) === 'loading') await this.#untilLoaded(held, call)
+    if (index > 0 && this.#accepted(held, call) && (entry.content as Content).index <= index) {
+      const untilMs = clock.nowMs() + waitMs
+      await this.#untilChanged(held, call, { index, waitMs })
+      if (view.standingOf(entry) === 'loading') await this.#untilLoaded(held, call)
+      request = withWait(request, untilMs - clock.nowMs())
+    }
+    const options = this.#accepted(held, call)
+    if (options && (index > 0 || !this.#lacksOwnWrites(held)))
+      return this.#answer(held, call, options, isMiss)
+
+    const forwarded = this.#forward(request)
+    const reply = options ? await withTimeout(clock, patienceMs, forwarded) : await forwarded
+    if (reply && !isOutage(reply)) return reply
+    const fallback = this.#accepted(held, call, true)
+    return fallback ? this.#answer(held, call, fallback, isMiss) : forwarded
+  }
+
+  /** Undefined if the entry must not answer this read now. `hasFailed`: no server has answered it. */
+  #accepted({ view, entry }: Held, call: Call, hasFailed = false): ReadOptions | undefined {
+    if (view.standingOf(entry) !== 'usable') return undefined
+    const { heardAtMs, position } = entry.contact as Contact
+    const isConfirmed = !hasFailed && view.isConfirmed(entry)
+    // `acl.token_ttl` may be shorter than the time between two confirmations.
+    if (isConfirmed ? !view.areRightsFresh(heardAtMs) : !view.permits(heardAtMs)) return undefined
+    const isStaleKey = isKeyKind(entry.kind) && !call.query.has('cached')
+    if (isStaleKey && !(isConfirmed && this.#writes.areIn(position))) return undefined
+    const options = optionsAt(this.#contactOf(entry, isConfirmed), call, this.#parts.defaults)
+    return options.mode === 'stale' ? options : undefined
+  }
+
+  /** Then a server has a better answer, as long as there is one. */
+  #lacksOwnWrites({ view, entry }: Held): boolean {
+    const writes = isKeyKind(entry.kind) ? this.#writes : this.#catalogWrites
+    return !writes.areIn((entry.contact as Contact).position) && view.isConfirmed(entry)
+  }
+
+  #contactOf(entry: Entry, isConfirmed: boolean): LeaderContact {
+    const { knownLeader, currentAtMs } = entry.contact as Contact
+    const lastContactMs = Math.round(this.#parts.clock.nowMs() - currentAtMs)
+    return { knownLeader: knownLeader && isConfirmed, lastContactMs }
+  }
+
+  async #answer({ view, entry }: Held, call: Call, options: ReadOptions, isMiss: boolean): Promise<ApiReply> {
+    const { datacenter, defaults } = this.#parts
+    const { marks } = entry.content as Content
+    const contact = this.#contactOf(entry, view.isConfirmed(entry))
+    this.#hits.add(1)
+    const reply = await answerFrom(entry, call, { datacenter, defaults, answers: this.#answers, contact })
+    // The handler has made this object for this reply.
+    const headers = Object.assign(reply.headers as Record<string, string>, options.headers)
+    if (marks.isPartial) Object.assign(headers, new Rights(undefined, call.request).omissionHeader)
+    if (isMiss && headers['X-Cache']) {
+      headers['X-Cache'] = 'MISS'
+      delete headers['Age']
+    }
+    return reply
+  }
+
+  #untilLoaded({ view, entry }: Held, call: Call): Promise<void> {
+    const isOver = (): boolean => view.standingOf(entry) !== 'loading'
+    return this.#until(entry, isOver, { waitMs: 2 * patienceMs, cancellation: call.request.cancellation })
+  }
+
+  /** Also ends when the entry may no longer answer, so that the read is forwarded. */
+  #untilChanged(
+    held: Held,
+    call: Call,
+    { index, waitMs }: Pick<ReadOptions, 'index' | 'waitMs'>,
+  ): Promise<void> {
+    const { view, entry } = held
+    const { generation } = entry.content as Content
+    const isOver = (): boolean => {
+      if (view.standingOf(entry) === 'loading') return false
+      const content = entry.content as Content
+      return content.index > index || content.generation !== generation || !this.#accepted(held, call)
+    }
+    return this.#until(entry, isOver, { waitMs, cancellation: call.request.cancellation })
+  }
+
+  async #until(
+    entry: Entry,
+    isOver: () => boolean,
+    options: { readonly waitMs: number; readonly cancellation: Cancellation },
+  ): Promise<void> {
+    const run = () => ({ index: isOver() ? 1 : 0, value: undefined })
+    const query: Query<undefined> = { key: entry.topic, topics: [entry.topic], run }
+    if (entry.waiting++ === 0) this.#awaited.set(entry.topic, entry)
+    try {
+      await this.#blocking.untilNewer(query, { ...options, index: 0, mode: 'stale' })
+    } finally {
+      entry.usedAtMs = this.#parts.clock.nowMs()
+      if (--entry.waiting === 0) this.#awaited.delete(entry.topic)
+    }
+  }
+}

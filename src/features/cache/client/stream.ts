@@ -1,0 +1,245 @@
+/** Keeps a set of entries current through one stream, which it opens again whenever that is necessary. */
+import type { Cancellation } from '../../../base/cancellation.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { codeOf } from '../../../base/error-code.ts'
+import type { Random } from '../../../base/random.ts'
+import type { Stop } from '../../../base/stop.ts'
+import type { ApiHandler, ApiReply } from '../../../ports/request.ts'
+import {
+  LineReader,
+  streamRequest,
+  type Change,
+  type Confirmation,
+  type Head,
+  type Message,
+  type StreamRequest,
+  type Subject,
+} from '../protocol.ts'
+import type { Contact, Entry } from './entry.ts'
+
+/** Readers wait this long for a stream that is being opened, before they take what the cache has. */
+const startMs = 1_000
+/** A stream that is silent for so long is lost. */
+const silentMsMax = 10_000
+/** The delay after a failure doubles from the first to the second. It is random, so that hosts do not return together. */
+const [retryMsMin, retryMsMax] = [100, 5_000]
+/** After this time and up to half as long again, the stream moves to the server that the agent uses by then. */
+const renewMs = 120_000
+/** After a server without a leader, this many attempts accept only a server that has one. */
+const leaderAttempts = 3
+
+export interface StreamParts {
+  /** Sends a request to a server. */
+  readonly ask: ApiHandler
+  readonly clock: Clock
+  readonly random: Random
+}
+
+/** The cache of one token, as its streams see it. */
+export interface StreamOwner {
+  /** Undefined until a request has shown the secret of a token that was read from disk. */
+  readonly secret: string | undefined
+  onHead(stream: Stream, head: Head): void
+  onChange(entry: Entry, addedBytes: number): void
+  onConfirm(stream: Stream, isFirst: boolean): void
+  onFailure(reason: string): void
+  /** No further attempt will help: the server does not know the token, or has no such endpoint. */
+  onRefusal(what: 'token' | 'protocol'): void
+}
+
+/** One request, from its start to the end of its reply. */
+interface Attempt {
+  readonly cancellation: Cancellation
+  readonly entries: ReadonlyMap<Subject, Entry>
+  readonly beganAtMs: number
+  readonly renewAtMs: number
+  receivedAtMs: number
+  head: Head
+  /** Undefined until the first confirmation. */
+  contact: Contact | undefined
+}
+
+export class Stream {
+  readonly entries = new Set<Entry>()
+  /** No server has confirmed the stream since an attempt failed. */
+  isDown = false
+  readonly #parts: StreamParts
+  readonly #owner: StreamOwner
+  #attempt: Attempt | undefined
+  /** The attempt lacks some of the entries. */
+  #isIncomplete = false
+  #isScheduled = false
+  #cancelRetry: Stop | undefined
+  #failures = 0
+  #leaderAttempts = 0
+
+  constructor(parts: StreamParts, owner: StreamOwner) {
+    this.#parts = parts
+    this.#owner = owner
+  }
+
+  /** Whether a server will probably confirm the entries in a moment. */
+  get isStarting(): boolean {
+    const attempt = this.#attempt
+    if (this.isDown) return false
+    if (this.#isScheduled) return true
+    return (
+      attempt !== undefined && !attempt.contact && this.#parts.clock.nowMs() - attempt.beganAtMs < startMs
+    )
+  }
+
+  /** Opens the stream with its current entries. Calls are combined until a server has answered. */
+  reopen(): void {
+    this.#isIncomplete = true
+    if (this.#isScheduled || (this.#attempt && !this.#attempt.contact)) return
+    this.#isScheduled = true
+    this.#parts.clock.soon(() => void this.#open())
+  }
+
+  /** The server goes on sending its changes until the stream is opened again. */
+  remove(entry: Entry): void {
+    if (this.entries.delete(entry) && this.entries.size === 0) this.stop()
+  }
+
+  /** Call it once a second. */
+  tick(nowMs: number): void {
+    const attempt = this.#attempt
+    if (!attempt) return
+    if (nowMs - attempt.receivedAtMs > silentMsMax) this.#fail(`the server was silent for ${silentMsMax} ms`)
+    else if (nowMs > attempt.renewAtMs) this.reopen()
+  }
+
+  stop(): void {
+    this.#close()
+    this.isDown = false
+    this.#failures = 0
+  }
+
+  #close(): void {
+    const attempt = this.#attempt
+    this.#attempt = undefined
+    this.#cancelRetry?.()
+    attempt?.cancellation.cancel()
+  }
+
+  /** Closes the old stream first, so that the versions in the request stay those of the entries. */
+  async #open(): Promise<void> {
+    const { ask, clock, random } = this.#parts
+    const { secret } = this.#owner
+    this.#isScheduled = this.#isIncomplete = false
+    this.#close()
+    if (secret === undefined || this.entries.size === 0) return
+    const request = streamRequest(requestFor([...this.entries], this.#leaderAttempts-- > 0), secret)
+    const nowMs = clock.nowMs()
+    const attempt: Attempt = (this.#attempt = {
+      cancellation: request.cancellation,
+      entries: new Map(Array.from(this.entries, (entry) => [entry.subject, entry])),
+      beganAtMs: nowMs,
+      renewAtMs: nowMs + renewMs * (1 + random.next() / 2),
+      receivedAtMs: nowMs,
+      head: { epoch: '' },
+      contact: undefined,
+    })
+    try {
+      await this.#read(attempt, await ask(request))
+    } catch (error) {
+      if (this.#attempt === attempt) this.#fail(error instanceof Error ? error.message : String(error))
+    }
+  }
+
+  async #read(attempt: Attempt, reply: ApiReply): Promise<void> {
+    if (this.#attempt !== attempt) return
+    const refusal = refusalIn(reply)
+    if (refusal) return this.#owner.onRefusal(refusal)
+    if (!reply.stream) throw new Error(reply.body.toString())
+    const lines = new LineReader<Message>()
+    for await (const chunk of reply.stream) {
+      attempt.receivedAtMs = this.#parts.clock.nowMs()
+      for (const message of lines.read(chunk)) if (this.#attempt === attempt) this.#receive(attempt, message)
+    }
+    if (this.#attempt !== attempt) return
+    if (!attempt.contact) throw new Error('the server ended the stream before it confirmed it')
+    // The server ends a stream when the rights change, or when it has lost touch with the leader.
+    const { knownLeader, heardAtMs, currentAtMs } = attempt.contact
+    this.#leaderAttempts = knownLeader && heardAtMs - currentAtMs < startMs ? 0 : leaderAttempts
+    this.reopen()
+  }
+
+  /** Ignores the messages of newer releases. */
+  #receive(attempt: Attempt, message: Message): void {
+    if ('change' in message) this.#change(attempt, message.change)
+    else if ('confirm' in message) this.#confirm(attempt, message.confirm)
+    else if ('head' in message) {
+      attempt.head = message.head
+      this.#owner.onHead(this, message.head)
+    }
+  }
+
+  #change({ entries, head }: Attempt, change: Change): void {
+    const entry = entries.get(change.subject)
+    if (!entry || !this.entries.has(entry)) return
+    const { bytes } = entry
+    entry.apply(change, head)
+    this.#owner.onChange(entry, entry.bytes - bytes)
+    entry.wake()
+  }
+
+  #confirm(attempt: Attempt, { applied, position, knownLeader, lastContactMs }: Confirmation): void {
+    const heardAtMs = this.#parts.clock.nowMs()
+    const latest = { heardAtMs, currentAtMs: heardAtMs - lastContactMs, knownLeader, position }
+    if (attempt.contact) {
+      const currentAtMs = Math.max(latest.currentAtMs, attempt.contact.currentAtMs)
+      Object.assign(attempt.contact, latest, { currentAtMs })
+      return this.#owner.onConfirm(this, false)
+    }
+    const entries = [...attempt.entries.values()].filter((entry) => this.entries.has(entry) && entry.origin)
+    // A server that has just started does not know its age, but has nothing older than the entries had.
+    const oldestMs = Math.min(...entries.map(({ contact }) => contact?.currentAtMs ?? -Infinity))
+    attempt.contact = { ...latest, currentAtMs: Math.min(heardAtMs, Math.max(latest.currentAtMs, oldestMs)) }
+    this.isDown = false
+    this.#failures = this.#leaderAttempts = 0
+    const { epoch, rights } = attempt.head
+    for (const entry of entries) {
+      entry.contact = attempt.contact
+      entry.origin = { epoch, rights, applied: Math.min(applied, entry.origin?.applied ?? 0) }
+    }
+    this.#owner.onConfirm(this, true)
+    for (const entry of entries) entry.wake()
+    if (this.#isIncomplete) this.reopen()
+  }
+
+  #fail(reason: string): void {
+    const { clock, random } = this.#parts
+    this.#close()
+    const limitMs = Math.min(retryMsMax, retryMsMin * 2 ** this.#failures++)
+    this.#cancelRetry = clock.after(limitMs * (0.2 + 0.8 * random.next()), () => this.reopen())
+    const wasDown = this.isDown
+    this.isDown = true
+    this.#owner.onFailure(reason)
+    for (const entry of this.entries) if (!wasDown) entry.wake()
+  }
+}
+
+/** Entries from different epochs have no index in common, so only the leader can confirm a server for them. */
+function requestFor(entries: readonly Entry[], needsLeader: boolean): StreamRequest {
+  const origins = entries.flatMap(({ origin }) => origin ?? [])
+  const epoch = origins[0]?.epoch
+  return {
+    subjects: entries.map(({ subject, content }) => [subject, content?.version ?? '']),
+    known:
+      epoch === undefined
+        ? undefined
+        : { epoch, applied: Math.max(...origins.map(({ applied }) => applied)) },
+    needsLeader: needsLeader || origins.some((origin) => origin.epoch !== epoch) || undefined,
+  }
+}
+
+function refusalIn(reply: ApiReply): 'token' | 'protocol' | undefined {
+  if (isUnknownToken(reply)) return 'token'
+  return reply.status === 404 ? 'protocol' : undefined
+}
+
+export function isUnknownToken(reply: ApiReply): boolean {
+  const code = reply.status === 403 && codeOf(reply)
+  return code === 'access.unknown-token' || code === 'access.not-bootstrapped'
+}

@@ -1,0 +1,188 @@
+/** The part of the cache that belongs to one token: its entries, its streams, and what is known of its rights. */
+import { confirmMs, type Head, type Subject } from '../protocol.ts'
+import type { Contact, Entry } from './entry.ts'
+import { Stream, type StreamOwner, type StreamParts } from './stream.ts'
+
+/** An entry counts as confirmed for this long after a confirmation. */
+const confirmedMs = 3 * confirmMs
+/** New entries join the main stream after this time, or when there are as many. */
+const [recentMs, recentMax] = [3_000, 64]
+/** The time that readers get to take the answer that a name does not exist. */
+const answerMs = 20
+
+/**
+ * - `usable`: it has content that the token may read, however old.
+ * - `loading`: a server will probably send or confirm it in a moment.
+ * - `unknown`: it has no content or the rights are too old, and no server answers.
+ * - `refused`: only a server can answer.
+ */
+export type Standing = 'usable' | 'loading' | 'unknown' | 'refused'
+
+export interface ViewParts extends StreamParts {
+  readonly wallNowMs: () => number
+  readonly acl: { readonly cacheMs: number; readonly downPolicy: string }
+}
+
+/** The whole cache, as its views see it. */
+export interface ViewOwner {
+  /** Something that belongs on disk has changed. */
+  onChange(addedBytes: number, entry?: Entry): void
+  onFailure(reason: string): void
+  onRefusal(view: View, what: 'token' | 'protocol'): void
+  /** The entry is about a name that does not exist, and was asked for once. */
+  onAnswered(view: View, entry: Entry): void
+}
+
+export class View implements StreamOwner {
+  /** Of the secret. */
+  readonly hash: string
+  readonly entries = new Map<Subject, Entry>()
+  secret: string | undefined
+  head: Head | undefined
+  /** Until then, requests with this token are forwarded, because a server did not know it. */
+  refusedUntilMs = Number.NEGATIVE_INFINITY
+  readonly #parts: ViewParts
+  readonly #owner: ViewOwner
+  /** New entries have a small stream of their own, so that each does not make the server look at all others. */
+  readonly #main: Stream
+  readonly #recent: Stream
+
+  constructor(hash: string, parts: ViewParts, owner: ViewOwner) {
+    this.hash = hash
+    this.#parts = parts
+    this.#owner = owner
+    this.#main = new Stream(parts, this)
+    this.#recent = new Stream(parts, this)
+  }
+
+  /** Starts following the entries from disk. */
+  unlock(secret: string): void {
+    this.secret = secret
+    if (this.entries.size > 0) this.#main.reopen()
+  }
+
+  add(entry: Entry): void {
+    // While servers are away, the main stream only returns after its random delay.
+    const stream = entry.contact || entry.isPinned ? this.#main : this.#recent
+    if (stream === this.#recent && this.entries.size > 0) this.#dropAnswered()
+    this.entries.set(entry.subject, entry)
+    stream.entries.add(entry)
+    if (this.secret !== undefined) stream.reopen()
+  }
+
+  remove(entry: Entry): void {
+    this.entries.delete(entry.subject)
+    this.#streamOf(entry).remove(entry)
+  }
+
+  standingOf(entry: Entry): Standing {
+    if (entry.isDropped || entry.content?.marks.refused) return 'refused'
+    const stream = this.#streamOf(entry)
+    if (!this.isLoaded(entry)) return stream.isDown ? 'unknown' : 'loading'
+    if (this.#isExpired()) return 'refused'
+    if (this.isConfirmed(entry)) return 'usable'
+    if (stream.isStarting) return 'loading'
+    return this.permits((entry.contact as Contact).heardAtMs) ? 'usable' : 'unknown'
+  }
+
+  /** Whether a server has confirmed the entry with the rights that the token had when the agent last heard of it. */
+  isLoaded({ contact, origin }: Entry): boolean {
+    return contact !== undefined && origin?.rights === this.head?.rights
+  }
+
+  /** Whether a server sends the changes of this entry now. */
+  isConfirmed(entry: Entry): boolean {
+    const sinceMs = this.#parts.clock.nowMs() - (entry.contact?.heardAtMs ?? -Infinity)
+    return sinceMs < confirmedMs && entry.contact?.position !== -1 && !this.isDown(entry)
+  }
+
+  isDown(entry: Entry): boolean {
+    return this.#streamOf(entry).isDown
+  }
+
+  /** Whether a server has checked the token since `acl.token_ttl` before now. */
+  areRightsFresh(checkedAtMs: number): boolean {
+    const { clock, acl } = this.#parts
+    return this.head?.rights === undefined || clock.nowMs() - checkedAtMs <= acl.cacheMs
+  }
+
+  /** Whether the token may read, without servers, what it was allowed to read at that time. */
+  permits(checkedAtMs: number): boolean {
+    if (!this.head || this.#isExpired()) return false
+    return this.#parts.acl.downPolicy !== 'deny' || this.areRightsFresh(checkedAtMs)
+  }
+
+  /** Call it once a second. */
+  tick(nowMs: number): void {
+    const [oldest] = this.#recent.entries
+    if (oldest && nowMs - oldest.createdAtMs > recentMs) {
+      this.#dropAnswered(nowMs - recentMs)
+      this.#merge()
+    }
+    this.#main.tick(nowMs)
+    this.#recent.tick(nowMs)
+  }
+
+  onHead(stream: Stream, head: Head): void {
+    const before = this.head
+    this.head = head
+    if (!before || head.rights === before.rights) return
+    this.#owner.onChange(0)
+    const other = stream === this.#main ? this.#recent : this.#main
+    other.reopen()
+    for (const entry of this.entries.values()) entry.wake()
+  }
+
+  onChange(entry: Entry, addedBytes: number): void {
+    this.#owner.onChange(addedBytes, entry)
+  }
+
+  onConfirm(stream: Stream, isFirst: boolean): void {
+    if (!isFirst || stream !== this.#recent) return
+    // After the readers that have waited.
+    this.#parts.clock.soon(() => {
+      if ([...this.#recent.entries].filter(isKept).length >= recentMax) this.#merge()
+    })
+  }
+
+  onFailure(reason: string): void {
+    this.#owner.onFailure(reason)
+  }
+
+  onRefusal(what: 'token' | 'protocol'): void {
+    this.#owner.onRefusal(this, what)
+  }
+
+  #isExpired(): boolean {
+    const expiresAtMs = this.head?.expiresAtMs
+    return expiresAtMs !== undefined && this.#parts.wallNowMs() >= expiresAtMs
+  }
+
+  #streamOf(entry: Entry): Stream {
+    return this.#recent.entries.has(entry) ? this.#recent : this.#main
+  }
+
+  /** Removes the missing names that were confirmed before this time, so that a flood of them takes no room. */
+  #dropAnswered(beforeMs = this.#parts.clock.nowMs() - answerMs): void {
+    for (const entry of this.#recent.entries) {
+      if (entry.createdAtMs > beforeMs) return
+      if (entry.contact && !isKept(entry)) this.#owner.onAnswered(this, entry)
+    }
+  }
+
+  #merge(): void {
+    const kept = [...this.#recent.entries].filter(isKept)
+    if (kept.length === 0) return
+    // Nothing confirms them now, whatever became of the main stream.
+    if (this.#recent.isDown) this.#main.isDown = true
+    for (const entry of kept) {
+      this.#recent.remove(entry)
+      this.#main.entries.add(entry)
+    }
+    this.#main.reopen()
+  }
+}
+
+function isKept({ contact, hasExisted, isRepeated, isPinned, waiting, kind }: Entry): boolean {
+  return contact !== undefined && (hasExisted || isRepeated || isPinned || waiting > 0 || kind === 'rights')
+}

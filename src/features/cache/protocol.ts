@@ -1,0 +1,124 @@
+/**
+ * The stream between a server and a cache. The agent sends one `StreamRequest` as the JSON body of a GET. The server
+ * answers with lines of JSON: a `Head`, and then any number of `Change`s, each batch followed by a `Confirmation`.
+ */
+import { Cancellation } from '../../base/cancellation.ts'
+import type { ApiRequest } from '../../ports/request.ts'
+import type { Edit } from './edits.ts'
+
+export const streamPath = '/v1/internal/cache/stream'
+
+/** The most subjects of one stream, and of one cache. */
+export const subjectsMax = 4_096
+/** A server confirms a stream at least this often. */
+export const confirmMs = 1_000
+
+/** Each kind stands for one query of the state. `rights` has no rows: it only keeps the rights of a token confirmed. */
+export type Kind =
+  | 'service'
+  | 'service-checks'
+  | 'services'
+  | 'node'
+  | 'node-checks'
+  | 'nodes'
+  | 'checks'
+  | 'key'
+  | 'prefix'
+  | 'rights'
+
+/** A part of the state that a cache follows, such as `service:web`. */
+export type Subject = `${Kind}:${string}`
+
+export const kindOf = (subject: Subject): Kind => subject.slice(0, subject.indexOf(':')) as Kind
+export const nameOf = (subject: Subject): string => subject.slice(subject.indexOf(':') + 1)
+export const isKeyKind = (kind: Kind): boolean => kind === 'key' || kind === 'prefix'
+
+export interface StreamRequest {
+  /** Each with the version that the agent has; empty if it has none. */
+  readonly subjects: readonly (readonly [subject: Subject, version: string])[]
+  /** Where these versions come from. A server of another epoch, or with a lower index, first asks its leader. */
+  readonly known?: { readonly epoch: string; readonly applied: number } | undefined
+  /** The server asks its leader first in any case. */
+  readonly needsLeader?: boolean | undefined
+}
+
+/** The server ends the stream when any of this changes. */
+export interface Head {
+  /** Indexes of different epochs are not comparable. */
+  readonly epoch: string
+  /** Identifies the rights of the token. Absent while access control is disabled. */
+  readonly rights?: string | undefined
+  /** By the wall clock. Absent if the token does not expire. */
+  readonly expiresAtMs?: number | undefined
+}
+
+/** What an answer says about a subject besides its rows. Marks are part of the version. */
+export interface Marks {
+  /** The server left out rows that the token may not see. */
+  readonly isPartial?: true
+  /** The server sends no rows, so the agent forwards reads of this subject. */
+  readonly refused?: 'denied' | 'too-large' | 'unknown'
+}
+
+export interface Change {
+  readonly subject: Subject
+  /** The version that the edits apply to. Absent if they contain all rows. */
+  readonly base?: string | undefined
+  readonly version: string
+  /** The `X-Consul-Index` of answers. */
+  readonly index: number
+  /** The newest index of the state that the rows come from. */
+  readonly applied: number
+  readonly marks: Marks
+  readonly edits: readonly Edit<unknown>[]
+}
+
+/** Says that the agent has the current version of every subject. */
+export interface Confirmation {
+  /** The newest index of the server's state. */
+  readonly applied: number
+  /** The versions include every write up to this position of the log. */
+  readonly position: number
+  readonly knownLeader: boolean
+  readonly lastContactMs: number
+}
+
+export type Message =
+  | { readonly head: Head }
+  | { readonly change: Change }
+  | { readonly confirm: Confirmation }
+
+export const encodeMessage = (message: Message): Buffer => Buffer.from(`${JSON.stringify(message)}\n`)
+
+/** The request that opens a stream with the rights of this token. Cancel it to close the stream. */
+export function streamRequest(body: StreamRequest, secret = ''): ApiRequest {
+  return {
+    method: 'GET',
+    path: streamPath,
+    query: '',
+    headers: secret === '' ? {} : { 'x-consul-token': secret },
+    body: Buffer.from(JSON.stringify(body)),
+    cancellation: new Cancellation(),
+  }
+}
+
+const newline = 10
+
+/** Splits the chunks of a stream into lines, and parses each. */
+export class LineReader<Line> {
+  readonly #begun: Buffer[] = []
+
+  /** Returns the lines that end in this chunk. Throws a `SyntaxError` for one that is not JSON. */
+  read(chunk: Buffer): readonly Line[] {
+    const lines: Line[] = []
+    let start = 0
+    for (let end = chunk.indexOf(newline); end >= 0; end = chunk.indexOf(newline, start)) {
+      const last = chunk.subarray(start, end)
+      const line = this.#begun.length === 0 ? last : Buffer.concat([...this.#begun.splice(0), last])
+      start = end + 1
+      lines.push(JSON.parse(line.toString()) as Line)
+    }
+    if (start < chunk.length) this.#begun.push(chunk.subarray(start))
+    return lines
+  }
+}

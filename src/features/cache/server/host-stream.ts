@@ -1,0 +1,142 @@
+/** The stream to one host. It has no queue: it only knows which version of each subject the host has. */
+import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import type { Rights } from '../../../api/rights.ts'
+import { RegistryError } from '../../../base/failure.ts'
+import type { Meter } from '../../../base/metrics.ts'
+import { encodeMessage, type Head, type StreamRequest, type Subject } from '../protocol.ts'
+import { refusalOf } from './feed.ts'
+import type { Feeds, Subscription } from './feeds.ts'
+import type { Pacer } from './pacer.ts'
+import { sourceOf } from './sources.ts'
+
+/** Shorter lines are copied into one chunk. Longer ones are shared between all hosts. */
+const joinedBytesMax = 16_384
+
+export interface StreamParts {
+  readonly context: RegistryContext
+  readonly feeds: Feeds
+  readonly pacer: Pacer
+  readonly sentBytes: Meter
+}
+
+interface Followed {
+  readonly subscription: Subscription
+  /** What the host has, or will have when it has read what was sent. */
+  version: string
+}
+
+export class HostStream {
+  readonly head: Head
+  readonly openedAtMs: number
+  sentAtMs: number
+  readonly #parts: StreamParts
+  readonly #rights: Rights
+  readonly #followed: Followed[] = []
+  readonly #changed = new Set<Followed>()
+  #lines: Buffer[]
+  #isEnded = false
+  #error: unknown
+  /** Set while the stream waits for something to send. */
+  #resume: (() => void) | undefined
+
+  constructor(parts: StreamParts, rights: Rights, epoch: string) {
+    this.#parts = parts
+    this.#rights = rights
+    this.head = { epoch, rights: rights.authorizer?.id, expiresAtMs: rights.expiresAtMs }
+    this.#lines = [encodeMessage({ head: this.head })]
+    this.openedAtMs = this.sentAtMs = parts.context.clock.nowMs()
+  }
+
+  /** Resolves when every subject can be sent. Call `close` if it rejects. */
+  async subscribe(subjects: StreamRequest['subjects']): Promise<void> {
+    for (const [subject, version] of new Map(subjects)) this.#follow(subject, version)
+    await Promise.all(this.#followed.map(({ subscription }) => subscription.ready))
+  }
+
+  /** Sends the changes so far, and a confirmation. */
+  wake(): void {
+    if (this.#resume) this.#parts.pacer.add(this.#resume)
+  }
+
+  /** Ends the stream in its turn. The host then opens another. */
+  end(): void {
+    this.#isEnded = true
+    this.wake()
+  }
+
+  close(): void {
+    this.#isEnded = true
+    for (const { subscription } of this.#followed.splice(0)) subscription.cancel()
+    if (this.#resume) this.#parts.pacer.remove(this.#resume)
+    this.#resume?.()
+  }
+
+  /** The reader sets the pace: while it does not read, changes only mark their subjects. */
+  async *read(): AsyncGenerator<Buffer> {
+    while (!this.#isEnded && (await this.#hasSameRights())) {
+      yield* this.#chunks(await this.#nextBatch())
+      if (this.#isEnded) break
+      await new Promise<void>((resolve) => {
+        this.#resume = resolve
+        if (this.#changed.size > 0) this.wake()
+      })
+      this.#resume = undefined
+    }
+    if (this.#error !== undefined) throw this.#error
+  }
+
+  #follow(subject: Subject, version: string): void {
+    const { context, feeds } = this.#parts
+    const source = sourceOf(context, subject, this.#rights)
+    if (typeof source === 'string') {
+      const refusal = refusalOf(subject, source)
+      if (refusal.version !== version) this.#lines.push(...refusal.lines)
+      return
+    }
+    const subscription = feeds.subscribe(subject, source, this.#rights.authorizer, (error) => {
+      this.#error ??= error
+      this.#changed.add(followed)
+      if (error === undefined) this.wake()
+      else this.end()
+    })
+    const followed = { subscription, version }
+    this.#followed.push(followed)
+    this.#changed.add(followed)
+  }
+
+  /** False also if the token is no longer valid. The next request of the host learns why. */
+  async #hasSameRights(): Promise<boolean> {
+    try {
+      await this.#rights.renew()
+    } catch (error) {
+      if (error instanceof RegistryError) return false
+      throw error
+    }
+    return !this.#isEnded && this.#rights.authorizer?.id === this.head.rights
+  }
+
+  async #nextBatch(): Promise<readonly Buffer[]> {
+    const { context, feeds } = this.#parts
+    const { position } = feeds
+    const contact = context.registry.contact()
+    const [lines, changed] = [this.#lines, [...this.#changed]]
+    this.#lines = []
+    this.#changed.clear()
+    for (const followed of changed) {
+      const { feed } = followed.subscription
+      if (feed.version === followed.version) continue
+      const update = await feed.since(followed.version)
+      followed.version = update.version
+      lines.push(...update.lines)
+    }
+    lines.push(encodeMessage({ confirm: { applied: context.registry.state.applied, position, ...contact } }))
+    this.sentAtMs = context.clock.nowMs()
+    return lines
+  }
+
+  #chunks(lines: readonly Buffer[]): readonly Buffer[] {
+    const bytes = lines.reduce((sum, line) => sum + line.length, 0)
+    this.#parts.sentBytes.add(bytes)
+    return bytes <= joinedBytesMax && lines.length > 1 ? [Buffer.concat(lines, bytes)] : lines
+  }
+}

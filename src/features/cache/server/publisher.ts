@@ -1,0 +1,126 @@
+/** Serves the streams of caches on a server. */
+import type { Call } from '../../../api/call.ts'
+import { refuseForeign } from '../../../api/reading/read-options.ts'
+import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import { emptyReply } from '../../../api/replies.ts'
+import { failure } from '../../../base/failure.ts'
+import type { Metrics } from '../../../base/metrics.ts'
+import type { Stop } from '../../../base/stop.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { confirmMs, subjectsMax, type StreamRequest } from '../protocol.ts'
+import { catchUpWith, epochOf } from './epoch.ts'
+import { Feeds } from './feeds.ts'
+import { HostStream, type StreamParts } from './host-stream.ts'
+import { Pacer } from './pacer.ts'
+
+const streamsMax = 50_000
+/** A stream is confirmed at every third tick, so a third of all streams send at once. */
+const tickMs = 0.3 * confirmMs
+const quietMsMax = 2.5 * tickMs
+/** A server that has not been current for this long ends its streams, so that their hosts look for a better one. */
+const outdatedMs = 3_000
+
+export class Publisher {
+  readonly #parts: StreamParts
+  readonly #streams = new Set<HostStream>()
+  #cancelTimer: Stop | undefined
+  #ticks = 0
+
+  constructor(context: RegistryContext, metrics: Metrics) {
+    const feeds = new Feeds(context.registry.state, context.clock)
+    const sentBytes = metrics.meter('cache.sent_bytes')
+    this.#parts = { context, feeds, pacer: new Pacer(context.clock), sentBytes }
+    metrics.gauge('cache.streams', () => this.#streams.size)
+    metrics.gauge('cache.subscriptions', () => feeds.subscriptions)
+    metrics.gauge('cache.feeds', () => feeds.size)
+  }
+
+  async open({ request, query, rights }: Call): Promise<ApiReply> {
+    const { context } = this.#parts
+    // `block_endpoints` could not limit what HTTP clients read here.
+    if (request.caller) throw failure('api.not-found', { reason: 'only agents can use this endpoint' })
+    refuseForeign(query, context.registry.datacenter)
+    const asked = parseStreamRequest(request.body)
+    await catchUpWith(asked, context)
+    await rights.renew()
+    if (this.#streams.size >= streamsMax) {
+      throw failure('api.busy', { reason: `${streamsMax} caches already follow this server` })
+    }
+    const stream = new HostStream(this.#parts, rights, epochOf(context.registry))
+    const close = (): void => {
+      this.#streams.delete(stream)
+      stream.close()
+    }
+    this.#streams.add(stream)
+    this.#cancelTimer ??= context.clock.after(tickMs, this.#tick)
+    const subscribed = stream.subscribe(asked.subjects)
+    request.cancellation.onCancel(close)
+    await subscribed.catch((error: unknown) => {
+      close()
+      throw error
+    })
+    return {
+      ...emptyReply,
+      headers: { 'Content-Type': 'application/x-ndjson' },
+      stream: until(stream, close),
+    }
+  }
+
+  stop(): void {
+    this.#cancelTimer?.()
+    for (const stream of this.#streams) stream.close()
+  }
+
+  readonly #tick = (): void => {
+    const { context, feeds } = this.#parts
+    const { registry, clock } = context
+    const nowMs = clock.nowMs()
+    const epoch = epochOf(registry)
+    const isOutdated = registry.contact().lastContactMs > outdatedMs
+    for (const stream of this.#streams) {
+      if (stream.head.epoch !== epoch || (isOutdated && nowMs - stream.openedAtMs > outdatedMs)) stream.end()
+      else if (nowMs - stream.sentAtMs >= quietMsMax) stream.wake()
+    }
+    if (++this.#ticks % 3 === 0) feeds.sweep()
+    const isIdle = this.#streams.size === 0 && feeds.size === 0
+    this.#cancelTimer = isIdle ? undefined : clock.after(tickMs, this.#tick)
+  }
+}
+
+async function* until(stream: HostStream, close: Stop): AsyncGenerator<Buffer> {
+  try {
+    yield* stream.read()
+  } finally {
+    close()
+  }
+}
+
+/** Throws `api.bad-request`. Ignores unknown fields, which a newer release may send. */
+export function parseStreamRequest(body: Buffer): StreamRequest {
+  const refuse = (reason: string): Error => failure('api.bad-request', { reason })
+  let json: { readonly [Field in keyof StreamRequest]?: unknown } | null
+  try {
+    json = JSON.parse(body.toString()) as typeof json
+  } catch {
+    throw refuse('the body is not JSON; expected {"subjects": [["service:web", ""]]}')
+  }
+  const { subjects, known, needsLeader } = json ?? {}
+  if (!Array.isArray(subjects) || !subjects.every(isSubjectWithVersion)) {
+    throw refuse('subjects: expected a list of pairs such as ["service:web", ""]')
+  }
+  if (subjects.length > subjectsMax) {
+    throw refuse(`subjects: expected at most ${subjectsMax}, got ${subjects.length}`)
+  }
+  const { epoch, applied } = (known ?? {}) as Partial<NonNullable<StreamRequest['known']>>
+  if (known === undefined) return { subjects, needsLeader: needsLeader === true }
+  if (typeof epoch !== 'string' || typeof applied !== 'number') {
+    throw refuse('known: expected {"epoch": "…", "applied": 0}')
+  }
+  return { subjects, known: { epoch, applied }, needsLeader: needsLeader === true }
+}
+
+function isSubjectWithVersion(pair: unknown): pair is StreamRequest['subjects'][number] {
+  return (
+    Array.isArray(pair) && typeof pair[0] === 'string' && pair[0].includes(':') && typeof pair[1] === 'string'
+  )
+}
