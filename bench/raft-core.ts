@@ -74,10 +74,13 @@ function settle(peers: ReadonlyMap<ServerId, Peer>): void {
 function measure(batch: number): string {
   const peers = makePeers()
   const leader = peers.get('a') as Peer
-  for (let nowMs = 0; leader.core.status().role !== 'leader'; nowMs += 25) {
+  let nowMs = 0
+  const tick = (): void => {
     leader.core.tick(nowMs)
     settle(peers)
+    nowMs += 25
   }
+  while (leader.core.status().role !== 'leader') tick()
   const beganAtMs = performance.now()
   let [entries, passedMs] = [0, 0]
   while (passedMs < seconds * 1_000) {
@@ -86,6 +89,8 @@ function measure(batch: number): string {
     entries += batch
     passedMs = performance.now() - beganAtMs
   }
+  // Followers learn of the last commit with the next heartbeat.
+  for (let count = 0; count < 10; count++) tick()
   const missing = [...peers.values()].filter(({ applied }) => applied !== entries + 1)
   if (missing.length > 0) throw new Error(`${missing.length} servers did not receive all ${entries} entries`)
   const perSecond = Math.round((entries / passedMs) * 1_000).toLocaleString('en')
