@@ -15,7 +15,12 @@ export interface TlsTerms {
 interface Timing {
   readonly intervalMs: number
   readonly timeoutMs: number
+  /** The check connects only to addresses that this accepts, and never through a proxy. */
+  readonly guard?: AddressGuard
 }
+
+/** Whether a check may connect to an IP address. */
+export type AddressGuard = (address: string) => boolean
 
 /** What a check does. Addresses have the form `host:port`, and `tls` is undefined for plain text. */
 export type CheckAction =

@@ -1,6 +1,6 @@
 /** How checks connect to their targets, and the error messages when they cannot. */
 import { constants } from 'node:crypto'
-import { lookup as ask } from 'node:dns'
+import { lookup as ask, type LookupAddress } from 'node:dns'
 import { isIP, connect as connectTcp, type LookupFunction, type Socket } from 'node:net'
 import {
   checkServerIdentity,
@@ -12,7 +12,7 @@ import {
 } from 'node:tls'
 import { parseAddress, type Address } from '../../../base/net/address.ts'
 import { trusting } from '../../../base/net/trust.ts'
-import type { TlsTerms } from '../../../ports/local-services.ts'
+import type { AddressGuard, TlsTerms } from '../../../ports/local-services.ts'
 import type { TlsSettings } from '../../../ports/tls.ts'
 import { contextOptions } from '../../../rpc/tls-options.ts'
 
@@ -25,6 +25,7 @@ export function targetOf(address: string): Address | string {
 interface Target extends Address {
   /** Protocols to offer in the TLS handshake. */
   readonly ALPNProtocols?: string[]
+  readonly guard?: AddressGuard | undefined
 }
 
 /**
@@ -41,9 +42,29 @@ export const lookup: LookupFunction = (name, options, answer) => {
   else process.nextTick(answer, null, '127.0.0.1', 4)
 }
 
+/** Ends the output of a check that its guard has stopped. */
+export const notAllowed = 'is outside the allowed networks'
+
+/**
+ * Returns the `lookup` for a connection to `host`. It yields only addresses that the guard accepts, so the address that was
+ * checked is the one that is dialled. Node.js does not look up an IP address, so this throws if the guard refuses one.
+ */
+export function lookupFor(host: string, guard: AddressGuard | undefined): LookupFunction {
+  if (!guard) return lookup
+  if (isIP(host) && !guard(host)) throw new Error(`${host} ${notAllowed}`)
+  return (name, options, answer) =>
+    lookup(name, { ...options, all: true }, (error, found) => {
+      const allowed = error ? [] : (found as LookupAddress[]).filter(({ address }) => guard(address))
+      const [first] = allowed
+      if (!first) answer(error ?? new Error(`${name} ${notAllowed}`), [])
+      else if (options.all) answer(null, allowed)
+      else answer(null, first.address, first.family)
+    })
+}
+
 /** Calls `ready` when the connection is open, and the certificate is valid if TLS is required. */
 export function dial(target: Target, tls: TlsTerms | undefined, ready: () => void): Socket {
-  const options = { ...target, lookup }
+  const options = { ...target, lookup: lookupFor(target.host, target.guard) }
   return tls ? connectTls({ ...options, ...tlsOptions(target.host, tls) }, ready) : connectTcp(options, ready)
 }
 

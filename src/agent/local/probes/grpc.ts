@@ -22,11 +22,12 @@ const request = {
  * Passing if the standard health service returns `SERVING`, for the whole server or for the named service. One call
  * is one HTTP/2 request; a client library would keep connections open and retry on its own.
  */
-export function grpcProbe({ address, tls }: Extract<CheckAction, { kind: 'grpc' }>): Probe {
+export function grpcProbe({ address, tls, guard }: Extract<CheckAction, { kind: 'grpc' }>): Probe {
   const [, server = '', service = ''] = /^([^/]*)\/?(.*)$/s.exec(address) ?? []
   return http2Probe({
     address: server,
     tls,
+    guard,
     talk(session, conclude) {
       const call = session.request(request)
       const answer: Answer = { headers: {}, body: [] }

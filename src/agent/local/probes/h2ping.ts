@@ -3,10 +3,11 @@ import { http2Probe } from './http2.ts'
 import type { Probe } from './probe.ts'
 
 /** Passing if the server responds to an HTTP/2 PING frame. */
-export function h2pingProbe({ address, tls }: Extract<CheckAction, { kind: 'h2ping' }>): Probe {
+export function h2pingProbe({ address, tls, guard }: Extract<CheckAction, { kind: 'h2ping' }>): Probe {
   return http2Probe({
     address,
     tls,
+    guard,
     talk(session, conclude) {
       // An unanswered ping ends with the session, which reports the reason.
       session.ping((error) => {

@@ -6,7 +6,7 @@ import { agentThrough } from '../../../base/net/proxy-agent.ts'
 import { cutBytes } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { BodySearch } from './body-search.ts'
-import { dialErrorText, lookup, tlsOptions } from './dial.ts'
+import { dialErrorText, lookupFor, tlsOptions } from './dial.ts'
 import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
 import { tidyHead } from './tidy-head.ts'
 
@@ -74,7 +74,9 @@ class HttpRun {
   }
 
   #send(url: URL, method: string): void {
-    this.#proxy = proxyOf(url, process.env)
+    const { guard } = this.#action
+    // A proxy would resolve the name itself.
+    this.#proxy = guard ? undefined : proxyOf(url, process.env)
     const protocol = url.protocol === 'https:' ? 'https:' : 'http:'
     const ownAgent = this.#proxy && agentThrough(this.#proxy, protocol)
     this.#ownAgent = ownAgent
@@ -83,9 +85,9 @@ class HttpRun {
     const body = method === this.#action.method ? this.#action.body : ''
     const own = this.#headersFor(url)
     const headers = body ? { ...own, 'content-length': Buffer.byteLength(body) } : own
-    const options = { method, headers, lookup, ...lenience }
     const target = this.#proxy ? named(url, headers) : url
     const host = url.hostname.replace(/^\[|\]$/g, '')
+    const options = { method, headers, lookup: lookupFor(host, guard), ...lenience }
     const request =
       protocol === 'https:'
         ? https.request(url, { ...tlsOptions(host, this.#action.tls), ...options, agent })

@@ -1,6 +1,6 @@
 import { type ClientHttp2Session, connect } from 'node:http2'
 import { formatAddress } from '../../../base/net/address.ts'
-import type { TlsTerms } from '../../../ports/local-services.ts'
+import type { AddressGuard, TlsTerms } from '../../../ports/local-services.ts'
 import { dial, dialErrorText, targetOf } from './dial.ts'
 import { failedWith, type Probe, type ProbeResult, foregone } from './probe.ts'
 
@@ -9,6 +9,7 @@ export const timedOut = 'i/o timeout'
 export interface Conversation {
   readonly address: string
   readonly tls: TlsTerms | undefined
+  readonly guard: AddressGuard | undefined
   /** Sends a request over the session, and concludes with a result. */
   talk(session: ClientHttp2Session, conclude: (result: ProbeResult) => void): void
   /** Output of the check after a failure. `connected`: the session was established. */
@@ -16,7 +17,7 @@ export interface Conversation {
 }
 
 /** A check that uses HTTP/2 over its own connection. */
-export function http2Probe({ address, tls, talk, failed }: Conversation): Probe {
+export function http2Probe({ address, tls, guard, talk, failed }: Conversation): Probe {
   const target = targetOf(address)
   if (typeof target === 'string') return foregone('critical', failed(target, false))
   // The zone of a link-local address only matters on this host, and URLs cannot contain it.
@@ -30,7 +31,7 @@ export function http2Probe({ address, tls, talk, failed }: Conversation): Probe 
       result ??= failedWith(error, failed(dialErrorText(error, target.host), connected))
     }
     // We open the socket ourselves, because a session that is still connecting does not report its end.
-    const socket = dial({ ...target, ALPNProtocols: ['h2'] }, tls, () => {
+    const socket = dial({ ...target, guard, ALPNProtocols: ['h2'] }, tls, () => {
       connected = true
       const session = connect(authority, { createConnection: () => socket })
       session.on('error', fail)

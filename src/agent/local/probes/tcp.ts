@@ -3,12 +3,12 @@ import { dial, dialErrorText, targetOf } from './dial.ts'
 import { failedWith, foregone, type Probe } from './probe.ts'
 
 /** Passing if the port accepts a connection; nothing is sent. */
-export function tcpProbe({ address, tls }: Extract<CheckAction, { kind: 'tcp' }>): Probe {
+export function tcpProbe({ address, tls, guard }: Extract<CheckAction, { kind: 'tcp' }>): Probe {
   const target = targetOf(address)
   if (typeof target === 'string') return foregone('critical', target)
   const output = `${tls ? 'TCP+TLS' : 'TCP'} connect ${address}: Success`
   return (done) => {
-    const socket = dial(target, tls, () => {
+    const socket = dial({ ...target, guard }, tls, () => {
       socket.destroy()
       done({ status: 'passing', output })
     })

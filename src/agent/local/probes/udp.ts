@@ -1,10 +1,10 @@
 import { type Socket, createSocket } from 'node:dgram'
 import type { CheckAction } from '../../../ports/local-services.ts'
-import { dialErrorText, lookup, targetOf } from './dial.ts'
+import { dialErrorText, lookupFor, targetOf } from './dial.ts'
 import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
 
 /** Sends an empty datagram. No response is passing; only a closed port is refused by its host. */
-export function udpProbe({ address }: Extract<CheckAction, { kind: 'udp' }>): Probe {
+export function udpProbe({ address, guard }: Extract<CheckAction, { kind: 'udp' }>): Probe {
   const target = targetOf(address)
   if (typeof target === 'string') return foregone('critical', target.replace('tcp', 'udp'))
   const passing: ProbeResult = { status: 'passing', output: `UDP connect ${address}: Success` }
@@ -21,7 +21,7 @@ export function udpProbe({ address }: Extract<CheckAction, { kind: 'udp' }>): Pr
       const reason = dialErrorText(error, target.host).replace('dial tcp', 'dial udp')
       end(failedWith(error, reason.startsWith('dial') ? reason : `read udp ${address}: ${reason}`))
     }
-    lookup(target.host, {}, (error, address, family) => {
+    lookupFor(target.host, guard)(target.host, {}, (error, address, family) => {
       if (over) return
       if (error) return fail(error)
       const host = address as string // Only one was requested.
