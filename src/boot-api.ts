@@ -86,7 +86,7 @@ function agentApi({ config, tools, routes, role, self, pools, host, handlers }: 
     local: host.local,
     events: host.events,
     routes,
-    features: handlers,
+    features: [...handlers, ...(role.agentHandlers ?? [])],
     clock,
     telemetry: { report: () => metrics.report(), prometheus: config.telemetry.prometheus },
     logFeed: log,

@@ -5,6 +5,8 @@ import type { Network } from './agent/network.ts'
 import { collectStartGarbage } from './agent/start-garbage.ts'
 import type { Resources } from './agent/telemetry/resources.ts'
 import { elsewhere, type AccessControl, type RouteTable } from './api/index.ts'
+import type { AgentContext } from './api/agent-context.ts'
+import type { Handlers } from './api/routing/route.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import { clientLayers } from './boot-layers.ts'
 import type { AgentConfig } from './config/config.ts'
@@ -41,6 +43,7 @@ export interface Role {
   readonly server?: OwnServer
   readonly registry?: RegistryReader
   readonly directoryLayer?: DirectoryLayer | undefined
+  readonly agentHandlers?: readonly Handlers<AgentContext>[]
   /** Call when the gossip pools are open. */
   joinCluster?(pools: Pools): void
 }

@@ -1,6 +1,6 @@
 /** Assembles what only servers have. */
 import { certificateIssuer } from './agent/tls/client-authority.ts'
-import { createRegistryApi, elsewhere, type AccessControl } from './api/index.ts'
+import { createRegistryApi, elsewhere } from './api/index.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import type { Role, RoleParts } from './boot-client.ts'
 import { serverLayers } from './boot-layers.ts'
@@ -32,14 +32,15 @@ export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Prom
     onFatal,
   })
   shutdown.push(stop)
-  return { handler, control: api.control, server: self, registry, joinCluster }
+  const { control, agentHandlers } = api
+  return { handler, control, agentHandlers, server: self, registry, joinCluster }
 }
 
 async function openApi(
   registry: Registry,
   serverFeatures: readonly ServerFeature[],
   { config, tools, network, resources: { conditions }, routes, access }: RoleParts,
-): Promise<ServerApi & { readonly control: AccessControl | undefined }> {
+): Promise<ServerApi & Required<Pick<Role, 'control' | 'agentHandlers'>>> {
   const { clock, random, log, metrics } = tools
   const tokens = access?.tokens
   const used = await openFeatures(serverFeatures, { config, tools, conditions, registry, tokens })
@@ -50,6 +51,7 @@ async function openApi(
   const { defaultPolicy } = config.acl
   return {
     control,
+    agentHandlers: used.flatMap((feature) => feature.agentHandlers ?? []),
     tasks: used,
     handler: createRegistryApi(
       {

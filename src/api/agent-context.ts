@@ -2,7 +2,7 @@ import type { EventFeed } from '../ports/events.ts'
 import type { Membership } from '../ports/membership.ts'
 import type { MetricReport } from '../ports/metrics.ts'
 import type { AgentSelf } from '../ports/self.ts'
-import type { LocalAgent } from '../ports/local-services.ts'
+import type { LocalAgent, ServiceOwner } from '../ports/local-services.ts'
 import type { Clock } from '../base/clock.ts'
 import type { LogFeed } from '../base/logger.ts'
 
@@ -21,4 +21,11 @@ export interface AgentContext {
     /** Whether the configuration enables the Prometheus format. */
     readonly prometheus: boolean
   }
+}
+
+/** What the handlers of single services and checks use. */
+export interface OwnerContext {
+  readonly self: Pick<AgentSelf, 'nodeName' | 'datacenter'>
+  readonly local: ServiceOwner
+  readonly clock: Clock
 }

@@ -33,7 +33,7 @@ type ServiceBody = ReturnType<typeof readServiceBody>
 /** Throws `api.bad-request` for an invalid service. `known`: the current services, which callers may have read here. */
 export function serviceRegistration(
   body: ServiceBody,
-  known?: ReadonlyMap<string, ServiceData>,
+  known?: Pick<ReadonlyMap<string, ServiceData>, 'get'>,
 ): ServiceRegistration {
   const name = body.Name || body.Service
   if (name === '') throw failure('api.bad-request', { reason: 'Missing service name' })

@@ -110,6 +110,8 @@ export interface ServerPorts extends AgentBasics {
 export interface FeatureOnServer extends ServerTasks {
   /** For the routes that servers answer. */
   readonly handlers?: Handlers<RegistryContext>
+  /** For the routes that this server answers as an agent. They replace those of the core for the same route. */
+  readonly agentHandlers?: Handlers<AgentContext>
   /** Only access control has this. */
   readonly control?: AccessControl
 }

@@ -137,3 +137,9 @@ export interface LocalAgent {
    */
   settled(): Promise<void>
 }
+
+/** What requests about single services and checks need. It cannot list them, so the cluster can provide it too. */
+export interface ServiceOwner extends Omit<LocalAgent, 'services' | 'checks' | 'denials'> {
+  services(): Pick<ReadonlyMap<string, ServiceData>, 'get'>
+  checks(): Pick<ReadonlyMap<string, CheckData>, 'get'>
+}

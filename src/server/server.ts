@@ -124,7 +124,8 @@ async function open<Api extends ServerApi>(
     handler,
     joinCluster(opened) {
       gossip.resolve(opened)
-      shutdown.push(startTasks({ config, tools, network, group, registry, pools: opened }, tasks))
+      const ask = (request: ApiRequest) => handler(classify(request))
+      shutdown.push(startTasks({ config, tools, network, group, registry, pools: opened, ask }, tasks))
     },
     async stop() {
       // Saves writers from waiting for an election.

@@ -6,6 +6,7 @@ import { clusterTag, foundedTag } from '../agent/membership/tags.ts'
 import type { Network } from '../agent/network.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { GossipPool } from '../gossip/index.ts'
+import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import { metadataTopic, type StateReader } from '../state/index.ts'
 import { coreLeaderTasks, whileLeader } from './leader/leader.ts'
@@ -28,6 +29,8 @@ export interface ServerTasks {
 export interface ClusterPorts {
   /** The agents of this datacenter. */
   readonly pool: GossipPool
+  /** Answers a request for the registry, here or at the leader. It adds no token. */
+  readonly ask: ApiHandler
 }
 
 interface TaskParts {
@@ -37,10 +40,11 @@ interface TaskParts {
   readonly group: RaftGroup
   readonly registry: ServerRegistry
   readonly pools: Pools
+  readonly ask: ApiHandler
 }
 
 export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): Stop {
-  const { config, registry, pools } = parts
+  const { config, registry, pools, ask } = parts
   const { clock, log } = parts.tools
   const { link, credentials, servers } = parts.network
   const { raft, levels, autopilot } = parts.group
@@ -51,13 +55,13 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
       { raft, registry, autopilot, sessions: registry.sessions, pool, credentials, clock, log },
       { issuesCertificates: config.tls.autoEncrypt.allowTls, versionLimits: config.limits.versions },
     ),
-    () => stopAll(features.map((feature) => feature.whileLeader?.({ pool }))),
+    () => stopAll(features.map((feature) => feature.whileLeader?.({ pool, ask }))),
   ]
   registry.quota.start(pool)
   return stopAll([
     publishCluster(registry.state, pools),
     levels.follow(),
-    ...features.map((feature) => feature.whileServer?.({ pool })),
+    ...features.map((feature) => feature.whileServer?.({ pool, ask })),
     whileLeader(raft, leaderTasks),
     warnOfRemoval(raft, pool, log),
     warnOfForeign({ pool, servers, log }),

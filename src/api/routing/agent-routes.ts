@@ -40,7 +40,7 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
   ...sharing({ permission: 'by-record' }, [
     get('/v1/agent/services', services.list),
     get('/v1/agent/service/', services.read),
-    put('/v1/agent/service/register', services.register),
+    put('/v1/agent/service/register', services.register, { wantsCallerAddress: true }),
     put('/v1/agent/service/deregister/', services.deregister),
     put('/v1/agent/service/maintenance/', services.setMaintenance),
     get('/v1/agent/checks', checks.list),

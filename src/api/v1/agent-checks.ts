@@ -1,7 +1,7 @@
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { CheckStatus } from '../../state/records.ts'
-import type { AgentContext } from '../agent-context.ts'
+import type { AgentContext, OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { checkFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
@@ -35,7 +35,7 @@ export function list(context: AgentContext, { query, rights }: Call): ApiReply {
  * Returns the IDs of the checks that share this ID and that the caller may update, so that a service cannot block the
  * reports of another by taking the same ID. Throws `access.denied` or `api.not-found` if there are none.
  */
-function writableChecks(context: AgentContext, id: string, rights: Rights): readonly string[] {
+function writableChecks(context: OwnerContext, id: string, rights: Rights): readonly string[] {
   const checks = context.local.checksForUpdate(id)
   const [first] = checks
   if (!first) throw unknownCheck(id)
@@ -47,7 +47,7 @@ function writableChecks(context: AgentContext, id: string, rights: Rights): read
   return writable.map((check) => check.id)
 }
 
-export async function register(context: AgentContext, { request, rights }: Call): Promise<ApiReply> {
+export async function register(context: OwnerContext, { request, rights }: Call): Promise<ApiReply> {
   const { local } = context
   const body = decodeBody(request.body, readCheckBody)
   if (body.Name === '') throw failure('api.bad-request', { reason: 'Missing check name' })
@@ -57,7 +57,7 @@ export async function register(context: AgentContext, { request, rights }: Call)
   return emptyReply
 }
 
-export async function deregister(context: AgentContext, call: Call): Promise<ApiReply> {
+export async function deregister(context: OwnerContext, call: Call): Promise<ApiReply> {
   const { local } = context
   const { rest: id } = call
   const check = local.checks().get(id)
@@ -69,7 +69,7 @@ export async function deregister(context: AgentContext, call: Call): Promise<Api
 const withoutProbe: ReadonlySet<string> = new Set(['ttl', 'alias', 'maintenance'])
 
 /** Answers with the check and, in `Result`, with what this run found. They differ while the check waits for more results. */
-export async function run(context: AgentContext, { rest: id, rights }: Call): Promise<ApiReply> {
+export async function run(context: OwnerContext, { rest: id, rights }: Call): Promise<ApiReply> {
   const { self, local } = context
   const before = local.checks().get(id)
   if (!before) throw unknownCheck(id)
@@ -90,19 +90,19 @@ export async function run(context: AgentContext, { rest: id, rights }: Call): Pr
   return jsonReply({ ...json, Result: { Status: result.status, Output: result.output } })
 }
 
-export function pass(context: AgentContext, call: Call): Promise<ApiReply> {
+export function pass(context: OwnerContext, call: Call): Promise<ApiReply> {
   return setStatus(context, call, { status: 'passing', output: call.query.first('note') })
 }
 
-export function warn(context: AgentContext, call: Call): Promise<ApiReply> {
+export function warn(context: OwnerContext, call: Call): Promise<ApiReply> {
   return setStatus(context, call, { status: 'warning', output: call.query.first('note') })
 }
 
-export function fail(context: AgentContext, call: Call): Promise<ApiReply> {
+export function fail(context: OwnerContext, call: Call): Promise<ApiReply> {
   return setStatus(context, call, { status: 'critical', output: call.query.first('note') })
 }
 
-export function update(context: AgentContext, call: Call): Promise<ApiReply> {
+export function update(context: OwnerContext, call: Call): Promise<ApiReply> {
   const { Status, Output } = decodeBody(call.request.body, readUpdate)
   const status = parseStatus(Status)
   if (!status) throw failure('api.bad-request', { reason: `Invalid check status: '${Status}'` })
@@ -115,7 +115,7 @@ interface Update {
 }
 
 async function setStatus(
-  context: AgentContext,
+  context: OwnerContext,
   call: Call,
   { status, output = '' }: Update,
 ): Promise<ApiReply> {

@@ -2,7 +2,7 @@
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'
-import type { AgentContext } from '../agent-context.ts'
+import type { AgentContext, OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { agentCheckJson } from '../../consul-json/check.ts'
 import { agentServiceJson } from '../../consul-json/service.ts'
@@ -22,14 +22,18 @@ const statusCodes: Readonly<Record<Aggregate, number>> = {
 /** Some load balancers compare the whole value. */
 const plainText = { 'Content-Type': 'text/plain' }
 
+export interface Health {
+  readonly aggregate: Aggregate
+  readonly json: object
+}
+
 export function readById(context: AgentContext, call: Call): ApiReply {
   const { rest: id } = call
   if (id === '') throw failure('api.failed', { reason: 'Missing serviceID' })
   const service = context.local.services().get(id)
   if (service) {
     call.rights.require('service', 'read', service.name)
-    const health = healthOf(context, service)
-    return reply(call, health.aggregate, health.json)
+    return healthReply(call, ownHealthOf(context, service))
   }
   const reason = `ServiceId ${id} not found`
   if (wantsText(call)) return textReply(404, reason, { ...plainText, 'X-Consul-Reason': headerText(reason) })
@@ -37,32 +41,37 @@ export function readById(context: AgentContext, call: Call): ApiReply {
   return jsonReply(nothing, 404, { 'X-Consul-Reason': headerText(reason) })
 }
 
-export function readByName(context: AgentContext, call: Call): ApiReply {
+/** `others`: the instances with this name that the agent shows besides its own. */
+export function readByName(context: AgentContext, call: Call, others: readonly Health[] = []): ApiReply {
   const { rest: name } = call
   if (name === '') throw failure('api.failed', { reason: 'Missing service Name' })
   const services = [...context.local.services().values()].filter((service) => service.name === name)
-  if (services.length === 0) {
+  const found = [...services.map((service) => ownHealthOf(context, service)), ...others]
+  if (found.length === 0) {
     const reason = `ServiceName ${name} Not Found`
     const headers = { 'X-Consul-Reason': headerText(reason) }
     return wantsText(call)
       ? textReply(404, reason, { ...headers, ...plainText })
       : jsonReply([], 404, headers)
   }
-  const found = services.map((service) => healthOf(context, service))
-  return reply(
-    call,
-    worst(found.map(({ aggregate }) => aggregate)),
-    found.map(({ json }) => json),
-  )
+  return healthReply(call, {
+    aggregate: worst(found.map(({ aggregate }) => aggregate)),
+    json: found.map(({ json }) => json),
+  })
 }
 
-function healthOf(
-  { self, local }: AgentContext,
-  service: ServiceData,
-): { aggregate: Aggregate; json: object } {
+function ownHealthOf({ self, local }: AgentContext, service: ServiceData): Health {
   const checks = [...local.checks().values()].filter(
     ({ serviceId }) => serviceId === '' || serviceId === service.id,
   )
+  return healthOf(self, service, checks)
+}
+
+export function healthOf(
+  self: OwnerContext['self'],
+  service: ServiceData,
+  checks: readonly CheckData[],
+): Health {
   const aggregate = worst(checks.map(aggregateOf))
   return {
     aggregate,
@@ -84,7 +93,7 @@ function worst(all: readonly Aggregate[]): Aggregate {
   return aggregates.findLast((each) => all.includes(each)) ?? 'passing'
 }
 
-function reply(call: Call, aggregate: Aggregate, json: unknown): ApiReply {
+export function healthReply(call: Call, { aggregate, json }: Health): ApiReply {
   const headers = { 'X-Consul-Reason': aggregate }
   const status = statusCodes[aggregate]
   return wantsText(call)

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
-import type { LocalAgent } from '../../ports/local-services.ts'
+import type { LocalAgent, ServiceOwner } from '../../ports/local-services.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import type { ServiceData } from '../../state/records.ts'
-import type { AgentContext } from '../agent-context.ts'
+import type { AgentContext, OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { agentServiceFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
@@ -52,7 +52,7 @@ export function withSyncError(json: object, reason: string | undefined): object 
 
 /** With `?hash`, waits until the service no longer has that hash. */
 export async function read(
-  { self, local, clock }: AgentContext,
+  { self, local, clock }: OwnerContext,
   { rest: id, query, request, rights }: Call,
 ): Promise<ApiReply> {
   const known = query.first('hash')
@@ -85,9 +85,9 @@ export async function read(
 }
 
 /** Each check has a timer and a file of its own. */
-const serviceChecksMax = 1_024
+export const serviceChecksMax = 1_024
 
-export async function register(context: AgentContext, { request, query, rights }: Call): Promise<ApiReply> {
+export async function register(context: OwnerContext, { request, query, rights }: Call): Promise<ApiReply> {
   const { local } = context
   const body = decodeBody(request.body, readServiceBody)
   if (body.Checks.length > serviceChecksMax) {
@@ -104,14 +104,14 @@ export async function register(context: AgentContext, { request, query, rights }
   return emptyReply
 }
 
-export async function deregister({ local }: AgentContext, { rest: id, rights }: Call): Promise<ApiReply> {
+export async function deregister({ local }: OwnerContext, { rest: id, rights }: Call): Promise<ApiReply> {
   requireWrite(local, id, rights)
   if (await local.deregisterService(id)) return emptyReply
   throw unknownService(id)
 }
 
 /** Throws `access.denied`, or `api.not-found` if there is no such service. */
-function requireWrite(local: LocalAgent, id: string, rights: Rights): void {
+function requireWrite(local: ServiceOwner, id: string, rights: Rights): void {
   const service = local.services().get(id)
   if (!service) throw unknownService(id)
   rights.require('service', 'write', service.name)
@@ -122,12 +122,12 @@ function unknownService(id: string): RegistryError {
   return failure('api.not-found', { reason: `Unknown service ID ${JSON.stringify(id)}. ${hint}` })
 }
 
-export function setNodeMaintenance({ local }: AgentContext, { query }: Call): Promise<ApiReply> {
+export function setNodeMaintenance({ local }: OwnerContext, { query }: Call): Promise<ApiReply> {
   return maintain(local, query, undefined)
 }
 
 export function setMaintenance(
-  { local }: AgentContext,
+  { local }: OwnerContext,
   { rest: id, query, rights }: Call,
 ): Promise<ApiReply> {
   if (id === '') throw failure('api.bad-request', { reason: 'Missing service ID' })
@@ -136,7 +136,7 @@ export function setMaintenance(
 }
 
 async function maintain(
-  local: LocalAgent,
+  local: ServiceOwner,
   query: QueryString,
   serviceId: string | undefined,
 ): Promise<ApiReply> {

@@ -3,13 +3,13 @@ import { defaultCheckId, reservedFor } from '../../base/rules/check-ids.ts'
 import type { Access, Permission } from '../../ports/access.ts'
 import type { CheckDefinition } from '../../ports/local-services.ts'
 import type { CheckData } from '../../state/records.ts'
-import type { AgentContext } from '../agent-context.ts'
+import type { OwnerContext } from '../agent-context.ts'
 import type { Rights } from '../rights.ts'
 
 type Owned = Pick<CheckData, 'serviceId'>
 
 export function permissionFor(
-  { self, local }: AgentContext,
+  { self, local }: OwnerContext,
   { serviceId }: Owned,
   access: Access,
 ): Permission {
@@ -20,13 +20,13 @@ export function permissionFor(
 }
 
 /** Throws `access.denied`, like the following. */
-export function requireOwner(context: AgentContext, rights: Rights, check: Owned): void {
+export function requireOwner(context: OwnerContext, rights: Rights, check: Owned): void {
   const { resource, access, name } = permissionFor(context, check, 'write')
   rights.require(resource, access, name)
 }
 
 export function requireCheckRegistration(
-  context: AgentContext,
+  context: OwnerContext,
   rights: Rights,
   check: CheckDefinition,
 ): void {
@@ -46,7 +46,7 @@ interface ServiceChecks {
 }
 
 /** A check of a service replaces a node check with its ID. Those of other services stay, because it then gets another ID. */
-export function requireServiceChecks(context: AgentContext, rights: Rights, asked: ServiceChecks): void {
+export function requireServiceChecks(context: OwnerContext, rights: Rights, asked: ServiceChecks): void {
   const { serviceId, checks } = asked
   for (const [at, check] of checks.entries()) {
     const id = check.id || defaultCheckId(serviceId, at, checks.length)

@@ -77,6 +77,7 @@ export interface SetMetadataCommand {
     | 'all-use-tls'
     | 'client-authority'
     | 'quota-floor'
+    | 'server-secret'
     | `initial-token ${string}`
     | `initial-token-deleted ${string}`
   readonly value: string

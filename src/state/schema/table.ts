@@ -31,7 +31,7 @@ export interface StateView {
   rows<Row extends Stamped, Unique extends string, Group extends string>(
     table: TableRef<Row, Unique, Group>,
   ): RowReader<Row, Unique, Group>
-  readonly catalog: CatalogLookup
+  readonly catalog: CatalogLookup & Pick<Catalog, 'host' | 'hasService'>
   readonly sessions: { get(id: string): SessionRecord | undefined }
 }
 
@@ -40,7 +40,8 @@ export interface StateWriter extends StateView {
   rows<Row extends Stamped, Unique extends string, Group extends string>(
     table: TableRef<Row, Unique, Group>,
   ): Rows<Row, Unique, Group>
-  readonly catalog: CatalogLookup & Pick<Catalog, 'instance' | 'instances' | 'refreshInstance'>
+  readonly catalog: StateView['catalog'] &
+    Pick<Catalog, 'instance' | 'instances' | 'refreshInstance' | 'register' | 'deregister'>
 }
 
 /** A log command with effects of its own. Several tables may list the same one. */

@@ -64,7 +64,10 @@ function keyGrowth(kv: KvTable, command: KvSetCommand | KvLockCommand): number {
   return keyBytes({ key, value, session }) - (old ? keyBytes(old) : 0)
 }
 
-function registrationGrowth(catalog: Catalog, command: RegisterCommand): number {
+export function registrationGrowth(
+  catalog: Pick<Catalog, 'host' | 'hasService'>,
+  command: RegisterCommand,
+): number {
   const { node, skipNodeUpdate, service, checks } = command
   const host = catalog.host(node.name)
   let bytes = host && skipNodeUpdate ? 0 : nodeBytes(node) - (host ? nodeBytes(host.record) : 0)

@@ -54,7 +54,8 @@ export class SharedIds {
   }
 }
 
-function askedId(id: string, serviceId: string): string {
+/** The ID that a check was registered with. */
+export function askedId(id: string, serviceId: string): string {
   const end = serviceId === '' ? -1 : id.lastIndexOf(`@${serviceId}`)
   return end > 0 && /^(:\d+)?$/.test(id.slice(end + 1 + serviceId.length)) ? id.slice(0, end) : id
 }
