@@ -46,6 +46,24 @@ export const metricTable = {
   'state.quota_bytes': { kind: 'gauge', help: 'Size of the state beyond which the leader refuses growth' },
   'state.quota_refusals': { kind: 'counter', help: 'Writes that the quota refused; counted on the leader' },
 
+  'protection.services': {
+    kind: 'gauge',
+    help: 'Services that are protected against a mass failure now; on all servers',
+  },
+  'protection.instances': {
+    kind: 'gauge',
+    help: 'Failed instances that protection keeps in use; on all servers',
+  },
+  'protection.started': { kind: 'counter', help: 'Protections that started; counted on the leader' },
+  'protection.expired': {
+    kind: 'counter',
+    help: 'Protections that reached their time limit; counted on the leader',
+  },
+  'protection.misconfigured': {
+    kind: 'gauge',
+    help: 'Services with a problem in their `protect-` metadata, which the log names; on the leader',
+  },
+
   'raft.apply': { kind: 'counter', help: 'Writes proposed to the cluster; counted on the leader' },
   'raft.commitTime': {
     kind: 'sample',

@@ -1,16 +1,29 @@
 /** An instance of a service with its node, as JSON. */
-import type { ServiceInstance } from '../state/records.ts'
+import type { CheckRecord, CheckStatus, ServiceInstance } from '../state/records.ts'
 import { checkJson } from './check.ts'
 import { nodeJson, outerNodeJson } from './node.ts'
 import { noConnect, noProxy, nodeServiceJson, serviceJson } from './service.ts'
 
-/** A row of `/v1/health/service/:name`. */
-export function instanceJson({ node, service, checks }: ServiceInstance, datacenter: string): object {
-  return {
+/** A row of `/v1/health/service/:name`. `status` replaces the `protectedAs` of a protected instance. */
+export function instanceJson(
+  { node, service, checks, protectedAs }: ServiceInstance,
+  datacenter: string,
+  status?: CheckStatus,
+): object {
+  const json = {
     Node: nodeJson(node, datacenter),
     Service: nodeServiceJson(service),
     Checks: checks.map(checkJson),
   }
+  if (protectedAs === undefined) return json
+  const shown = checks.map((check) => checkJson(atWorst(status ?? protectedAs, check)))
+  return { ...json, Checks: shown, Protected: true }
+}
+
+/** Many clients drop instances by the status of their checks, even from an answer to `?passing`. */
+function atWorst(status: CheckStatus, check: CheckRecord): CheckRecord {
+  if (status === 'critical' || check.status === 'passing' || check.status === status) return check
+  return { ...check, status, output: `Protected against mass failure, but ${check.status}: ${check.output}` }
 }
 
 /** A row of `/v1/catalog/service/:name`. */

@@ -4,7 +4,7 @@ import { accessReader } from './access-reader.ts'
 import type { Catalog } from './catalog/catalog.ts'
 import type { Host } from './catalog/host.ts'
 import { inSteps } from './catalog/preparation.ts'
-import { newest, type KeyChange } from './changes.ts'
+import { newest, type InstanceMark, type KeyChange } from './changes.ts'
 import type { Operation, TransactionOutcome } from './commands/operations.ts'
 import { tryOperations } from './commands/transaction.ts'
 import { prefixQuery } from './prefix-query.ts'
@@ -228,6 +228,10 @@ export class StateQueries {
         }))
       )
     })
+  }
+
+  instanceMarksAfter(index: number): readonly InstanceMark[] | undefined {
+    return this.tables.changes.instances.after(index, () => true)
   }
 
   serviceChanges(): Followed<ServiceChange> {

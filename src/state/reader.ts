@@ -178,6 +178,8 @@ export interface StateReader {
   /** Changes of one key, or of all keys with this prefix. */
   keyChanges(key: string, how: { readonly recurse: boolean }): Followed<KeyChange>
   instanceChanges(service: string): Followed<InstanceChange>
+  /** The instances of all services that changed after an index, or undefined if some may be missing. */
+  instanceMarksAfter(index: number): readonly InstanceMark[] | undefined
   serviceChanges(): Followed<ServiceChange>
   /** Returns the result that a transaction would have now, without changing anything. */
   tryTransaction(operations: readonly Operation[]): TransactionOutcome

@@ -1,6 +1,6 @@
 /** The records of the registry. `src/records` declares those that Consul has too. */
 import type { Coordinate } from '../base/coordinate.ts'
-import type { CheckRecord } from '../records/check.ts'
+import type { CheckRecord, CheckStatus } from '../records/check.ts'
 import type { NodeRecord } from '../records/node.ts'
 import type { ServiceRecord } from '../records/service.ts'
 
@@ -20,6 +20,8 @@ export interface ServiceInstance {
   readonly service: ServiceRecord
   /** The checks of the node, then those of the service. */
   readonly checks: readonly CheckRecord[]
+  /** Set while it stays in use although it fails: the worst status that its checks show, unless the reader names one. */
+  readonly protectedAs?: CheckStatus
 }
 
 /** Network coordinate of a node. */

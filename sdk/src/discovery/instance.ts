@@ -14,13 +14,18 @@ export interface Instance {
   readonly tags: readonly string[]
   readonly meta: Metadata
   readonly status: Status
+  /** It stays in use whatever its status, because most of its service failed at once. */
+  readonly isProtected?: true
   /** Its share of the requests, compared with the others. */
   readonly weight: number
   /** The availability zone of the instance or of its node; empty if unknown. */
   readonly zone: string
 }
 
-export function instanceOf({ Node, Service, Checks }: HealthEntry): Instance {
+export const isUsable = ({ status, isProtected }: Instance): boolean =>
+  status !== 'critical' || isProtected === true
+
+export function instanceOf({ Node, Service, Checks, Protected }: HealthEntry): Instance {
   const status = worstOf(Checks.map((check) => check.Status))
   const address = Service.Address || Node.Address
   const meta = Service.Meta ?? {}
@@ -36,7 +41,8 @@ export function instanceOf({ Node, Service, Checks }: HealthEntry): Instance {
     tags: Service.Tags ?? [],
     meta,
     status,
-    weight: (status === 'warning' ? weights?.Warning : weights?.Passing) ?? 1,
+    ...(Protected && { isProtected: true }),
+    weight: (status === 'warning' && !Protected ? weights?.Warning : weights?.Passing) ?? 1,
     zone: Service.Locality?.Zone || meta['zone'] || Node.Meta?.['zone'] || '',
   }
 }

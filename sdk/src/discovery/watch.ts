@@ -3,7 +3,7 @@ import type { HealthOptions } from '../api/catalog.ts'
 import type { Reply } from '../api/read.ts'
 import type { HealthEntry } from '../records/catalog.ts'
 import { ApiError } from '../transport/errors.ts'
-import { instanceOf, type Instance } from './instance.ts'
+import { instanceOf, isUsable, type Instance } from './instance.ts'
 
 export interface FindOptions extends Omit<HealthOptions, 'index' | 'waitMs'> {
   /** Include instances that are critical or in maintenance. */
@@ -19,7 +19,7 @@ function usable(
     const reason = `the token may see no instance of service ${name}; it needs service:read, and node:read for their nodes`
     throw new ApiError(`Permission denied: ${reason}`, { status: 403, code: 'access.denied' })
   }
-  return data.map(instanceOf).filter(({ status }) => critical || status !== 'critical')
+  return data.map(instanceOf).filter((instance) => critical || isUsable(instance))
 }
 
 export async function findService(

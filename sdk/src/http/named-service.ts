@@ -1,6 +1,6 @@
 /** The service behind a name such as `v1.cart`. Tags and services may both contain dots, so a name has several readings. */
 import type { Client } from '../client.ts'
-import type { Instance } from '../discovery/instance.ts'
+import { isUsable, type Instance } from '../discovery/instance.ts'
 import { ServicePool } from '../discovery/pool.ts'
 import { ApiError } from '../transport/errors.ts'
 
@@ -76,8 +76,8 @@ export class NamedService {
   #follow({ service, tag }: Reading): ServicePool {
     const { client, datacenter, onChange } = this.#origin
     const wanted = tag.toLowerCase()
-    const select = ({ status, tags }: Instance): boolean =>
-      status !== 'critical' && (wanted === '' || tags.some((each) => each.toLowerCase() === wanted))
+    const select = (instance: Instance): boolean =>
+      isUsable(instance) && (wanted === '' || instance.tags.some((each) => each.toLowerCase() === wanted))
     const pool = new ServicePool(client, service, { datacenter, critical: true, select })
     pool.onChange(onChange)
     if (this.#isClosed) pool.close()

@@ -80,6 +80,8 @@ export interface HealthEntry {
   readonly Node: Node
   readonly Service: Service
   readonly Checks: readonly Check[]
+  /** It stays in use although it fails, because most of its service failed at once. */
+  readonly Protected?: true
 }
 
 /** An instance of a service with its node, in the catalog. */

@@ -24,6 +24,8 @@ export interface Question<T> {
    * Undefined if there is nothing to return, status 404. A promise if it takes more than one turn of the event loop.
    */
   encode(value: T): Encoded | undefined | Promise<Encoded | undefined>
+  /** Further headers that follow from the result. It runs for each read. */
+  headers?(value: T, viewer: Authorizer | undefined): Readonly<Record<string, string>> | undefined
   /** For lists that may be too long to encode at once. */
   readonly long?: T extends readonly (infer Row)[] ? LongList<Row> : never
   /** The node of a row, for lists that can be sorted by distance (`?near`). */

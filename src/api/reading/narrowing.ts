@@ -1,9 +1,10 @@
 /** Parameters that filter rows: `?tag`, `?passing`, `?node-meta`. */
 import { failure } from '../../base/failure.ts'
 import type { NodeWithServices, Query, StateReader } from '../../state/reader.ts'
-import type { CheckRecord, NodeRecord, ServiceInstance } from '../../state/records.ts'
+import type { CheckRecord, CheckStatus, NodeRecord, ServiceInstance } from '../../state/records.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import type { QueryString } from '../query-string.ts'
+import { isProtected, protectedStatusOf } from './protected-instances.ts'
 
 export interface Narrowing<Row> {
   /** Identifies the filter in cache keys; empty if every row matches. */
@@ -26,13 +27,24 @@ export function instancesWanted(query: QueryString): Narrowing<ServiceInstance> 
   }
 }
 
-/** The same, and with `?passing` all checks must pass. */
-export function healthyInstancesWanted(query: QueryString): Narrowing<ServiceInstance> {
+export interface HealthNarrowing extends Narrowing<ServiceInstance> {
+  /** The worst status that protected instances show; undefined if their metadata decides. */
+  readonly protectedAs?: CheckStatus
+}
+
+const allPass = ({ checks }: ServiceInstance): boolean => checks.every(({ status }) => status === 'passing')
+
+/** The same, and with `?passing` all checks must pass, unless the instance is protected. */
+export function healthyInstancesWanted(query: QueryString): HealthNarrowing {
   const wanted = instancesWanted(query)
-  if (query.empty || !passingOnly(query)) return wanted
+  const asked = protectedStatusOf(query)
+  if (query.empty || !passingOnly(query)) {
+    return asked ? { ...wanted, form: `as ${asked}${wanted.form}`, protectedAs: asked } : wanted
+  }
   return {
-    form: `passing${wanted.form}`,
-    keep: (found) => found.checks.every(({ status }) => status === 'passing') && wanted.keep(found),
+    form: `passing${asked ?? ''}${wanted.form}`,
+    keep: (found) => (allPass(found) || isProtected(found)) && wanted.keep(found),
+    protectedAs: asked ?? 'passing',
   }
 }
 

@@ -71,6 +71,7 @@ export async function read<T>(
     requirePermission(question, rights)
   }
   const viewer = rights.authorizer
+  const own = question.headers?.(question.query.run().value, viewer)
   const near = question.nodeOf && nearOf(call)
   const answer = near ? answerNear(registry.state, question, { near, viewer }) : answers.get(question, viewer)
   const { index, body, isPartial } = answer instanceof Promise ? await answer : answer
@@ -78,6 +79,7 @@ export async function read<T>(
   const headers = freshness(registry, index)
   for (const name in options.headers) headers[name] = options.headers[name] as string
   headers['X-Consul-Query-Backend'] = 'blocking-query'
+  if (own) Object.assign(headers, own)
   if (isPartial) Object.assign(headers, rights.omissionHeader)
   if (!body) return { status: 404, headers, body: nothing }
   if (!Buffer.isBuffer(body)) return encodedReply(call.request, body, headers)

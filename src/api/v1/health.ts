@@ -10,6 +10,7 @@ import { encodeKept } from '../../consul-json/encode.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { checksWanted, healthyInstancesWanted, type NarrowedChecks } from '../reading/narrowing.ts'
 import { recordJson, wantsRegistered } from '../reading/exact-records.ts'
+import { protectionHeaders } from '../reading/protected-instances.ts'
 import { read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleChecks, visibleInstances } from '../reading/visibility.ts'
 import { nameOf } from './catalog.ts'
@@ -17,16 +18,21 @@ import { nameOf } from './catalog.ts'
 export function readService(context: RegistryContext, call: Call): Promise<ApiReply> {
   noteInstances(call.rights.authorizer, nameOf(call, 'service name'))
   const { state, datacenter } = context.registry
-  const { form, keep } = healthyInstancesWanted(call.query)
+  const { form, keep, protectedAs } = healthyInstancesWanted(call.query)
   const filter = filterOf(call.query, instanceFields)
   return read(context, call, {
     cacheable: true,
     query: state.instances(nameOf(call, 'service name')),
     form: form + filter.form,
     visible: visibleInstances,
+    headers: protectionHeaders,
     nodeOf: ({ node }) => node.name,
     encode: (instances) =>
-      encodeKept(instances, (found) => (keep(found) ? instanceJson(found, datacenter) : undefined), filter),
+      encodeKept(
+        instances,
+        (found) => (keep(found) ? instanceJson(found, datacenter, protectedAs) : undefined),
+        filter,
+      ),
   })
 }
 

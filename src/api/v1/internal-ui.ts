@@ -168,6 +168,7 @@ interface Summarized {
 
 class Summary {
   instances = 0
+  #protected = 0
   #kind: string | undefined
   readonly #checks = { passing: 0, warning: 0, critical: 0 }
   /** Instances by their worst check, those of their node included. */
@@ -177,8 +178,9 @@ class Summary {
   /** Instances on the same node share its checks. */
   readonly #shared = new Set<CheckRecord>()
 
-  add({ node, service, checks }: ServiceInstance): void {
+  add({ node, service, checks, protectedAs }: ServiceInstance): void {
     this.instances += 1
+    if (protectedAs) this.#protected += 1
     this.#kind ??= service.kind
     this.#nodes.add(node.name)
     const source = service.meta?.['external-source']
@@ -206,6 +208,7 @@ class Summary {
       ChecksWarning: warning,
       ChecksCritical: critical,
       InstanceHealth: withHealth ? this.#health : undefined,
+      InstancesProtected: this.#protected || undefined,
       ...noMesh,
     }
   }

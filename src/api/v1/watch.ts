@@ -84,7 +84,7 @@ export async function watchInstances(context: RegistryContext, call: Call): Prom
   const filter = filterOf(call.query, instanceFields)
   /** Undefined if the caller's filter does not match the instance. */
   const put = (instance: ServiceInstance): StreamEvent | undefined => {
-    const json = wanted.keep(instance) ? instanceJson(instance, datacenter) : undefined
+    const json = wanted.keep(instance) ? instanceJson(instance, datacenter, wanted.protectedAs) : undefined
     return json && filter.keep(json) ? { name: 'put', data: JSON.stringify(json) } : undefined
   }
   await runSteps(state.instances(service).prepare?.() ?? [])

@@ -68,7 +68,12 @@ export const catalogMethods: Methods = {
         numberOf(HealthFilterType) !== healthFilters.notCritical || !rowsOf(Checks).some(isCritical)
       return { Nodes: instancesResult(rowsOf(json).filter(isWanted)) }
     },
-    (args) => ({ ...tagsOf(args), passing: numberOf(args['HealthFilterType']) === healthFilters.passing }),
+    (args) => ({
+      ...tagsOf(args),
+      passing: numberOf(args['HealthFilterType']) === healthFilters.passing,
+      // Agents filter by status themselves, and know nothing of protection.
+      'protect-status': 'passing',
+    }),
   ),
   'Health.ServiceChecks': read('/v1/health/checks/{ServiceName}', checksResult),
   'Health.ChecksInState': read('/v1/health/state/{State}', checksResult),

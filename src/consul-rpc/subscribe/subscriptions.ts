@@ -81,7 +81,7 @@ export class Subscriptions {
     const topic = topics.get(number)
     if (!topic)
       throw new Refusal(status.INVALID_ARGUMENT, `topic ${number} is not supported: there is no service mesh`)
-    const target = `${topic.path(NamedSubject?.Key || Key)}?dc=${encodeURIComponent(Datacenter)}`
+    const target = `${topic.path(NamedSubject?.Key || Key)}?dc=${encodeURIComponent(Datacenter)}${topic.options ?? ''}`
     const scope = scopeOf(call.request) ?? scopeOf(NamedSubject ?? {})
     if (scope && scope.field !== 'PeerName') throw new Refusal(status.INVALID_ARGUMENT, scopeRefusal(scope))
     // A peer has no rows, as an unknown one in Consul. The local query only provides the index.

@@ -9,6 +9,8 @@ import { objectsIn } from './rows.ts'
 
 export interface Topic {
   readonly path: (name: string) => string
+  /** Further parameters, each after `&`. */
+  readonly options?: string
   /** Each row of the answer as text, in an order that changes keep. `known`: the rows of an earlier answer, which save work. */
   readonly rows: (answer: string, known: readonly string[]) => readonly string[]
   /** The same as long as it is the same instance or service. */
@@ -57,6 +59,8 @@ function checkMessage(json: Json): Json {
 
 const instancesAt = (base: string): Topic => ({
   path: (name) => `${base}${encodeURIComponent(name)}`,
+  // Agents filter by status themselves, and know nothing of protection.
+  options: '&protect-status=passing',
   rows: objectsIn,
   keyOf(row) {
     const { Node: node, Service: service } = parseInstance(row)

@@ -23,7 +23,8 @@ export interface RowSettings {
 const isCritical = ({ status }: { readonly status: CheckStatus }): boolean => status === 'critical'
 const isPassing = ({ status }: { readonly status: CheckStatus }): boolean => status === 'passing'
 
-export function isHealthy({ checks }: Instance, onlyPassing: boolean): boolean {
+export function isHealthy({ checks, protectedAs }: Instance, onlyPassing: boolean): boolean {
+  if (protectedAs) return true
   return onlyPassing ? checks.every(isPassing) : !checks.some(isCritical)
 }
 
@@ -79,7 +80,8 @@ export function addressWeights(instances: readonly Instance[], type: number): Re
 }
 
 /** Critical instances are returned in some cases, but should be used last. */
-function weightOf({ service, checks }: Instance): number {
+function weightOf({ service, checks, protectedAs }: Instance): number {
+  if (protectedAs) return service.weights.passing
   if (checks.some(isCritical)) return 0
   return checks.every(isPassing) ? service.weights.passing : service.weights.warning
 }

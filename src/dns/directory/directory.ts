@@ -1,6 +1,6 @@
 import type { Authorizer } from '../../ports/access.ts'
 import type { Query, Topic } from '../../state/reader.ts'
-import type { CheckRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
+import type { CheckRecord, CheckStatus, NodeRecord, ServiceRecord } from '../../state/records.ts'
 import type { DeclaredName, DeclaredResult } from '../declared-name.ts'
 
 /** The data has not arrived yet. Retry when one of the query's topics changes. */
@@ -13,6 +13,8 @@ export interface Instance {
   readonly node: Node
   readonly service: Pick<ServiceRecord, 'name' | 'tags' | 'address' | 'port' | 'taggedAddresses' | 'weights'>
   readonly checks: readonly Pick<CheckRecord, 'status'>[]
+  /** Set while it stays in use although it fails. */
+  readonly protectedAs?: CheckStatus
 }
 
 /** The owner of an address: a node, or a service with its own address. */

@@ -8,7 +8,7 @@ import type { Instance, Node, AddressOwner } from './directory.ts'
 /** Reads the rows of `/v1/health/service/:name`. */
 export function readInstances(json: unknown): readonly Instance[] {
   return rowsOf(json).flatMap((row) => {
-    const { Node, Service, Checks } = membersOf(row)
+    const { Node, Service, Checks, Protected } = membersOf(row)
     const service = readService(Service)
     if (!service) return []
     // Keep only the required fields, because there may be thousands of instances.
@@ -17,6 +17,7 @@ export function readInstances(json: unknown): readonly Instance[] {
       node: node.fromJson(Node),
       service: { name, tags, address, port, taggedAddresses, weights },
       checks: rowsOf(Checks).map((check) => ({ status: readStatus(membersOf(check)['Status']) })),
+      ...(Protected === true && { protectedAs: 'critical' as const }),
     }
   })
 }

@@ -1,20 +1,32 @@
 /** Selects and sorts the instances for a prepared query. */
 import { shuffle } from '../../base/random.ts'
 import { distanceFrom, nearestFirst } from '../../api/reading/near.ts'
+import { isProtected } from '../../api/reading/protected-instances.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import type { Search } from './record.ts'
 import type { Labels, ServiceInstance } from '../../state/records.ts'
 
-export function wanted(search: Search): (instance: ServiceInstance) => boolean {
-  const { onlyPassing, nodeMeta = {}, serviceMeta = {} } = search
-  const ignored = new Set(search.ignoreCheckIds)
+type Test = (instance: ServiceInstance) => boolean
+
+/** Whether the checks that the search looks at are good enough. Protection plays no part. */
+export function healthy({ onlyPassing, ignoreCheckIds }: Search): Test {
+  const ignored = new Set(ignoreCheckIds)
+  return ({ checks }) =>
+    checks.every(
+      ({ id, status }) => ignored.has(id) || status === 'passing' || (status === 'warning' && !onlyPassing),
+    )
+}
+
+/** Includes protected instances. */
+export function wanted(search: Search): Test {
+  const { nodeMeta = {}, serviceMeta = {} } = search
+  const isHealthy = healthy(search)
   const tags = (search.tags ?? []).map((tag) => tag.toLowerCase())
   const forbidden = new Set(tags.filter((tag) => tag.startsWith('!')).map((tag) => tag.slice(1)))
   const required = [...new Set(tags.filter((tag) => !tag.startsWith('!')))]
-  return ({ node, service, checks }) => {
-    const isWell = checks.every(
-      ({ id, status }) => ignored.has(id) || status === 'passing' || (status === 'warning' && !onlyPassing),
-    )
+  return (instance) => {
+    const { node, service } = instance
+    const isWell = isProtected(instance) || isHealthy(instance)
     if (!isWell || !hasAll(node.meta, nodeMeta) || !hasAll(service.meta, serviceMeta)) return false
     if (tags.length === 0) return true
     const own = new Set(service.tags.map((tag) => tag.toLowerCase()))

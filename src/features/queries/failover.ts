@@ -2,6 +2,7 @@
 import { Cancellation } from '../../base/cancellation.ts'
 import { search as searchType, type Search } from './record.ts'
 import { encodeJson } from '../../consul-json/encode.ts'
+import { protectedHeader } from '../../api/reading/protected-instances.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { tokenHeaders } from '../../api/rights.ts'
 import type { Asked, Found } from './run.ts'
@@ -9,33 +10,46 @@ import type { Asked, Found } from './run.ts'
 /** Prepared queries exist in one datacenter only, so others receive the whole search. */
 const searchPath = '/v1/internal/search'
 
+/** Marks an answer that has only protected instances. */
+export const fallbackHeader = 'X-Proconsul-Fallback'
+
 /** After this time the next datacenter is queried too, because DNS clients often give up after 5 s. */
 const nextAfterMs = 1_000
 const nothing = Buffer.from('[]')
 
+type Elsewhere = Omit<Found, 'isPartial'> & { readonly isHealthy: boolean }
+
 /**
- * Returns the result of the first datacenter that has instances. The next one is queried if one has none or is slow.
+ * Returns the result of the first datacenter that has healthy instances, or else of the first with protected ones. The next
+ * one is queried if one has none or is slow.
  */
 export async function searchElsewhere(
   { registry, clock, log }: RegistryContext,
   search: Search,
   { mode, limit, request }: Asked,
-): Promise<Omit<Found, 'isPartial'>> {
+): Promise<Elsewhere> {
   const query = `limit=${limit}${mode === 'default' ? '' : `&${mode}`}`
   const body = encodeJson(searchType.toJson(search))
   const headers = tokenHeaders(request)
   const cancellation = new Cancellation()
   const forget = request.cancellation.onCancel(() => cancellation.cancel())
   const over = new Promise<void>((resolve) => cancellation.onCancel(resolve))
-  let best: Pick<Found, 'rows' | 'datacenter'> = { rows: nothing, datacenter: registry.datacenter }
+  let best: Omit<Elsewhere, 'failovers' | 'isOrdered'> = {
+    rows: nothing,
+    datacenter: registry.datacenter,
+    isHealthy: false,
+    isProtected: false,
+  }
 
   const ask = async (datacenter: string): Promise<void> => {
     const question = { method: 'GET', path: searchPath, query, headers, body, cancellation }
     const reply = await registry.inDatacenter(datacenter, question)
     if (cancellation.cancelled) return
     if (reply.status === 200) {
-      best = { rows: reply.body, datacenter }
-      if (reply.body.length > nothing.length) cancellation.cancel()
+      const isHealthy = reply.body.length > nothing.length && !reply.headers[fallbackHeader]
+      const isProtected = Object.keys(protectedHeader).some((name) => name in reply.headers)
+      if (isHealthy || !best.isProtected) best = { rows: reply.body, datacenter, isHealthy, isProtected }
+      if (isHealthy) cancellation.cancel()
     } else {
       const reason = reply.body.toString()
       const { service } = search

@@ -10,10 +10,11 @@ import { enclosed, encodeJson, encodeRows } from '../../consul-json/encode.ts'
 import { readPreparedQuery } from './json.ts'
 import { lookupFault } from '../../consul-json/uuid.ts'
 import { joined } from '../../api/reading/narrowing.ts'
-import { wanted } from './choice.ts'
+import { healthy, wanted } from './choice.ts'
 import { datacentersToSearch } from './failover.ts'
 import { run, type Found } from './run.ts'
 import { rendered } from './template.ts'
+import { protectedHeader } from '../../api/reading/protected-instances.ts'
 import { readOptions, refuseForeign, type ReadOptions } from '../../api/reading/read-options.ts'
 import { freshness, read, type RegistryContext } from '../../api/reading/registry-context.ts'
 import { hasName, visibleQueries, visibleQuery, withoutToken } from './visibility.ts'
@@ -207,7 +208,7 @@ function sourceOf({ registry }: RegistryContext, name: string): Query<boolean> {
   return joined(
     '',
     [kept, state.instances(search.service)],
-    ([, instances]) => isAlone || instances.some(wanted(search)),
+    ([, instances]) => isAlone || instances.filter(wanted(search)).some(healthy(search)),
   )
 }
 
@@ -218,7 +219,7 @@ interface ReplyOptions {
 }
 
 function foundReply(
-  { rows, datacenter, failovers }: Found,
+  { rows, datacenter, failovers, isProtected }: Found,
   query: PreparedQueryRecord,
   { request, headers, meta }: ReplyOptions,
 ): Promise<ApiReply> {
@@ -230,7 +231,8 @@ function foundReply(
     ...meta,
   }
   const head = `{"Service":${JSON.stringify(query.search.service)},"Nodes":`
-  return encodedReply(request, enclosed(head, rows, `,${JSON.stringify(rest).slice(1)}`), headers)
+  const body = enclosed(head, rows, `,${JSON.stringify(rest).slice(1)}`)
+  return encodedReply(request, body, isProtected ? { ...headers, ...protectedHeader } : headers)
 }
 
 /** These answers do not support blocking queries, so their index has no meaning. */

@@ -7,13 +7,14 @@ import type { Call } from '../../api/call.ts'
 import { encodeRows, wholeOf, type Encoded } from '../../consul-json/encode.ts'
 import { readSearch } from './json.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
+import { isProtected, protectedHeader } from '../../api/reading/protected-instances.ts'
 import { readOptions } from '../../api/reading/read-options.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { visibleInstances } from '../../api/reading/visibility.ts'
 import type { Rights } from '../../api/rights.ts'
 import { filterInSteps, runSteps } from '../../base/steps.ts'
-import { arranged, wanted, type Order } from './choice.ts'
-import { searchElsewhere } from './failover.ts'
+import { arranged, healthy, wanted, type Order } from './choice.ts'
+import { fallbackHeader, searchElsewhere } from './failover.ts'
 
 export interface Asked extends Order {
   readonly mode: Consistency
@@ -32,14 +33,22 @@ export interface Found {
   readonly isOrdered: boolean
   /** Some rows were removed because the caller may not see them. */
   readonly isPartial: boolean
+  /** Some rows are protected instances. */
+  readonly isProtected: boolean
 }
 
 export async function run(context: RegistryContext, search: Search, asked: Asked): Promise<Found> {
   const { instances, isPartial } = await find(context, search, asked)
-  if (instances.length === 0) return { ...(await searchElsewhere(context, search, asked)), isPartial }
+  const elsewhere = instances.some(healthy(search))
+    ? undefined
+    : await searchElsewhere(context, search, asked)
+  // Healthy instances of another datacenter go before the protected ones of this one.
+  if (elsewhere && (elsewhere.isHealthy || instances.length === 0)) return { ...elsewhere, isPartial }
   const { rows: found, isOrdered } = await arranged(instances, asked, context)
   const rows = await encoded(context, found)
-  return { rows, datacenter: context.registry.datacenter, failovers: 0, isOrdered, isPartial }
+  const { datacenter } = context.registry
+  const failovers = elsewhere?.failovers ?? 0
+  return { rows, datacenter, failovers, isOrdered, isPartial, isProtected: found.some(isProtected) }
 }
 
 interface Matches {
@@ -63,7 +72,7 @@ function encoded(
   { registry }: RegistryContext,
   rows: readonly ServiceInstance[],
 ): Encoded | Promise<Encoded> {
-  return encodeRows(rows, (row) => JSON.stringify(instanceJson(row, registry.datacenter)))
+  return encodeRows(rows, (row) => JSON.stringify(instanceJson(row, registry.datacenter, 'passing')))
 }
 
 /** Handles a search of another datacenter. Distances are ignored, because they differ for the original caller. */
@@ -75,5 +84,10 @@ export async function answerSearch(context: RegistryContext, call: Call): Promis
   const { instances } = await find(context, search, call)
   const { rows } = await arranged(instances, { near: '', limit }, context)
   const body = await wholeOf(await encoded(context, rows))
-  return { status: 200, headers: { 'Content-Type': 'application/json' }, body }
+  const headers = {
+    'Content-Type': 'application/json',
+    ...(rows.some(isProtected) && protectedHeader),
+    ...(rows.length > 0 && !instances.some(healthy(search)) && { [fallbackHeader]: 'true' }),
+  }
+  return { status: 200, headers, body }
 }

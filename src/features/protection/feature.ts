@@ -1,0 +1,8 @@
+/** Protection against mass failure: keeps instances in DNS and `?passing` when most of a service fails at once. */
+import type { Feature } from '../feature.ts'
+
+export const protection: Feature = {
+  name: 'protection',
+  tables: () => import('./tables.ts'),
+  server: () => import('./server.ts'),
+}

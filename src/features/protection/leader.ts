@@ -1,0 +1,98 @@
+/** On the leader: commits policies, and the start and the end of each protection. */
+import { formatDurationMs } from '../../base/duration.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { Tools } from '../../ports/tools.ts'
+import { leaderMoved } from '../../server/registry.ts'
+import { formatLevelTopic, nodesWithServicesTopic } from '../../state/topics.ts'
+import { PolicySync, type LeaderRegistry } from './policy-sync.ts'
+import { protections } from './records.ts'
+import { Schedule, type DueStep } from './schedule.ts'
+
+/** The pause after each pass, so that a busy catalog causes few of them. */
+const pauseMs = 100
+const retryMs = 1_000
+const concurrentWritesMax = 64
+
+type LeaderTools = Pick<Tools, 'clock' | 'log' | 'metrics'>
+
+export class ProtectionLeader {
+  readonly policies: PolicySync
+  readonly #registry: LeaderRegistry
+  readonly #tools: LeaderTools
+  readonly #schedule = new Schedule()
+  #isStopped = false
+  #interrupt: Stop = () => {}
+
+  constructor(registry: LeaderRegistry, tools: LeaderTools) {
+    this.#registry = registry
+    this.#tools = tools
+    this.policies = new PolicySync(registry, tools.log)
+    void this.#run()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#interrupt()
+  }
+
+  async #run(): Promise<void> {
+    const { state } = this.#registry
+    const { clock, log } = this.#tools
+    const topics = [nodesWithServicesTopic, formatLevelTopic, ...state.table(protections).all().topics]
+    while (!this.#isStopped) {
+      let unwatch: Stop = () => {}
+      const changed = new Promise<void>((resolve) => (unwatch = state.watch(topics, resolve)))
+      try {
+        await this.#pass()
+        await this.#wait(pauseMs)
+        await this.#wait(this.#schedule.next - clock.nowMs(), changed)
+      } catch (error) {
+        if (!leaderMoved(error)) log.warn('could not update protections; retrying', { error: String(error) })
+        await this.#wait(retryMs)
+      }
+      unwatch()
+    }
+  }
+
+  async #wait(delayMs: number, event?: Promise<void>): Promise<void> {
+    if (this.#isStopped || delayMs <= 0) return
+    let cancelTimer: Stop = () => {}
+    await new Promise<void>((resolve) => {
+      this.#interrupt = resolve
+      if (delayMs < Infinity) cancelTimer = this.#tools.clock.after(delayMs, resolve)
+      void event?.then(resolve)
+    })
+    cancelTimer()
+  }
+
+  async #pass(): Promise<void> {
+    const services = await this.policies.findPending()
+    const now = { monotonicMs: this.#tools.clock.nowMs(), wallMs: this.#registry.nowMs() }
+    await this.#forEach(this.#schedule.due(this.#registry.state, now), (due) => this.#commit(due))
+    await this.#forEach(services, (service) => this.policies.update(service))
+  }
+
+  async #forEach<Item>(items: readonly Item[], write: (item: Item) => Promise<void>): Promise<void> {
+    for (let at = 0; at < items.length && !this.#isStopped; at += concurrentWritesMax) {
+      // Reading the instances of many services must not delay heartbeats.
+      if (at > 0) await new Promise<void>((resolve) => this.#tools.clock.soon(resolve))
+      await Promise.all(items.slice(at, at + concurrentWritesMax).map(write))
+    }
+  }
+
+  async #commit({ protection, step }: DueStep): Promise<void> {
+    const { service, passing, failed, policy } = protection
+    const { result } = await this.#registry.write({ type: 'advance-protection', service, step })
+    if (!('done' in result && result.done)) return
+    const { log, metrics } = this.#tools
+    const facts = { service, passing, failed, threshold: policy.threshold }
+    const duration = formatDurationMs(policy.durationMs)
+    if (step.kind === 'start') {
+      metrics.meter('protection.started').add(1)
+      log.warn('protection started: failed instances stay in DNS and ?passing', { ...facts, limit: duration })
+    } else if (step.kind === 'expire') {
+      metrics.meter('protection.expired').add(1)
+      log.warn('protection ran out: failed instances leave DNS and ?passing', { ...facts, pause: duration })
+    } else if (step.kind === 'recover') log.info('protection ended, because enough instances pass', facts)
+  }
+}

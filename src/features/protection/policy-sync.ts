@@ -1,0 +1,86 @@
+/** On the leader: keeps the replicated policies equal to what the metadata of the services asks for. */
+import type { Logger } from '../../base/logger.ts'
+import { forEachInSteps, runSteps } from '../../base/steps.ts'
+import type { Registry } from '../../ports/registry.ts'
+import { sameContent } from '../../state/tables/same-content.ts'
+import { foldCase } from '../../state/topics.ts'
+import { level } from './commands.ts'
+import { hasOptions, requestOf } from './policy.ts'
+import { isProtecting, protections } from './records.ts'
+
+export type LeaderRegistry = Pick<Registry, 'state' | 'write' | 'nowMs'>
+
+const upgradeProblem = 'protection begins when all servers run release 0.4.0 or newer; upgrade them'
+
+export class PolicySync {
+  readonly #registry: LeaderRegistry
+  readonly #log: Logger
+  /** What the log last said about the metadata of each service. */
+  readonly #problems = new Map<string, string>()
+  /** Services to look at. They stay here until a write has succeeded. */
+  readonly #pending = new Set<string>()
+  #seen: { readonly applied: number; readonly restores: number; readonly formatLevel: number } | undefined
+
+  constructor(registry: LeaderRegistry, log: Logger) {
+    this.#registry = registry
+    this.#log = log
+  }
+
+  get servicesWithProblems(): number {
+    return this.#problems.size
+  }
+
+  /** Finds the services that may need another policy, and returns them. */
+  async findPending(): Promise<readonly string[]> {
+    const { state } = this.#registry
+    const { applied, restores, formatLevel } = state
+    const seen = this.#seen
+    this.#seen = { applied, restores, formatLevel }
+    const isContinuous = seen?.restores === restores && seen.formatLevel === formatLevel
+    const marks = isContinuous ? state.instanceMarksAfter(seen.applied) : undefined
+    if (!marks) await this.#scanCatalog()
+    await forEachInSteps(marks ?? [], ({ service, node, id }) => {
+      const [name, record] = [foldCase(service), state.catalog.service(node, id)]
+      const isKnown = this.#problems.has(name) || state.table(protections).rows().get(name)
+      if (isKnown || (record && hasOptions(record))) this.#pending.add(name)
+    })
+    return [...this.#pending]
+  }
+
+  async #scanCatalog(): Promise<void> {
+    const { state } = this.#registry
+    for (const name of this.#problems.keys()) this.#pending.add(name)
+    for (const { service } of state.table(protections).rows().all()) this.#pending.add(service)
+    const nodes = state.nodesWithServices()
+    await runSteps(nodes.prepare?.() ?? [])
+    await forEachInSteps(nodes.run().value, ({ services }) => {
+      for (const service of services) if (hasOptions(service)) this.#pending.add(foldCase(service.name))
+    })
+  }
+
+  async update(service: string): Promise<void> {
+    const { state } = this.#registry
+    const instances = state.instances(service)
+    await runSteps(instances.prepare?.() ?? [])
+    const { policy, problems } = requestOf(instances.run().value.map((instance) => instance.service))
+    const isSupported = state.formatLevel >= level
+    this.#warn(service, policy && !isSupported ? [...problems, upgradeProblem] : problems)
+    const known = state.table(protections).rows().get(service)
+    if (isSupported && !sameContent(known?.policy, policy)) {
+      await this.#registry.write({ type: 'set-protection', service, policy })
+      if (!policy && known && isProtecting(known)) {
+        this.#log.info('protection ended, because the service no longer asks for it', { service })
+      }
+    }
+    this.#pending.delete(service)
+  }
+
+  #warn(service: string, problems: readonly string[]): void {
+    const problem = problems.join('. ')
+    if (problem === '') this.#problems.delete(service)
+    else if (problem !== this.#problems.get(service)) {
+      this.#problems.set(service, problem)
+      this.#log.warn('there is a problem with the protection of a service', { service, problem })
+    }
+  }
+}

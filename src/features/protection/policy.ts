@@ -1,0 +1,99 @@
+/** Reads the metadata with which a service asks for protection. Pure. */
+import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
+import type { ServiceRecord } from '../../state/records.ts'
+import type { Policy } from './records.ts'
+
+interface Option<Value> {
+  readonly key: string
+  /** Undefined if the text is invalid. */
+  parse(text: string): Value | undefined
+  readonly expected: string
+}
+
+const threshold: Option<number> = {
+  key: 'protect-threshold',
+  parse: (text) => (/^(\d+\.?\d*|\.\d+)$/.test(text) && Number(text) <= 1 ? Number(text) : undefined),
+  expected: 'a number from 0 to 1, such as 0.5',
+}
+
+function durationOption(
+  key: string,
+  range: { readonly default: number; readonly min: number; readonly max: number },
+): Option<number> & { readonly default: number } {
+  return {
+    key,
+    default: range.default,
+    parse(text) {
+      const ms = parseDurationMs(text)
+      return ms !== undefined && ms >= range.min && ms <= range.max ? Math.round(ms) : undefined
+    },
+    expected: `a duration from ${formatDurationMs(range.min)} to ${formatDurationMs(range.max)}`,
+  }
+}
+
+const window = durationOption('protect-window', { default: 60_000, min: 1_000, max: 3_600_000 })
+const duration = durationOption('protect-duration', { default: 900_000, min: 1_000, max: 86_400_000 })
+
+const status: Option<'passing' | 'warning' | 'critical'> = {
+  key: 'protect-status',
+  parse: (text) => (['passing', 'warning', 'critical'] as const).find((each) => each === text),
+  expected: 'passing, warning or critical',
+}
+
+const options: readonly Option<unknown>[] = [threshold, window, duration, status]
+
+type Service = Pick<ServiceRecord, 'meta'>
+
+function valueOf<Value>({ key, parse }: Option<Value>, { meta }: Service): Value | undefined {
+  const text = meta?.[key]
+  return text === undefined ? undefined : parse(text)
+}
+
+export const hasOptions = ({ meta }: Service): boolean =>
+  meta !== undefined && options.some(({ key }) => meta[key] !== undefined)
+
+/** The worst status that the checks of this instance show while it is protected. */
+export const shownStatusOf = (service: Service): 'passing' | 'warning' | 'critical' =>
+  valueOf(status, service) ?? 'critical'
+
+export interface Request {
+  /** Undefined if no instance has a valid threshold above 0. */
+  readonly policy: Policy | undefined
+  /** What is wrong with the metadata, at most two sentences for each key. */
+  readonly problems: readonly string[]
+}
+
+/** The highest valid value of each key applies to the whole service. */
+export function requestOf(instances: readonly ServiceRecord[]): Request {
+  const problems = options.flatMap((option) => invalidValueOf(option, instances) ?? [])
+  const highest = (option: Option<number>): number | undefined => {
+    const values = [...new Set(instances.flatMap((each) => valueOf(option, each) ?? []))]
+    const [max, lower] = values.toSorted((a, b) => b - a)
+    const winner = instances.find((each) => valueOf(option, each) === max)?.meta?.[option.key]
+    if (lower !== undefined) {
+      problems.push(
+        `instances disagree about ${option.key}, so the highest applies: ${winner}; give all the same`,
+      )
+    }
+    return max
+  }
+  const share = highest(threshold)
+  const windowMs = highest(window) ?? window.default
+  const durationMs = highest(duration) ?? duration.default
+  if (share === undefined && problems.length === 0 && instances.some(hasOptions)) {
+    problems.push(
+      `no instance has ${threshold.key}, so there is no protection; set it to ${threshold.expected}`,
+    )
+  }
+  return { policy: share ? { threshold: share, windowMs, durationMs } : undefined, problems }
+}
+
+function invalidValueOf(option: Option<unknown>, instances: readonly ServiceRecord[]): string | undefined {
+  const { key, expected } = option
+  const wrong = instances.find(
+    (each) => each.meta?.[key] !== undefined && valueOf(option, each) === undefined,
+  )
+  if (!wrong) return undefined
+  const where = `instance ${JSON.stringify(wrong.id)} on node ${JSON.stringify(wrong.node)}`
+  return `${key}=${JSON.stringify(wrong.meta?.[key])} of ${where} is ignored; set it to ${expected}`
+}
