@@ -80,6 +80,17 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'DNS on {{ $labels.instance }} answers with old data, because no server can be reached'
+      - alert: ProconsulServiceProtected
+        expr: max by (job) (consul_protection_services) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'Most instances of {{ $value }} services in {{ $labels.job }} fail, and stay in use only for a limited time'
+      - alert: ProconsulProtectionMisconfigured
+        expr: max by (job) (consul_protection_misconfigured) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The log of the leader of {{ $labels.job }} names services whose protect- metadata has a problem'
       - alert: ProconsulCertificateExpires
         expr: consul_agent_tls_cert_expiry < 14 * 86400
         labels: { severity: warning }

@@ -64,6 +64,8 @@ export interface ServiceSummary {
   ChecksCritical: number
   /** Instances by their worst check. Servers of release 0.3.0 omit it. */
   InstanceHealth?: Record<Status, number>
+  /** Failed instances that protection keeps in use. */
+  InstancesProtected?: number
 }
 
 export interface Node {
@@ -100,6 +102,7 @@ export interface Instance {
   Node: Node
   Service: Service
   Checks: Check[]
+  Protected?: true
 }
 
 /** `/v1/catalog/node/:name` */

@@ -30,6 +30,8 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'set-prepared-query': [41, 1],
   'change-access': [60, 2],
   'bootstrap-access': [61, 2],
+  'set-protection': [70, 4],
+  'advance-protection': [71, 4],
 }
 
 test.each(Object.entries(commands))(
@@ -70,6 +72,8 @@ test('the numbers of snapshot record kinds never change', () => {
     ['auth method', 63, 2],
     ['binding rule', 64, 2],
     ['access-bootstrap', 65, 2],
+    ['protection', 70, 4],
+    ['recent instance', 71, 4],
   ])
 })
 

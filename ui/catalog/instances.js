@@ -6,6 +6,7 @@ import { copyButton } from '../parts/files.js'
 import { say, verbatim } from '../parts/language.js'
 import { worstChecksFirst } from './causes.js'
 import { maintenanceButtons } from './maintenance.js'
+import { protectedMark } from './protection.js'
 import { runButton } from './run-check.js'
 import { tagList } from './tags.js'
 
@@ -71,6 +72,7 @@ export class InstanceRows {
         { onclick: ({ target }) => !target.closest('a, button') && toggle() },
         mark(worst(counts)),
         title,
+        instance.Protected === true && protectedMark(),
         tagList(tags),
         h('span.end', { class: worst(counts) }, inWords(counts)),
         h('button.fold', {

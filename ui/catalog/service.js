@@ -9,6 +9,7 @@ import { Live } from '../parts/live.js'
 import { dashboardOf } from '../parts/self.js'
 import { absence } from '../parts/visibility.js'
 import { InstanceRows, addressOf, statusOfInstance, textOfInstance } from './instances.js'
+import { protectionNotice } from './protection.js'
 import { registration } from './services.js'
 import { tagList } from './tags.js'
 
@@ -44,6 +45,7 @@ export function serviceDetail(page, name) {
           found.length > 1 && listing.field(),
         ),
         actions.draw(),
+        protectionNotice(found),
         instances.known &&
           found.length === 0 &&
           absence([instances], { absent: absent(name), hidden: sentence('instancesHidden', { name }) }),

@@ -8,6 +8,7 @@ import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { mayOmit } from '../parts/visibility.js'
+import { protectedMark } from './protection.js'
 import { tagList, tagsAtOnce } from './tags.js'
 
 /**
@@ -113,6 +114,7 @@ function drawRow(service) {
       { href: serviceLink(name) },
       mark(worst(counts)),
       h('b', verbatim(name)),
+      service.InstancesProtected !== undefined && protectedMark(),
       tagList(tags, tagsAtOnce),
       h('span.count', say('countInstances', { count })),
       health(service),

@@ -138,6 +138,13 @@ export const texts = {
   searchInstances: 'Search instances',
   noServices: 'No services are registered yet. Register a service with the agent on its host:',
   noInstances: 'No instance of {name} is registered. Register one with the agent on its host:',
+  protected: 'protected',
+  protectedMeaning: 'Stays in DNS and ?passing although checks fail',
+  protectionNotice: {
+    one: 'Protection against mass failure is on: {count} failing instance stays in DNS and ?passing for a limited time. Maintenance mode takes it out.',
+    other:
+      'Protection against mass failure is on: {count} failing instances stay in DNS and ?passing for a limited time. Maintenance mode takes one out.',
+  },
   instancesHidden:
     'You see no instance of {name}. It may have instances that you lack the permission to see.',
   nodeHidden: 'You see no node {name}. You may lack the permission to see it.',

@@ -125,6 +125,10 @@ export const texts = {
   searchInstances: '搜索实例',
   noServices: '尚未注册任何服务。请通过服务所在主机上的 Agent 注册：',
   noInstances: '{name} 没有已注册的实例。请通过实例所在主机上的 Agent 注册：',
+  protected: '保护中',
+  protectedMeaning: '检查未通过，但仍保留在 DNS 和 ?passing 的结果中',
+  protectionNotice:
+    '已触发大面积故障保护：{count} 个故障实例在限定时间内仍保留在 DNS 和 ?passing 的结果中。开启维护模式可将实例移出。',
   instancesHidden: '没有您可以查看的 {name} 实例。可能存在您无权查看的实例。',
   nodeHidden: '没有您可以查看的节点 {name}。您可能无权查看该节点。',
   servicesHidden: '该节点上没有您可以查看的服务。可能存在您无权查看的服务。',

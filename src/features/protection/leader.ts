@@ -1,5 +1,6 @@
 /** On the leader: commits policies, and the start and the end of each protection. */
 import { formatDurationMs } from '../../base/duration.ts'
+import type { Meter } from '../../base/metrics.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { leaderMoved } from '../../server/registry.ts'
@@ -19,6 +20,8 @@ export class ProtectionLeader {
   readonly policies: PolicySync
   readonly #registry: LeaderRegistry
   readonly #tools: LeaderTools
+  readonly #started: Meter
+  readonly #expired: Meter
   readonly #schedule = new Schedule()
   #isStopped = false
   #interrupt: Stop = () => {}
@@ -26,6 +29,8 @@ export class ProtectionLeader {
   constructor(registry: LeaderRegistry, tools: LeaderTools) {
     this.#registry = registry
     this.#tools = tools
+    this.#started = tools.metrics.meter('protection.started')
+    this.#expired = tools.metrics.meter('protection.expired')
     this.policies = new PolicySync(registry, tools.log)
     void this.#run()
   }
@@ -84,14 +89,14 @@ export class ProtectionLeader {
     const { service, passing, failed, policy } = protection
     const { result } = await this.#registry.write({ type: 'advance-protection', service, step })
     if (!('done' in result && result.done)) return
-    const { log, metrics } = this.#tools
+    const { log } = this.#tools
     const facts = { service, passing, failed, threshold: policy.threshold }
     const duration = formatDurationMs(policy.durationMs)
     if (step.kind === 'start') {
-      metrics.meter('protection.started').add(1)
+      this.#started.add(1)
       log.warn('protection started: failed instances stay in DNS and ?passing', { ...facts, limit: duration })
     } else if (step.kind === 'expire') {
-      metrics.meter('protection.expired').add(1)
+      this.#expired.add(1)
       log.warn('protection ran out: failed instances leave DNS and ?passing', { ...facts, pause: duration })
     } else if (step.kind === 'recover') log.info('protection ended, because enough instances pass', facts)
   }

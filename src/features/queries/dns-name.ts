@@ -6,6 +6,8 @@ interface ResultJson {
   readonly DNS: { readonly TTL: string }
   readonly Datacenter: string
   readonly Failovers: number
+  /** The failover found nothing, and the rows are the protected instances of the query's datacenter. */
+  readonly IsFallback?: boolean
   readonly IsOrdered: boolean
   readonly IsForCaller: boolean
 }
@@ -15,13 +17,13 @@ export const queryName: DeclaredName = {
   label: 'query',
   path: (name) => `/v1/internal/query/${encodeURIComponent(name)}`,
   decode(json) {
-    const { Nodes, DNS, Datacenter, Failovers, IsOrdered, IsForCaller } = json as ResultJson
+    const { Nodes, DNS, Datacenter, Failovers, IsFallback, IsOrdered, IsForCaller } = json as ResultJson
     const ttlMs = parseDurationMs(DNS.TTL)
     return {
       rows: Nodes,
       ttl: ttlMs === undefined ? undefined : Math.floor(ttlMs / 1_000),
       datacenter: Datacenter,
-      isForeign: Failovers > 0,
+      isForeign: Failovers > 0 && !IsFallback,
       isOrdered: IsOrdered,
       isForCaller: IsForCaller,
     }

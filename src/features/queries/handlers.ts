@@ -193,7 +193,12 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   return foundReply(found, query, {
     request: call.request,
     headers,
-    meta: { IsOrdered: found.isOrdered, IsForCaller: query.search.near === '_ip' },
+    meta: {
+      IsFallback:
+        (found.isProtected && found.failovers > 0 && found.datacenter === registry.datacenter) || undefined,
+      IsOrdered: found.isOrdered,
+      IsForCaller: query.search.near === '_ip',
+    },
   })
 }
 

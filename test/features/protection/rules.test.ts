@@ -1,0 +1,228 @@
+/** When protection starts and ends, and which instances it keeps. */
+import { expect, test } from 'vitest'
+import { seededRandom } from '../../../src/base/random.ts'
+import { protections, recentInstances } from '../../../src/features/protection/records.ts'
+import { registryWorld } from '../../support/api-world.ts'
+import { newStore } from '../../support/new-store.ts'
+import { World } from './world.ts'
+
+const minute = 60_000
+
+test('the failure below the threshold brings back those just before it, without the leader', async () => {
+  const world = await new World().begin('abcd')
+  world.depose()
+  const seen: string[] = []
+  for (const node of 'abcd') {
+    world.set(node, 'critical')
+    seen.push(await world.passing())
+  }
+  expect(seen).toEqual(['bcd', 'cd', 'abcd', 'abcd'])
+})
+
+test('a gossip storm and mass warnings count as failures', async () => {
+  const world = await new World().begin('abcd')
+  world.check('abcd', 'serfHealth', 'passing')
+  world.check('ab', 'serfHealth', 'critical')
+  world.set('cd', 'warning')
+  expect(await world.passing()).toBe('abcd')
+})
+
+test('instances that failed before the window, never passed or were deregistered stay out', async () => {
+  const world = await new World().begin('abcde')
+  world.set('a', 'critical')
+  await world.pass(minute)
+  world.set('b', 'critical')
+  await world.pass(minute - 2_000)
+  world.set('x', 'critical')
+  world.set('cde', 'critical')
+  world.deregister('e')
+  expect(await world.passing()).toBe('bcd')
+  await world.pass(5 * minute)
+  expect(await world.passing()).toBe('bcd')
+})
+
+test('an instance has not passed at a new port, or with a check that begins as critical', async () => {
+  const world = await new World().begin('abc')
+  world.check('a', 'later', 'critical', 'web-1')
+  world.set('b', 'critical', { port: 81 })
+  world.set('c', 'critical')
+  expect(await world.passing()).toBe('c')
+})
+
+test.each([
+  ['_node_maintenance', ''],
+  ['_service_maintenance:web-1', 'web-1'],
+])('%s takes a protected instance out, and its end does not bring it back', async (id, serviceId) => {
+  const world = await new World().begin('abc')
+  world.set('abc', 'critical')
+  world.check('a', id, 'critical', serviceId)
+  expect(await world.passing()).toBe('bc')
+  world.deregister('a', id)
+  expect(await world.passing()).toBe('bc')
+})
+
+test('scaling down and maintenance start nothing, whatever share they leave', async () => {
+  const world = await new World().begin('abcdefg')
+  world.set('ab', 'critical')
+  world.deregister('cd')
+  world.check('ef', '_node_maintenance', 'critical')
+  await world.pass()
+  expect(await world.passing()).toBe('g')
+})
+
+test('a rolling deployment that leaves its old instances behind starts nothing', async () => {
+  const world = new World()
+  world.meta = { 'protect-threshold': '0.75' }
+  await world.begin('abcd')
+  for (const [old = '', next = ''] of ['aw', 'bx', 'cy', 'dz']) {
+    world.set(old + next, 'critical')
+    world.set(next, 'passing')
+    await world.pass()
+  }
+  expect([await world.passing(), world.logged]).toEqual(['wxyz', []])
+})
+
+test('it ends when enough instances pass again, and can start again at once', async () => {
+  const world = await new World().begin('abcd')
+  world.set('abcd', 'critical')
+  await world.pass()
+  world.set('a', 'passing')
+  await world.pass()
+  expect(await world.passing()).toBe('abcd')
+  world.set('b', 'passing')
+  await world.pass()
+  expect(await world.passing()).toBe('ab')
+  expect(world.logged).toMatchObject([
+    { sentence: expect.stringContaining('started'), service: 'web', failed: 4, limit: '15m0s' },
+    { sentence: expect.stringContaining('enough instances pass'), passing: 2 },
+  ])
+  world.set('ab', 'critical')
+  expect(await world.passing()).toBe('ab')
+})
+
+test('it runs out whoever leads, and none starts for as long again', async () => {
+  const world = await new World().begin('abc')
+  world.set('ab', 'critical')
+  await world.pass(14 * minute)
+  world.elect()
+  await world.pass()
+  expect(await world.passing()).toBe('abc')
+  await world.pass(minute)
+  expect(await world.passing()).toBe('c')
+  expect(world.logged.at(-1)?.sentence).toContain('ran out')
+  await world.pass(14 * minute)
+  world.set('c', 'critical')
+  expect(await world.passing()).toBe('')
+  world.set('c', 'passing')
+  await world.pass(minute)
+  world.set('c', 'critical')
+  expect(await world.passing()).toBe('c')
+})
+
+test('a new leader whose clock is behind waits no longer than the duration', async () => {
+  const world = new World()
+  world.meta = { 'protect-threshold': '1', 'protect-duration': '10s' }
+  await world.begin('a')
+  world.set('a', 'critical')
+  await world.pass()
+  world.server.registry.nowMs = () => 0
+  world.elect()
+  await world.pass(10_000)
+  expect(await world.passing()).toBe('')
+})
+
+test('the highest threshold applies, and the leader says so once', async () => {
+  const world = await new World().begin('abc')
+  world.set('d', 'passing', { meta: { 'protect-threshold': '0.9' } })
+  await world.pass()
+  world.set('e', 'passing', { meta: undefined })
+  await world.pass()
+  expect(world.logged).toMatchObject([{ service: 'web', problem: expect.stringContaining('applies: 0.9') }])
+  world.set('a', 'critical')
+  expect(await world.passing()).toBe('abcde')
+})
+
+test.each(['50%', '50', '-0.5', '', '1e-1', 'NaN'])('the threshold %j is only a warning', async (value) => {
+  const world = new World()
+  world.meta = { 'protect-threshold': value }
+  await world.begin('a')
+  const problem = `protect-threshold="${value}" of instance "web-1" on node "a" is ignored; set it to a number from 0 to 1, such as 0.5`
+  expect(world.logged).toMatchObject([{ service: 'web', problem }])
+  world.set('a', 'critical')
+  expect(await world.passing()).toBe('')
+})
+
+test('a wrong duration leaves the protection on, with the default', async () => {
+  const world = new World()
+  world.meta = { 'protect-threshold': '0.5', 'protect-duration': '10' }
+  await world.begin('a')
+  world.set('a', 'critical')
+  await world.pass()
+  expect(world.logged).toMatchObject([{ problem: expect.stringContaining('1s to 24h') }, { limit: '15m0s' }])
+})
+
+test('the threshold 0 ends it, and no record stays', async () => {
+  const world = await new World().begin('ab')
+  world.set('ab', 'critical')
+  world.set('ab', 'critical', { meta: { 'protect-threshold': '0' } })
+  await world.pass()
+  const { state } = world.server.registry
+  expect(await world.passing()).toBe('')
+  expect([state.table(protections).rows().size, state.table(recentInstances).rows().size]).toEqual([0, 0])
+})
+
+test('nothing is written for other services, or below format level 4', async () => {
+  const world = new World(registryWorld(), 3)
+  const { registry } = world.server
+  const before = registry.index
+  await world.begin('ab')
+  expect(registry.index).toBe(before + 2)
+  expect(world.logged).toMatchObject([{ problem: expect.stringContaining('upgrade') }])
+  registry.apply({ type: 'raise-format-level', level: 4 })
+  world.set('c', 'passing', { name: 'other', meta: undefined })
+  await world.pass()
+  expect(registry.index).toBe(before + 5)
+  world.set('ab', 'critical')
+  expect(await world.passing()).toBe('ab')
+})
+
+test('after any changes, the counts are right, a restore shows the same, and streams miss nothing', async () => {
+  const random = seededRandom(7)
+  const pick = <T>(items: readonly T[]): T => items[Math.floor(random.next() * items.length)] as T
+  const world = new World()
+  world.meta = { 'protect-threshold': '0.7', 'protect-duration': '5s', 'protect-window': '2s' }
+  const { state } = world.server.registry
+  const followed = new Map<string, unknown>()
+  const phases = new Set<string>()
+  for (let round = 0; round < 400; round++) {
+    const [node, index] = [pick([...'abcde']), state.applied]
+    await pick([
+      () => world.set(node, 'passing'),
+      () => world.set(node, 'passing'),
+      () => world.set(node, 'critical'),
+      () => world.set(node, 'warning', { name: pick(['WEB', 'other']) }),
+      () => world.check(node, pick(['serfHealth', '_node_maintenance']), 'critical'),
+      () => world.deregister(node, pick(['', 'serfHealth', '_node_maintenance'])),
+      () => world.pass(1_000),
+    ])()
+    for (const { node: name, after } of state.instanceChanges('web').after(index) ?? []) {
+      if (after) followed.set(name, after)
+      else followed.delete(name)
+    }
+    const instances = state.instances('web').run().value
+    expect(followed).toEqual(new Map(instances.map((each) => [each.node.name, each])))
+    const { passing = 0, failed = 0, phase = '' } = state.table(protections).rows().get('web') ?? {}
+    const recent = state.table(recentInstances).rows()
+    expect([recent.where('service', 'web').length, recent.where('failed', 'web').length]).toEqual([
+      passing + failed,
+      failed,
+    ])
+    phases.add(phase)
+    const restored = newStore()
+    const restoring = restored.restore()
+    for (const chunk of state.snapshot()) restoring.add(chunk)
+    restoring.finish(state.applied)
+    expect(restored.instances('web').run()).toEqual(state.instances('web').run())
+  }
+  expect([...phases]).toEqual(expect.arrayContaining(['ready', 'starting', 'active', 'paused']))
+})
