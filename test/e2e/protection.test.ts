@@ -56,7 +56,10 @@ test('failed instances stay in use until the time is over, also with a new leade
     const rows = await agent.get<{ Protected?: true }[]>('/v1/health/service/shop')
     return rows.every(({ Protected }) => Protected) || undefined
   })
-  await eventually('the leader logs the start', () => leader.output.includes('protection started') || undefined)
+  await eventually(
+    'the leader logs the start',
+    () => leader.output.includes('protection started') || undefined,
+  )
   await expectInUse(ids, 'true')
   const found = await new Client({ address: `http://${agent.host}:8500` }).findService('shop')
   expect(found).toMatchObject(ids.map((id) => ({ id, status: 'critical', isProtected: true })))

@@ -3,6 +3,9 @@
 export const nodeMaintenanceId = '_node_maintenance'
 export const serviceMaintenancePrefix = '_service_maintenance:'
 
+export const isMaintenanceId = (checkId: string): boolean =>
+  checkId === nodeMaintenanceId || checkId.startsWith(serviceMaintenancePrefix)
+
 /**
  * Returns the ID of the service for which a check ID is reserved, an empty string for the node, or undefined. Another check
  * with that ID would prevent maintenance mode, so it needs the permission of the owner even while the ID is free.

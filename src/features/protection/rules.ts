@@ -1,5 +1,5 @@
 /** Decides which instances are protected. Pure: it runs inside log entries. */
-import { nodeMaintenanceId, serviceMaintenancePrefix } from '../../base/rules/check-ids.ts'
+import { isMaintenanceId } from '../../base/rules/check-ids.ts'
 import type { InstanceMark } from '../../state/changes.ts'
 import type { CheckRecord, ServiceInstance, Unstamped } from '../../state/index.ts'
 import type { StateView, StateWriter } from '../../state/schema/table.ts'
@@ -25,8 +25,6 @@ export interface Entry {
 type Recent = Unstamped<RecentInstance>
 
 const isPassing = ({ status }: CheckRecord): boolean => status === 'passing'
-const isMaintenance = ({ id }: CheckRecord): boolean =>
-  id === nodeMaintenanceId || id.startsWith(serviceMaintenancePrefix)
 
 /** The record of an instance while it passes. */
 function recentOf({ node, service }: ServiceInstance): Recent {
@@ -76,7 +74,7 @@ function nextRecent(
   instance: ServiceInstance | undefined,
   index: number,
 ): Recent | undefined {
-  if (!instance || instance.checks.some(isMaintenance)) return undefined
+  if (!instance || instance.checks.some(({ id }) => isMaintenanceId(id))) return undefined
   const now = recentOf(instance)
   const failing = instance.checks.filter((check) => !isPassing(check))
   if (failing.length === 0) return now

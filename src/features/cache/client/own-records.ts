@@ -1,4 +1,5 @@
 /** What this agent knows of its own node without any server. */
+import { isMaintenanceId } from '../../../base/rules/check-ids.ts'
 import type { Instance, Node } from '../../../dns/directory/directory.ts'
 import type { LocalAgent } from '../../../ports/local-services.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
@@ -29,7 +30,9 @@ export function withOwnInstances(
     )
     // This node is alive, whatever the servers last thought.
     const otherChecks = known?.checks.filter(({ id }) => !checks.has(id) && id !== 'serfHealth') ?? []
-    return { ...known, node, service: known?.service ?? service, checks: [...ownChecks, ...otherChecks] }
+    // Maintenance ends the protection of an instance.
+    const kept = ownChecks.some(({ id }) => isMaintenanceId(id)) ? undefined : known
+    return { ...kept, node, service: known?.service ?? service, checks: [...ownChecks, ...otherChecks] }
   })
   const ids = new Set(services.map(({ id }) => id))
   return [...listed.filter((instance) => !isHere(instance) || !ids.has(instance.service.id)), ...own]
