@@ -65,6 +65,11 @@ export class Rights {
     return this.#caller?.authorizer
   }
 
+  /** Identifies the caller's token. Undefined if access control is disabled. */
+  get accessorId(): string | undefined {
+    return this.#caller?.accessorId
+  }
+
   /** For responses that omit records. Callers without a token must not know about the omission. */
   get omissionHeader(): Readonly<Record<string, string>> {
     const request = this.#request

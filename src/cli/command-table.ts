@@ -127,6 +127,10 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Run a health check now',
     load: async () => (await import('./commands/checks.ts')).checksRun,
   },
+  'services override': {
+    purpose: 'Change weights, tags or metadata of instances on any host',
+    load: async () => (await import('./commands/override.ts')).servicesOverride,
+  },
   'operator raft list-peers': {
     purpose: 'List the servers in the Raft group',
     load: async () => (await import('./commands/list-peers.ts')).listPeers,

@@ -42,8 +42,6 @@ test("every route that Consul lacks names the paths in Consul's API whose data i
 test('these paths exist in Consul', () => {
   const exposed = ownRoutes.flatMap(({ exposes = [] }) => exposes)
   const isUnknown = (path: string): boolean =>
-    !consulPatterns.has(
-      routes.find({ method: path.endsWith('authorize') ? 'POST' : 'GET', path })?.pattern ?? '',
-    )
+    !['GET', 'PUT', 'POST'].some((method) => consulPatterns.has(routes.find({ method, path })?.pattern ?? ''))
   expect(exposed.map((path) => path.replace('*', 'tokens')).filter(isUnknown)).toEqual([])
 })

@@ -36,3 +36,10 @@ test('an instance that could not be reached rests, unless there is no other', ()
   expect(new Set(picks(choice, 4))).toEqual(new Set('ab'))
   expect(choice.next(new Set(['a', 'b']))).toBeUndefined()
 })
+
+test('weight 0 gets no requests, also in the own zone, unless nobody else can take them', () => {
+  const choice = new Choice<ReturnType<typeof place>>()
+  choice.update([place('a', 0, 'z'), place('b', 1, 'x')], 'z')
+  expect(picks(choice, 3)).toBe('bbb')
+  expect(choice.next(new Set(['b']))?.host).toBe('a')
+})

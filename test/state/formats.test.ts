@@ -28,6 +28,7 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   transaction: [25, 1],
   'set-coordinates': [40, 1],
   'set-prepared-query': [41, 1],
+  'change-overrides': [73, 4],
   'change-access': [60, 2],
   'bootstrap-access': [61, 2],
   'set-protection': [70, 4],
@@ -74,6 +75,7 @@ test('the numbers of snapshot record kinds never change', () => {
     ['access-bootstrap', 65, 2],
     ['protection', 70, 4],
     ['recent instance', 71, 4],
+    ['override', 73, 4],
   ])
 })
 

@@ -9,6 +9,7 @@ import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { StateDirectory } from '../../src/dns/index.ts'
 import { aclHandlers } from '../../src/features/acl/handlers.ts'
+import { overrideHandlers } from '../../src/features/overrides/server.ts'
 import { queryHandlers } from '../../src/features/queries/api.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { LocalRegistry } from './local-registry.ts'
@@ -78,7 +79,7 @@ export function registryWorld(
     residentAt: (address: string) => names.addressOwner(address).run().value,
     access,
     routes,
-    features: acl ? [queryHandlers, aclHandlers(acl)] : [queryHandlers],
+    features: acl ? [queryHandlers, overrideHandlers, aclHandlers(acl)] : [queryHandlers, overrideHandlers],
     defaultPolicy: acl?.defaultPolicy ?? 'allow',
     ...(answerBytesMax !== undefined && { answerBytesMax }),
   }

@@ -7,6 +7,9 @@ import type {
   Metadata,
   Node,
   NodeCoordinate,
+  Override,
+  OverrideChange,
+  OverridePart,
   PreparedQuery,
   QueryResult,
   Service,
@@ -30,6 +33,13 @@ export interface ServiceOptions extends ReadOptions {
 function narrowed({ tags, nodeMeta = {}, near, ...options }: ServiceOptions): ReadOptions {
   const meta = Object.entries(nodeMeta).map(([name, value]) => `${name}:${value}`)
   return { ...options, query: { tag: tags, near, 'node-meta': meta, ...options.query } }
+}
+
+/** Selects overrides: those of a node, of one instance on it, or of a service. */
+export interface OverrideSelection {
+  readonly node?: string | undefined
+  readonly serviceId?: string | undefined
+  readonly service?: string | undefined
 }
 
 /** Everything that is registered in the datacenter. To find services, use `health`. */
@@ -76,6 +86,36 @@ export class Catalog extends Endpoints {
 
   deregister(what: CatalogDeregistration, options?: RequestOptions): Promise<boolean> {
     return this.write('PUT', path`/v1/catalog/deregister`, { options, body: what })
+  }
+
+  /** Only in Proconsul. */
+  overrides({ node, serviceId, service, ...options }: OverrideSelection & ReadOptions = {}): Read<
+    readonly Override[]
+  > {
+    const query = { node, 'service-id': serviceId, service, ...options.query }
+    return this.read(path`/v1/catalog/overrides`, { ...options, query })
+  }
+
+  /** Drains or reweighs instances on any host. Parts that it leaves out stay; a list applies at once. Only in Proconsul. */
+  setOverride(
+    change: OverrideChange | readonly OverrideChange[],
+    options?: RequestOptions,
+  ): Promise<boolean> {
+    return this.write('PUT', path`/v1/catalog/override`, { options, body: change })
+  }
+
+  /** Removes these parts, or all. `node` alone means the node's own override. False if there was none. Only in Proconsul. */
+  removeOverride(
+    {
+      node,
+      serviceId,
+      service,
+      parts,
+    }: OverrideSelection & { readonly parts?: readonly [OverridePart, ...OverridePart[]] },
+    options?: RequestOptions,
+  ): Promise<boolean> {
+    const query = { node, 'service-id': serviceId, service, part: parts }
+    return this.write('DELETE', path`/v1/catalog/override`, { options, query })
   }
 
   /** Only in Consul; Proconsul returns an empty list. */

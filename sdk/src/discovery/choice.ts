@@ -42,16 +42,16 @@ export class Choice<One extends Place = Instance> {
     const left = this.#instances.filter(({ host }) => !tried.has(host))
     const awake = left.filter(({ host }) => (this.#restsUntil.get(host) ?? 0) <= this.#nowMs())
     const able = awake.length > 0 ? awake : left
-    const near = able.filter(({ zone }) => this.#zone !== '' && zone === this.#zone)
-    return this.#fairest(near.length > 0 ? near : able)
+    // Weight 0 means no requests, unless nobody in any zone can take them.
+    const willing = able.some(({ weight }) => weight > 0) ? able.filter(({ weight }) => weight > 0) : able
+    const near = willing.filter(({ zone }) => this.#zone !== '' && zone === this.#zone)
+    return this.#fairest(near.length > 0 ? near : willing)
   }
 
   #fairest(among: readonly One[]): One | undefined {
-    // Weight 0 means no requests, unless nobody else can take them.
-    const willing = among.some(({ weight }) => weight > 0) ? among.filter(({ weight }) => weight > 0) : among
     let best: One | undefined
     let total = 0
-    for (const instance of willing) {
+    for (const instance of among) {
       const weight = Math.max(1, instance.weight)
       total += weight
       const credit = (this.#credits.get(instance.host) ?? 0) + weight

@@ -247,3 +247,44 @@ export interface QueryResult {
   readonly Datacenter: string
   readonly Failovers: number
 }
+
+export type OverridePart = 'maintenance' | 'weights' | 'tags' | 'meta'
+
+export interface OverrideChange {
+  readonly Node: string
+  /** Without it, the change applies to the node, which only has `Maintenance`. */
+  readonly ServiceID?: string
+  /** The reason. */
+  readonly Maintenance?: string
+  /** 0 means no traffic. */
+  readonly Weights?: { readonly Passing: number; readonly Warning?: number }
+  /** Added to the registered ones. `!tag` hides one. */
+  readonly Tags?: readonly string[]
+  /** Replaces registered values. An empty one hides its key. */
+  readonly Meta?: Metadata
+  readonly Reason?: string
+  /** The parts of this change expire after so long, e.g. `2h`. */
+  readonly TTL?: string
+}
+
+/** Who set a part of an override, when and why. */
+export interface OverrideOrigin {
+  readonly AccessorID: string
+  /** Of the token. Empty without `acl:read`. */
+  readonly Description: string
+  readonly Reason: string
+  readonly SetAt: string
+  readonly ExpiresAt?: string
+}
+
+export interface Override extends Pick<OverrideChange, 'Node' | 'Maintenance' | 'Tags' | 'Meta'> {
+  /** Empty for a node, like the name. */
+  readonly ServiceID: string
+  readonly ServiceName: string
+  readonly Weights?: Weights
+  readonly Origins: { readonly [Part in Capitalize<OverridePart>]?: OverrideOrigin }
+  /** Since when the instance or node is not in the catalog. */
+  readonly AbsentSince?: string
+  readonly CreateIndex: number
+  readonly ModifyIndex: number
+}

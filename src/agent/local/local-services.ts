@@ -8,13 +8,13 @@ import { AntiEntropy } from './sync/anti-entropy.ts'
 import { cutOutput, expiredOutput } from './checks/check-output.ts'
 import { mayRun, outputLimit, probeFor, scriptsDisabled } from './checks/check-terms.ts'
 import { type Defined, definitionFault, hold } from './defined.ts'
+import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import {
   type HeldCheck,
   doesTheSame,
   holdCheck,
   holdMaintenance,
   holdServiceChecks,
-  maintenanceCheckId,
 } from './checks/held-check.ts'
 import { LiveCheck } from './checks/live-check.ts'
 import { NodeCatalog } from './sync/node-catalog.ts'

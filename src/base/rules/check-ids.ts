@@ -6,6 +6,15 @@ export const serviceMaintenancePrefix = '_service_maintenance:'
 export const isMaintenanceId = (checkId: string): boolean =>
   checkId === nodeMaintenanceId || checkId.startsWith(serviceMaintenancePrefix)
 
+/** `serviceId` is undefined for the node. */
+export function maintenanceCheckId(serviceId: string | undefined): string {
+  return serviceId === undefined ? nodeMaintenanceId : serviceMaintenancePrefix + serviceId
+}
+
+export function maintenanceCheckName(serviceId: string | undefined): string {
+  return serviceId === undefined ? 'Node Maintenance Mode' : 'Service Maintenance Mode'
+}
+
 /**
  * Returns the ID of the service for which a check ID is reserved, an empty string for the node, or undefined. Another check
  * with that ID would prevent maintenance mode, so it needs the permission of the owner even while the ID is free.

@@ -1,6 +1,9 @@
 import { agentCommand } from '../command.ts'
 import type { AgentApi } from '../agent-api.ts'
+import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import { printable } from '../../base/syntax/printable.ts'
 import { Refusal } from '../refusal.ts'
+import { overridePath } from './override.ts'
 
 export const maint = agentCommand({
   purpose:
@@ -9,40 +12,92 @@ export const maint = agentCommand({
   examples: [
     ['Hide all services on this node from discovery', '-enable -reason="new disks"'],
     ['End maintenance of one service', '-disable -service=web-1'],
+    ['Drain another host for two hours', '-node=host-3 -enable -reason="kernel update" -ttl=2h'],
   ],
   flags: {
     enable: { kind: 'boolean', help: 'Enable maintenance mode' },
     disable: { kind: 'boolean', help: 'Disable maintenance mode' },
     reason: { kind: 'text', value: 'TEXT', help: 'Reason, shown in the catalog' },
     service: { kind: 'text', value: 'ID', help: 'ID of a service instance, instead of the whole node' },
+    node: {
+      kind: 'text',
+      value: 'NAME',
+      help: 'Any node, by an override in the catalog, instead of this agent',
+    },
+    ttl: { kind: 'text', value: 'DURATION', help: 'With -node: end the maintenance after so long, e.g. 2h' },
   },
   trouble: 'Error changing maintenance mode',
   async run({ flags, api, world }) {
-    const { enable = false, disable = false, reason, service } = flags
+    const { enable = false, disable = false, reason, service, node, ttl } = flags
+    if (node === '') throw new Refusal('-node needs the name of a node')
+    if (ttl !== undefined && !(node && enable))
+      throw new Refusal('-ttl may only be provided with -node and -enable')
     if (enable && disable) throw new Refusal('Only one of -enable or -disable may be provided')
     if (reason && !enable) throw new Refusal('Reason may only be provided with -enable')
     if (!enable && !disable) {
       if (service) throw new Refusal('Service requires either -enable or -disable')
-      return world.print(await list(api))
+      return world.print(await list(api, node))
     }
     const path = service
       ? `/v1/agent/service/maintenance/${encodeURIComponent(service)}`
       : '/v1/agent/maintenance'
-    await api.send('PUT', path, { query: { enable: String(enable), reason: reason || undefined } })
+    if (!node) await api.send('PUT', path, { query: { enable: String(enable), reason: reason || undefined } })
+    else if (disable) await endOverride(api, node, service)
+    else
+      await api.put(overridePath, {
+        Node: node,
+        ServiceID: service,
+        Maintenance: reason || noReason,
+        TTL: ttl,
+      })
     const what = service ? 'Service' : 'Node'
-    const whom = service ? ` for ${JSON.stringify(service)}` : ''
+    const whom =
+      (service ? ` for ${JSON.stringify(service)}` : '') + (node ? ` on ${JSON.stringify(node)}` : '')
     world.print(`${what} maintenance is now ${enable ? 'enabled' : 'disabled'}${whom}\n`)
   },
 })
 
+const noReason = 'An operator enabled maintenance mode, and gave no reason.'
+
 interface Check {
+  readonly CheckID: string
   readonly Node: string
   readonly ServiceID: string
   readonly Notes: string
 }
 
-async function list(api: AgentApi): Promise<string> {
-  const checks = Object.entries(await api.get<Record<string, Check>>('/v1/agent/checks'))
+const checksPath = (node: string): string => `/v1/health/node/${encodeURIComponent(node)}`
+
+/** Fails for an unknown name, and if the node's own agent keeps the maintenance, because then no traffic returns. */
+async function endOverride(api: AgentApi, node: string, service: string | undefined): Promise<void> {
+  const query = { node, 'service-id': service || undefined, part: 'maintenance' }
+  const isRemoved = api.read<boolean>((await api.send('DELETE', overridePath, { query })).body)
+  const id = maintenanceCheckId(service || undefined)
+  const checks = await api.get<readonly Check[]>(checksPath(node), { registered: true })
+  if (checks.some(({ CheckID }) => CheckID === id)) {
+    const flag = service ? ` -service=${service}` : ''
+    throw new Refusal(
+      `The agent of "${node}" has enabled maintenance itself; run 'proconsul maint -disable${flag}' on that host`,
+    )
+  }
+  if (isRemoved) return
+  const found = await api.get<{ readonly Services: object } | null>(
+    `/v1/catalog/node/${encodeURIComponent(node)}`,
+  )
+  if (!found) throw new Refusal(`Unknown node "${node}"; 'proconsul catalog nodes' lists them`)
+  if (service && !Object.hasOwn(found.Services, service))
+    throw new Refusal(`Unknown service ID "${service}" on "${node}"`)
+}
+
+async function list(api: AgentApi, node: string | undefined): Promise<string> {
+  // A reason may come from another user.
+  const remote = (check: Check): readonly [string, Check] => [
+    check.CheckID,
+    { ...check, Notes: printable(check.Notes) },
+  ]
+  const checks = node
+    ? (await api.get<readonly Check[]>(checksPath(node), { consistent: true })).map(remote)
+    : Object.entries(await api.get<Record<string, Check>>('/v1/agent/checks'))
   const blocks = checks.map(([id, { Node, ServiceID, Notes }]) => {
     if (id === '_node_maintenance') return `Node:\n  Name:   ${Node}\n  Reason: ${Notes}\n\n`
     if (!id.startsWith('_service_maintenance:')) return ''

@@ -106,7 +106,7 @@ function fieldOf(service: Block, name: string): unknown {
   return service[spellingOf(service, name) ?? name]
 }
 
-function splitPair(flag: string, pair: string): [string, string] {
+export function splitPair(flag: string, pair: string): [string, string] {
   const equals = pair.indexOf('=')
   if (equals < 0)
     throw new Refusal(`invalid value "${pair}" for flag -${flag}: Missing "=" value in argument`)

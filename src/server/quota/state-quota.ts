@@ -153,7 +153,7 @@ export class StateQuota {
     const { recordBytes } = state.usage()
     this.#reserveStart = Math.min(this.#reserveStart ?? recordBytes, recordBytes)
     if (bytes === 0 || bytes <= this.#room(quota) - this.#pendingBytes) return bytes
-    const priority = priorityOf(command, state)
+    const priority = state.schema.mayUseReserve(command) ? 'coordination' : priorityOf(command, state)
     const mayUseReserve =
       priority === 'health' || (priority === 'coordination' && bytes <= coordinationBytesMax)
     const end = this.#reserveEnd(priority === 'health' ? 1 : 0.5)

@@ -1,6 +1,6 @@
 import { firstLevel, newestLevel } from '../../base/format-level.ts'
 import { coreConsulTypes } from '../../records/consul-types.ts'
-import type { Command } from '../commands/command.ts'
+import type { Command, TableCommand } from '../commands/command.ts'
 import { coreCommands, isCoreType, levelOf, otherNumbers } from '../commands/core-commands.ts'
 import type { Topic } from '../reader.ts'
 import { kinds, levelOfKind } from '../snapshot/snapshot-format.ts'
@@ -63,6 +63,10 @@ export class Schema {
     const declared = this.#byType.get(type)
     if (!declared) throw new Error(`no table declares the command "${type}"; list its table in a feature`)
     return declared
+  }
+
+  mayUseReserve(command: Command): boolean {
+    return this.#byType.get(command.type)?.mayUseReserve?.(command as TableCommand) ?? false
   }
 
   /** The format level that the cluster must have before the command may be written to the log. */

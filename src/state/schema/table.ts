@@ -57,6 +57,8 @@ export interface CommandDeclaration<Own extends TableCommand = TableCommand> {
   apply(command: Own, state: StateWriter, index: number): CommandResult
   /** The bytes that the command would add, for the quota. */
   growth(command: Own, state: StateView): number
+  /** Whether the command may use the reserve when the quota is reached, as locks do. */
+  mayUseReserve?(command: Own): boolean
 }
 
 /** Why a change is invalid, or undefined. Pure. `state` already contains all changes of the command. */

@@ -3,7 +3,7 @@
  * Pure.
  */
 import { formatDurationMs } from '../../../base/duration.ts'
-import { defaultCheckId, nodeMaintenanceId, serviceMaintenancePrefix } from '../../../base/rules/check-ids.ts'
+import { defaultCheckId, maintenanceCheckId, maintenanceCheckName } from '../../../base/rules/check-ids.ts'
 import type { CheckData, ServiceData } from '../../../state/records.ts'
 import type { CheckAction, CheckDefinition, CheckRules } from '../../../ports/local-services.ts'
 
@@ -93,16 +93,12 @@ export const noRules: CheckRules = {
   deregisterCriticalAfterMs: undefined,
 }
 
-export function maintenanceCheckId(serviceId: string | undefined): string {
-  return serviceId === undefined ? nodeMaintenanceId : serviceMaintenancePrefix + serviceId
-}
-
 export function holdMaintenance(serviceId: string | undefined, reason: string): HeldCheck {
   const what = serviceId === undefined ? 'node' : 'service'
   return {
     data: {
       id: maintenanceCheckId(serviceId),
-      name: serviceId === undefined ? 'Node Maintenance Mode' : 'Service Maintenance Mode',
+      name: maintenanceCheckName(serviceId),
       status: 'critical',
       notes:
         reason ||

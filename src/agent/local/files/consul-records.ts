@@ -6,7 +6,8 @@ import type { ServiceData } from '../../../state/records.ts'
 import { defaultPort, readService } from '../../../consul-json/service.ts'
 import { readStatus } from '../../../consul-json/check.ts'
 import { membersOf, text } from '../../../records/decode.ts'
-import { type HeldCheck, holdCheck, holdMaintenance, maintenanceCheckId } from '../checks/held-check.ts'
+import { maintenanceCheckId } from '../../../base/rules/check-ids.ts'
+import { type HeldCheck, holdCheck, holdMaintenance } from '../checks/held-check.ts'
 import type { CheckState } from './state-journal.ts'
 
 type Json = Readonly<Record<string, unknown>>

@@ -1,0 +1,165 @@
+import type { AgentApi } from '../agent-api.ts'
+import { clusterFlags } from '../agent-api.ts'
+import { columns } from '../columns.ts'
+import { agentCommand, type Call } from '../command.ts'
+import { Refusal } from '../refusal.ts'
+import { splitPair } from './services.ts'
+
+const flagTable = {
+  node: { kind: 'text', value: 'NAME', help: 'Node of the instance' },
+  id: { kind: 'text', value: 'ID', help: 'ID of the instance, with -node' },
+  name: { kind: 'text', value: 'NAME', help: 'All present instances of this service, instead of -id' },
+  'with-tag': { kind: 'text', value: 'TAG', help: 'With -name: only the instances with this tag' },
+  weight: { kind: 'number', value: 'WEIGHT', help: 'Weight while passing, from 0 (no traffic) to 65535' },
+  'warning-weight': {
+    kind: 'number',
+    value: 'WEIGHT',
+    help: 'Weight while a check warns (default: 1, or 0 with -weight=0)',
+  },
+  tag: { kind: 'list', value: 'TAG', help: 'Add a tag, or hide one with !TAG; repeat for more' },
+  meta: { kind: 'list', value: 'KEY=VALUE', help: 'Set metadata, or hide it with KEY=; repeat for more' },
+  maintenance: { kind: 'text', value: 'REASON', help: 'Put the instances into maintenance mode' },
+  reason: { kind: 'text', value: 'TEXT', help: 'Why, for the list of overrides' },
+  ttl: { kind: 'text', value: 'DURATION', help: 'Remove what this command sets after so long, e.g. 2h' },
+  remove: { kind: 'text', value: 'PARTS', help: 'Remove "all", or some of maintenance,weights,tags,meta' },
+  datacenter: clusterFlags.datacenter,
+} as const
+
+type Flags = Call<typeof flagTable>['flags']
+
+export const servicesOverride = agentCommand({
+  purpose:
+    'Changes weights, tags, metadata or maintenance of instances on any host; without a change, lists the overrides.',
+  usage: '[flags]',
+  examples: [
+    ['Give the canaries little traffic', '-name=web -with-tag=canary -weight=5 -reason="release 2.1"'],
+    ['Add a tag to one instance for an hour', '-node=host-3 -id=web-1 -tag=debug -ttl=1h'],
+    ['Return to the registered weights', '-name=web -remove=weights'],
+    ['List all overrides', ''],
+  ],
+  flags: flagTable,
+  trouble: 'Error with overrides',
+  async run({ flags, args, api, world }) {
+    if (args.length > 0) throw new Refusal(`Unexpected argument "${args[0]}"; name a service with -name`)
+    if (flags['with-tag'] !== undefined && !flags.name) throw new Refusal('-with-tag requires -name')
+    const change = changeOf(flags)
+    if (change && flags.remove !== undefined) throw new Refusal('Either set values or give -remove, not both')
+    if (!change && flags.remove === undefined) return world.print(await list(api, flags))
+    if (!flags.name && !(flags.node && flags.id)) {
+      throw new Refusal('Name one instance with -node and -id, or those of a service with -name')
+    }
+    if (!change) return world.print(await remove(api, flags))
+    const targets = await targetsOf(api, flags)
+    await api.put(
+      overridePath,
+      targets.map((target) => ({ ...target, ...change })),
+    )
+    world.print(columns(targets.map(({ Node, ServiceID }) => [`Overridden: ${ServiceID} on ${Node}`])))
+  },
+})
+
+export const overridePath = '/v1/catalog/override'
+
+/** Undefined if the flags set nothing. */
+function changeOf(flags: Flags): object | undefined {
+  const { weight, 'warning-weight': warning, tag, meta, maintenance, reason, ttl } = flags
+  if (warning !== undefined && weight === undefined) throw new Refusal('-warning-weight requires -weight')
+  if ([weight, tag, meta, maintenance].every((value) => value === undefined)) {
+    if (reason === undefined && ttl === undefined) return undefined
+    throw new Refusal('-reason and -ttl require -weight, -tag, -meta or -maintenance')
+  }
+  return {
+    Maintenance: maintenance,
+    Weights: weight === undefined ? undefined : { Passing: weight, Warning: warning },
+    Tags: tag,
+    Meta: meta && Object.fromEntries(meta.map((pair) => splitPair('meta', pair))),
+    Reason: reason,
+    TTL: ttl,
+  }
+}
+
+interface Target {
+  readonly Node: string
+  readonly ServiceID: string
+}
+
+async function targetsOf(api: AgentApi, flags: Flags): Promise<readonly Target[]> {
+  const { node, id = '', name, 'with-tag': tag } = flags
+  if (!name) return [{ Node: node ?? '', ServiceID: id }]
+  const all = await api.get<readonly Target[]>(`/v1/catalog/service/${encodeURIComponent(name)}`, { tag })
+  const found = all.filter(
+    ({ Node, ServiceID }) =>
+      (node === undefined || Node.toLowerCase() === node.toLowerCase()) &&
+      (flags.id === undefined || ServiceID === id),
+  )
+  if (found.length > 0) return found.map(({ Node, ServiceID }) => ({ Node, ServiceID }))
+  throw new Refusal(
+    `No instance of "${name}" matches; 'proconsul catalog services -tags' lists what there is`,
+  )
+}
+
+async function remove(api: AgentApi, flags: Flags): Promise<string> {
+  const part = flags.remove === 'all' ? undefined : flags.remove
+  if (part === '') throw new Refusal('-remove needs "all", or some of maintenance,weights,tags,meta')
+  const selections =
+    flags['with-tag'] === undefined
+      ? [{ node: flags.node, 'service-id': flags.id }]
+      : (await targetsOf(api, flags)).map(({ Node, ServiceID }) => ({ node: Node, 'service-id': ServiceID }))
+  let isRemoved = false
+  for (const selection of selections) {
+    const { body } = await api.send('DELETE', overridePath, {
+      query: { ...selection, service: flags.name, part },
+    })
+    if (api.read<boolean>(body)) isRemoved = true
+  }
+  return isRemoved ? 'Removed\n' : 'There was no such override\n'
+}
+
+interface Origin {
+  readonly AccessorID: string
+  readonly Description: string
+  readonly Reason: string
+  readonly SetAt: string
+  readonly ExpiresAt?: string
+}
+
+interface Override extends Target {
+  readonly ServiceName: string
+  readonly Maintenance?: string
+  readonly Weights?: { readonly Passing: number; readonly Warning: number }
+  readonly Tags?: readonly string[]
+  readonly Meta?: Readonly<Record<string, string>>
+  readonly Origins: Readonly<Record<string, Origin>>
+  readonly AbsentSince?: string
+}
+
+async function list(api: AgentApi, { node, id, name, 'with-tag': tag }: Flags): Promise<string> {
+  if (tag !== undefined) throw new Refusal('-with-tag requires a change or -remove')
+  const all = await api.get<readonly Override[]>(`${overridePath}s`, {
+    node,
+    service: name,
+    'service-id': id,
+  })
+  if (all.length === 0) return 'No overrides\n'
+  const seconds = (time = '-'): string => time.replace(/\.\d+Z$/, 'Z')
+  const rows = all.flatMap((override) =>
+    Object.entries(override.Origins).map(([part, origin]) => [
+      override.Node,
+      (override.ServiceID || '-') + (override.AbsentSince ? ' (absent)' : ''),
+      override.ServiceName || '-',
+      partText(override, part),
+      origin.Description || origin.AccessorID || '-',
+      seconds(origin.SetAt),
+      seconds(origin.ExpiresAt),
+      (part === 'Maintenance' && override.Maintenance) || origin.Reason,
+    ]),
+  )
+  return columns([['Node', 'ID', 'Service', 'Override', 'Set by', 'Set at', 'Expires', 'Reason'], ...rows])
+}
+
+function partText({ Weights, Tags = [], Meta = {} }: Override, part: string): string {
+  if (part === 'Weights') return `weight ${Weights?.Passing} (warning ${Weights?.Warning})`
+  if (part === 'Tags') return `tags ${Tags.join(',')}`
+  const pairs = Object.entries(Meta).map((pair) => pair.join('='))
+  return part === 'Meta' ? `meta ${pairs.join(',')}` : 'maintenance'
+}

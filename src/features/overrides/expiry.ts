@@ -1,0 +1,87 @@
+/** The leader removes parts whose TTL has passed, and overrides whose instance or node has been gone for long. */
+import type { Stop } from '../../base/stop.ts'
+import type { Registry } from '../../ports/registry.ts'
+import type { Tools } from '../../ports/tools.ts'
+import { describe, partNames, parts, targetOf, type OverrideRecord } from './record.ts'
+import { inPortions, isPresent, overrideTable, type OverrideChange } from './table.ts'
+
+/** How often the leader looks for instances that have gone or come back. */
+const lookEveryMs = 60_000
+/** The shortest time between two passes, however many overrides are written. */
+const pauseMs = 500
+
+interface Moment {
+  readonly nowMs: number
+  readonly retentionMs: number
+  readonly isPresent: boolean
+}
+
+/** What must change in the record now, if anything. Pure. */
+export function dueChange(record: OverrideRecord, moment: Moment): OverrideChange | undefined {
+  const { nowMs, retentionMs, isPresent } = moment
+  const { origins, absentSince = 0 } = record
+  const about = { ...targetOf(record), cas: record.modifyIndex }
+  if (!isPresent && absentSince > 0 && absentSince + retentionMs <= nowMs) return { ...about, remove: parts }
+  const remove = parts.filter((part) => (origins[partNames[part]]?.expiresAt ?? Infinity) <= nowMs)
+  const since = isPresent ? 0 : absentSince || nowMs
+  return remove.length > 0 || since !== absentSince ? { ...about, remove, absentSince: since } : undefined
+}
+
+function nextExpiryMs(records: readonly OverrideRecord[]): number {
+  let next = Infinity
+  for (const { origins } of records) {
+    for (const { expiresAt = Infinity } of Object.values(origins)) next = Math.min(next, expiresAt)
+  }
+  return next
+}
+
+export interface ExpiryParts extends Pick<Tools, 'clock' | 'log'> {
+  readonly registry: Pick<Registry, 'state' | 'write' | 'nowMs'>
+}
+
+/** Runs no timer while there is no override. */
+export function expireOverrides({ registry, clock, log }: ExpiryParts, retentionMs: number): Stop {
+  const { state } = registry
+  const all = state.table(overrideTable).all()
+  let isStopped = false
+  let stopTimer: Stop = () => {}
+  let stopWatching: Stop = () => {}
+
+  async function writeDueChanges(): Promise<void> {
+    const nowMs = registry.nowMs()
+    const due = all.run().value.flatMap((record) => {
+      return dueChange(record, { nowMs, retentionMs, isPresent: isPresent(state.catalog, record) }) ?? []
+    })
+    for (const command of inPortions(due)) {
+      await registry.write(command)
+      for (const change of command.changes) {
+        if (change.remove?.length)
+          log.info('override expired', { of: describe(change), parts: change.remove.join() })
+      }
+    }
+  }
+
+  function runAfter(delayMs: number): void {
+    stopTimer()
+    stopTimer = clock.after(Math.max(pauseMs, delayMs), () => void run())
+  }
+
+  async function run(): Promise<void> {
+    stopWatching()
+    await writeDueChanges().catch((error: unknown) =>
+      log.debug('could not expire overrides; retrying later', { error: String(error) }),
+    )
+    if (isStopped) return
+    const records = all.run().value
+    if (records.length > 0)
+      runAfter(Math.min(lookEveryMs, retentionMs, nextExpiryMs(records) - registry.nowMs()))
+    stopWatching = state.watch(all.topics, () => runAfter(0))
+  }
+
+  void run()
+  return () => {
+    isStopped = true
+    stopTimer()
+    stopWatching()
+  }
+}

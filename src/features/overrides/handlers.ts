@@ -1,0 +1,154 @@
+/** Sets, lists and removes overrides. */
+import type { Call } from '../../api/call.ts'
+import { refuseForeign } from '../../api/reading/read-options.ts'
+import { read, write, type RegistryContext } from '../../api/reading/registry-context.ts'
+import { doneReply, jsonReply } from '../../api/replies.ts'
+import type { Rights } from '../../api/rights.ts'
+import { nodeNameIn } from '../../api/v1/catalog-rights.ts'
+import { failure } from '../../base/failure.ts'
+import { encodeRows } from '../../consul-json/encode.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import type { OverlayTarget } from '../../state/catalog/overlay.ts'
+import type { Query, StateReader } from '../../state/reader.ts'
+import { foldCase } from '../../state/topics.ts'
+import { readOverrides, type OverrideRequest } from './body.ts'
+import { describe, override, parts, targetOf, type OverrideRecord, type Part } from './record.ts'
+import { changeOverrides, inPortions, overrideTable } from './table.ts'
+import { sees, visibleOverrides } from './visibility.ts'
+
+const descriptionCharactersMax = 256
+
+export function listOverrides(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { query, keep, form } = selectionOf(context.registry.state, call)
+  return read(context, call, {
+    query,
+    form,
+    visible: visibleOverrides,
+    encode: (all) => encodeRows(all.filter(keep), (record) => JSON.stringify(override.toJson(record))),
+  })
+}
+
+interface Selection {
+  readonly query: Query<readonly OverrideRecord[]>
+  readonly form: string
+  keep(this: void, record: OverrideRecord): boolean
+}
+
+/** By `?node`, `?service` and `?service-id`. */
+function selectionOf(state: StateReader, { query }: Call): Selection {
+  const [node, service] = [foldCase(query.first('node') ?? ''), foldCase(query.first('service') ?? '')]
+  const id = query.first('service-id') ?? ''
+  const table = state.table(overrideTable)
+  return {
+    query: node ? table.where('node', node) : service ? table.where('service', service) : table.all(),
+    form: JSON.stringify([service, id]),
+    keep: ({ serviceName, serviceId }) =>
+      (service === '' || foldCase(serviceName) === service) && (id === '' || serviceId === id),
+  }
+}
+
+export async function setOverride(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { registry } = context
+  const requests = readOverrides(call.request.body)
+  await catchUp(context, call)
+  const setAt = registry.nowMs()
+  const author = authorOf(registry.state, call.rights)
+  const changes = requests.map((request) => {
+    const { parts, reason, ttlMs } = request
+    const origin = { ...author, reason, setAt, ...(ttlMs > 0 && { expiresAt: setAt + Math.round(ttlMs) }) }
+    return { ...writableTarget(registry.state, call.rights, request), set: { parts, origin } }
+  })
+  return write(context, changeOverrides(changes))
+}
+
+/** A new leader must not call an instance absent that it has not applied yet. */
+async function catchUp({ registry }: RegistryContext, { query, rights }: Call): Promise<void> {
+  refuseForeign(query, registry.datacenter)
+  await registry.readBarrier('default')
+  if (rights.areOutdated) await rights.renew()
+}
+
+function authorOf(
+  { access }: StateReader,
+  { accessorId = '' }: Rights,
+): { accessorId: string; description: string } {
+  const description = access.one('tokens', accessorId).run().value?.description ?? ''
+  return { accessorId, description: description.slice(0, descriptionCharactersMax).toWellFormed() }
+}
+
+/** An instance that the caller may not see gives the same error as one that does not exist. */
+function writableTarget(state: StateReader, rights: Rights, request: OverrideRequest): OverlayTarget {
+  const { serviceId } = request
+  const node = nodeNameIn(state, request.node)
+  const target = { node, serviceId, serviceName: state.catalog.service(node, serviceId)?.name ?? '' }
+  const exists = serviceId === '' ? state.catalog.nodeRecord(node) !== undefined : target.serviceName !== ''
+  if (serviceId === '') rights.require('node', 'write', node)
+  if (exists && mayWrite(rights, target)) return target
+  refuseUnwritable(rights, node, exists ? [target] : [])
+  const orHidden = rights.authorizer && serviceId !== '' ? ', or the token may not read it' : ''
+  throw failure('api.not-found', {
+    reason: `the catalog has no ${describe(request)}${orHidden}; /v1/catalog/${serviceId === '' ? 'nodes' : 'node/NAME'} lists what there is`,
+  })
+}
+
+function mayWrite(rights: Rights, { node, serviceId, serviceName }: OverlayTarget): boolean {
+  return serviceId === ''
+    ? rights.allows('node', 'write', node)
+    : rights.allows('service', 'write', serviceName)
+}
+
+/** Throws `access.denied`, unless the caller may read the node and sees none of these instances. */
+function refuseUnwritable(rights: Rights, node: string, targets: readonly OverlayTarget[]): void {
+  const { authorizer } = rights
+  rights.require('node', 'read', node)
+  const seen = authorizer && targets.find((target) => sees(authorizer, target))
+  if (seen) throw rights.refusal('service', 'write', seen.serviceName)
+}
+
+/** Returns `false` if there was nothing to remove. */
+export async function removeOverride(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { registry } = context
+  const remove = partsOf(call)
+  await catchUp(context, call)
+  const found = removable(registry.state, call).filter((record) => remove.some((part) => part in record))
+  let index: number | undefined
+  for (const command of inPortions(found.map((record) => ({ ...targetOf(record), remove })))) {
+    index = (await registry.write(command)).index
+  }
+  return index === undefined ? jsonReply(false) : doneReply(true, index)
+}
+
+function removable(state: StateReader, call: Call): readonly OverrideRecord[] {
+  const { query, rights } = call
+  const [node = '', service = '', id = ''] = ['node', 'service', 'service-id'].map(
+    (name) => query.first(name) ?? '',
+  )
+  // A script with an unset variable must not remove more than it names.
+  const isEmpty = (name: string): boolean => query.has(name) && !query.first(name)
+  if ((node === '' && service === '') || ['node', 'service', 'service-id'].some(isEmpty)) {
+    throw failure('api.bad-request', {
+      reason:
+        'name what to remove: ?node=NAME, ?node=NAME&service-id=ID, or ?service=NAME for all its instances',
+    })
+  }
+  const selection = selectionOf(state, call)
+  const found = selection.query.run().value.filter(selection.keep)
+  if (service !== '') rights.require('service', 'write', service)
+  else if (id === '') rights.require('node', 'write', nodeNameIn(state, node))
+  const named = service === '' ? found.filter(({ serviceId }) => serviceId === id) : found
+  const writable = named.filter((record) => mayWrite(rights, record))
+  if (writable.length === 0 && node !== '') refuseUnwritable(rights, nodeNameIn(state, node), named)
+  return writable
+}
+
+function partsOf({ query }: Call): readonly Part[] {
+  const named = query.all('part').flatMap((value) => value.split(','))
+  if (named.length === 0) return parts
+  return named.map((name) => {
+    const part = parts.find((each) => each === name.toLowerCase())
+    if (part) return part
+    throw failure('api.bad-request', {
+      reason: `?part=${JSON.stringify(name)} is unknown; give one of ${parts.join(', ')}`,
+    })
+  })
+}

@@ -1,0 +1,79 @@
+/** An override of one instance or node. Each of its parts is set, removed and expires by itself. */
+import { field, internal, optional, record, stamps } from '../../records/record.ts'
+import { weights } from '../../records/service.ts'
+import {
+  count,
+  dictionary,
+  labels,
+  orNil,
+  text,
+  textOrNone,
+  texts,
+  time,
+  type TypeOf,
+} from '../../records/types.ts'
+import type { OverlayTarget } from '../../state/catalog/overlay.ts'
+import type { Unstamped } from '../../state/schema/table.ts'
+import { foldCase } from '../../state/topics.ts'
+
+/** Who set a part, when and why. */
+const origin = record({
+  /** Empty without access control. */
+  accessorId: field('AccessorID', text),
+  /** Of the token, at that time. */
+  description: field('Description', text),
+  reason: field('Reason', text),
+  setAt: field('SetAt', time),
+  expiresAt: optional(field('ExpiresAt', time)),
+  /** Of the log entry that set the part. */
+  index: internal(count),
+})
+
+export const override = record({
+  node: field('Node', text),
+  /** Empty for the node itself, like the name. */
+  serviceId: field('ServiceID', text),
+  serviceName: field('ServiceName', text),
+  /** The reason. */
+  maintenance: optional(field('Maintenance', textOrNone)),
+  weights: optional(field('Weights', orNil(weights))),
+  /** Added to the registered ones. `!tag` hides one. */
+  tags: optional(field('Tags', orNil(texts))),
+  /** Replaces registered values. An empty one hides its key. */
+  meta: optional(field('Meta', labels)),
+  /** By the `partNames` of the parts that are set. */
+  origins: field('Origins', dictionary(origin)),
+  /** When the leader noticed that the instance or node is not in the catalog. */
+  absentSince: optional(field('AbsentSince', time)),
+  ...stamps,
+})
+
+export type Origin = TypeOf<typeof origin>
+export type OverrideRecord = TypeOf<typeof override>
+export type OverrideData = Unstamped<OverrideRecord>
+
+export const partNames = {
+  maintenance: 'Maintenance',
+  weights: 'Weights',
+  tags: 'Tags',
+  meta: 'Meta',
+} as const
+
+export type Part = keyof typeof partNames
+export type Parts = Pick<OverrideData, Part>
+
+export const parts = Object.keys(partNames) as readonly Part[]
+
+/** The name is part of it, so a service that takes over an ID neither gets nor replaces the override of another. */
+export function keyOf({ node, serviceId, serviceName }: OverlayTarget): string {
+  return JSON.stringify([foldCase(node), serviceId, foldCase(serviceName)])
+}
+
+export function targetOf({ node, serviceId, serviceName }: OverlayTarget): OverlayTarget {
+  return { node, serviceId, serviceName }
+}
+
+export function describe({ node, serviceId }: Pick<OverlayTarget, 'node' | 'serviceId'>): string {
+  const onNode = `node ${JSON.stringify(node)}`
+  return serviceId === '' ? onNode : `instance ${JSON.stringify(serviceId)} on ${onNode}`
+}

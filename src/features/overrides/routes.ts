@@ -1,0 +1,25 @@
+/** The endpoints of overrides. */
+import type { RegistryContext } from '../../api/reading/registry-context.ts'
+import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
+import type * as handlers from './handlers.ts'
+
+const { get, put, del } = featureRoutes<typeof handlers, RegistryContext>()
+
+export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryContext>[] = sharing(
+  { permission: 'by-record' },
+  [
+    get('/v1/catalog/overrides', (api) => api.listOverrides, {
+      exposes: ['/v1/catalog/node/', '/v1/catalog/service/', '/v1/health/state/'],
+    }),
+    ...sharing(
+      {
+        isRepeatable: true,
+        exposes: ['/v1/catalog/register', '/v1/agent/maintenance', '/v1/agent/service/maintenance/'],
+      },
+      [
+        put('/v1/catalog/override', (api) => api.setOverride),
+        del('/v1/catalog/override', (api) => api.removeOverride),
+      ],
+    ),
+  ],
+)

@@ -1,0 +1,15 @@
+import { featureSettings } from '../../config/feature-settings.ts'
+import { setting } from '../../config/setting.ts'
+
+export const overrideSettings = featureSettings({
+  name: 'overrides',
+  title: 'Overrides',
+  fields: {
+    retentionMs: setting('overrides.retention', {
+      kind: 'duration',
+      default: '72h',
+      help: 'How long an override is kept after its instance or node has left the catalog; the leader decides',
+      example: '"168h"',
+    }),
+  },
+})
