@@ -1,5 +1,6 @@
 /** Assembles what only client agents have, and says what both roles provide. */
 import { Forwarder } from './agent/client/forwarder.ts'
+import { shareReads } from './agent/client/sharing/share-reads.ts'
 import type { Pools } from './agent/membership/pools.ts'
 import type { Network } from './agent/network.ts'
 import { collectStartGarbage } from './agent/start-garbage.ts'
@@ -60,6 +61,7 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
     { link, servers, clock, random, log, metrics, elsewhere: (each) => elsewhere(each, config.datacenter) },
     { holdMs: config.holdMs, rebalanceMs, rate, answerMs: config.limits.rpcClientMs },
   )
+  const sharing = (next: ClassifiedHandler) => shareReads(next, parts.tools, config.queries)
   shutdown.push(collectStartGarbage(clock))
   const direct = routes.classified(handle)
   const ask = autoEncrypt?.beforeResolving(direct) ?? direct
@@ -74,7 +76,7 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
   }
   const beforeForwarder = started.flatMap((feature) => feature.beforeForwarder ?? [])
   return {
-    handler: clientLayers({ hasAccessControl: access !== undefined, beforeForwarder }, handle),
+    handler: clientLayers({ hasAccessControl: access !== undefined, beforeForwarder, sharing }, handle),
     control: resolver?.control,
     directoryLayer: started.find((feature) => feature.directory)?.directory,
   }

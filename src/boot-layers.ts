@@ -3,6 +3,7 @@
  * goes down until a layer answers it. A layer that the configuration does not need is left out, unless a reload can
  * switch it on.
  */
+import { omitUnchanged } from './agent/client/sharing/unchanged.ts'
 import { withExplanation } from './agent/membership/formation.ts'
 import type { ServerDirectory } from './agent/membership/server-directory.ts'
 import {
@@ -67,7 +68,7 @@ export function ownLayers(tokens: AgentTokens | undefined, role: ClassifiedHandl
 /** Then, on a server. Requests of other agents enter here. It receives its layers, because client agents do not load them. */
 export function serverLayers(server: ServerLayers, registryApi: ClassifiedHandler): ClassifiedHandler {
   return stack(
-    [server.toOtherDatacenter, server.withinRates, server.untilCaughtUp, server.toLeader],
+    [server.toOtherDatacenter, server.withinRates, server.untilCaughtUp, server.toLeader, omitUnchanged],
     registryApi,
   )
 }
@@ -76,14 +77,16 @@ interface ClientParts {
   readonly hasAccessControl: boolean
   /** From `beforeForwarder` of the features, in their order. */
   readonly beforeForwarder: readonly Layer[]
+  /** Lets equal reads share their questions to the servers. */
+  readonly sharing: Layer
 }
 
 /** Or, on a client agent. */
 export function clientLayers(
-  { hasAccessControl, beforeForwarder }: ClientParts,
+  { hasAccessControl, beforeForwarder, sharing }: ClientParts,
   forwarder: ClassifiedHandler,
 ): ClassifiedHandler {
-  return stack([!hasAccessControl && withoutAcl, ...beforeForwarder], forwarder)
+  return stack([!hasAccessControl && withoutAcl, ...beforeForwarder, sharing], forwarder)
 }
 
 type Layers = readonly (Layer | false | undefined)[]

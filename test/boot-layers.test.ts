@@ -68,8 +68,9 @@ test('a server limits only requests for its own datacenter, before they wait for
 
 test('the layers of features come in their order, after a client agent has refused disabled routes', async () => {
   const beforeForwarder = [named('first'), named('second')]
-  const handler = clientLayers({ hasAccessControl: false, beforeForwarder }, echo('forwarder'))
-  expect((await ask(handler, 'GET /v1/kv/a')).text).toBe('first second forwarder')
+  const parts = { hasAccessControl: false, beforeForwarder, sharing: named('sharing') }
+  const handler = clientLayers(parts, echo('forwarder'))
+  expect((await ask(handler, 'GET /v1/kv/a')).text).toBe('first second sharing forwarder')
   expect(await ask(handler, 'GET /v1/acl/tokens')).toMatchObject({
     status: 401,
     text: 'ACL support disabled',

@@ -27,6 +27,15 @@ export const metricTable = {
     kind: 'counter',
     help: 'Registry requests that a client agent refused because of `limits.rpc_rate`',
   },
+  'client.rpc.shared': {
+    kind: 'counter',
+    help: 'Reads that a client agent answered with the reply to an equal read',
+  },
+  'client.rpc.unchanged': {
+    kind: 'counter',
+    help: 'Replies that came without their body, because the client agent had it already',
+  },
+  'client.rpc.kept_bytes': { kind: 'gauge', help: 'Memory of the bodies that a client agent keeps for that' },
 
   'kvs.apply': { kind: 'sample', help: 'Time to write a key; on the leader, as for all writes below' },
   'txn.apply': { kind: 'sample', help: 'Time to write a transaction' },

@@ -60,6 +60,11 @@ export interface RouteFacts {
    * endpoints have namespaces within partitions.
    */
   readonly scope?: 'partition' | 'cluster'
+  /**
+   * Reading it has no effect, and the answer only depends on the state and the request: no chance, no endless stream. So a
+   * client agent may give one answer to several equal reads. Writes ignore this.
+   */
+  readonly isShareable?: boolean
   /** `discovery_max_stale` applies to it. */
   readonly isDiscovery?: boolean
   /** The answer contains addresses of nodes or services, which `translate_wan_addrs` replaces. */

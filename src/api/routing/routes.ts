@@ -52,7 +52,7 @@ const withoutLeader = { answeredBy: 'any-server', needsNoState: true } as const
 
 /** Answered from the replicated state, here or on another agent. */
 export const registryRoutes: readonly Route<RegistryContext>[] = [
-  ...sharing({ permission: 'by-record' }, [
+  ...sharing({ isShareable: true, permission: 'by-record' }, [
     get('/v1/kv/', kv.readKv),
     put('/v1/kv/', kv.writeKv, { permission: keyWrite }),
     del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
@@ -65,7 +65,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/session/list', session.listSessions),
   ]),
 
-  ...sharing({ isDiscovery: true, hasAddresses: true, permission: 'by-record' }, [
+  ...sharing({ isDiscovery: true, isShareable: true, hasAddresses: true, permission: 'by-record' }, [
     get('/v1/health/service/', health.readService),
     get('/v1/health/node/', health.readNodeChecks),
     get('/v1/health/checks/', health.readServiceChecks),
@@ -89,7 +89,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/catalog/gateway-services/', noMesh.listNothingOf('gateway name'), { permission: serviceRead }),
   ]),
 
-  ...sharing({ scope: 'partition' }, [
+  ...sharing({ isShareable: true, scope: 'partition' }, [
     get('/v1/coordinate/datacenters', coordinates.ifKept(coordinates.listDatacenters), {
       needsNoState: true,
       coversAllDatacenters: true,
@@ -165,7 +165,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     put('/v1/snapshot', snapshot.restoreSnapshot, { isRepeatable: true }),
   ]),
 
-  ...sharing({ hasAddresses: true, permission: 'by-record' }, [
+  ...sharing({ hasAddresses: true, isShareable: true, permission: 'by-record' }, [
     get('/v1/internal/ui/services', internalUi.listServices),
     get('/v1/internal/ui/nodes', internalUi.listNodes),
     get('/v1/internal/ui/node/', internalUi.readNode),

@@ -1,0 +1,37 @@
+/** How a client agent names the body that it has, and how a server says that its answer has the same. */
+import { hash } from 'node:crypto'
+import type { ApiReply } from '../../../ports/request.ts'
+import type { Layer } from '../../../ports/route.ts'
+
+/** Holds the digest of a body. Servers of 0.3.0 ignore it, and external clients cannot set it. */
+export const digestHeader = 'x-proconsul-digest'
+
+/** Stands for status 200 with the body that the request named. The headers are those of the new answer. */
+export const unchangedStatus = 304
+
+/** A server sends the same buffer to all readers of an answer, so it hashes each answer once. */
+const digests = new WeakMap<Buffer, string>()
+const noBody = Buffer.alloc(0)
+
+export function digestOf(body: Buffer): string {
+  let digest = digests.get(body)
+  if (digest === undefined) {
+    digest = `${body.length}:${hash('sha256', body, 'base64')}`
+    digests.set(body, digest)
+  }
+  return digest
+}
+
+/** The server's layer. It only sees finished replies, so it cannot skip a barrier or a check of rights. */
+export const omitUnchanged: Layer = (next) => (request) => {
+  const digest = request.headers[digestHeader]
+  return digest === undefined ? next(request) : next(request).then((reply) => withoutBody(reply, digest))
+}
+
+function withoutBody(reply: ApiReply, digest: string): ApiReply {
+  const { status, headers, body, stream } = reply
+  // Most changes alter the length, and then need no hash.
+  const isSame =
+    status === 200 && !stream && parseInt(digest, 10) === body.length && digestOf(body) === digest
+  return isSame ? { status: unchangedStatus, headers, body: noBody } : reply
+}
