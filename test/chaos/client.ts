@@ -7,6 +7,7 @@ import type { Agent } from './agent.ts'
 
 const patienceMs = 5_000
 const thinkMs = 30
+const waitMsMax = 500
 /** Large enough to cause frequent snapshots, which servers then need after a short absence. */
 const valueBytesMax = 400_000
 
@@ -42,14 +43,25 @@ export class Client {
     }
   }
 
+  /** Only reads and watches one key through one agent, so that this agent shares questions between such clients. */
+  async watch(agent: Agent): Promise<void> {
+    const { random } = this.#parts
+    const key = keys[0] as string
+    while (this.#isWanted) {
+      const blocking = `index=${this.#indexes.get(key) ?? 0}&wait=${1 + random.below(waitMsMax)}ms`
+      await this.read(agent, key, random.below(2) === 0 ? '' : blocking)
+      await sleep(2 * thinkMs * random.next())
+    }
+  }
+
   stop(): void {
     this.#isWanted = false
   }
 
   /** Returns whether there was an answer. */
-  async read(agent: Agent, key: string): Promise<boolean> {
+  async read(agent: Agent, key: string, query?: string): Promise<boolean> {
     const { recording, random } = this.#parts
-    const mode = ['', '', 'consistent', 'stale'][random.below(4)] as string
+    const mode = query ?? (['', '', 'consistent', 'stale'][random.below(4)] as string)
     const call = recording.call(key, { kind: mode === 'stale' ? 'stale-get' : 'get' })
     const reply = await ask(agent, 'GET', `${key}?${mode}`)
     if (reply.status !== 200 && reply.status !== 404) {

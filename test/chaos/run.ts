@@ -18,6 +18,7 @@ import { Locker, quarrels } from './locker.ts'
 
 const clientCount = 10
 const lockerCount = 3
+const watcherCount = 4
 const faultMsMax = 10_000
 const calmMsMax = 4_000
 
@@ -100,9 +101,13 @@ async function run(): Promise<void> {
     { length: lockerCount },
     (_, place) => new Locker({ ...targets, random: seededRandom(seed + clientCount + place + 1) }),
   )
-  const running = [...clients, ...lockers].map((client) => client.run())
+  const watchers = Array.from({ length: watcherCount }, (_, place) => clientNamed(`w${place}`, 100 + place))
+  const running = [
+    ...[...clients, ...lockers].map((client) => client.run()),
+    ...watchers.map((watcher) => watcher.watch(targets.agents.at(-1) as Agent)),
+  ]
   const faults = await injectFaults(targets)
-  for (const client of [...clients, ...lockers]) client.stop()
+  for (const client of [...clients, ...lockers, ...watchers]) client.stop()
   await Promise.all(running)
   await recover(targets, clientNamed('last', 0))
   say('all agents take writes, all servers hold the same')
