@@ -18,11 +18,14 @@ export function stateMachine(state: StateStore): StateMachine {
   }
 }
 
-/** A command as log entry. It has the time if the state keeps versions of keys. */
+const alwaysTimedLevel = 4
+
+/** A command as log entry. It has the time from format level 4, and before that if the state keeps versions of keys. */
 export function entryOf(
   command: Command,
   { versionLimits, formatLevel, schema }: Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema'>,
 ): Buffer {
-  const writtenAt = versionLimits.perKey > 0 ? Math.floor(Date.now() / 1_000) : undefined
+  const isTimed = formatLevel >= alwaysTimedLevel || versionLimits.perKey > 0
+  const writtenAt = isTimed ? Math.floor(Date.now() / 1_000) : undefined
   return encodeCommand(command, writtenAt, formatLevel, schema)
 }

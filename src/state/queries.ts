@@ -32,7 +32,8 @@ import type {
 } from './records.ts'
 import { undeclared, type Schema } from './schema/schema.ts'
 import type { TableRef } from './schema/table.ts'
-import { tableQueries, type TableQueries } from './schema/table-queries.ts'
+import type { CustomStore, StoreRef } from './schema/custom-store.ts'
+import { storeQueries, tableQueries, type StoreQueries, type TableQueries } from './schema/table-queries.ts'
 import { scopedQuery } from './scoped-query.ts'
 import { withLock, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
 import type { SessionTable } from './tables/session-table.ts'
@@ -60,6 +61,10 @@ export class StateQueries {
     name,
   }: TableRef<Row, Unique, Group>): TableQueries<Row, Unique, Group> {
     return (this.#declared.get(name) ?? undeclared(name)) as TableQueries<Row, Unique, Group>
+  }
+
+  store<Store extends CustomStore>(table: StoreRef<Store>): StoreQueries<Store> {
+    return storeQueries(table, this.#current)
   }
 
   kv(key: string): Query<KvRecord | undefined> {

@@ -16,7 +16,8 @@ import type { AccessReader } from './access.ts'
 import type { InstanceMark, KeyChange, ServiceMark } from './changes.ts'
 import type { Schema } from './schema/schema.ts'
 import type { TableRef } from './schema/table.ts'
-import type { TableQueries } from './schema/table-queries.ts'
+import type { CustomStore, StoreRef } from './schema/custom-store.ts'
+import type { StoreQueries, TableQueries } from './schema/table-queries.ts'
 import type { RegisterCommand, SetMetadataCommand } from './commands/command.ts'
 import type { Operation, TransactionOutcome } from './commands/operations.ts'
 import type { KeyVersion, VersionLimits } from './tables/key-versions.ts'
@@ -101,7 +102,7 @@ export interface StateSizes {
 export interface StateUsage {
   /** Keys with their values, the catalog, sessions and the declared tables. */
   readonly recordBytes: number
-  /** Versions of keys, tombstones and lock delays. They have limits of their own, and deletes add to them. */
+  /** Versions of keys, the history of health, tombstones and lock delays. They have limits of their own, and deletes add to them. */
   readonly historyBytes: number
 }
 
@@ -121,6 +122,7 @@ export interface StateReader {
   table<Row extends Stamped, Unique extends string, Group extends string>(
     table: TableRef<Row, Unique, Group>,
   ): TableQueries<Row, Unique, Group>
+  store<Store extends CustomStore>(table: StoreRef<Store>): StoreQueries<Store>
   readonly access: AccessReader
   /** A restore replaces it, so do not keep it. */
   readonly catalog: CatalogLookup

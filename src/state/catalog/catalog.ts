@@ -68,6 +68,8 @@ export class Catalog {
   #lastMark: InstanceMark | undefined
   /** The instances that changed since the declared tables were last told. */
   readonly changed: InstanceMark[] = []
+  /** The same for nodes and their own checks. */
+  readonly changedNodes: string[] = []
   /** Index of the log entry being applied. */
   #index = 0
 
@@ -308,6 +310,7 @@ export class Catalog {
     this.#moveAdded(host, '', oldAdded)
     this.#hosts.set(foldCase(record.name), host)
     if (record.id !== '') this.#hostsById.set(record.id, host)
+    this.changedNodes.push(record.name)
     this.#move(topics.nodesTopic)
     this.#moveNode(host)
     // The spelling of the name may have changed, and it is part of every record on the node.
@@ -357,6 +360,7 @@ export class Catalog {
     this.#hostsById.delete(id)
     this.usage.bytes -= nodeBytes(host.record)
     this.#removed(host.record)
+    this.changedNodes.push(name)
     this.#move(topics.nodesTopic)
     this.#moveNode(host)
     if (host.coordinate) this.#move(topics.coordinatesTopic)
@@ -417,6 +421,7 @@ export class Catalog {
     // The checks of a node affect all of its services. Once is enough for all checks of an entry.
     if (host.nodeChecksChangedAt === this.#index) return
     host.nodeChecksChangedAt = this.#index
+    this.changedNodes.push(check.node)
     for (const service of host.services()) this.#moveInstance(service)
   }
 

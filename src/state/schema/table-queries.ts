@@ -1,7 +1,8 @@
-import type { Query } from '../reader.ts'
+import type { Answer, Query } from '../reader.ts'
 import type { Stamped } from '../records.ts'
 import { scopedQuery } from '../scoped-query.ts'
 import type { Tables } from '../tables/tables.ts'
+import type { CustomStore, StoreRef } from './custom-store.ts'
 import { storedKey, type RowReader } from './rows.ts'
 import type { Table } from './table.ts'
 import { groupTopic, recordTopic, tableTopic } from './table-topics.ts'
@@ -46,4 +47,30 @@ export function tableQueries(table: Table, tables: () => Tables): TableQueries<S
         .after(index, () => true)
         ?.map(({ key }) => key),
   }
+}
+
+/** The questions about a table with a store of its own. */
+export interface StoreQueries<Store extends CustomStore> {
+  /** A restore replaces it, so do not keep it. */
+  current(): Store
+  /** Changes with the whole table. `read` runs when the value is first used, which must be before the next log entry. */
+  query<T>(read: (store: Store) => T): Query<T>
+}
+
+export function storeQueries<Store extends CustomStore>(
+  table: StoreRef<Store>,
+  tables: () => Tables,
+): StoreQueries<Store> {
+  const topic = tableTopic(tables().schema.table(table.name))
+  const current = (): Store => tables().store(table)
+  const answer = <T>(read: (store: Store) => T): Answer<T> => {
+    let value: T | undefined
+    return {
+      index: tables().scopes.indexOf(topic),
+      get value() {
+        return (value ??= read(current()))
+      },
+    }
+  }
+  return { current, query: (read) => ({ key: topic, topics: [topic], run: () => answer(read) }) }
 }

@@ -9,6 +9,7 @@ import type { CommandResult, TableCommand } from '../commands/command.ts'
 import type { CatalogLookup, Topic } from '../reader.ts'
 import type { ServiceInstance, SessionRecord, Stamped } from '../records.ts'
 import type { StateHash } from '../state-hash.ts'
+import type { CustomStore, StoreRef } from './custom-store.ts'
 import type { RowReader, Rows } from './rows.ts'
 
 /** A record as a command has it: the table adds the indexes. */
@@ -40,8 +41,11 @@ export interface StateWriter extends StateView {
   rows<Row extends Stamped, Unique extends string, Group extends string>(
     table: TableRef<Row, Unique, Group>,
   ): Rows<Row, Unique, Group>
+  store<Store extends CustomStore>(table: StoreRef<Store>): Store
+  /** When the leader wrote the current log entry, in seconds since 1970. Every entry has it from format level 4. */
+  readonly writtenAt: number | undefined
   readonly catalog: StateView['catalog'] &
-    Pick<Catalog, 'instance' | 'instances' | 'refreshInstance' | 'register' | 'deregister'>
+    Pick<Catalog, 'nodes' | 'instance' | 'instances' | 'refreshInstance' | 'register' | 'deregister'>
 }
 
 /** A log command with effects of its own. Several tables may list the same one. */
@@ -154,6 +158,12 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly onInstanceChange?: (mark: InstanceMark, state: StateWriter) => void
   /** Changes how readers see a node or an instance. The key of a record must determine its target, and no two may share one. */
   readonly overlay?: (record: Row) => Overlay
+  /** Runs before `onInstanceChange` for each node that a log entry added, changed or removed, or whose own checks it changed. */
+  readonly onNodeChange?: (node: string, state: StateWriter, index: number) => void
+  /** The quota counts the records as history. `migrate` ignores them, and so does a restore below their format level. */
+  readonly isHistory?: true
+  /** See `customTable`. */
+  readonly store?: StoreRef<CustomStore>['store']
   /** How `migrate` compares the records of two clusters. */
   readonly migrate?: {
     readonly isIgnored?: (record: Row, nowMs: number) => boolean
@@ -174,6 +184,19 @@ export function table<Row extends Stamped, Unique extends string = never, Group 
   declaration: Declaration<Row, Unique, Group>,
 ): Table<Row, Unique, Group> {
   return declaration as unknown as Table<Row, Unique, Group>
+}
+
+type CustomDeclaration<Row, Store extends CustomStore> = StoreRef<Store> &
+  Pick<
+    Declaration<Row, never, never>,
+    'record' | 'snapshotKind' | 'level' | 'consul' | 'decodedAs' | 'isHistory'
+  >
+
+/** Declares a table without keys and commands. Hooks and commands of other tables change it through `state.store`. */
+export function customTable<Row extends Stamped, Store extends CustomStore>(
+  declaration: CustomDeclaration<Row, Store>,
+): Table & StoreRef<Store> {
+  return { ...table<Row>({ ...declaration, key: () => '', command: [] }), store: declaration.store }
 }
 
 export function labelOf({ label, key }: Table, record: Stamped): string {

@@ -60,14 +60,15 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     if (kind === kinds.end) return add(kind, { records: count } satisfies End)
     const needed = schema.levelOfKind(kind) ?? Infinity
     if (needed > owner.formatLevel) {
-      if (isDispensable(kind)) return
+      if (isDispensable(kind) || schema.kind(kind)?.table.isHistory) return
       throw tooNew(needed, owner.formatLevel)
     }
     if (kind === kinds.head && owner.formatLevel >= levels.indexOffset) {
       offset = Math.max(offset, (body as Head).applied - owner.position)
     }
     const declared = schema.kind(kind)
-    if (declared && !declared.mark) footprint.bytes += recordBytes(body as Stamped)
+    if (declared && !declared.mark && !declared.table.isHistory)
+      footprint.bytes += recordBytes(body as Stamped)
     const adopt: Adopt = adopters.get(kind) ?? (declared?.mark ? markRow : stamped)
     add(kind, adopt(body as never, lower, owner))
     if (kind === kinds.head && offset > 0) add(kinds.indexOffset, { offset } satisfies IndexOffset)

@@ -59,6 +59,7 @@ export function filler(tables: Tables, present: Tables): (kind: number, body: un
     const declared = schema.kind(kind)
     invariant(declared, 'the reader refuses unknown kinds', { kind })
     if (declared.mark) tables.rows(declared.table).mark = (body as MarkRow).index
+    else if (declared.table.store) tables.store(declared.table).load(body as Stamped)
     else restoreRow(declared.table, body as Stamped)
   }
 

@@ -103,7 +103,7 @@ function* versionFrames(changes: Iterable<ChangeRow>): Generator<Frame> {
 function declaredFrames(tables: Tables): Iterable<Frame> {
   const copies = tables.schema.kinds.map(({ kind, table, mark }) => {
     const rows = tables.rows(table)
-    if (!mark) return { kind, bodies: rows.all() }
+    if (!mark) return { kind, bodies: table.store ? tables.store(table).copy() : rows.all() }
     return { kind, bodies: rows.mark > 0 ? [{ index: rows.mark } satisfies MarkRow] : [] }
   })
   return {

@@ -4,6 +4,8 @@ import type { Changes } from '../changes.ts'
 import type { SetMetadataCommand } from '../commands/command.ts'
 import { KvTable } from './kv-table.ts'
 import type { StateUsage } from '../reader.ts'
+import type { CustomStore, ReportChange, StoreRef } from '../schema/custom-store.ts'
+import { tableTopic } from '../schema/table-topics.ts'
 import { Rows } from '../schema/rows.ts'
 import { undeclared, type Schema } from '../schema/schema.ts'
 import type { StateWriter, Table, TableRef } from '../schema/table.ts'
@@ -30,6 +32,7 @@ export class Tables implements StateWriter {
   readonly catalog: Catalog
   /** The declared tables, by name. */
   readonly #declared = new Map<string, Rows>()
+  readonly #stores = new Map<string, CustomStore>()
   readonly #instanceHooks: readonly NonNullable<Table['onInstanceChange']>[]
   /** Index of the newest applied entry. */
   applied = 0
@@ -54,6 +57,7 @@ export class Tables implements StateWriter {
     this.#instanceHooks = schema.tables.flatMap(({ onInstanceChange }) => onInstanceChange ?? [])
     this.catalog = new Catalog({ scopes, hash, sessions: this.sessions, changes, show })
     for (const table of schema.tables) {
+      if (table.store) this.#stores.set(table.name, table.store(this.#reporter(table)))
       const removals = changes.removalsFrom(table.name)
       this.#declared.set(table.name, new Rows(table, { scopes, hash, removals, catalog: this.catalog }))
     }
@@ -65,16 +69,44 @@ export class Tables implements StateWriter {
     return (this.#declared.get(name) ?? undeclared(name)) as unknown as Rows<Row, Unique, Group>
   }
 
+  store<Store extends CustomStore>({ name }: StoreRef<Store> | Table): Store {
+    return (this.#stores.get(name) ?? undeclared(name)) as Store
+  }
+
+  #reporter(table: Table): ReportChange {
+    const topic = tableTopic(table)
+    return (index, digest) => {
+      this.hash.number(digest)
+      this.scopes.move(topic, index)
+    }
+  }
+
+  get writtenAt(): number | undefined {
+    return this.kv.versions.writtenAt
+  }
+
   sessionEnded(id: string, index: number): void {
     for (const { onSessionEnd } of this.schema.tables) onSessionEnd?.(id, this, index)
   }
 
   /** Runs at the end of each entry. The list grows while hooks refresh further instances. */
   reportInstanceChanges(): void {
-    const { changed } = this.catalog
+    const { changed, changedNodes } = this.catalog
+    if (changedNodes.length > 0) this.#reportNodeChanges()
     if (changed.length === 0) return
-    for (const mark of changed) for (const hook of this.#instanceHooks) hook(mark, this)
+    for (const mark of changed) {
+      for (const hook of this.#instanceHooks) hook(mark, this)
+      if (changedNodes.length > 0) this.#reportNodeChanges()
+    }
     changed.length = 0
+  }
+
+  #reportNodeChanges(): void {
+    const { changedNodes } = this.catalog
+    for (const node of changedNodes) {
+      for (const { onNodeChange } of this.schema.tables) onNodeChange?.(node, this, this.applied)
+    }
+    changedNodes.length = 0
   }
 
   /** Determines what the log and snapshots may contain. */
@@ -85,11 +117,14 @@ export class Tables implements StateWriter {
   usage(): StateUsage {
     const { kv, catalog, sessions, scopes } = this
     let recordBytes = kv.bytes + catalog.usage.bytes + sessions.bytes
-    for (const rows of this.#declared.values()) recordBytes += rows.bytes
-    return {
-      recordBytes,
-      historyBytes: kv.versions.bytes + kv.tombstones.bytes + scopes.tombstones.bytes + sessions.delays.bytes,
+    let historyBytes =
+      kv.versions.bytes + kv.tombstones.bytes + scopes.tombstones.bytes + sessions.delays.bytes
+    for (const table of this.schema.tables) {
+      const { bytes } = table.store ? this.store(table) : this.rows(table)
+      if (table.isHistory) historyBytes += bytes
+      else recordBytes += bytes
     }
+    return { recordBytes, historyBytes }
   }
 
   /** Returns false if the level was as high already. */
