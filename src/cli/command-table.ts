@@ -131,6 +131,10 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Change weights, tags or metadata of instances on any host',
     load: async () => (await import('./commands/override.ts')).servicesOverride,
   },
+  'health history': {
+    purpose: 'Print the changes of health',
+    load: async () => (await import('./commands/health-history.ts')).healthHistory,
+  },
   'operator raft list-peers': {
     purpose: 'List the servers in the Raft group',
     load: async () => (await import('./commands/list-peers.ts')).listPeers,

@@ -28,6 +28,9 @@ export function versionText(version: KeyVersion): string {
   return `{"ModifyIndex":${index},"Time":${time},"Deleted":${isDeletion},"Flags":${flags},"Value":${shownValue}${shownLock}}`
 }
 
-function timeText(seconds: number): string {
-  return `"${new Date(seconds * 1_000).toISOString().replace('.000Z', 'Z')}"`
+const timeText = (seconds: number): string => `"${timeOfSeconds(seconds)}"`
+
+/** Formats seconds since 1970 as RFC 3339. */
+export function timeOfSeconds(seconds: number): string {
+  return new Date(seconds * 1_000).toISOString().replace('.000Z', 'Z')
 }

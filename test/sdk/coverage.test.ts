@@ -122,7 +122,16 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
   },
   coordinate: { datacenters: [], nodes: [], node: ['a'], update: [coordinate] },
   event: { fire: ['a'], list: [] },
-  health: { service: ['a'], checks: ['a'], node: ['a'], state: ['any'], connect: ['a'], ingress: ['a'] },
+  health: {
+    service: ['a'],
+    checks: ['a'],
+    node: ['a'],
+    state: ['any'],
+    history: [],
+    timelines: ['nodes'],
+    connect: ['a'],
+    ingress: ['a'],
+  },
   kv: {
     get: ['a/b'],
     history: ['a'],

@@ -33,6 +33,7 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'bootstrap-access': [61, 2],
   'set-protection': [70, 4],
   'advance-protection': [71, 4],
+  'limit-health-history': [86, 4],
 }
 
 test.each(Object.entries(commands))(
@@ -76,6 +77,9 @@ test('the numbers of snapshot record kinds never change', () => {
     ['protection', 70, 4],
     ['recent instance', 71, 4],
     ['override', 73, 4],
+    ['health change', 86, 4],
+    ['health timeline', 87, 4],
+    ['health history limit', 88, 4],
   ])
 })
 

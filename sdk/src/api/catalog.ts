@@ -16,6 +16,7 @@ import type {
   Status,
   StoredQuery,
 } from '../records/catalog.ts'
+import type { HealthChange, HealthTimeline } from '../records/history.ts'
 import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
@@ -142,6 +143,30 @@ const healthy = ({ passing = false, ...options }: HealthOptions): ReadOptions =>
   return { ...narrow, query: { passing, ...narrow.query } }
 }
 
+export interface TimelineOptions extends ReadOptions {
+  /** Each takes one name or several. */
+  readonly service?: string | readonly string[] | undefined
+  readonly node?: string | readonly string[] | undefined
+  /** The ID of an instance. */
+  readonly instance?: string | readonly string[] | undefined
+  /** Leaves out what passes. */
+  readonly failing?: boolean | undefined
+}
+
+export interface HistoryOptions extends Omit<TimelineOptions, 'failing'> {
+  /** A time, or a duration before now such as `12h`. */
+  readonly since?: Date | string | undefined
+  readonly until?: Date | string | undefined
+  /** Only entries with a higher `ID`, and the oldest of them if they exceed `limit`. */
+  readonly after?: number | undefined
+  readonly before?: number | undefined
+  /** Default: 1,000. */
+  readonly limit?: number | undefined
+}
+
+const timeText = (time: Date | string | undefined): string | undefined =>
+  time instanceof Date ? time.toISOString() : time
+
 /** Services and their checks. */
 export class Health extends Endpoints {
   service(name: string, options: HealthOptions = {}): Read<readonly HealthEntry[]> {
@@ -160,6 +185,24 @@ export class Health extends Endpoints {
 
   state(state: Status | 'any', options: ServiceOptions = {}): Read<readonly Check[]> {
     return this.read(path`/v1/health/state/${state}`, narrowed(options))
+  }
+
+  /** The changes of health, newest first. Only in Proconsul. */
+  history(options: HistoryOptions = {}): Read<readonly HealthChange[]> {
+    const { service, node, instance, after, before, limit } = options
+    const period = { since: timeText(options.since), until: timeText(options.until) }
+    const query = { service, node, instance, after, before, limit, ...period, ...options.query }
+    return this.read(path`/v1/health/history`, { ...options, query })
+  }
+
+  /** Since when each has its status, and its last 24 hours. Only in Proconsul. */
+  timelines(
+    of: 'services' | 'instances' | 'nodes',
+    options: TimelineOptions = {},
+  ): Read<readonly HealthTimeline[]> {
+    const { service, node, instance, failing } = options
+    const query = { of, service, node, instance, failing, ...options.query }
+    return this.read(path`/v1/health/timelines`, { ...options, query })
   }
 
   /** Only in Consul; Proconsul returns an empty list. */

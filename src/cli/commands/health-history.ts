@@ -1,0 +1,72 @@
+import type { EntryJson } from '../../features/history/json.ts'
+import { clusterFlags } from '../agent-api.ts'
+import { columns } from '../columns.ts'
+import { agentCommand } from '../command.ts'
+import { Refusal } from '../refusal.ts'
+
+const limitDefault = 100
+const outputLengthMax = 100
+
+export const healthHistory = agentCommand({
+  purpose: 'Prints the changes of health, newest first.',
+  usage: '[flags]',
+  examples: [
+    ['What happened last night', '-since=12h'],
+    ['When a service failed', "-service=web -filter='To == critical'"],
+  ],
+  flags: {
+    service: { kind: 'list', value: 'NAME', help: 'Only this service; repeat for more' },
+    node: { kind: 'list', value: 'NAME', help: 'Only this node and its instances; repeat for more' },
+    since: {
+      kind: 'text',
+      value: 'TIME',
+      help: 'Begin this long ago (12h), or at a time (2026-05-01T22:00:00Z)',
+    },
+    until: { kind: 'text', value: 'TIME', help: 'End this long ago, or at a time' },
+    filter: { kind: 'text', value: 'EXPRESSION', help: "Only entries that match, e.g. 'Kind == node'" },
+    limit: {
+      kind: 'number',
+      value: 'COUNT',
+      help: `Print at most this many entries; default ${limitDefault}`,
+    },
+    json: { kind: 'boolean', help: 'Print the entries as JSON, with their whole output' },
+    ...clusterFlags,
+  },
+  trouble: 'Error reading the history of health',
+  async run({ flags, args, api, world }) {
+    if (args.length > 0)
+      throw new Refusal(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
+    const { service, node, since, until, filter, limit = limitDefault } = flags
+    const entries = await api.get<EntryJson[]>('/v1/health/history', {
+      service,
+      node,
+      since,
+      until,
+      filter,
+      limit,
+    })
+    if (flags.json) world.print(`${JSON.stringify(entries, undefined, 2)}\n`)
+    else if (entries.length === 0) world.complain('No changes match the given query.')
+    else world.print(columns([['Time', 'Node', 'Instance', 'Change', 'Output'], ...entries.map(rowOf)]))
+    if (entries.length === limit)
+      world.complain(`These are the latest ${limit}; use -limit or -until for older ones.`)
+  },
+})
+
+function rowOf(entry: EntryJson): string[] {
+  const { Time, Node, ServiceID, ServiceName, Output } = entry
+  const instance = ServiceID.includes(ServiceName) ? ServiceID : `${ServiceID} (${ServiceName})`
+  const line = Output.replaceAll(/\s+/g, ' ').trim()
+  const output = line.length > outputLengthMax ? `${line.slice(0, outputLengthMax)}…` : line
+  return [Time, Node, instance || '-', changeOf(entry), output]
+}
+
+function changeOf({ Kind, CheckID, CheckName, From, To, Inherited }: EntryJson): string {
+  if (Kind === 'registration') return 'registered'
+  if (Kind === 'deregistration') return 'deregistered'
+  const owner = Inherited ? 'node ' : ''
+  if (Kind === 'maintenance') return `${owner}maintenance ${To === 'maintenance' ? 'began' : 'ended'}`
+  if (Kind === 'node' && To === 'critical') return 'node failed'
+  if (Kind === 'node' && To === 'passing') return From === '' ? 'node joined' : 'node recovered'
+  return `${owner}check "${CheckName || CheckID}": ${From || 'new'} → ${To || 'removed'}`
+}

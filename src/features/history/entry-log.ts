@@ -1,0 +1,70 @@
+import type { CustomStore, ReportChange } from '../../state/schema/custom-store.ts'
+import { foldCase } from '../../state/topics.ts'
+import { entryBytes, evict } from './eviction.ts'
+import type { Entry } from './records.ts'
+
+/** The entries of the history, oldest first. */
+export class EntryLog implements CustomStore {
+  bytes = 0
+  #entries: Entry[] = []
+  /** The changes of node checks in the latest log entry that had any, by case-folded node name. */
+  #nodeChanges = { index: 0, byNode: new Map<string, Entry[]>() }
+  readonly #report: ReportChange
+
+  constructor(report: ReportChange) {
+    this.#report = report
+  }
+
+  /** 0 if there is no entry. Eviction always keeps the newest one. */
+  get lastId(): number {
+    return this.#entries.at(-1)?.id ?? 0
+  }
+
+  /** Returns the entries with a higher ID, oldest first. IDs are missing where entries were evicted. */
+  after(id: number): readonly Entry[] {
+    return this.#entries.slice(this.#positionAfter(id))
+  }
+
+  #positionAfter(id: number): number {
+    let [low, high] = [0, this.#entries.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((this.#entries[middle] as Entry).id > id) high = middle
+      else low = middle + 1
+    }
+    return low
+  }
+
+  /** Only valid while the log entry with this index is applied. */
+  nodeChangesAt(index: number): Map<string, Entry[]> {
+    if (this.#nodeChanges.index !== index) this.#nodeChanges = { index, byNode: new Map() }
+    return this.#nodeChanges.byNode
+  }
+
+  append(entry: Entry, bytesMax: number): void {
+    if (entry.serviceId === '' && entry.checkId !== '') {
+      const [byNode, node] = [this.nodeChangesAt(entry.createIndex), foldCase(entry.node)]
+      if (!byNode.get(node)?.push(entry)) byNode.set(node, [entry])
+    }
+    this.load(entry)
+    this.#report(entry.createIndex, entry.id + entry.time)
+    if (this.bytes > bytesMax) this.shrink(bytesMax, entry.createIndex)
+  }
+
+  shrink(bytesMax: number, index: number): void {
+    if (this.bytes > bytesMax) {
+      this.#entries = bytesMax === 0 ? [] : evict(this.#entries, bytesMax)
+      this.bytes = this.#entries.reduce((sum, entry) => sum + entryBytes(entry), 0)
+    }
+    this.#report(index, this.bytes)
+  }
+
+  copy(): readonly Entry[] {
+    return this.#entries.slice()
+  }
+
+  load(entry: Entry): void {
+    this.#entries.push(entry)
+    this.bytes += entryBytes(entry)
+  }
+}

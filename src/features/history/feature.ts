@@ -1,0 +1,12 @@
+/** The history of health: what changed when, and since when each status holds. */
+import type { Feature } from '../feature.ts'
+import { historyRoutes } from './routes.ts'
+import { historySettings } from './settings.ts'
+
+export const history: Feature = {
+  name: 'history',
+  settings: historySettings,
+  routes: historyRoutes,
+  tables: () => import('./tables.ts'),
+  server: () => import('./server.ts'),
+}

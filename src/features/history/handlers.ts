@@ -1,0 +1,148 @@
+/** `GET /v1/health/history` and `GET /v1/health/timelines`. */
+import { noteInstances } from '../../access/read-scopes.ts'
+import type { Call } from '../../api/call.ts'
+import { filterOf } from '../../api/filter/filter.ts'
+import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
+import {
+  seesNode,
+  seesNodes,
+  seesService,
+  visibleChecks,
+  type Visibility,
+} from '../../api/reading/visibility.ts'
+import { failure } from '../../base/failure.ts'
+import { filterInSteps, runSteps, type Steps } from '../../base/steps.ts'
+import { encodeKept } from '../../consul-json/encode.ts'
+import type { Authorizer } from '../../ports/access.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import type { Query, StateReader } from '../../state/index.ts'
+import { entryFields, entryJson, timelineFields, timelineJson } from './json.ts'
+import { invalid, pointInTime, selectionOf, wholeNumber, type Selection } from './parameters.ts'
+import type { Entry, Timeline } from './records.ts'
+import { slotOf } from './strip.ts'
+import { historyEntries, historyLimit, historyTimelines, limitKey } from './tables.ts'
+import type { Timelines } from './timelines.ts'
+
+const pageSize = { default: 1_000, min: 1, max: 10_000 }
+
+export async function readHistory(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { query } = call
+  const { state } = context.registry
+  const selection = selectionOf(query)
+  const filter = filterOf(query, entryFields)
+  const now = nowSeconds()
+  const [since = 0, until = Infinity] = ['since', 'until'].map((name) => pointInTime(query, name, now))
+  const [after, before = Infinity] = ['after', 'before'].map((name) => wholeNumber(query, name, { min: 0 }))
+  const limit = wholeNumber(query, 'limit', pageSize) ?? pageSize.default
+  noteRights(call, selection)
+  const isWanted = (entry: Entry): boolean =>
+    entry.id < before && entry.time >= since && entry.time <= until && selection.has(entry)
+  const matches = (entry: Entry): boolean => filter.form === '' || filter.keep(entryJson(entry))
+  const reply = await read(context, call, {
+    query: batched(state.store(historyEntries).query((log) => log.after(after ?? 0))),
+    form: JSON.stringify([selection.form, since, until, after, before, limit, filter.form]),
+    visible: visibleAmong(isWanted),
+    async encode(entries) {
+      // A reader that continues after an ID needs the oldest entries, or a full page would leave a gap.
+      const ordered = after === undefined ? entries.toReversed() : entries
+      const found = first(limit, ordered, (entry) => isWanted(entry) && matches(entry))
+      const page = await runSteps(found, entries.length)
+      return encodeKept(after === undefined ? page : page.reverse(), entryJson, { keep: () => true })
+    },
+  })
+  return ifKept(reply, state)
+}
+
+const subjects: Readonly<
+  Record<string, (timelines: Timelines, selection: Selection) => readonly Timeline[]>
+> = {
+  services: (timelines) => timelines.services(),
+  nodes: (timelines) => timelines.nodes(),
+  instances: (timelines, { nodes }) =>
+    (nodes.size === 0
+      ? timelines.nodesAndInstances()
+      : [...nodes].flatMap((node) => [...(timelines.on(node)?.values() ?? [])])
+    ).filter(({ serviceId }) => serviceId !== ''),
+}
+
+export async function readTimelines(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { query } = call
+  const { state } = context.registry
+  const of = query.first('of') || 'services'
+  const list = Object.hasOwn(subjects, of) ? subjects[of] : undefined
+  if (!list) throw invalid('of', of, 'services, instances or nodes')
+  const selection = selectionOf(query)
+  const filter = filterOf(query, timelineFields)
+  const onlyFailing = query.has('failing')
+  noteRights(call, selection)
+  const isWanted = (timeline: Timeline): boolean =>
+    !(onlyFailing && timeline.status === 'passing') && selection.has(timeline)
+  const form = JSON.stringify([of, selection.form, onlyFailing, filter.form])
+  const reply = await read(context, call, {
+    query: batched(state.store(historyTimelines).query((timelines) => list(timelines, selection))),
+    // Strips move with the time, also while a request waits.
+    get form() {
+      return form + slotOf(nowSeconds())
+    },
+    visible: visibleAmong(isWanted),
+    encode(timelines) {
+      const period = { beganAt: beganAt(state) ?? 0, now: nowSeconds() }
+      return encodeKept(
+        timelines,
+        (each) => (isWanted(each) ? timelineJson(each, period) : undefined),
+        filter,
+      )
+    },
+  })
+  return ifKept(reply, state)
+}
+
+const nowSeconds = (): number => Math.floor(Date.now() / 1_000)
+
+/** The index moves with every change in the cluster, so a waiting client is woken once for several. */
+const batched = <T>(query: Query<T>): Query<T> => ({ ...query, topics: [], busyTopics: query.topics })
+
+function* first<Row>(limit: number, rows: readonly Row[], isWanted: (row: Row) => boolean): Steps<Row[]> {
+  const found: Row[] = []
+  for (const row of rows) {
+    if (isWanted(row) && found.push(row) === limit) break
+    yield
+  }
+  return found
+}
+
+function noteRights({ rights }: Call, { services }: Selection): void {
+  if (services.size === 0) noteInstances(rights.authorizer)
+  for (const service of services) noteInstances(rights.authorizer, service)
+}
+
+/** The status of a whole service tells something about every node that it runs on. */
+function isShown({ node, serviceName }: Entry | Timeline, viewer: Authorizer): boolean {
+  return (node === '' ? seesNodes(viewer) : seesNode(viewer, node)) && seesService(viewer, serviceName)
+}
+
+/** Only rows that the caller has asked for count as omitted. */
+function visibleAmong<Row extends Entry | Timeline>(
+  isWanted: (row: Row) => boolean,
+): Visibility<readonly Row[]> {
+  return {
+    isOpenTo: visibleChecks.isOpenTo,
+    partFor: (rows, viewer) => filterInSteps(rows, (row) => !isWanted(row) || isShown(row, viewer)),
+  }
+}
+
+/** Undefined while the cluster keeps no history. */
+function beganAt(state: StateReader): number | undefined {
+  const limit = state.table(historyLimit).rows().get(limitKey)
+  return limit?.bytesMax ? limit.beganAt : undefined
+}
+
+/** Refuses to answer while there is no history, because an empty list would claim that nothing has happened. */
+function ifKept(reply: ApiReply, state: StateReader): ApiReply {
+  if (beganAt(state) !== undefined) return reply
+  const reason =
+    state.formatLevel < historyLimit.level
+      ? 'the history of health begins when all servers run release 0.4.0 or newer; update them'
+      : 'the cluster keeps no history of health; set limits.health_history_size above 0 on the servers'
+  throw failure('api.not-found', { reason })
+}

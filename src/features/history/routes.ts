@@ -1,0 +1,15 @@
+import type { RegistryContext } from '../../api/reading/registry-context.ts'
+import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
+import type * as handlers from './handlers.ts'
+
+type HistoryApi = typeof handlers
+
+const { get } = featureRoutes<HistoryApi, RegistryContext>()
+
+export const historyRoutes: readonly FeatureRoute<HistoryApi, RegistryContext>[] = sharing(
+  { permission: 'by-record', exposes: ['/v1/health/state/', '/v1/health/service/', '/v1/health/node/'] },
+  [
+    get('/v1/health/history', (api) => api.readHistory),
+    get('/v1/health/timelines', (api) => api.readTimelines),
+  ],
+)

@@ -1,0 +1,96 @@
+/** The replicated history. It follows the catalog inside each log entry, from the entry that sets a limit. */
+import { customTable, table, type CommandDeclaration, type StateWriter } from '../../state/schema/table.ts'
+import { EntryLog } from './entry-log.ts'
+import { record, type Recording } from './recorder.ts'
+import { entry, limit, timeline, type Limit } from './records.ts'
+import { Timelines } from './timelines.ts'
+
+/** How much history the cluster keeps from now on. 0 removes it. */
+export interface LimitHistoryCommand {
+  readonly type: 'limit-health-history'
+  readonly bytesMax: number
+}
+
+declare module '../../state/commands/command.ts' {
+  interface FeatureCommands {
+    readonly history: LimitHistoryCommand
+  }
+}
+
+export const limitKey = 'limit'
+
+const common = { level: 4, consul: 'none', isHistory: true } as const
+
+const setLimit: CommandDeclaration<LimitHistoryCommand> = {
+  type: 'limit-health-history',
+  number: 86,
+  level: common.level,
+  growth: () => 0,
+  apply({ bytesMax }, state, index) {
+    const [rows, log] = [state.rows(historyLimit), state.store(historyEntries)]
+    const old = rows.get(limitKey)
+    const beganAt = old?.bytesMax ? old.beganAt : (state.writtenAt ?? 0)
+    rows.put({ bytesMax, beganAt, lastId: Math.max(log.lastId, old?.lastId ?? 0) }, index)
+    log.shrink(bytesMax, index)
+    if (!old?.bytesMax || bytesMax === 0) begin(state, index)
+    return { done: true }
+  },
+}
+
+export const historyEntries = customTable({
+  ...common,
+  name: 'health change',
+  record: entry,
+  snapshotKind: 86,
+  decodedAs: 'HealthChange',
+  store: (report) => new EntryLog(report),
+})
+
+export const historyTimelines = customTable({
+  ...common,
+  name: 'health timeline',
+  record: timeline,
+  snapshotKind: 87,
+  decodedAs: 'HealthTimeline',
+  store: (report) => new Timelines(report),
+})
+
+export const historyLimit = table<Limit>({
+  ...common,
+  name: 'health history limit',
+  record: limit,
+  key: () => limitKey,
+  snapshotKind: 88,
+  decodedAs: 'HealthHistoryLimit',
+  command: [setLimit],
+  onNodeChange(node, state, index) {
+    const recording = recordingOf(state, index)
+    if (recording) record(recording, node, '')
+  },
+  onInstanceChange({ node, id, index }, state) {
+    const recording = recordingOf(state, index)
+    if (recording) record(recording, node, id)
+  },
+})
+
+export const tables = [historyEntries, historyTimelines, historyLimit]
+
+/** Undefined while the cluster keeps no history. */
+function recordingOf(state: StateWriter, index: number): Recording | undefined {
+  const limit = state.rows(historyLimit).get(limitKey)
+  if (!limit?.bytesMax) return undefined
+  const [log, timelines] = [state.store(historyEntries), state.store(historyTimelines)]
+  return { catalog: state.catalog, timelines, log, limit, index, time: state.writtenAt ?? limit.beganAt }
+}
+
+/** Starts anew with a timeline for everything in the catalog, or with none if the history is off. */
+function begin(state: StateWriter, index: number): void {
+  state.store(historyTimelines).clear(index)
+  const recording = recordingOf(state, index)
+  if (!recording) return
+  const silently = { ...recording, log: undefined }
+  for (const { name } of state.catalog.nodes()) {
+    record(silently, name, '')
+    for (const { id } of state.catalog.host(name)?.services() ?? []) record(silently, name, id)
+  }
+}
