@@ -44,7 +44,7 @@ async function putInTurn(url: string): Promise<readonly (readonly [number, numbe
 async function recordedBy({ process: child }: BenchAgent): Promise<Recorded> {
   const file = join(folder, `${child?.pid}.json`)
   rmSync(file, { force: true })
-  child?.kill('SIGUSR2')
+  child?.kill('SIGWINCH')
   while (!existsSync(file)) await sleep(5)
   return JSON.parse(readFileSync(file, 'utf8'))
 }

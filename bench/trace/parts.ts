@@ -27,7 +27,7 @@ const owners: readonly (readonly [RegExp, Part])[] = [
   [/\/src\/(raft\/transport|rpc)\/|\/@grpc\/|\/protobufjs\//, 'gRPC, HTTP/2'],
   [/\/src\/raft\/(core|driver)\//, 'Raft'],
   [/\/src\/state\//, 'State, encoding of entries'],
-  [/\/src\/(agent|api|consul-json)\//, 'Routing, validation'],
+  [/\/src\/(agent|api|consul-json|features|records|server)\//, 'Routing, validation'],
 ]
 /** For what Node.js does before it calls others. */
 const libraries: readonly (readonly [RegExp, Part])[] = [

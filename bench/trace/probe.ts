@@ -1,6 +1,6 @@
 /**
  * Loaded into each server by `bench/trace.ts`, in front of the unchanged product. It wraps some methods, records when they
- * run, and counts what the process does. Each SIGUSR2 writes what was recorded since the last one.
+ * run, and counts what the process does. Each SIGWINCH writes what was recorded since the last one.
  */
 import { subscribe } from 'node:diagnostics_channel'
 import { renameSync, writeFileSync } from 'node:fs'
@@ -69,7 +69,7 @@ function countsNow(): Counts {
 }
 
 let countsBefore = countsNow()
-process.on('SIGUSR2', () => {
+process.on('SIGWINCH', () => {
   const counts = countsNow()
   const recorded: Recorded = { before: countsBefore, counts, marks }
   const file = join(process.env['PROCONSUL_TRACE'] ?? '.', String(process.pid))
