@@ -81,6 +81,7 @@ export interface Service {
   Tags: string[] | null
   Address: string
   Port: number
+  Ports?: { Name: string; Port: number; Default: boolean }[]
   Meta: Record<string, string> | null
 }
 

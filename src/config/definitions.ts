@@ -8,7 +8,7 @@ import type { CheckDefinition } from '../ports/local-services.ts'
 import type { Choices } from './choices.ts'
 import { adviseOnCheck, asInFiles } from './definition-advice.ts'
 import { rule, setting } from './setting.ts'
-import { blocksOf, isObject, spellingOf, type Block } from './values.ts'
+import { isObject, spellingOf, type Block } from './values.ts'
 
 /** Definitions in the files of this host. They are removed when the files no longer contain them. */
 export interface Definitions {
@@ -60,18 +60,7 @@ const serviceBlocks = (choices: Choices): Block[] => [
   ...(choices.get(blockSettings.services) ?? []),
 ]
 
-const serviceBody = (block: Block): Block =>
-  withDefaultPort(withWeights(withCheckLast(straighten(block) as Block)))
-
-const fieldOf = (block: Block, name: string): unknown => block[spellingOf(block, name) ?? name]
-
-/** Of the named ports that Consul has since 1.22, a service keeps the default one. Invalid ones stay, and are refused. */
-function withDefaultPort(service: Block): Block {
-  const { [spellingOf(service, 'ports') ?? 'ports']: ports, ...others } = service
-  const usual = blocksOf(ports)?.find((port) => fieldOf(port, 'default') === true)
-  if (!usual || fieldOf(service, 'port')) return service
-  return { ...others, [spellingOf(service, 'port') ?? 'port']: fieldOf(usual, 'port') }
-}
+const serviceBody = (block: Block): Block => withWeights(withCheckLast(straighten(block) as Block))
 
 /** The default weight is 1 in a file and 0 in a request. */
 function withWeights(service: Block): Block {
@@ -104,12 +93,6 @@ function resolveDefinitions(choices: Choices): Definitions {
     services: each(choices, { what: 'service', blocks: serviceBlocks(choices) }, (block) => {
       const body = decode(serviceBody(block), readServiceBody)
       const registration = serviceRegistration(asInFiles(body, warn))
-      if (blocksOf(fieldOf(block, 'ports'))?.length) {
-        const { id, port } = registration.service
-        warn(
-          `service "${id}" only has its default port ${port}, because named ports are not supported; define a service for each port`,
-        )
-      }
       const file = choices.fileOf(block)
       const isUnchecked = registration.checks.length === 0
       if (isUnchecked && !neighbours.has(file)) neighbours.set(file, registration.service.id)

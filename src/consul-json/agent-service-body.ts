@@ -6,6 +6,7 @@ import { metadataFault, metadataPairsMax } from '../base/rules/metadata.ts'
 import type { ServiceAddress, ServiceData } from '../state/records.ts'
 import { checkDefinition, readCheckBody } from './check-body.ts'
 import { each, ignored, list, object, single, text } from '../records/decode.ts'
+import { refuseBadPorts } from './named-ports.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from './service.ts'
 
 export const readServiceBody = object(
@@ -38,6 +39,7 @@ export function serviceRegistration(
   const name = body.Name || body.Service
   if (name === '') throw failure('api.bad-request', { reason: 'Missing service name' })
   refuseAnyAddress(body, 'api.bad-request')
+  refuseBadPorts(body, 'api.bad-request')
   if (body.Weights?.passing === 0) {
     throw failure('api.bad-request', { reason: 'Invalid Weights: Passing must be greater than 0' })
   }

@@ -43,6 +43,7 @@ export function serviceNodeJson(
     ServiceWeights: json.Weights,
     ServiceMeta: json.Meta ?? {},
     ServicePort: json.Port,
+    ServicePorts: json.Ports,
     ServiceSocketPath: json.SocketPath ?? '',
     ServiceEnableTagOverride: json.EnableTagOverride,
     ServiceProxy: noProxy,

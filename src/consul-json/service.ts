@@ -5,15 +5,11 @@
 import { failure } from '../base/failure.ts'
 import {
   each,
-  flag,
-  list,
   membersOf,
   meshOnly,
   object,
   onlyDefault,
   optional,
-  type Reader,
-  small,
   unsupported,
   type WholeJson,
 } from '../records/decode.ts'
@@ -21,6 +17,8 @@ import { bodyFields, fromBody, type BodyOf, type ReadBody } from '../records/rec
 import {
   serviceFields,
   weights,
+  withDefaultPort,
+  type NamedPort,
   type ServiceAddress,
   type ServiceData,
   type ServiceRecord,
@@ -36,27 +34,19 @@ export const serviceBodyFields = {
   ...bodyFields(serviceFields),
   // Agents refuse a weight of 0, but not absent weights.
   Weights: optional(weights.fromJson),
-  ...each(unsupported, 'Ports', 'Proxy'),
+  Proxy: unsupported,
   Connect: optional(connect),
   ...each(onlyDefault, 'Namespace', 'Partition'),
 }
 
 const dataOf = fromBody(serviceFields)
 
-/** Fills in the id and the weights if the body has none. */
+/** Fills in the id, the port and the weights if the body has none. */
 export function serviceOf(body: ReadBody<typeof serviceFields>): ServiceData {
-  const service = dataOf(body)
+  const service = withDefaultPort(dataOf(body))
   const { id, name, weights } = service
   const isWeighted = weights.passing !== 0 || weights.warning !== 0
   return { ...service, id: id || name, weights: isWeighted ? weights : { passing: 1, warning: 1 } }
-}
-
-const namedPorts = list(object({ Port: small, Default: flag }, { unknown: 'ignored' }))
-
-/** The default one of the `Ports` that a service of Consul may have instead of `Port`; 0 without any. */
-export const defaultPort: Reader<number> = (value, at) => {
-  const ports = namedPorts(value, at)
-  return (ports.find(({ Default }) => Default) ?? ports[0])?.Port ?? 0
 }
 
 const readBody = object(bodyFields(serviceFields))
@@ -81,11 +71,16 @@ export function serviceJson(service: ServiceData): WholeJson<keyof BodyOf<typeof
     TaggedAddresses: taggedAddresses && addressesJson(taggedAddresses),
     Meta: service.meta ?? null,
     Port: service.port,
+    Ports: service.ports?.map(portJson),
     SocketPath: service.socketPath,
     Locality: locality && { Region: locality.region, Zone: locality.zone },
     Weights: { Passing: weights.passing, Warning: weights.warning },
     EnableTagOverride: service.enableTagOverride,
   }
+}
+
+function portJson({ name, port, isDefault }: NamedPort): object {
+  return { Name: name, Port: port, Default: isDefault }
 }
 
 export function addressesJson(addresses: Readonly<Record<string, ServiceAddress>>): object | undefined {
@@ -121,6 +116,7 @@ const first = {
   Tags: undefined,
   Meta: undefined,
   Port: undefined,
+  Ports: undefined,
   SocketPath: undefined,
   Locality: undefined,
 }

@@ -112,10 +112,7 @@ export function reportingUnread(log: Logger): (call: Call) => void {
       const key = `${method} ${argument} ${name}`
       if (reported.has(key) || reported.size >= reportsMax) continue
       reported.add(key)
-      const message =
-        path === 'Service.Ports'
-          ? 'named ports are not supported, so this service only has its default port; register a service for each port'
-          : 'a Consul agent sent an argument that this release does not support; it has no effect'
+      const message = 'a Consul agent sent an argument that this release does not support; it has no effect'
       log.warn(message, { method, argument, ...(name !== '' && { service: name }) })
     }
   }

@@ -12,6 +12,7 @@ import type { Instance as _subscribe_Instance, Instance__Output as _subscribe_In
 import type { InstanceChange as _subscribe_InstanceChange, InstanceChange__Output as _subscribe_InstanceChange__Output } from './subscribe/InstanceChange.ts';
 import type { Locality as _subscribe_Locality, Locality__Output as _subscribe_Locality__Output } from './subscribe/Locality.ts';
 import type { NameChange as _subscribe_NameChange, NameChange__Output as _subscribe_NameChange__Output } from './subscribe/NameChange.ts';
+import type { NamedPort as _subscribe_NamedPort, NamedPort__Output as _subscribe_NamedPort__Output } from './subscribe/NamedPort.ts';
 import type { Node as _subscribe_Node, Node__Output as _subscribe_Node__Output } from './subscribe/Node.ts';
 import type { Question as _subscribe_Question, Question__Output as _subscribe_Question__Output } from './subscribe/Question.ts';
 import type { Service as _subscribe_Service, Service__Output as _subscribe_Service__Output } from './subscribe/Service.ts';
@@ -37,6 +38,7 @@ export interface ProtoGrpcType {
     InstanceChange: MessageTypeDefinition<_subscribe_InstanceChange, _subscribe_InstanceChange__Output>
     Locality: MessageTypeDefinition<_subscribe_Locality, _subscribe_Locality__Output>
     NameChange: MessageTypeDefinition<_subscribe_NameChange, _subscribe_NameChange__Output>
+    NamedPort: MessageTypeDefinition<_subscribe_NamedPort, _subscribe_NamedPort__Output>
     Node: MessageTypeDefinition<_subscribe_Node, _subscribe_Node__Output>
     Question: MessageTypeDefinition<_subscribe_Question, _subscribe_Question__Output>
     Service: MessageTypeDefinition<_subscribe_Service, _subscribe_Service__Output>

@@ -7,6 +7,7 @@ import {
   dictionary,
   flag,
   labels,
+  list,
   number,
   orNil,
   text,
@@ -35,6 +36,12 @@ export const locality = record(
 )
 export const weights = record({ passing: field('Passing', weight), warning: field('Warning', weight) })
 
+const namedPort = record({
+  name: field('Name', text),
+  port: field('Port', port),
+  isDefault: field('Default', flag),
+})
+
 export const serviceFields = {
   id: field('ID', text),
   name: field('Service', text),
@@ -42,7 +49,10 @@ export const serviceFields = {
   tags: field('Tags', texts),
   /** If empty, the address of the node applies. */
   address: field('Address', text),
+  /** For a service with named ports, the default one. */
   port: field('Port', port),
+  /** Needs format level 4. */
+  ports: optional(field('Ports', list(namedPort))),
   /** A Unix socket on its node that the service listens on instead of a port. */
   socketPath: optional(field('SocketPath', text)),
   /** Region and zone of a cloud provider. */
@@ -55,6 +65,7 @@ export const serviceFields = {
 }
 
 export type ServiceAddress = TypeOf<typeof serviceAddress>
+export type NamedPort = TypeOf<typeof namedPort>
 export interface ServiceData extends ObjectOf<typeof serviceFields> {}
 export interface ServiceRecord extends ServiceData, Stamped {
   readonly node: string
@@ -68,3 +79,16 @@ export const service = record(
   // Only proxies and gateways have these, and `migrate` reports them by their kind.
   { ignored: ['Proxy', 'LocallyRegisteredAsSidecar'] },
 )
+
+/** Consul leaves `Port` at 0 beside named ports. We fill it in, so that readers who only know that field find the service. */
+export function withDefaultPort<T extends Pick<ServiceData, 'port' | 'ports'>>(data: T): T {
+  const { ports } = data
+  if (!ports || data.port !== 0) return data
+  return { ...data, port: (ports.find(({ isDefault }) => isDefault) ?? ports[0])?.port ?? 0 }
+}
+
+/** What a cluster below format level 4 can store of a service. It keeps the default port. */
+export function withoutNamedPorts<T extends Pick<ServiceData, 'ports'>>(data: T): Omit<T, 'ports'> {
+  const { ports: _, ...others } = data
+  return others
+}

@@ -193,7 +193,7 @@ export class ServerRegistry implements Registry {
     const { state } = this
     const clock = this.#clock
     const beganMs = clock.nowMs()
-    levels.require(this.state.schema.levelOf(command.type))
+    levels.require(state.schema.levelFor(command))
     const unchanged = unchangedAt({ raft, state }, command, this.#holdMs)
     const at = unchanged && (await unchanged)
     if (at !== undefined) return { index: at, result: { done: true } }

@@ -195,7 +195,7 @@ test('a query for a sameness group finds nothing, and is listed', () => {
   expect(omissionsOf(state)).toMatchObject([{ name: 'q', data: { 'Service.SamenessGroup': 'all' } }])
 })
 
-test('a service with named ports keeps the default one, and every unknown field with a value is listed', () => {
+test('a service keeps its named ports, and every unknown field with a value is listed', () => {
   const Ports = [
     { Name: 'admin', Port: 9090 },
     { Name: 'http', Port: 8080, Default: true },
@@ -209,9 +209,14 @@ test('a service with named ports keeps the default one, and every unknown field 
     Unset: { Inner: '' },
   }
   const state = stateWith(0, { Node: 'n1', Address: '10.0.0.1', Service })
-  expect(restored(state).instances('api').run().value[0]?.service.port).toBe(8080)
+  expect(restored(state).instances('api').run().value[0]?.service).toMatchObject({
+    port: 8080,
+    ports: [
+      { name: 'admin', port: 9090 },
+      { name: 'http', isDefault: true },
+    ],
+  })
   expect(omissionsOf(state)).toEqual([
-    { type: 'field Ports of service (it keeps its default port)', name: 'api on n1', data: { Ports } },
     { type: 'field Weights.Newer of service', name: 'api on n1', data: { 'Weights.Newer': 2 } },
   ])
 })

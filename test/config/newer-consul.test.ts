@@ -47,11 +47,17 @@ test('tls_ecdh_curves is inherited, validated, and passed to TLS', () => {
   ])
 })
 
-test('a service with named ports gets the default one, and is named', () => {
+test('a service in a file may have named ports', () => {
   const ports = 'ports = [{ name = "admin", port = 9090 }, { name = "http", port = 8080, default = true }]'
   const { config, warnings } = loadText(`service { name = "api", ${ports} }`)
-  expect(config?.definitions.services[0]?.service.port).toBe(8080)
-  expect(warnings).toEqual([expect.stringContaining('service "api" only has its default port 8080')])
+  expect(config?.definitions.services[0]?.service).toMatchObject({
+    port: 8080,
+    ports: [
+      { name: 'admin', port: 9090, isDefault: false },
+      { name: 'http', port: 8080, isDefault: true },
+    ],
+  })
+  expect(warnings).toEqual([])
   // Consul refuses these too.
   for (const fields of [`port = 1, ${ports}`, 'ports = [{ name = "a", port = 1 }]'])
     expect(loadText(`service { name = "api", ${fields} }`).problems).toEqual([
@@ -59,12 +65,13 @@ test('a service with named ports gets the default one, and is named', () => {
     ])
 })
 
-test('a service with named ports in the data directory of Consul gets the default one too', () => {
+test('a service in the data directory of Consul keeps its named ports', () => {
   const Ports = [
     { Name: 'admin', Port: 9090 },
     { Name: 'http', Port: 8080, Default: true },
   ]
   expect(readConsulService({ Service: { ID: 'api', Service: 'api', Port: 0, Ports } })).toMatchObject({
     port: 8080,
+    ports: [{ name: 'admin' }, { name: 'http' }],
   })
 })

@@ -150,7 +150,7 @@ test('the catalog returns services and checks as they were registered with an ag
 })
 
 test('what another release writes is read as far as it is known', () => {
-  expect(readService({ ID: 'web', Service: 'web', Port: '80', Tags: null, Ports: [{ Port: 1 }] })).toEqual(
+  expect(readService({ ID: 'web', Service: 'web', Port: '80', Tags: null, Newer: [{ Port: 1 }] })).toEqual(
     readService({ ID: 'web', Service: 'web' }),
   )
   expect(readCheck({ CheckID: 'a', Status: 'unheard-of', Output: 7 })).toMatchObject({

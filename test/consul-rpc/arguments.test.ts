@@ -107,19 +107,30 @@ test('an unknown argument with a value is logged once', async () => {
   expect(warnings).toEqual([{ method: 'Catalog.ListNodes', argument: 'Newer' }])
 })
 
-test('a service with named ports gets the default one, and its agent reads back what it sent', async () => {
+test('a service keeps its named ports, and its agent reads back what it sent', async () => {
   const Ports = [
     { Name: 'admin', Port: 9090, Default: false },
     { Name: 'http', Port: 8080, Default: true },
   ]
   await call('Catalog.Register', { ...local, Service: { ID: 'api', Service: 'api', Port: 0, Ports } })
   expect((await call('Health.ServiceNodes', { ServiceName: 'api' })).result).toMatchObject({
-    Nodes: [{ Service: { Port: 8080 } }],
+    Nodes: [{ Service: { Port: 8080, Ports } }],
   })
   expect((await call('Catalog.NodeServices', { Node: 'app-1' })).result).toMatchObject({
     NodeServices: { Services: { api: { Port: 0, Ports } } },
   })
-  expect(warnings).toEqual([{ method: 'Catalog.Register', argument: 'Service.Ports', service: 'api' }])
+  expect(warnings).toEqual([])
+})
+
+test('below format level 4 it gets the default port, and its agent sees that the others are missing', async () => {
+  world = registryWorld()
+  await world.registry.write({ type: 'raise-format-level', level: 3 })
+  answer = answerWith(methods, exactly(world.api), silentLogger)
+  const Ports = [{ Name: 'http', Port: 8080, Default: true }]
+  await call('Catalog.Register', { ...local, Service: { ID: 'api', Service: 'api', Port: 0, Ports } })
+  const { result } = await call('Catalog.NodeServices', { Node: 'app-1' })
+  expect(result).toMatchObject({ NodeServices: { Services: { api: { Port: 8080 } } } })
+  expect(result).not.toHaveProperty('NodeServices.Services.api.Ports')
 })
 
 test('the topology of a service is empty', async () => {

@@ -40,9 +40,10 @@ test.each(Object.entries(commands))(
   'the number and level of the command %s never change: %j',
   (name, numbers) => {
     const type = name as Command['type']
-    expect([encodeCommand({ type } as Command, undefined, 1, schema)[0], schema.levelOf(type)]).toEqual(
-      numbers,
-    )
+    expect([
+      encodeCommand({ type, operations: [] } as Command, undefined, 1, schema)[0],
+      schema.levelOf(type),
+    ]).toEqual(numbers)
   },
 )
 

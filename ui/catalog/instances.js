@@ -3,7 +3,7 @@ import { countChecks, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
 import { checkList, inWords, mark, reason } from '../parts/health.js'
 import { copyButton } from '../parts/files.js'
-import { say, verbatim } from '../parts/language.js'
+import { say, sentence, verbatim } from '../parts/language.js'
 import { worstChecksFirst } from './causes.js'
 import { maintenanceButtons } from './maintenance.js'
 import { protectedMark } from './protection.js'
@@ -35,6 +35,7 @@ export function textOfInstance(instance) {
     node.Node,
     node.Address,
     ...(service.Tags ?? []),
+    ...(service.Ports ?? []).map(({ Name, Port }) => `${Name}:${Port}`),
     ...meta,
   ].join(' ')
 }
@@ -86,6 +87,7 @@ export class InstanceRows {
         h(
           'div.inside',
           checkList(checks, (check) => runButton(check, this.#actions, this.#redraw)),
+          portList(service),
           labels(service.Meta),
           h(
             'span.actions',
@@ -101,6 +103,20 @@ export class InstanceRows {
     if (!this.#open.delete(key)) this.#open.add(key)
     this.#redraw()
   }
+}
+
+/** @param {Instance['Service']} service */
+function portList({ Ports: ports }) {
+  if (!ports) return false
+  const entries = ports.map(({ Name: name, Port: port, Default: isDefault }) =>
+    h(
+      'div',
+      { key: name },
+      h('dt', sentence('namedPort', { name: verbatim(name) })),
+      h('dd', isDefault ? say('defaultPort', { port: String(port) }) : String(port)),
+    ),
+  )
+  return h('dl.labels', entries)
 }
 
 /** @param {Readonly<Record<string, string>> | null} meta */

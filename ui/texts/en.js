@@ -55,6 +55,8 @@ export const texts = {
   minutes: '{amount}m',
   seconds: '{amount}s',
   milliseconds: '{amount}ms',
+  namedPort: 'Port {name}',
+  defaultPort: '{port} (default)',
   runCheck: 'Run now',
   checkRuns: 'Running…',
   noOutput: 'This check has no output.',

@@ -48,6 +48,8 @@ export const texts = {
   minutes: '{amount} 分',
   seconds: '{amount} 秒',
   milliseconds: '{amount} 毫秒',
+  namedPort: '端口 {name}',
+  defaultPort: '{port}（默认）',
   runCheck: '立即检查',
   checkRuns: '正在检查…',
   noOutput: '该检查没有输出。',

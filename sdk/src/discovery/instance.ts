@@ -9,6 +9,8 @@ export interface Instance {
   /** An IP address or a host name. */
   readonly address: string
   readonly port: number
+  /** Its named ports, if it has any. */
+  readonly ports?: Readonly<Record<string, number>>
   /** `address:port`, with an IPv6 address in brackets. */
   readonly host: string
   readonly tags: readonly string[]
@@ -37,7 +39,8 @@ export function instanceOf({ Node, Service, Checks, Protected }: HealthEntry): I
     datacenter: Node.Datacenter,
     address,
     port: Service.Port,
-    host: `${address.includes(':') ? `[${address}]` : address}:${Service.Port}`,
+    ...(Service.Ports && { ports: Object.fromEntries(Service.Ports.map(({ Name, Port }) => [Name, Port])) }),
+    host: hostOf(address, Service.Port),
     tags: Service.Tags ?? [],
     meta,
     status,
@@ -45,6 +48,17 @@ export function instanceOf({ Node, Service, Checks, Protected }: HealthEntry): I
     weight: (status === 'warning' && !Protected ? weights?.Warning : weights?.Passing) ?? 1,
     zone: Service.Locality?.Zone || meta['zone'] || Node.Meta?.['zone'] || '',
   }
+}
+
+/** Returns the instance with the port of this name as its `port`, or undefined if it has none. */
+export function atPort(instance: Instance, name: string): Instance | undefined {
+  const { ports = {}, address } = instance
+  const port = Object.hasOwn(ports, name) ? ports[name] : undefined
+  return port === undefined ? undefined : { ...instance, port, host: hostOf(address, port) }
+}
+
+function hostOf(address: string, port: number): string {
+  return `${address.includes(':') ? `[${address}]` : address}:${port}`
 }
 
 function worstOf(all: readonly Status[]): Status {

@@ -3,23 +3,26 @@ import type { HealthOptions } from '../api/catalog.ts'
 import type { Reply } from '../api/read.ts'
 import type { HealthEntry } from '../records/catalog.ts'
 import { ApiError } from '../transport/errors.ts'
-import { instanceOf, isUsable, type Instance } from './instance.ts'
+import { atPort, instanceOf, isUsable, type Instance } from './instance.ts'
 
 export interface FindOptions extends Omit<HealthOptions, 'index' | 'waitMs'> {
   /** Include instances that are critical or in maintenance. */
   readonly critical?: boolean | undefined
+  /** The name of a port to use instead of the default one. Instances without it are left out. */
+  readonly port?: string | undefined
 }
 
 function usable(
   name: string,
   { data, isFiltered }: Reply<readonly HealthEntry[]>,
-  { critical = false }: FindOptions,
+  { critical = false, port }: FindOptions,
 ): readonly Instance[] {
   if (isFiltered && data.length === 0) {
     const reason = `the token may see no instance of service ${name}; it needs service:read, and node:read for their nodes`
     throw new ApiError(`Permission denied: ${reason}`, { status: 403, code: 'access.denied' })
   }
-  return data.map(instanceOf).filter((instance) => critical || isUsable(instance))
+  const instances = data.map(instanceOf).filter((instance) => critical || isUsable(instance))
+  return port === undefined ? instances : instances.flatMap((each) => atPort(each, port) ?? [])
 }
 
 export async function findService(

@@ -8,6 +8,13 @@ export interface TaggedAddress {
   readonly Port: number
 }
 
+export interface NamedPort {
+  readonly Name: string
+  readonly Port: number
+  /** Exactly one port of a service has this. */
+  readonly Default?: boolean
+}
+
 export interface Weights {
   readonly Passing: number
   readonly Warning: number
@@ -35,7 +42,9 @@ export interface Service {
   readonly Tags: readonly string[] | null
   /** Empty: that of the node. */
   readonly Address: string
+  /** With `Ports`, the default one. */
   readonly Port: number
+  readonly Ports?: readonly NamedPort[]
   readonly Meta: Metadata | null
   readonly TaggedAddresses?: Readonly<Record<string, TaggedAddress>> | null
   readonly Weights: Weights
@@ -92,6 +101,7 @@ export interface CatalogService extends Omit<Node, 'CreateIndex' | 'ModifyIndex'
   readonly ServiceTags: readonly string[] | null
   readonly ServiceAddress: string
   readonly ServicePort: number
+  readonly ServicePorts?: readonly NamedPort[]
   readonly ServiceMeta: Metadata | null
   readonly ServiceWeights: Weights
   readonly ServiceEnableTagOverride: boolean
@@ -161,6 +171,8 @@ export interface ServiceRegistration {
   readonly Tags?: readonly string[]
   readonly Address?: string
   readonly Port?: number
+  /** Instead of `Port`. */
+  readonly Ports?: readonly NamedPort[]
   readonly Meta?: Metadata
   readonly TaggedAddresses?: Readonly<Record<string, TaggedAddress>>
   readonly Weights?: Weights

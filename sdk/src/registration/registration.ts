@@ -1,6 +1,6 @@
 /** Keeps a service registered until it is closed. */
 import type { Client } from '../client.ts'
-import type { Metadata, ServiceRegistration } from '../records/catalog.ts'
+import type { Metadata, NamedPort, ServiceRegistration } from '../records/catalog.ts'
 import { ApiError } from '../transport/errors.ts'
 import { backoff, pause } from '../transport/pause.ts'
 import { path } from '../transport/query.ts'
@@ -13,6 +13,8 @@ export interface ServiceOptions {
   readonly name: string
   /** The port that the service listens on. Not needed with `server`. */
   readonly port?: number | undefined
+  /** Named ports. `port`, or that of `server`, is the default one, and is named `default` unless it is among them. */
+  readonly ports?: Readonly<Record<string, number>> | undefined
   /** The server itself: its real port is registered, and it is closed when the registration ends. */
   readonly server?: ServerLike | undefined
   readonly tags?: readonly string[] | undefined
@@ -217,7 +219,7 @@ async function reasonOf(check: () => unknown): Promise<string | undefined> {
 
 function serviceOf(
   client: Client,
-  { name, server, tags = [], meta = {}, weight, check = 'tcp', removeAfter = '10m' }: ServiceOptions,
+  { name, server, ports, tags = [], meta = {}, weight, check = 'tcp', removeAfter = '10m' }: ServiceOptions,
   { id, address, port }: Pick<Registration, 'id' | 'address' | 'port'>,
 ): ServiceRegistration {
   const host = address === '' ? '127.0.0.1' : address.includes(':') ? `[${address}]` : address
@@ -230,9 +232,18 @@ function serviceOf(
     ID: id,
     Tags: tags,
     Address: address,
-    Port: port,
+    ...(ports ? { Ports: namedPorts(ports, port) } : { Port: port }),
     Meta: { ...(zone !== undefined && { zone }), ...meta },
     ...(weight !== undefined && { Weights: { Passing: weight, Warning: 1 } }),
     ...(definition && { Check: definition }),
   }
+}
+
+function namedPorts(ports: Readonly<Record<string, number>>, defaultPort: number): readonly NamedPort[] {
+  const given = Object.entries(ports)
+  const all = given.some(([, port]) => port === defaultPort)
+    ? given
+    : [['default', defaultPort] as const, ...given]
+  const defaultAt = all.findIndex(([, port]) => port === defaultPort)
+  return all.map(([Name, Port], at) => ({ Name, Port, Default: at === defaultAt }))
 }

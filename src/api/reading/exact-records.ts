@@ -6,7 +6,7 @@
 import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
 import type { CheckRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
 import { checkJson } from '../../consul-json/check.ts'
-import { list, membersOf, type Reader } from '../../records/decode.ts'
+import { list, membersOf } from '../../records/decode.ts'
 import { nodeJson } from '../../consul-json/node.ts'
 import { addressesJson, nodeServiceJson } from '../../consul-json/service.ts'
 import { exactHeader } from '../../ports/route.ts'
@@ -21,8 +21,8 @@ interface RegistrationAsSent {
   readonly checks: readonly (string | undefined)[]
 }
 
-/** Reads the body of a registration. */
-export const registrationAsSent: Reader<RegistrationAsSent> = (value) => {
+/** Reads the body of a registration. `keepsPorts`: the cluster can store named ports. */
+export function registrationAsSent(value: unknown, keepsPorts: boolean): RegistrationAsSent {
   const { Locality, Service, Check, Checks } = membersOf(value)
   const service = membersOf(Service)
   return {
@@ -31,10 +31,7 @@ export const registrationAsSent: Reader<RegistrationAsSent> = (value) => {
       Tags: isEmptyList(service['Tags']) ? [] : undefined,
       ...setFields(service, 'Proxy', 'Connect'),
       // The record has the default one of named ports as its `Port`.
-      ...(list(membersOf)(service['Ports']).length > 0 && {
-        Ports: service['Ports'],
-        Port: service['Port'] ?? 0,
-      }),
+      ...(keepsPorts && list(membersOf)(service['Ports']).length > 0 && !service['Port'] && { Port: 0 }),
     }),
     checks: [...list(membersOf)(Checks), ...(Check ? [membersOf(Check)] : [])].map((check) =>
       textOf({ ServiceTags: tagsToKeep(check, service), ...setFields(check, 'Definition') }),

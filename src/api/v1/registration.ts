@@ -2,9 +2,9 @@
 import type { ApiReply } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { exactHeader } from '../../ports/route.ts'
-import { levelOf } from '../../state/commands/core-commands.ts'
+import { levelOf, namedPortsLevel } from '../../state/commands/core-commands.ts'
 import type { RegisterCommand } from '../../state/commands/command.ts'
-import type { CheckData } from '../../state/records.ts'
+import type { CheckData, ServiceData } from '../../state/records.ts'
 import type { Call } from '../call.ts'
 import { registrationAsSent } from '../reading/exact-records.ts'
 import { checkBodyFields, checkOf, parseStatus } from '../../consul-json/check.ts'
@@ -19,10 +19,11 @@ import {
   optional,
   text,
   unsupported,
-  type Reader,
 } from '../../records/decode.ts'
+import { refuseBadPorts } from '../../consul-json/named-ports.ts'
+import { withoutNamedPorts } from '../../records/service.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
-import { defaultPort, refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
+import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
 import { uuidFault } from '../../consul-json/uuid.ts'
 import { write, type RegistryContext } from '../reading/registry-context.ts'
 import { requireDeregistration, requireRegistration } from './catalog-rights.ts'
@@ -63,23 +64,19 @@ const readAgentCheck = object(checkBodyFields, lenient)
 const readAgentRegistration = object(
   {
     ...registrationFields,
-    Service: optional(
-      object({ ...catalogServiceFields, Ports: defaultPort, ...each(ignored, 'Proxy', 'Connect') }, lenient),
-    ),
+    Service: optional(object({ ...catalogServiceFields, ...each(ignored, 'Proxy', 'Connect') }, lenient)),
     Check: optional(readAgentCheck),
     Checks: list(readAgentCheck),
   },
   lenient,
 )
 
-/** A registration by an agent of Consul. A service with named ports gets the default one. */
-const readExactRegistration: Reader<Registration> = (value, at) => {
-  const { Service: service, ...others } = readAgentRegistration(value, at)
-  return {
-    ...others,
-    Service: service && { ...service, Port: service.Port || service.Ports, Ports: undefined },
-    asSent: registrationAsSent(value),
-  }
+/** Reads a registration by an agent of Consul. */
+function readExactRegistration(bytes: Buffer, formatLevel: number): Registration {
+  return decodeBody(bytes, (value, at) => ({
+    ...readAgentRegistration(value, at),
+    asSent: registrationAsSent(value, formatLevel >= namedPortsLevel),
+  }))
 }
 
 const readDeregistration = object({
@@ -96,7 +93,10 @@ type CheckBody = ReturnType<typeof readCheck>
 
 export function register(context: RegistryContext, { request, rights }: Call): Promise<ApiReply> {
   const isExact = request.headers[exactHeader] !== undefined
-  const body: Registration = decodeBody(request.body, isExact ? readExactRegistration : readRegistration)
+  const { state } = context.registry
+  const body: Registration = isExact
+    ? readExactRegistration(request.body, state.formatLevel)
+    : decodeBody(request.body, readRegistration)
   refuseBadNode(body)
   const { ID, Node, Address, TaggedAddresses, NodeMeta: Meta } = body
   const node = nodeOf({ ID, Node, Address, TaggedAddresses, Meta })
@@ -105,17 +105,25 @@ export function register(context: RegistryContext, { request, rights }: Call): P
   if (service && service.Service === '')
     throw refusal('Must provide service name (Service.Service) when service ID is provided')
   if (service) refuseAnyAddress(service, 'api.failed')
+  if (service && !isExact) refuseBadPorts(service, 'api.failed')
   const registration: RegisterCommand = {
     type: 'register',
     node,
     skipNodeUpdate: body.SkipNodeUpdate,
-    service: service && serviceOf(service),
+    service: service && storable(serviceOf(service), isExact, state.formatLevel),
     checks: (single ? [...several, single] : several).map((check) => checkOfNode(check, node.name)),
   }
-  const { state } = context.registry
   const command = withAsSent(registration, body, state.formatLevel)
   requireRegistration(rights, state, command)
   return write(context, command)
+}
+
+/**
+ * A refusal would keep the service of a Consul agent out of the catalog, so it gets its default port until the format level
+ * rises. The agent repeats the registration with each synchronization, which writes nothing until then.
+ */
+function storable(service: ServiceData, isExact: boolean, formatLevel: number): ServiceData {
+  return isExact && formatLevel < namedPortsLevel ? withoutNamedPorts(service) : service
 }
 
 /** Until the cluster has the format level for it, agents of Consul register again what differs. */

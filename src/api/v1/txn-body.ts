@@ -15,6 +15,7 @@ import {
   unsupported,
 } from '../../records/decode.ts'
 import { checkBodyFields } from '../../consul-json/check.ts'
+import { refuseBadPorts } from '../../consul-json/named-ports.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
 import { uuidFault } from '../../consul-json/uuid.ts'
@@ -150,7 +151,10 @@ function onNode({ Verb, Node: body }: NonNullable<Body['Node']>): Operation {
 function onService({ Verb, Node: node, Service: body }: NonNullable<Body['Service']>): Operation {
   if (Verb !== 'get' && body.Service === '') throw refusal('Must provide service name with ID')
   if (Verb !== 'get') refuseAnyAddress(body, 'api.failed')
-  const service = serviceOf(body)
+  const isWrite = Verb === 'set' || Verb === 'cas'
+  if (isWrite) refuseBadPorts(body, 'api.failed')
+  // The other verbs only need the ID, and work at every format level.
+  const service = serviceOf(isWrite ? body : { ...body, Ports: [] })
   return { on: 'service', verb: Verb, node, service, index: body.ModifyIndex }
 }
 

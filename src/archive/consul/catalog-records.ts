@@ -1,8 +1,7 @@
 /** Nodes, services, checks, keys and sessions of Consul, and the records of our state. */
-import { fieldsOf, listOf } from '../../base/msgpack/value.ts'
 import { nodeFields } from '../../records/node.ts'
 import * as records from '../../records/record.ts'
-import { port, service as serviceWithOnePort } from '../../records/service.ts'
+import { service as declaredService, withDefaultPort } from '../../records/service.ts'
 
 export { autopilot } from '../../records/autopilot.ts'
 export { check } from '../../records/check.ts'
@@ -16,13 +15,12 @@ export const node = records.record(
   { ignored: ['Datacenter', 'Service', 'Check'] },
 )
 
-/** Since Consul 1.22, a service may have named `Ports` instead of `Port`. It keeps the default one. */
-export const service: typeof serviceWithOnePort = {
-  ...serviceWithOnePort,
-  read(value) {
-    const read = serviceWithOnePort.read(value)
-    const ports = listOf(fieldsOf(value)['Ports']).map(fieldsOf)
-    const usual = ports.find(({ Default }) => Default === true) ?? ports[0]
-    return read.port === 0 && usual ? { ...read, port: port.read(usual['Port']) } : read
+/** A service with named ports has both `Port` and `Ports` in our snapshots for Consul, because releases before 1.22 only read `Port`. */
+export const service: typeof declaredService = {
+  ...declaredService,
+  read: (value) => withDefaultPort(declaredService.read(value)),
+  write(record) {
+    const { Ports, ...others } = declaredService.write(record)
+    return record.ports ? { ...others, Ports } : others
   },
 }

@@ -39,12 +39,9 @@ const kinds: Readonly<Record<number, Kind>> = {
   [types.autopilot]: { what: 'autopilot configuration', record: autopilot, nameOf: () => '' },
 }
 
-const portsLost = (path: string): string | undefined =>
-  path === 'Ports' ? 'it keeps its default port' : undefined
-
 /** Each service and check comes in a registration of its own, which repeats the node. */
 const parts: readonly (readonly [field: string, kind: Kind])[] = [
-  ['Service', { ...kindOf('service', service, 'ID'), consequenceOf: portsLost }],
+  ['Service', kindOf('service', service, 'ID')],
   ['Check', kindOf('check', check, 'CheckID')],
 ]
 

@@ -34,6 +34,11 @@ export const servicesRegister = agentCommand({
       help: 'Address of the service (default: the address of the node)',
     },
     port: { kind: 'number', value: 'PORT', help: 'Port of the service' },
+    'named-port': {
+      kind: 'list',
+      value: 'NAME=PORT',
+      help: 'A port with a name, instead of -port; repeat for more. The first is the default',
+    },
     tag: { kind: 'list', value: 'TAG', help: 'A tag; repeat for more' },
     meta: { kind: 'list', value: 'KEY=VALUE', help: 'Metadata; repeat for more' },
     'tagged-address': {
@@ -56,6 +61,7 @@ export const servicesRegister = agentCommand({
       Kind: flags.kind,
       Address: flags.address,
       Port: flags.port,
+      Ports: flags['named-port']?.map(namedPort),
       Tags: flags.tag,
       Meta: flags.meta && Object.fromEntries(flags.meta.map((pair) => splitPair('meta', pair))),
       TaggedAddresses:
@@ -111,6 +117,15 @@ export function splitPair(flag: string, pair: string): [string, string] {
   if (equals < 0)
     throw new Refusal(`invalid value "${pair}" for flag -${flag}: Missing "=" value in argument`)
   return [pair.slice(0, equals), pair.slice(equals + 1)]
+}
+
+function namedPort(pair: string, at: number): object {
+  const [name, port] = splitPair('named-port', pair)
+  if (!/^\d{1,5}$/.test(port))
+    throw new Refusal(
+      `invalid value "${pair}" for flag -named-port: expected a name and a port, such as http=8080`,
+    )
+  return { Name: name, Port: Number(port), Default: at === 0 }
 }
 
 function taggedAddress(pair: string): [string, { readonly Address: string; readonly Port: number }] {

@@ -7,6 +7,7 @@ import { pending, type Directory, type Instance, type Node, type Pending } from 
 import { parseIp } from '../../base/net/ip.ts'
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
+import { atPort, findPort, portInTag } from './named-ports.ts'
 import { addressRecord, metaRecords, nsTargetAt, recordOf, soaRecord } from './records.ts'
 import {
   addressWeights,
@@ -167,12 +168,15 @@ export class Lookup {
     names: readonly ServiceName[],
     { datacenter, type }: Request,
   ): { usable: readonly Instance[]; isAbove: boolean } {
-    for (const { service, tag } of names) {
+    for (const { service, tag, port } of names) {
       const instances = this.#read(this.#directory.instances(service, datacenter)) ?? []
       if (instances.length > 0) {
         const isWell = (each: Instance): boolean => isHealthy(each, this.#settings.onlyPassing)
         const wanted = tag.toLowerCase()
-        const isWanted = (each: Instance): boolean => tag === '' || hasTag(each, (own) => own === wanted)
+        const tagPort = portInTag(wanted)
+        const isWanted = (each: Instance): boolean =>
+          (tag === '' || hasTag(each, (own) => own === wanted) || findPort(each, tagPort) !== undefined) &&
+          (port === undefined || findPort(each, port) !== undefined)
         const most = type === recordType.srv ? srvMax : addressesMax
         const isUsable = (each: Instance): boolean => isWell(each) && isWanted(each)
         const weighted = this.#settings.weighted
@@ -182,8 +186,9 @@ export class Lookup {
         const isAbove =
           usable.length === 0 &&
           tag !== '' &&
-          instances.some((each) => isWell(each) && hasTag(each, (own) => own.endsWith(`.${wanted}`)))
-        return { usable, isAbove }
+          instances.some((each) => isWell(each) && hasNamesBelow(each, wanted))
+        const named = port ?? tagPort
+        return { usable: named === undefined ? usable : usable.map((each) => atPort(each, named)), isAbove }
       }
       if (this.#isPending) break
     }
@@ -393,6 +398,11 @@ function choiceOf<T>(
 
 function hasTag({ service }: Instance, isWanted: (tag: string) => boolean): boolean {
   return service.tags.some((each) => isWanted(each.toLowerCase()))
+}
+
+function hasNamesBelow(instance: Instance, tag: string): boolean {
+  if (tag === 'port' && instance.service.ports) return true
+  return hasTag(instance, (own) => own.endsWith(`.${tag}`))
 }
 
 function isAddressType(type: number): boolean {

@@ -25,6 +25,8 @@ export type Subject =
 export interface ServiceName {
   readonly service: string
   readonly tag: string
+  /** The name of a port that the instances must have. */
+  readonly port?: string
 }
 
 export interface ParsedName {
@@ -65,12 +67,16 @@ export function subjectOf(
   if (domain === undefined) return foreign
   const own = labels.slice(0, labels.length - domain.split('.').length)
   if (own.length === 0) return { domain, zone: labels, subject: { kind: 'domain' } }
-  const { keyword, before, after } = keywordIn(own, declared)
+  const { keyword, before, after: rest } = keywordIn(own, declared)
   const isBare = keyword === '' && before.length === 0
+  const { port, after } = keyword === 'service' || keyword === '' ? portIn(rest) : { after: rest }
   const zone = labels.slice(isBare ? own.length : before.length)
-  const subject = isBare ? between : subjectBefore(keyword, before.map(labelText), declared.get(keyword))
-  // Addresses do not depend on a datacenter, and `dc` is above all datacenters.
-  const isEverywhere = subject.kind === 'address' || (isBare && own.length === 1 && own[0] === 'dc')
+  const subject = isBare
+    ? between
+    : withPort(subjectBefore(keyword, before.map(labelText), declared.get(keyword)), port)
+  // Addresses do not depend on a datacenter, `dc` is above all datacenters, and `port` above all ports.
+  const isEverywhere =
+    subject.kind === 'address' || (isBare && own.length === 1 && (own[0] === 'dc' || own[0] === 'port'))
   if (after.length === 0 || isEverywhere) return { domain, zone, subject }
   const named = datacenterIn(after)
   if (named === undefined) return { domain, zone, subject: nothing }
@@ -113,6 +119,19 @@ function keywordIn(labels: readonly string[], declared: LocalNames['declared']):
       return { keyword: '', before: labels.slice(0, at + 1), after: labels.slice(at + 1) }
   }
   return { keyword: '', before: [], after: labels }
+}
+
+/** Takes `grpc.port` out of the labels after the keyword, before or after those of the datacenter. */
+function portIn(labels: readonly string[]): { readonly port?: string; readonly after: readonly string[] } {
+  const at = labels.indexOf('port', 1)
+  return at < 0
+    ? { after: labels }
+    : { port: labelText(labels[at - 1] as string), after: labels.toSpliced(at - 1, 2) }
+}
+
+function withPort(subject: Subject, port: string | undefined): Subject {
+  if (port === undefined || subject.kind !== 'service') return subject
+  return { ...subject, names: subject.names.map((name) => ({ ...name, port })) }
 }
 
 /** Accepts `dc1`, and `dc1.dc` as used by newer clients. */

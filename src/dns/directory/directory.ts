@@ -11,7 +11,10 @@ export type Pending = typeof pending
 export type Node = Pick<NodeRecord, 'name' | 'address' | 'taggedAddresses' | 'meta'>
 export interface Instance {
   readonly node: Node
-  readonly service: Pick<ServiceRecord, 'name' | 'tags' | 'address' | 'port' | 'taggedAddresses' | 'weights'>
+  readonly service: Pick<
+    ServiceRecord,
+    'name' | 'tags' | 'address' | 'port' | 'ports' | 'taggedAddresses' | 'weights'
+  >
   readonly checks: readonly Pick<CheckRecord, 'status'>[]
   /** Set while it stays in use although it fails. */
   readonly protectedAs?: CheckStatus

@@ -12,10 +12,10 @@ export function readInstances(json: unknown): readonly Instance[] {
     const service = readService(Service)
     if (!service) return []
     // Keep only the required fields, because there may be thousands of instances.
-    const { name, tags, address, port, taggedAddresses, weights } = service
+    const { name, tags, address, port, ports, taggedAddresses, weights } = service
     return {
       node: node.fromJson(Node),
-      service: { name, tags, address, port, taggedAddresses, weights },
+      service: { name, tags, address, port, taggedAddresses, weights, ...(ports && { ports }) },
       checks: rowsOf(Checks).map((check) => ({ status: readStatus(membersOf(check)['Status']) })),
       ...(Protected === true && { protectedAs: 'critical' as const }),
     }

@@ -4,6 +4,7 @@ import type { Weights as _subscribe_Weights, Weights__Output as _subscribe_Weigh
 import type { Indexes as _subscribe_Indexes, Indexes__Output as _subscribe_Indexes__Output } from '../subscribe/Indexes.ts';
 import type { Endpoint as _subscribe_Endpoint, Endpoint__Output as _subscribe_Endpoint__Output } from '../subscribe/Endpoint.ts';
 import type { Locality as _subscribe_Locality, Locality__Output as _subscribe_Locality__Output } from '../subscribe/Locality.ts';
+import type { NamedPort as _subscribe_NamedPort, NamedPort__Output as _subscribe_NamedPort__Output } from '../subscribe/NamedPort.ts';
 
 export interface Service {
   'Kind'?: (string);
@@ -19,6 +20,7 @@ export interface Service {
   'TaggedAddresses'?: ({[key: string]: _subscribe_Endpoint});
   'SocketPath'?: (string);
   'Locality'?: (_subscribe_Locality | null);
+  'Ports'?: (_subscribe_NamedPort)[];
 }
 
 export interface Service__Output {
@@ -35,4 +37,5 @@ export interface Service__Output {
   'TaggedAddresses'?: ({[key: string]: _subscribe_Endpoint__Output});
   'SocketPath'?: (string);
   'Locality'?: (_subscribe_Locality__Output);
+  'Ports'?: (_subscribe_NamedPort__Output)[];
 }

@@ -2,14 +2,16 @@ import { Packr, RESERVE_START_SPACE } from 'msgpackr'
 import { firstLevel } from '../../base/format-level.ts'
 import { Schema } from '../schema/schema.ts'
 import type { Command } from './command.ts'
-import { coreCommands, isCoreType, otherNumbers } from './core-commands.ts'
+import { coreCommands, hasNamedPorts, isCoreType, otherNumbers } from './core-commands.ts'
 import { registrationOf, rowOf } from './registration-row.ts'
 
 const kvSet = coreCommands['kv-set'].number
-const { timed, registrationRow } = otherNumbers
-const typesByByte = new Map<number, string>(
-  Object.entries(coreCommands).map(([type, { number }]) => [number, type]),
-)
+const { timed, registrationRow, registrationWithPorts, transactionWithPorts } = otherNumbers
+const typesByByte = new Map<number, string>([
+  ...Object.entries(coreCommands).map(([type, { number }]) => [number, type] as const),
+  [registrationWithPorts, 'register'],
+  [transactionWithPorts, 'transaction'],
+])
 type KvSetBody = [key: string, value: Buffer, flags: number | bigint, cas: number | undefined]
 
 const timeBytes = 5
@@ -39,6 +41,8 @@ export function encodeCommand(
     if (row) return encode(registrationRow, row, writtenAt)
   }
   const { type, ...body } = command
+  if (hasNamedPorts(command))
+    return encode(type === 'transaction' ? transactionWithPorts : registrationWithPorts, body, writtenAt)
   return encode((isCoreType(type) ? coreCommands[type] : schema.command(type)).number, body, writtenAt)
 }
 

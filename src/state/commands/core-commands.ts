@@ -1,4 +1,4 @@
-import type { CoreCommand } from './command.ts'
+import type { Command, CoreCommand } from './command.ts'
 
 /**
  * The first byte of each command's entries, and the format level that introduced it. The numbers never change, because
@@ -30,7 +30,22 @@ export const otherNumbers = {
   timed: 11,
   /** A registration as a row, which format level 3 permits. */
   registrationRow: 12,
+  /** These two have the bodies of `register` and `transaction`, with a service that has named ports. */
+  registrationWithPorts: 83,
+  transactionWithPorts: 84,
 } as const
+
+export const namedPortsLevel = 4
+
+/** Older servers would not show named ports, so a command with them has a number and a level of its own. */
+export function hasNamedPorts(command: Command): boolean {
+  if (command.type === 'register' || command.type === 'register-as-sent')
+    return command.service?.ports !== undefined
+  return (
+    command.type === 'transaction' &&
+    command.operations.some((each) => each.on === 'service' && each.service.ports)
+  )
+}
 
 export function isCoreType(type: string): type is CoreCommand['type'] {
   return Object.hasOwn(coreCommands, type)

@@ -1,7 +1,14 @@
 import { firstLevel, newestLevel } from '../../base/format-level.ts'
 import { coreConsulTypes } from '../../records/consul-types.ts'
 import type { Command, TableCommand } from '../commands/command.ts'
-import { coreCommands, isCoreType, levelOf, otherNumbers } from '../commands/core-commands.ts'
+import {
+  coreCommands,
+  hasNamedPorts,
+  isCoreType,
+  levelOf,
+  namedPortsLevel,
+  otherNumbers,
+} from '../commands/core-commands.ts'
 import type { Topic } from '../reader.ts'
 import { kinds, levelOfKind } from '../snapshot/snapshot-format.ts'
 import { permanentTopics } from '../topics.ts'
@@ -72,6 +79,11 @@ export class Schema {
   /** The format level that the cluster must have before the command may be written to the log. */
   levelOf(type: Command['type']): number {
     return isCoreType(type) ? levelOf(type) : this.command(type).level
+  }
+
+  /** The same for a command with its content, which may need more than its type. */
+  levelFor(command: Command): number {
+    return hasNamedPorts(command) ? namedPortsLevel : this.levelOf(command.type)
   }
 }
 

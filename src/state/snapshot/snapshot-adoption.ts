@@ -5,8 +5,10 @@
  * format level 1 do not know such an offset: there, the indexes are lowered.
  */
 import { failure } from '../../base/failure.ts'
+import { withoutNamedPorts } from '../../records/service.ts'
+import { namedPortsLevel } from '../commands/core-commands.ts'
 import { encodeFrames, type Frame } from './frames.ts'
-import type { AutopilotRecord, LockDelay, Stamped } from '../records.ts'
+import type { AutopilotRecord, LockDelay, ServiceRecord, Stamped } from '../records.ts'
 import {
   byKind,
   kinds,
@@ -117,7 +119,8 @@ const adopters = byKind<Adopt>({
   },
   lockDelay: (delay: LockDelay, lower): LockDelay => ({ ...delay, since: lower(delay.since) }),
   node: stamped,
-  service: stamped,
+  service: (record: ServiceRecord, lower, { formatLevel }) =>
+    stamped(formatLevel < namedPortsLevel ? withoutNamedPorts(record) : record, lower),
   check: stamped,
   session: stamped,
   endedKey: indexRow,

@@ -3,7 +3,7 @@
  */
 import { checkDefinition, readCheckBody } from '../../../consul-json/check-body.ts'
 import type { ServiceData } from '../../../state/records.ts'
-import { defaultPort, readService } from '../../../consul-json/service.ts'
+import { readService } from '../../../consul-json/service.ts'
 import { readStatus } from '../../../consul-json/check.ts'
 import { membersOf, text } from '../../../records/decode.ts'
 import { maintenanceCheckId } from '../../../base/rules/check-ids.ts'
@@ -15,8 +15,7 @@ type Json = Readonly<Record<string, unknown>>
 export function readConsulService({ Service }: Json): ServiceData | string {
   const service = readService(Service)
   if (!service) return 'it contains no service'
-  const members = membersOf(Service)
-  return strangeness(members) ?? { ...service, port: service.port || defaultPort(members['Ports']) }
+  return strangeness(membersOf(Service)) ?? service
 }
 
 export function readConsulCheck({ Check, ChkType }: Json): HeldCheck | string {

@@ -6,6 +6,7 @@ import { type NodeContents, compare, same } from './compare.ts'
 import { type ChangeTokens, Denials, type SentChange, withTokens } from './denials.ts'
 import { reportForeign } from './foreign-changes.ts'
 import type { KnownContents, NodeCatalog } from './node-catalog.ts'
+import { PortFallback } from './port-fallback.ts'
 
 export interface AntiEntropyParts {
   readonly clock: Clock
@@ -68,10 +69,12 @@ export class AntiEntropy {
   #outputsAtMs = 0
   #cancelPass = (): void => {}
   readonly #denials: Denials
+  readonly #fallback: PortFallback
 
   constructor(parts: AntiEntropyParts) {
     this.#parts = parts
     this.#denials = new Denials(parts.log)
+    this.#fallback = new PortFallback(parts.catalog, parts.log)
   }
 
   /** Why something is not in the catalog, by names like `service web`. */
@@ -186,7 +189,10 @@ export class AntiEntropy {
     if (outputsToo) this.#outputsAtMs = nowMs + this.#jittered(outputsEveryMs)
     const changes = compare(local(), known, outputsToo, this.#urgentOutputs)
     this.#urgentOutputs.clear()
-    if (reads) reportForeign(this.#parts.log, { local: local(), before, changes })
+    if (reads) {
+      const unexplained = changes.filter((change) => !this.#fallback.explains(change))
+      reportForeign(this.#parts.log, { local: local(), before, changes: unexplained })
+    }
     const sent = withTokens(changes, this.#parts.tokens)
     if (reads) this.#denials.keepOnly(sent)
     const outcome = await this.#send(
@@ -220,7 +226,7 @@ export class AntiEntropy {
 
   /** Returns why the change must be tried again soon. */
   async #apply(sent: SentChange, known: KnownContents): Promise<string | undefined> {
-    const refusal = await this.#parts.catalog.apply(sent, known)
+    const refusal = await this.#fallback.apply(sent, known)
     if (refusal && !refusal.isDenied && !refusal.isOverQuota) return refusal.reason
     this.#denials.note(sent, refusal)
     return undefined

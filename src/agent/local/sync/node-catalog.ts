@@ -32,6 +32,8 @@ export interface Refusal {
   readonly isDenied: boolean
   /** The catalog has no room for more data, which is just as lasting. */
   readonly isOverQuota: boolean
+  /** The servers may be too old for a field of the change. */
+  readonly isUnsupported: boolean
 }
 
 const replyMsMax = 10_000
@@ -73,8 +75,13 @@ export class NodeCatalog {
     const target = `/v1/catalog/${deregisters ? 'deregister' : 'register'}`
     const reply = await this.#ask('PUT', target, { body: this.#bodyOf(change), token })
     if (reply.status !== 200) {
-      const isDenied = codeOf(reply)?.startsWith('access.') ?? false
-      return { reason: reply.body.toString(), isDenied, isOverQuota: codeOf(reply) === 'limits.state-quota' }
+      const code = codeOf(reply)
+      return {
+        reason: reply.body.toString(),
+        isDenied: code?.startsWith('access.') ?? false,
+        isOverQuota: code === 'limits.state-quota',
+        isUnsupported: code === 'cluster.too-old' || code === 'api.bad-request',
+      }
     }
     note(change, known)
     return undefined
