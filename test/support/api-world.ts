@@ -80,7 +80,7 @@ export function registryWorld(
     residentAt: (address: string) => names.addressOwner(address).run().value,
     access,
     routes,
-    features: acl ? [queryHandlers, overrideHandlers, aclHandlers(acl)] : [queryHandlers, overrideHandlers],
+    features: [queryHandlers, overrideHandlers, historyHandlers, ...(acl ? [aclHandlers(acl)] : [])],
     defaultPolicy: acl?.defaultPolicy ?? 'allow',
     ...(answerBytesMax !== undefined && { answerBytesMax }),
   }
