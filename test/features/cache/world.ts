@@ -83,6 +83,8 @@ export class TestHost {
   /** The bodies of the requests for streams, and what arrived through them. */
   readonly opened: string[] = []
   received = ''
+  /** Streams that receive something meanwhile stay silent for good. */
+  isFrozen = false
   readonly #reads: CachedReads
   #connection = new Cancellation()
 
@@ -163,6 +165,7 @@ export class TestHost {
   async *#relay(stream: AsyncIterable<Buffer>, connection: Cancellation): AsyncGenerator<Buffer> {
     for await (const chunk of stream) {
       if (connection.cancelled) break
+      if (this.isFrozen) await new Promise(() => {})
       this.received += chunk.toString()
       // The link cuts a stream anywhere.
       yield chunk.subarray(0, 7)

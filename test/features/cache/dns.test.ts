@@ -1,0 +1,111 @@
+import { expect, test } from 'vitest'
+import { denied } from '../../../src/access/authorizers.ts'
+import { pending, type Directory, type Instance } from '../../../src/dns/directory/directory.ts'
+import { cachedDirectory, type DirectoryParts } from '../../../src/features/cache/client/directory.ts'
+import { Pins } from '../../../src/features/cache/client/pins.ts'
+import type { CheckData, ServiceData } from '../../../src/state/records.ts'
+import { aCheck, aNode, aService } from '../../state/builders.ts'
+import { tokens } from '../../support/access-control.ts'
+import { TestHost } from './world.ts'
+
+function dnsOf(host: TestHost, changes: Partial<DirectoryParts> = {}) {
+  const [services, checks] = [new Map<string, ServiceData>(), new Map<string, CheckData>()]
+  const fromServer = { key: '', topics: ['/'], run: () => ({ index: 1, value: 'from a server' }) }
+  const directory = cachedDirectory({
+    cache: host.cache,
+    clock: host.clock,
+    remote: { instances: () => fromServer } as unknown as Directory,
+    secret: () => '',
+    viewer: undefined,
+    settings: () => ({ allowStale: true, maxStaleMs: 60_000, onlyPassing: false }),
+    own: () => ({ node: aNode({ name: 'here' }), local: { services: () => services, checks: () => checks } }),
+    ...changes,
+  })
+  const describe = ({ node, checks: own }: Instance): string =>
+    `${node.name} ${own.map(({ status }) => status).join()}`
+  /** Asks, and looks again after a moment, as DNS does. */
+  const find = async (name: string, datacenter?: string): Promise<unknown> => {
+    directory.instances(name, datacenter)
+    await host.pass(0)
+    const { value } = directory.instances(name, datacenter).run()
+    return Array.isArray(value) ? value.map(describe) : value
+  }
+  return { directory, services, checks, find }
+}
+
+test('DNS and HTTP share an entry, and a change wakes the cached answer', async () => {
+  const host = new TestHost()
+  const { directory, find } = dnsOf(host)
+  host.reached.register('Web')
+  await host.get('/v1/health/service/web?cached')
+  expect([await find('WEB'), host.cache.size]).toEqual([['n1 passing'], 1])
+  let woken = 0
+  directory.watch(directory.instances('web').topics, () => woken++)
+  host.reached.register('Web', 'n1', 'critical')
+  await host.pass()
+  expect([woken, await find('web')]).toEqual([1, ['n1 critical']])
+})
+
+test('servers answer for other datacenters, without allow_stale, and for a token that they do not know', async () => {
+  const strict = { settings: () => ({ allowStale: false, maxStaleMs: 1, onlyPassing: false }) }
+  const found = [
+    await dnsOf(new TestHost()).find('web', 'west'),
+    await dnsOf(new TestHost(), strict).find('web'),
+    await dnsOf(new TestHost({ access: tokens().access }), { secret: () => 'unknown' }).find('web'),
+  ]
+  expect(found).toEqual(['from a server', 'from a server', 'from a server'])
+})
+
+test('without servers, an entry answers until max_stale, and an unknown name never does', async () => {
+  const host = new TestHost()
+  const { find } = dnsOf(host)
+  host.reached.register('web')
+  await find('web')
+  host.connect(undefined)
+  await host.pass(58_000)
+  expect([await find('web'), await find('other')]).toEqual([['n1 passing'], pending])
+  await host.pass(3_000)
+  expect(await find('web')).toBe(pending)
+})
+
+test('without servers, the instances of this agent are as it knows them', async () => {
+  const host = new TestHost()
+  const { find, services, checks } = dnsOf(host)
+  host.reached.register('web')
+  host.reached.register('web', 'here', 'critical')
+  for (const name of ['web', 'new', 'ill']) {
+    services.set(name, aService({ id: name, name }))
+    checks.set(name, aCheck({ id: name, serviceId: name, status: name === 'ill' ? 'critical' : 'passing' }))
+  }
+  expect([await find('web'), await find('new')]).toEqual([['here critical', 'n1 passing'], []])
+  host.connect(undefined)
+  await host.pass(5_000)
+  // Other hosts may have healthy instances of `ill`.
+  const found = [await find('web'), await find('new'), await find('ill')]
+  expect(found).toEqual([['n1 passing', 'here passing'], ['here passing'], pending])
+  const hidden = dnsOf(host, { viewer: () => denied })
+  hidden.services.set('new', aService({ name: 'new' }))
+  expect(await hidden.find('new')).toBe(pending)
+})
+
+test('the services of the configuration are in the cache without a reader, also those that appear later', async () => {
+  const host = new TestHost()
+  let patterns = ['DB', 'pay-*']
+  const pins = new Pins({
+    cache: host.cache,
+    clock: host.clock,
+    patterns: () => patterns,
+    secrets: () => ['', ''],
+  })
+  const subjects = (): string[] => [...host.cache.held()].map(({ entry }) => entry.subject).toSorted()
+  for (const name of ['pay-eu', 'payroll']) host.reached.register(name)
+  pins.update()
+  await host.pass()
+  host.reached.register('Pay-US')
+  await host.pass()
+  const all = ['service:db', 'service:pay-eu', 'service:pay-us', 'services:']
+  expect(subjects()).toEqual(all)
+  patterns = ['db']
+  await host.pass(605_000)
+  expect(subjects()).toEqual(['service:db'])
+})
