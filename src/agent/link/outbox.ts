@@ -30,6 +30,7 @@ export class Outbox {
   #open = false
   #scheduled = false
   #queuedBytes = 0
+  readonly #whenOpen = new Set<() => void>()
   #whenEmpty: (() => void) | undefined
 
   /** Nothing is sent before `open`. */
@@ -44,6 +45,16 @@ export class Outbox {
   open(): void {
     this.#open = true
     this.#flush()
+    if (!this.#open) return
+    const waiting = [...this.#whenOpen]
+    this.#whenOpen.clear()
+    for (const run of waiting) run()
+  }
+
+  /** Whether the connection takes more now. If not, `run` is called once when it does. */
+  hasRoom(run: () => void): boolean {
+    if (!this.#open) this.#whenOpen.add(run)
+    return this.#open
   }
 
   /** Adds a frame that is complete, such as a cancellation. */

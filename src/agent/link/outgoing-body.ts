@@ -1,11 +1,13 @@
 import type { Frame } from '../../gen/proconsul/agent/v1/Frame.ts'
+import type { Outbox } from './outbox.ts'
 
 const chunkBytesMax = 65_536
 
-/** Sends a streamed body as far as the receiver's window allows. */
+/** Sends a streamed body as far as the receiver's window allows, and no faster than the connection takes it. */
 export class OutgoingBody {
   readonly #source: AsyncIterable<Buffer>
   readonly #send: (frame: Frame) => void
+  readonly #outbox: Pick<Outbox, 'hasRoom'>
   readonly #letGo: () => void
   #begun = false
   #stopped = false
@@ -13,7 +15,13 @@ export class OutgoingBody {
   #notice = (): void => {}
 
   /** `letGo` tells a source that may stay silent for long that its data is no longer needed. */
-  constructor(source: AsyncIterable<Buffer>, send: (frame: Frame) => void, letGo: () => void) {
+  constructor(
+    source: AsyncIterable<Buffer>,
+    send: (frame: Frame) => void,
+    outbox: Pick<Outbox, 'hasRoom'>,
+    letGo: () => void,
+  ) {
+    this.#outbox = outbox
     this.#source = source
     this.#send = send
     this.#letGo = letGo
@@ -34,6 +42,8 @@ export class OutgoingBody {
     this.#letGo()
   }
 
+  readonly #onRoom = (): void => this.#notice()
+
   async #run(): Promise<void> {
     try {
       for await (const bytes of this.#source) {
@@ -49,7 +59,7 @@ export class OutgoingBody {
   }
 
   async #sendChunk(body: Buffer): Promise<void> {
-    while (this.#allowedBytes < body.length && !this.#stopped) {
+    while (!this.#stopped && (this.#allowedBytes < body.length || !this.#outbox.hasRoom(this.#onRoom))) {
       await new Promise<void>((resolve) => (this.#notice = resolve))
     }
     if (this.#stopped) return

@@ -21,7 +21,7 @@ export class StreamedBodies {
       if (!frame.body) this.#outgoing.delete(id)
       this.#outbox.add({ id, ...frame })
     }
-    this.#outgoing.set(id, new OutgoingBody(source, sendOn, letGo))
+    this.#outgoing.set(id, new OutgoingBody(source, sendOn, this.#outbox, letGo))
   }
 
   /** Call after the head arrived. `giveUp` is called if the body is not read to its end. */
