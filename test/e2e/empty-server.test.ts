@@ -74,14 +74,14 @@ test('a replaced server gives no wrong answer from its first moment', async () =
   expect(await verdictsOf(second)).toEqual(allRight)
 })
 
-test('if only an empty server runs, it refuses, and a client agent keeps its DNS answers', async () => {
+test('if only an empty server runs, it refuses, and a client agent keeps its answers of discovery', async () => {
   expect(await verdictsOf(client)).toEqual(allRight)
   await Promise.all(cluster.servers.map((server) => server.kill()))
   await restartEmpty(first)
   await first.put(`/v1/agent/join/${client.host}`)
   expect(await Promise.all([verdictsOf(first), verdictsOf(client)])).toEqual([
     ['unknown', 'unknown', 'unknown'],
-    ['right', 'unknown', 'unknown'],
+    ['right', 'right', 'unknown'],
   ])
 })
 

@@ -42,6 +42,7 @@ describe('with servers', () => {
 
   test('discovery_max_stale sends reads of the catalog to the cache, but not keys or ?leader', async () => {
     const host = new TestHost({ discoveryMaxStaleMs: 5_000 })
+    host.reached.register('web')
     for (const target of [web, `${web}?leader`, '/v1/kv/a', '/v1/kv/a']) await host.get(target)
     expect(host.forwarded).toEqual([`${web}?leader`, '/v1/kv/a?', '/v1/kv/a?'])
     await cutOff(host, 3_000)
@@ -52,6 +53,7 @@ describe('with servers', () => {
 
   test('?cached is a miss once, and then a hit of age 0', async () => {
     const host = new TestHost()
+    host.reached.register('web')
     const miss = await host.get(`${web}?cached`)
     await host.pass(20_500)
     const hit = await host.get(`${web}?cached`)
@@ -243,6 +245,7 @@ describe('rights', () => {
     const statuses = async () =>
       (await Promise.all(targets.map((each) => host.get(each, 'secret')))).map(({ status }) => status)
     await statuses()
+    await host.pass()
     await cutOff(host, 50_000)
     expect(await statuses()).toEqual([200, 200])
     await host.pass(6_000)
@@ -253,6 +256,7 @@ describe('rights', () => {
     const { access, set } = tokens({ secret: rules('') })
     const host = await hostWithWeb({ access }, 'secret')
     await host.get(`${web}?cached&near=n1`, 'secret')
+    await host.pass()
     set('secret', rules('other'))
     await host.pass(1_200)
     await cutOff(host, 100)

@@ -56,6 +56,7 @@ const fromServer = [
   '/v1/health/service/web?near=two',
   '/v1/health/checks/web?node-meta=a:b',
   '/v1/health/state/odd?',
+  '/v1/catalog/node/one?registered',
   '/v1/catalog/services?node-meta=a:b',
   `/v1/catalog/services?${filter('ServicePort == 80')}`,
   '/v1/health/service/?',

@@ -96,7 +96,7 @@ describe('an older state never replaces an entry', () => {
     const host = await hostOf('a')
     host.reached.loseLeader()
     host.opened.length = 0
-    await host.pass(1_000)
+    await host.pass(3_500)
     expect(JSON.parse(host.opened[0] ?? '')).toMatchObject({ needsLeader: true })
   })
 })
@@ -161,11 +161,22 @@ describe('limits of the cache', () => {
     for (let batch = 0; batch < 30; batch++) {
       sendAll(host, names(`x${batch}-`, 300))
       await host.pass(100)
-      expect(host.cache.size).toBeLessThan(1_000)
     }
     await host.pass(5_000)
     expect([host.cache.size, host.reached.gauges.get('cache.feeds')?.(), host.forwarded]).toEqual([1, 1, []])
-    expect(host.opened.filter((body) => body.includes('service:web'))).toEqual([])
+    expect([host.cache.evictions, host.opened.filter((body) => body.includes('service:web'))]).toEqual([
+      0,
+      [],
+    ])
+  })
+
+  test('missing names that are asked for again take a small part of the cache', async () => {
+    const host = await hostOf('a')
+    for (const _ of [1, 2, 3]) {
+      sendAll(host, names('x', 600))
+      await host.pass(1_000)
+    }
+    expect(host.cache.size).toBe(1 + 256)
   })
 
   test('without servers, a flood does not displace a name that was used once', async () => {

@@ -10,6 +10,7 @@ import { silentMetrics } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { Cache } from '../../../src/features/cache/client/cache.ts'
 import { CachedReads } from '../../../src/features/cache/client/reads.ts'
+import { streamPath } from '../../../src/features/cache/protocol.ts'
 import { cacheRoutes } from '../../../src/features/cache/routes.ts'
 import { Publisher } from '../../../src/features/cache/server/publisher.ts'
 import { queryHandlers } from '../../../src/features/queries/api.ts'
@@ -33,9 +34,11 @@ export class TestServer {
     const cacheHandlers: typeof queryHandlers = (core) =>
       bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics))
     const parts = { registry: this.registry, clock, random: seededRandom(1), log, metrics, access, routes }
-    const features = hasCache ? [queryHandlers, cacheHandlers] : [queryHandlers]
+    const features = [queryHandlers, cacheHandlers]
     const all = { ...parts, features, residentAt: () => undefined, defaultPolicy: 'allow' } as const
-    this.api = classified(createRegistryApi(all, apiConfig))
+    const api = classified(createRegistryApi(all, apiConfig))
+    this.api = (request) =>
+      api(hasCache || request.path !== streamPath ? request : { ...request, path: '/v1/unknown' })
   }
 
   register(name: string, node = 'n1', status: CheckStatus = 'passing'): void {

@@ -78,6 +78,7 @@ export function restoreCache(cache: Cache, text: string, { scope, nowMs, wallNow
     const entry = new Entry(line.subject, own(line.usedAtMs))
     entry.apply({ ...line, edits: line.rows.map((row) => ({ row })) }, line.head)
     entry.isRepeated = line.isRepeated
+    entry.loadedAtMs = entry.createdAtMs
     const times = { heardAtMs: own(line.heardAtMs), currentAtMs: own(line.currentAtMs) }
     entry.contact = { ...times, knownLeader: false, position: -1 }
     // The time without a running agent says nothing about its use.

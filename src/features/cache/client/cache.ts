@@ -83,7 +83,7 @@ export class Cache implements ViewOwner {
     const entry = view.entries.get(subject) ?? this.#admit(view, subject, when)
     if (!entry) return undefined
     if (when === 'pinned') entry.isPinned = true
-    else if (nowMs - entry.createdAtMs >= occasionMs) entry.isRepeated = true
+    else if (nowMs - entry.loadedAtMs >= occasionMs) entry.isRepeated = true
     entry.usedAtMs = nowMs
     return { view, entry }
   }

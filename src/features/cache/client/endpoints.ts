@@ -17,21 +17,27 @@ import type { Content, Entry } from './entry.ts'
 
 interface Endpoint {
   readonly kind: Kind
-  /** With these parameters, the handler reads more of the state than the subject. */
-  readonly beyond?: readonly string[]
+  /** Matches a query string that only has parameters for which the subject is enough. */
+  readonly query: RegExp
+}
+
+/** A server answers reads with any other parameter, such as `near`, or one of a newer release. */
+function endpoint(kind: Kind, ...parameters: readonly string[]): Endpoint {
+  const usual = 'stale|max_stale|cached|index|wait|dc|pretty|token|leader|ns|partition|peer'
+  return { kind, query: new RegExp(`^(?:(?:${[usual, ...parameters].join('|')})(?:=[^&]*)?(?:&|$)|&)*$`) }
 }
 
 const endpoints = new Map<unknown, Endpoint>([
-  [health.readService, { kind: 'service', beyond: ['near'] }],
-  [health.readServiceChecks, { kind: 'service-checks', beyond: ['near', 'node-meta'] }],
-  [health.readNodeChecks, { kind: 'node-checks', beyond: ['near'] }],
-  [health.readChecksInState, { kind: 'checks', beyond: ['near', 'node-meta'] }],
-  [catalog.readService, { kind: 'service', beyond: ['near'] }],
-  [catalog.listServices, { kind: 'services', beyond: ['filter', 'node-meta'] }],
-  [catalog.listNodes, { kind: 'nodes', beyond: ['near'] }],
-  [catalog.readNode, { kind: 'node' }],
-  [catalog.readNodeServices, { kind: 'node' }],
-  [readKv, { kind: 'key', beyond: ['keys', 'history'] }],
+  [health.readService, endpoint('service', 'filter', 'node-meta', 'tag', 'passing')],
+  [health.readServiceChecks, endpoint('service-checks', 'filter')],
+  [health.readNodeChecks, endpoint('node-checks', 'filter')],
+  [health.readChecksInState, endpoint('checks', 'filter')],
+  [catalog.readService, endpoint('service', 'filter', 'node-meta', 'tag')],
+  [catalog.listServices, endpoint('services')],
+  [catalog.listNodes, endpoint('nodes', 'filter', 'node-meta')],
+  [catalog.readNode, endpoint('node', 'filter')],
+  [catalog.readNodeServices, endpoint('node', 'filter')],
+  [readKv, endpoint('key', 'raw', 'recurse')],
 ])
 
 const statuses = new Set(['any', 'passing', 'warning', 'critical'])
@@ -42,8 +48,9 @@ export const isKeyRead = (route: RouteFacts): boolean => handlerOf(route) === re
 
 /** The one subject that determines the answer. Undefined if there is none. */
 export function subjectOf({ request, query, rest }: Call): Subject | undefined {
-  const { kind, beyond = [] } = endpoints.get(handlerOf(request.route)) ?? {}
-  if (!kind || request.headers[exactHeader] || beyond.some((name) => query.has(name))) return undefined
+  const found = endpoints.get(handlerOf(request.route))
+  if (!found?.query.test(request.query) || request.headers[exactHeader]) return undefined
+  const { kind } = found
   if (kind === 'services' || kind === 'nodes') return `${kind}:`
   if (kind === 'key' && query.has('recurse')) return `prefix:${rest}`
   if (rest === '' || (kind === 'checks' && !statuses.has(rest))) return undefined

@@ -42,14 +42,16 @@ export class Entry {
   /** Undefined until a server has confirmed the content for the first time. */
   contact: Contact | undefined
   readonly createdAtMs: number
+  /** When it was confirmed for the first time. */
+  loadedAtMs = Number.POSITIVE_INFINITY
   usedAtMs: number
-  /** Programs asked for it on more than one occasion. */
+  /** Programs asked for it on more than one occasion, or wait for its changes. */
   isRepeated = false
   /** It has had rows. A service whose last instance is gone stays in use. */
   hasExisted = false
   /** The configuration names it. */
   isPinned = false
-  /** Blocking queries that wait for it. */
+  /** Requests that wait for it to arrive or to change. */
   waiting = 0
   isDropped = false
   #value: { readonly of: Content; readonly value: unknown } | undefined

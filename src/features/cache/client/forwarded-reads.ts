@@ -11,7 +11,7 @@ import type { Registry } from '../../../ports/registry.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
 import type { Cache, Held } from './cache.ts'
-import { LastReplies } from './last-replies.ts'
+import { LastReplies, type LastReply } from './last-replies.ts'
 
 /** If the cache has an answer, a server gets this long for a better one. */
 export const patienceMs = 1_000
@@ -74,23 +74,26 @@ export class ForwardedReads {
   /** Undefined if there is a fallback and the server takes too long. Its reply is still kept then. */
   #ask(held: Held, request: ClassifiedRequest, hasFallback: boolean): Promise<ApiReply | undefined> {
     const { clock, forward } = this.#parts
+    const before = held.view.head
     const asked = forward(request).then((reply) => {
-      this.#keep(held, request, reply)
+      // The server may have answered with the rights from before a change.
+      const isSure = !before || before.rights === held.view.head?.rights
+      if (isSure) this.#keep(held, request, { reply, receivedAtMs: clock.nowMs() })
       return reply
     })
     return hasFallback ? withTimeout(clock, patienceMs, asked) : asked
   }
 
-  #keep(held: Held, request: ClassifiedRequest, reply: ApiReply): void {
-    const { clock } = this.#parts
+  #keep(held: Held, request: ClassifiedRequest, last: LastReply): void {
+    const { reply } = last
     if (isOutage(reply) || request.cancellation.cancelled) return
     // The first reply may arrive before the stream has told the rights.
-    if (held.view.standingOf(held.entry) === 'loading') {
-      return void held.entry.watch(() => this.#keep(held, request, reply))
+    if (!held.view.head && held.view.standingOf(held.entry) === 'loading') {
+      return void held.entry.watch(() => this.#keep(held, request, last))
     }
     const key = keyOf(held, request)
     if (reply.status !== 200 || reply.stream) return this.#replies.delete(key)
-    this.#replies.set(key, { reply: { ...reply, body: ownBytes(reply.body) }, receivedAtMs: clock.nowMs() })
+    this.#replies.set(key, { ...last, reply: { ...reply, body: ownBytes(reply.body) } })
   }
 
   /** Undefined if there is none that the caller may read and would accept at its age. */

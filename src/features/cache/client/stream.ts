@@ -41,7 +41,6 @@ export interface StreamOwner {
   readonly secret: string | undefined
   onHead(stream: Stream, head: Head): void
   onChange(entry: Entry, addedBytes: number): void
-  onConfirm(stream: Stream, isFirst: boolean): void
   onFailure(reason: string): void
   /** No further attempt will help: the server does not know the token, or has no such endpoint. */
   onRefusal(what: 'token' | 'protocol'): void
@@ -65,6 +64,7 @@ export class Stream {
   isDown = false
   readonly #parts: StreamParts
   readonly #owner: StreamOwner
+  readonly #isWanted: (entry: Entry) => boolean
   #attempt: Attempt | undefined
   /** The attempt lacks some of the entries. */
   #isIncomplete = false
@@ -73,7 +73,9 @@ export class Stream {
   #failures = 0
   #leaderAttempts = 0
 
-  constructor(parts: StreamParts, owner: StreamOwner) {
+  /** The stream leaves out the entries that are not wanted when it opens. */
+  constructor(parts: StreamParts, owner: StreamOwner, isWanted: (entry: Entry) => boolean = () => true) {
+    this.#isWanted = isWanted
     this.#parts = parts
     this.#owner = owner
   }
@@ -86,6 +88,10 @@ export class Stream {
     return (
       attempt !== undefined && !attempt.contact && this.#parts.clock.nowMs() - attempt.beganAtMs < startMs
     )
+  }
+
+  follows(entry: Entry): boolean {
+    return this.#attempt?.entries.get(entry.subject) === entry
   }
 
   /** Opens the stream with its current entries. Calls are combined until a server has answered. */
@@ -128,12 +134,13 @@ export class Stream {
     const { secret } = this.#owner
     this.#isScheduled = this.#isIncomplete = false
     this.#close()
-    if (secret === undefined || this.entries.size === 0) return
-    const request = streamRequest(requestFor([...this.entries], this.#leaderAttempts-- > 0), secret)
+    const entries = [...this.entries].filter(this.#isWanted)
+    if (secret === undefined || entries.length === 0) return
+    const request = streamRequest(requestFor(entries, this.#leaderAttempts-- > 0), secret)
     const nowMs = clock.nowMs()
     const attempt: Attempt = (this.#attempt = {
       cancellation: request.cancellation,
-      entries: new Map(Array.from(this.entries, (entry) => [entry.subject, entry])),
+      entries: new Map(entries.map((entry) => [entry.subject, entry])),
       beganAtMs: nowMs,
       renewAtMs: nowMs + renewMs * (1 + random.next() / 2),
       receivedAtMs: nowMs,
@@ -190,7 +197,7 @@ export class Stream {
     if (attempt.contact) {
       const currentAtMs = Math.max(latest.currentAtMs, attempt.contact.currentAtMs)
       Object.assign(attempt.contact, latest, { currentAtMs })
-      return this.#owner.onConfirm(this, false)
+      return
     }
     const entries = [...attempt.entries.values()].filter((entry) => this.entries.has(entry) && entry.origin)
     // A server that has just started does not know its age, but has nothing older than the entries had.
@@ -201,9 +208,9 @@ export class Stream {
     const { epoch, rights } = attempt.head
     for (const entry of entries) {
       entry.contact = attempt.contact
+      entry.loadedAtMs = Math.min(entry.loadedAtMs, heardAtMs)
       entry.origin = { epoch, rights, applied: Math.min(applied, entry.origin?.applied ?? 0) }
     }
-    this.#owner.onConfirm(this, true)
     for (const entry of entries) entry.wake()
     if (this.#isIncomplete) this.reopen()
   }

@@ -1,4 +1,5 @@
 /** The part of the cache that belongs to one token: its entries, its streams, and what is known of its rights. */
+import type { Stop } from '../../../base/stop.ts'
 import { confirmMs, type Head, type Subject } from '../protocol.ts'
 import type { Contact, Entry } from './entry.ts'
 import { Stream, type StreamOwner, type StreamParts } from './stream.ts'
@@ -7,8 +8,10 @@ import { Stream, type StreamOwner, type StreamParts } from './stream.ts'
 const confirmedMs = 3 * confirmMs
 /** New entries join the main stream after this time, or when there are as many. */
 const [recentMs, recentMax] = [3_000, 64]
-/** The time that readers get to take the answer that a name does not exist. */
-const answerMs = 20
+/** The answer that a name does not exist is kept this long, since one DNS query may need it several times. */
+const sweepMs = 100
+/** Missing names that are followed because they are asked for again, not counting those with blocking queries. */
+const missingMax = 256
 
 /**
  * - `usable`: it has content that the token may read, however old.
@@ -46,13 +49,15 @@ export class View implements StreamOwner {
   /** New entries have a small stream of their own, so that each does not make the server look at all others. */
   readonly #main: Stream
   readonly #recent: Stream
+  #cancelSweep: Stop | undefined
 
   constructor(hash: string, parts: ViewParts, owner: ViewOwner) {
     this.hash = hash
     this.#parts = parts
     this.#owner = owner
     this.#main = new Stream(parts, this)
-    this.#recent = new Stream(parts, this)
+    // A missing name is only sent to a server once, however often new names reopen the stream.
+    this.#recent = new Stream(parts, this, (entry) => !entry.contact || isKept(entry))
   }
 
   /** Starts following the entries from disk. */
@@ -64,7 +69,7 @@ export class View implements StreamOwner {
   add(entry: Entry): void {
     // While servers are away, the main stream only returns after its random delay.
     const stream = entry.contact || entry.isPinned ? this.#main : this.#recent
-    if (stream === this.#recent && this.entries.size > 0) this.#dropAnswered()
+    if (stream === this.#recent) this.#cancelSweep ??= this.#parts.clock.after(sweepMs, this.#sweep)
     this.entries.set(entry.subject, entry)
     stream.entries.add(entry)
     if (this.secret !== undefined) stream.reopen()
@@ -73,6 +78,9 @@ export class View implements StreamOwner {
   remove(entry: Entry): void {
     this.entries.delete(entry.subject)
     this.#streamOf(entry).remove(entry)
+    if (this.entries.size > 0) return
+    this.#cancelSweep?.()
+    this.#cancelSweep = undefined
   }
 
   standingOf(entry: Entry): Standing {
@@ -114,11 +122,6 @@ export class View implements StreamOwner {
 
   /** Call it once a second. */
   tick(nowMs: number): void {
-    const [oldest] = this.#recent.entries
-    if (oldest && nowMs - oldest.createdAtMs > recentMs) {
-      this.#dropAnswered(nowMs - recentMs)
-      this.#merge()
-    }
     this.#main.tick(nowMs)
     this.#recent.tick(nowMs)
   }
@@ -135,14 +138,6 @@ export class View implements StreamOwner {
 
   onChange(entry: Entry, addedBytes: number): void {
     this.#owner.onChange(addedBytes, entry)
-  }
-
-  onConfirm(stream: Stream, isFirst: boolean): void {
-    if (!isFirst || stream !== this.#recent) return
-    // After the readers that have waited.
-    this.#parts.clock.soon(() => {
-      if ([...this.#recent.entries].filter(isKept).length >= recentMax) this.#merge()
-    })
   }
 
   onFailure(reason: string): void {
@@ -162,17 +157,24 @@ export class View implements StreamOwner {
     return this.#recent.entries.has(entry) ? this.#recent : this.#main
   }
 
-  /** Removes the missing names that were confirmed before this time, so that a flood of them takes no room. */
-  #dropAnswered(beforeMs = this.#parts.clock.nowMs() - answerMs): void {
+  /** Removes the missing names that were asked for once, and moves the other new entries to the main stream. */
+  readonly #sweep = (): void => {
+    const { clock } = this.#parts
+    const nowMs = clock.nowMs()
+    const kept: Entry[] = []
+    let missing = [...this.#main.entries].filter(isMissing).length
     for (const entry of this.#recent.entries) {
-      if (entry.createdAtMs > beforeMs) return
-      if (entry.contact && !isKept(entry)) this.#owner.onAnswered(this, entry)
+      if (isKept(entry) && isMissing(entry) && ++missing > missingMax) entry.isRepeated = false
+      if (isKept(entry)) kept.push(entry)
+      else if (nowMs - entry.loadedAtMs >= sweepMs && entry.waiting === 0) this.#owner.onAnswered(this, entry)
     }
+    if (kept.length >= recentMax || nowMs - (kept[0]?.createdAtMs ?? nowMs) > recentMs) this.#merge(kept)
+    else if (!this.#recent.isDown && !kept.every((entry) => this.#recent.follows(entry)))
+      this.#recent.reopen()
+    this.#cancelSweep = this.#recent.entries.size > 0 ? clock.after(sweepMs, this.#sweep) : undefined
   }
 
-  #merge(): void {
-    const kept = [...this.#recent.entries].filter(isKept)
-    if (kept.length === 0) return
+  #merge(kept: readonly Entry[]): void {
     // Nothing confirms them now, whatever became of the main stream.
     if (this.#recent.isDown) this.#main.isDown = true
     for (const entry of kept) {
@@ -183,6 +185,8 @@ export class View implements StreamOwner {
   }
 }
 
-function isKept({ contact, hasExisted, isRepeated, isPinned, waiting, kind }: Entry): boolean {
-  return contact !== undefined && (hasExisted || isRepeated || isPinned || waiting > 0 || kind === 'rights')
+const isMissing = ({ hasExisted, waiting }: Entry): boolean => !hasExisted && waiting === 0
+
+function isKept({ contact, hasExisted, isRepeated, isPinned, kind }: Entry): boolean {
+  return contact !== undefined && (hasExisted || isRepeated || isPinned || kind === 'rights')
 }
