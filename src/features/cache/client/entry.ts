@@ -45,8 +45,10 @@ export class Entry {
   /** When it was confirmed for the first time. */
   loadedAtMs = Number.POSITIVE_INFINITY
   usedAtMs: number
-  /** Programs asked for it on more than one occasion, or wait for its changes. */
+  /** Programs asked for it on more than one occasion, or have watched it. */
   isRepeated = false
+  /** A blocking query has waited for its changes. */
+  isWatched = false
   /** It has had rows. A service whose last instance is gone stays in use. */
   hasExisted = false
   /** The configuration names it. */

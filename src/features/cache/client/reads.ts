@@ -216,7 +216,7 @@ export class CachedReads {
   ): Promise<void> {
     const { view, entry } = held
     const { generation } = entry.content as Content
-    entry.isRepeated = true
+    entry.isRepeated = entry.isWatched = true
     const isOver = (): boolean => {
       if (view.standingOf(entry) === 'loading') return false
       const content = entry.content as Content

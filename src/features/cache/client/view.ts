@@ -185,7 +185,7 @@ export class View implements StreamOwner {
   }
 }
 
-const isMissing = ({ hasExisted, waiting }: Entry): boolean => !hasExisted && waiting === 0
+const isMissing = ({ hasExisted, isWatched }: Entry): boolean => !hasExisted && !isWatched
 
 function isKept({ contact, hasExisted, isRepeated, isPinned, kind }: Entry): boolean {
   return contact !== undefined && (hasExisted || isRepeated || isPinned || kind === 'rights')
