@@ -11,6 +11,7 @@ import {
   joinApis,
   logged,
   measured,
+  withExpiryGuard,
   withoutAcl,
   withOwnNode,
   withToken,
@@ -45,6 +46,7 @@ export function agentLayers(
     (next) => logged(next, tools),
     (next) => measured(next, tools),
     (next) => withExplanation(next, servers),
+    withExpiryGuard,
   ]
   // Watches enter here.
   const local: Layers = [ownToken(tokens, 'default'), (next) => joinApis({ agent: agentApi, registry: next })]

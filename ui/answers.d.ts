@@ -119,6 +119,7 @@ export interface KeyValue {
   /** See `parts/exact-flags.js`. */
   Flags: string
   Session?: string
+  Expire?: string
   ModifyIndex: number
 }
 

@@ -50,6 +50,7 @@ export const metricTable = {
   'state.service_instances': { kind: 'gauge', help: 'Instances of all services' },
   'state.overrides': { kind: 'gauge', help: 'Instances and nodes with an override' },
   'state.kv_entries': { kind: 'gauge', help: 'Keys in the key/value store' },
+  'state.kv_expiring': { kind: 'gauge', help: 'Keys that expire unless they are written again' },
   'state.used_bytes': {
     kind: 'gauge',
     help: 'Estimated memory of the state as the quota counts it, values included',

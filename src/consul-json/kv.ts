@@ -1,4 +1,5 @@
 /** A KV record as JSON. Written by hand, because this keeps flags exact up to 2^64 - 1 and is several times faster. */
+import { formatDurationMs } from '../base/duration.ts'
 import type { KeyVersion } from '../state/reader.ts'
 import type { KvRecord } from '../state/records.ts'
 
@@ -8,14 +9,16 @@ export function kvText({
   flags,
   lockIndex,
   session,
+  expireMs,
   createIndex,
   modifyIndex,
 }: KvRecord): string {
   const shownValue = value ? `"${value.toString('base64')}"` : 'null'
   const shownSession = session === undefined ? '' : `"Session":${JSON.stringify(session)},`
+  const shownExpiry = expireMs === undefined ? '' : `"Expire":"${formatDurationMs(expireMs)}",`
   return (
     `{"LockIndex":${lockIndex},"Key":${JSON.stringify(key)},"Flags":${flags},"Value":${shownValue},` +
-    `${shownSession}"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`
+    `${shownSession}${shownExpiry}"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`
   )
 }
 

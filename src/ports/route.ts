@@ -51,6 +51,8 @@ export interface RouteFacts {
   readonly hasDatacenterInBody?: boolean
   /** A path that ends with the pattern refers to everything below it. */
   readonly isAllWithoutName?: boolean
+  /** The write takes `?expire`, which older servers would ignore. */
+  readonly mayExpire?: boolean
   /** The handler needs the address of the client. */
   readonly wantsCallerAddress?: boolean
   /** The handler needs the node name of the agent that received the request. */

@@ -37,6 +37,7 @@ import { storeQueries, tableQueries, type StoreQueries, type TableQueries } from
 import { scopedQuery } from './scoped-query.ts'
 import { withLock, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
 import type { SessionTable } from './tables/session-table.ts'
+import type { ExpiringKeysReader } from './tables/expiring-keys.ts'
 import type { Tables } from './tables/tables.ts'
 import { emptyIndex } from './tables/tombstones.ts'
 import * as topics from './topics.ts'
@@ -70,6 +71,10 @@ export class StateQueries {
   kv(key: string): Query<KvRecord | undefined> {
     const topic = topics.kvTopic(key)
     return { key: topic, topics: [topic], run: () => this.tables.kv.get(key) }
+  }
+
+  get expiringKeys(): ExpiringKeysReader {
+    return this.tables.kv.expiring
   }
 
   kvVersions(key: string): Query<readonly KeyVersion[]> {

@@ -14,6 +14,7 @@ import type {
 } from './records.ts'
 import type { AccessReader } from './access.ts'
 import type { InstanceMark, KeyChange, ServiceMark } from './changes.ts'
+import type { ExpiringKeysReader } from './tables/expiring-keys.ts'
 import type { Schema } from './schema/schema.ts'
 import type { TableRef } from './schema/table.ts'
 import type { CustomStore, StoreRef } from './schema/custom-store.ts'
@@ -131,6 +132,8 @@ export interface StateReader {
   kv(key: string): Query<KvRecord | undefined>
   /** The latest versions of a key, newest first. The current value is always one of them. */
   kvVersions(key: string): Query<readonly KeyVersion[]>
+  /** A restore replaces it, so do not keep it. */
+  readonly expiringKeys: ExpiringKeysReader
   /** How many versions are kept. */
   readonly versionLimits: VersionLimits
   /**

@@ -26,6 +26,8 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'kv-lock': [23, 1],
   'kv-unlock': [24, 1],
   transaction: [25, 1],
+  'kv-set-expiring': [80, 4],
+  'expire-keys': [81, 4],
   'set-coordinates': [40, 1],
   'set-prepared-query': [41, 1],
   'change-overrides': [73, 4],

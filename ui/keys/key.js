@@ -4,7 +4,7 @@ import { h } from '../parts/dom.js'
 import { copyButton, saveFile } from '../parts/files.js'
 import { takeFocus } from '../parts/focus.js'
 import { heading } from '../parts/heading.js'
-import { say, sentence, verbatim } from '../parts/language.js'
+import { duration, say, sentence, verbatim } from '../parts/language.js'
 import { Live, change } from '../parts/live.js'
 import { drafts, isUnsaved, keyPath } from './drafts.js'
 import { SyntaxCheck, changes, codeField, faultNotice, formatChoice } from './editor.js'
@@ -84,6 +84,7 @@ class KeyView {
       heading(verbatim(this.#key.split('/').at(-1)), isShown && this.#buttons(record)),
       this.#actions.draw(),
       this.#lock.draw(record, !isShown),
+      record?.Expire && h('p.notice.warning', say('keyExpires', { time: duration(record.Expire) })),
       this.#stored.known && !record && this.#folderNotice(),
       this.#stored.known && (isShown ? this.#value(record) : this.#editor(record)),
       // Restoring an earlier version replaces the current one, so it must be known.
@@ -289,9 +290,14 @@ class KeyView {
     /** @type {Draft} */
     const sent = { ...draft, state: 'sent' }
     this.#edit(sent)
+    const expiry = record?.Expire ? `&expire=${record.Expire}` : ''
     let isWritten = false
     await this.#actions.run(async () => {
-      isWritten = await change('PUT', `${this.#path}?cas=${draft.base}&flags=${record?.Flags ?? 0}`, text)
+      isWritten = await change(
+        'PUT',
+        `${this.#path}?cas=${draft.base}&flags=${record?.Flags ?? 0}${expiry}`,
+        text,
+      )
     })
     // If the key was changed in the meantime, the new value arrives by itself.
     if (this.#draft === sent)

@@ -57,6 +57,7 @@ export const texts = {
   milliseconds: '{amount}ms',
   namedPort: 'Port {name}',
   defaultPort: '{port} (default)',
+  keyExpires: 'This key expires: it is deleted if nobody writes it for {time}.',
   runCheck: 'Run now',
   checkRuns: 'Running…',
   noOutput: 'This check has no output.',

@@ -50,6 +50,7 @@ export const texts = {
   milliseconds: '{amount} 毫秒',
   namedPort: '端口 {name}',
   defaultPort: '{port}（默认）',
+  keyExpires: '该键会过期：如果 {time} 内没有再次写入，它将被删除。',
   runCheck: '立即检查',
   checkRuns: '正在检查…',
   noOutput: '该检查没有输出。',

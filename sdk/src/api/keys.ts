@@ -23,7 +23,12 @@ export interface WriteKeyOptions extends RequestOptions {
   readonly acquire?: string | undefined
   /** Write, and release the lock of this session. */
   readonly release?: string | undefined
+  /** Only in Proconsul: delete the key unless it is written again within this time, such as `30s`. */
+  readonly expire?: string | undefined
 }
+
+/** Agents that would ignore `expire` and keep the key forever refuse this as the first `flags` parameter. */
+const expiryGuard = 'expire-needs-proconsul-0.4.0'
 
 const decodeKeys = (body: Buffer): readonly KeyValue[] =>
   (parseJson<readonly KeyRecord[] | null>(body) ?? []).map((record) => new KeyValue(record))
@@ -69,10 +74,11 @@ export class Keys extends Endpoints {
   set(
     key: string,
     value: string | Uint8Array,
-    { cas, flags, acquire, release, ...options }: WriteKeyOptions = {},
+    { cas, flags, acquire, release, expire, ...options }: WriteKeyOptions = {},
   ): Promise<boolean> {
     requireKey(key)
-    const query = { cas, flags, acquire, release }
+    const guarded = expire === undefined ? flags : [expiryGuard, String(flags ?? 0)]
+    const query = { cas, flags: guarded, acquire, release, expire }
     // A session can take the same lock again.
     return this.write('PUT', keyPath(key), {
       options,

@@ -9,6 +9,8 @@ export interface KeyRecord {
   readonly LockIndex: number
   /** The session that holds the lock. */
   readonly Session?: string
+  /** Only in Proconsul: the key is deleted unless it is written again within this time, such as `30s`. */
+  readonly Expire?: string
   readonly CreateIndex: number
   readonly ModifyIndex: number
 }
@@ -41,15 +43,17 @@ export class KeyValue extends StoredValue implements Omit<KeyRecord, 'Value'> {
   readonly Flags: number
   readonly LockIndex: number
   declare readonly Session?: string
+  declare readonly Expire?: string
   readonly CreateIndex: number
   readonly ModifyIndex: number
 
-  constructor({ Key, Value, Flags, LockIndex, Session, CreateIndex, ModifyIndex }: KeyRecord) {
+  constructor({ Key, Value, Flags, LockIndex, Session, Expire, CreateIndex, ModifyIndex }: KeyRecord) {
     super(Value)
     this.Key = Key
     this.Flags = Flags
     this.LockIndex = LockIndex
     if (Session !== undefined) this.Session = Session
+    if (Expire !== undefined) this.Expire = Expire
     this.CreateIndex = CreateIndex
     this.ModifyIndex = ModifyIndex
   }

@@ -14,6 +14,7 @@ export function measureState(
   metrics.gauge('state.services', () => state.sizes().services)
   metrics.gauge('state.service_instances', () => state.sizes().instances)
   metrics.gauge('state.kv_entries', () => state.sizes().keys)
+  metrics.gauge('state.kv_expiring', () => state.expiringKeys.size)
 }
 
 const metersByWrite: Partial<Record<Command['type'], MeterName>> = {
@@ -21,6 +22,7 @@ const metersByWrite: Partial<Record<Command['type'], MeterName>> = {
   'register-as-sent': 'catalog.register',
   deregister: 'catalog.deregister',
   'kv-set': 'kvs.apply',
+  'kv-set-expiring': 'kvs.apply',
   'kv-delete': 'kvs.apply',
   'kv-lock': 'kvs.apply',
   'kv-unlock': 'kvs.apply',

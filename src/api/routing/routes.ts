@@ -54,7 +54,7 @@ const withoutLeader = { answeredBy: 'any-server', needsNoState: true } as const
 export const registryRoutes: readonly Route<RegistryContext>[] = [
   ...sharing({ isShareable: true, permission: 'by-record' }, [
     get('/v1/kv/', kv.readKv),
-    put('/v1/kv/', kv.writeKv, { permission: keyWrite }),
+    put('/v1/kv/', kv.writeKv, { permission: keyWrite, mayExpire: true }),
     del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
     put('/v1/txn', txn.runTransaction, { answeredBy: leaderIfChanging, scope: 'cluster' }),
     put('/v1/session/create', session.createSession, { wantsNodeName: true }),

@@ -2,6 +2,7 @@ import { noteAllBelow } from '../../access/read-scopes.ts'
 import type { Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
+import { expiryGuard } from '../../base/rules/key-expiry.ts'
 import type { Command } from '../../state/commands/command.ts'
 import type { KvRecord } from '../../state/records.ts'
 import type { Call } from '../call.ts'
@@ -16,6 +17,7 @@ import {
   visibleRecordsBelow,
   visibleToAll,
 } from '../reading/visibility.ts'
+import { expiryOf } from './kv-expiry.ts'
 
 type EncodedList = Encoded | undefined | Promise<Encoded>
 
@@ -112,8 +114,9 @@ export function writeKv(context: RegistryContext, { rest: key, query, request }:
   requireKey(key)
   refuseBadKey(context, key)
   refuseConflicts(query, ['cas', 'acquire', 'release'])
-  const flags = unsigned(query, 'flags') ?? 0n
-  const cas = unsigned(query, 'cas')
+  const expireMs = expiryOf(query)
+  const flags = unsigned(query.all('flags').find((text) => text !== expiryGuard)) ?? 0n
+  const cas = unsigned(query.first('cas'))
   const { kvValueBytesMax: bytesMax } = context.settings.limits
   const bytes = request.body.length
   if (bytes > bytesMax) {
@@ -129,7 +132,10 @@ export function writeKv(context: RegistryContext, { rest: key, query, request }:
   const [acquirer, releaser] = ['acquire', 'release'].map((name) => query.first(name)?.toLowerCase())
   if (acquirer !== undefined) return write(context, { type: 'kv-lock', ...entry, session: acquirer })
   if (releaser !== undefined) return write(context, { type: 'kv-unlock', ...entry, session: releaser })
-  return write(context, { type: 'kv-set', ...entry, cas: cas === undefined ? undefined : Number(cas) })
+  const expected = cas === undefined ? undefined : Number(cas)
+  if (expireMs !== undefined)
+    return write(context, { type: 'kv-set-expiring', ...entry, cas: expected, expireMs })
+  return write(context, { type: 'kv-set', ...entry, cas: expected })
 }
 
 export function deleteKv(context: RegistryContext, { rest: key, query, rights }: Call): Promise<ApiReply> {
@@ -142,7 +148,7 @@ export function deleteKv(context: RegistryContext, { rest: key, query, rights }:
     requireKey(key)
     rights.require('key', 'write', key)
   }
-  const cas = unsigned(query, 'cas')
+  const cas = unsigned(query.first('cas'))
   const command: Command = {
     type: 'kv-delete',
     key,
@@ -180,8 +186,7 @@ function refuseConflicts(query: QueryString, names: readonly string[]): void {
 const unsignedMax = 2n ** 64n - 1n
 
 /** Undefined if absent. The error messages are Go's, because Consul's clients know them. */
-function unsigned(query: QueryString, name: string): bigint | undefined {
-  const text = query.first(name)
+function unsigned(text: string | undefined): bigint | undefined {
   if (text === undefined) return undefined
   const value = /^\d+$/.test(text) ? BigInt(text) : undefined
   if (value !== undefined && value <= unsignedMax) return value

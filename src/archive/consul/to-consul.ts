@@ -82,7 +82,9 @@ function recordWriter(datacenter: string, write: Write): EveryKind<((body: never
     head: ({ applied }: Head) => write(undefined, { LastIndex: applied }),
     key(row: KeyRow) {
       const record = recordOf(row)
-      if (record.createIndex === 0) tombstone([record.key, record.modifyIndex])
+      // Consul would keep a key that expires forever, so it counts as deleted.
+      if (record.createIndex === 0 || record.expireMs !== undefined)
+        tombstone([record.key, record.modifyIndex])
       else write(types.key, key.write(record))
     },
     endedKey: tombstone,

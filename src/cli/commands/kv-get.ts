@@ -12,6 +12,7 @@ interface Pair {
   readonly ModifyIndex: number
   readonly LockIndex: number
   readonly Session?: string
+  readonly Expire?: string
 }
 
 const trouble = 'Error querying Consul agent'
@@ -26,7 +27,7 @@ export const kvGet = agentCommand({
   ],
   flags: {
     base64: { kind: 'boolean', help: 'Print values in base 64' },
-    detailed: { kind: 'boolean', help: 'Also print indexes, flags and session' },
+    detailed: { kind: 'boolean', help: 'Also print indexes, flags, session and expiry' },
     keys: { kind: 'boolean', help: 'Print only the names of all keys that begin with KEY' },
     recurse: { kind: 'boolean', help: 'Print all keys that begin with KEY, as key:value' },
     separator: { kind: 'text', value: 'TEXT', help: 'With -keys, cut names after this text (default /)' },
@@ -88,6 +89,7 @@ function describe(pair: Pair): string {
   const facts = columns(
     [
       ['CreateIndex', pair.CreateIndex],
+      ...(pair.Expire === undefined ? [] : [['Expire', pair.Expire]]),
       ['Flags', String(pair.Flags)],
       ['Key', pair.Key],
       ['LockIndex', pair.LockIndex],

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
+import { expiryGuard } from '../../base/rules/key-expiry.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
-import { clusterFlags } from '../agent-api.ts'
+import { clusterFlags, type Query } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
 import type { World } from '../world.ts'
@@ -29,6 +30,11 @@ export const kvPut = agentCommand({
       value: 'NUMBER',
       help: 'Number stored with the value, for your own use (default 0)',
     },
+    expire: {
+      kind: 'text',
+      value: 'DURATION',
+      help: 'Delete the key unless it is written again within this time, such as 30s',
+    },
     acquire: { kind: 'boolean', help: 'Write and lock the key for -session' },
     release: { kind: 'boolean', help: 'Write and unlock the key' },
     session: { kind: 'text', value: 'ID', help: 'Session that acquires or releases the lock' },
@@ -52,7 +58,7 @@ export const kvPut = agentCommand({
     }
     const body = await readValue(data, world)
     const query = {
-      flags: flags.flags,
+      ...flagsAndExpiry(flags.flags, flags.expire),
       cas: flags.cas ? flags['modify-index'] : undefined,
       acquire: flags.acquire ? flags.session : undefined,
       release: flags.release ? flags.session : undefined,
@@ -74,6 +80,10 @@ export const kvPut = agentCommand({
     world.print(`Success! ${outcome}: ${key}\n`)
   },
 })
+
+export function flagsAndExpiry(flags: string | undefined, expire: string | undefined): Query {
+  return expire === undefined ? { flags } : { flags: [expiryGuard, flags ?? '0'], expire }
+}
 
 /** The argument itself, the content of a `@FILE`, or standard input for `-`. */
 export async function readValue(data: string | undefined, world: World): Promise<Buffer> {

@@ -2,6 +2,8 @@
 import { existsSync } from 'node:fs'
 import { exactText } from '../../base/syntax/exact-json.ts'
 import { parseMerging } from '../../base/syntax/members.ts'
+import { parseDurationMs } from '../../base/duration.ts'
+import { expiryRange, isExpiry } from '../../base/rules/key-expiry.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
 import { decodeText } from '../../base/text.ts'
 import { clusterFlags, type AgentApi, type ApiCall } from '../agent-api.ts'
@@ -9,19 +11,21 @@ import { agentCommand } from '../command.ts'
 import { describeJsonError } from '../json-error.ts'
 import { findKeys } from '../keys.ts'
 import { Refusal } from '../refusal.ts'
-import { decodeBase64, readValue } from './kv-put.ts'
+import { decodeBase64, flagsAndExpiry, readValue } from './kv-put.ts'
 
 interface Entry {
   readonly key: string
   readonly flags: number | bigint
   /** In base 64. */
   readonly value: string
+  readonly expire?: string
 }
 
 interface Pair {
   readonly Key: string
   readonly Flags: number | bigint
   readonly Value: string | null
+  readonly Expire?: string
 }
 
 export const kvExport = agentCommand({
@@ -35,8 +39,8 @@ export const kvExport = agentCommand({
     const prefix = (args[0] ?? '').replace(/^\//, '')
     const found = await findKeys(api, prefix, { recurse: true })
     const pairs = found ? api.read<readonly Pair[]>(found) : []
-    const entries = pairs.map(({ Key: key, Flags: flags, Value }): Entry => {
-      return { key, flags, value: Value ?? '' }
+    const entries = pairs.map(({ Key: key, Flags: flags, Value, Expire: expire }): Entry => {
+      return { key, flags, value: Value ?? '', ...(expire !== undefined && { expire }) }
     })
     world.print(`${exactText(entries, '\t')}\n`)
   },
@@ -65,9 +69,9 @@ export const kvImport = agentCommand({
     const decoded = entries.map((entry) => ({ ...entry, value: decode(entry) }))
     const prefix = flags.prefix ? `${flags.prefix.replace(/\/$/, '')}/` : ''
     for (const { key } of decoded) await checkName(api, prefix + key)
-    const write = async ({ key, flags: number, value }: Decoded): Promise<string> => {
+    const write = async ({ key, flags: number, value, expire }: Decoded): Promise<string> => {
       const name = prefix + key
-      const query = { flags: String(number) }
+      const query = flagsAndExpiry(String(number), expire)
       const answer = await sendFor(name, api, 'PUT', { query, body: value })
       if (answer !== 'true') throw new Refusal(`${trouble} for key ${name}`)
       return name
@@ -158,7 +162,7 @@ function readEntries(data: Buffer, argument: string): readonly Entry[] {
 /** Case does not matter, so output of `/v1/kv` can be imported too. */
 function readEntry(json: unknown, at: number): Entry {
   const fields = Object.entries(json ?? {}).map(([name, field]) => [name.toLowerCase(), field] as const)
-  const { key, flags, value } = Object.fromEntries(fields) as { [Name in keyof Entry]?: unknown }
+  const { key, flags, value, expire } = Object.fromEntries(fields) as { [Name in keyof Entry]?: unknown }
   const [number, text] = [flags ?? 0, value ?? '']
   const wrong = (problem: string): Refusal => {
     const entry = `entry ${at + 1}${typeof key === 'string' ? ` (key ${key})` : ''}`
@@ -168,7 +172,10 @@ function readEntry(json: unknown, at: number): Entry {
   if (typeof number !== 'number' && typeof number !== 'bigint')
     throw wrong('"flags" must be a number without quotes')
   if (typeof text !== 'string') throw wrong('"value" must be a string in base 64')
-  return { key, flags: number, value: text }
+  if (expire === undefined || expire === null) return { key, flags: number, value: text }
+  if (typeof expire !== 'string' || !isExpiry(parseDurationMs(expire)))
+    throw wrong(`"expire" must be ${expiryRange}`)
+  return { key, flags: number, value: text, expire }
 }
 
 function decode({ key, value }: Entry): Buffer {

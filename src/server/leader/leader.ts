@@ -11,6 +11,7 @@ import type { Autopilot } from '../raft-group/autopilot.ts'
 import type { ServerRegistry } from '../registry.ts'
 import { noteAllUseTls } from './all-use-tls.ts'
 import { foundCluster } from './founding.ts'
+import { expireKeys } from './key-expiry.ts'
 import { onChange, repeatPasses, type PassParts } from './passes.ts'
 import { reapTombstones } from './reaper.ts'
 import { CatalogReconciler } from './reconcile.ts'
@@ -67,6 +68,7 @@ export function coreLeaderTasks(
     () => reapTombstones({ registry, clock, log }),
     () => autopilot.start(),
     () => sessions.start(),
+    () => expireKeys({ registry, clock, log }),
     () => repeatPasses(passes, foundCluster({ registry, autopilot }, { issuesCertificates })),
     () => repeatPasses(passes, limitVersions({ registry, pool }, versionLimits)),
     () => repeatPasses(passes, noteAllUseTls({ registry, credentials, log })),

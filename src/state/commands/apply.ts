@@ -8,6 +8,7 @@ import type {
   SetAutopilotCommand,
   SetMetadataCommand,
 } from './command.ts'
+import { expireKeys } from '../tables/expiring-keys.ts'
 import { transact } from './transaction.ts'
 
 /** Hands a command to the table that it changes. */
@@ -15,7 +16,10 @@ export function applyCommand(tables: Tables, command: Command, index: number): C
   const { kv, catalog, scopes, sessions } = tables
   switch (command.type) {
     case 'kv-set':
+    case 'kv-set-expiring':
       return kv.set(command, index)
+    case 'expire-keys':
+      return expireKeys(kv, command, index)
     case 'kv-delete':
       return kv.delete(command, index)
     case 'register':

@@ -49,6 +49,20 @@ export interface KvSetCommand {
   readonly cas: number | undefined
 }
 
+/** Writes a key that expires. An identical write only restarts its time. Any other write ends the expiry. */
+export interface KvSetExpiringCommand extends Omit<KvSetCommand, 'type'> {
+  readonly type: 'kv-set-expiring'
+  readonly expireMs: number
+}
+
+export type KvWrite = KvSetCommand | KvSetExpiringCommand
+
+/** Deletes those of the keys that nobody has written since. The leader proposes this based on its clock. */
+export interface ExpireKeysCommand {
+  readonly type: 'expire-keys'
+  readonly keys: readonly (readonly [key: string, renewedAt: number])[]
+}
+
 export interface KvDeleteCommand {
   readonly type: 'kv-delete'
   readonly key: string
@@ -151,6 +165,8 @@ export type CoreCommand =
   | RegisterCommand
   | DeregisterCommand
   | KvSetCommand
+  | KvSetExpiringCommand
+  | ExpireKeysCommand
   | KvDeleteCommand
   | ReapTombstonesCommand
   | SetMetadataCommand

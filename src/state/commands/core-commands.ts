@@ -22,6 +22,8 @@ export const coreCommands = {
   'kv-unlock': { number: 24, level: 1 },
   transaction: { number: 25, level: 1 },
   'set-coordinates': { number: 40, level: 1 },
+  'kv-set-expiring': { number: 80, level: 4 },
+  'expire-keys': { number: 81, level: 4 },
 } as const satisfies Record<CoreCommand['type'], { number: number; level: number }>
 
 /** First bytes that are not the number of a command. */

@@ -33,6 +33,8 @@ function shaped(shape: Shape): Test {
 
 const indexRow = shaped({ 0: isText, 1: isIndex })
 
+const isOptionalIndex: Test = (value) => value === undefined || isIndex(value)
+
 const tests = byKind<Test>({
   head: shaped({
     format: isIndex,
@@ -42,7 +44,16 @@ const tests = byKind<Test>({
     reapedKeys: isIndex,
     reapedScopes: isIndex,
   }),
-  key: shaped({ 0: isText, 1: isValue, 2: isFlags, 3: isIndex, 5: isIndex, 6: isIndex }),
+  key: shaped({
+    0: isText,
+    1: isValue,
+    2: isFlags,
+    3: isIndex,
+    5: isIndex,
+    6: isIndex,
+    8: isOptionalIndex,
+    9: isOptionalIndex,
+  }),
   endedKey: indexRow,
   endedPrefix: indexRow,
   scope: indexRow,

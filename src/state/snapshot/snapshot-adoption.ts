@@ -6,7 +6,7 @@
  */
 import { failure } from '../../base/failure.ts'
 import { withoutNamedPorts } from '../../records/service.ts'
-import { namedPortsLevel } from '../commands/core-commands.ts'
+import { levelOf, namedPortsLevel } from '../commands/core-commands.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import type { AutopilotRecord, LockDelay, ServiceRecord, Stamped } from '../records.ts'
 import {
@@ -106,7 +106,15 @@ const adopters = byKind<Adopt>({
     const reaped = { reapedKeys: lower(head.reapedKeys), reapedScopes: lower(head.reapedScopes) }
     return { ...head, ...reaped, format: formatLevel, metadata, applied: lower(head.applied) }
   },
-  key([key, value, flags, lockIndex, session, createIndex, modifyIndex, ...rest]: KeyRow, lower): KeyRow {
+  key(
+    [key, value, flags, lockIndex, session, createIndex, modifyIndex, ...rest]: KeyRow,
+    lower,
+    owner,
+  ): KeyRow {
+    const [, expireMs] = rest
+    // Older servers would keep such a key forever.
+    const needed = levelOf('kv-set-expiring')
+    if (expireMs !== undefined && owner.formatLevel < needed) throw tooNew(needed, owner.formatLevel)
     return [key, value, flags, lockIndex, session, lower(createIndex), lower(modifyIndex), ...rest]
   },
   keyVersion([key, value, flags, index, ...others]: VersionRow, lower): VersionRow {

@@ -78,7 +78,10 @@ export type KeyRow = [
   session: string | undefined,
   createIndex: number,
   modifyIndex: number,
-  lockedAt?: number,
+  lockedAt?: number | undefined,
+  /** These two need format level 4. */
+  expireMs?: number,
+  renewedAt?: number,
 ]
 
 /** See `KeyVersion` and `ChangeRow`. */

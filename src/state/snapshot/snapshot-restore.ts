@@ -99,8 +99,12 @@ export function recordOf([
   createIndex,
   modifyIndex,
   lockedAt,
+  expireMs,
+  renewedAt,
 ]: KeyRow): KvRecord {
   const record = { key, value, flags, lockIndex, session, createIndex, modifyIndex }
+  // A key that expires has no lock.
+  if (expireMs !== undefined && renewedAt !== undefined) return { ...record, expireMs, renewedAt }
   return lockedAt === undefined ? record : { ...record, lockedAt }
 }
 

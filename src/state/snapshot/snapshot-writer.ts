@@ -87,6 +87,8 @@ function* keyFrames(records: Iterable<KvRecord>): Generator<Frame> {
 export function rowOf(record: KvRecord): KeyRow {
   const { key, value, flags, lockIndex, session, createIndex, modifyIndex, lockedAt } = record
   const row = [key, value, flags, lockIndex, session, createIndex, modifyIndex] as const
+  const { expireMs, renewedAt } = record
+  if (expireMs !== undefined && renewedAt !== undefined) return [...row, lockedAt, expireMs, renewedAt]
   return lockedAt === undefined ? [...row] : [...row, lockedAt]
 }
 

@@ -1,5 +1,5 @@
 import { ownBytes } from '../../base/own-bytes.ts'
-import type { CommandResult, KvDeleteCommand, KvLockCommand, KvSetCommand } from '../commands/command.ts'
+import type { CommandResult, KvDeleteCommand, KvLockCommand, KvWrite } from '../commands/command.ts'
 import type { KeyTree } from '../commands/operations.ts'
 import { KeyVersions, type ChangeRow } from './key-versions.ts'
 import { deletedBy, DeletedRanges, isDeleted, type DeletedRange } from './deleted-ranges.ts'
@@ -11,7 +11,8 @@ import { byteOrdered, endOfPrefix, OrderedMap } from './ordered-map.ts'
 import type { Answer } from '../reader.ts'
 import type { KvRecord, SessionRecord, Stamped } from '../records.ts'
 import type { StateHash } from '../state-hash.ts'
-import { sameContent } from './same-content.ts'
+import { ExpiringKeys, refuseLocked } from './expiring-keys.ts'
+import { isSameRecord, lockSlot, nothing } from './kv-records.ts'
 import { Tombstones, type ReapLimits } from './tombstones.ts'
 import { keyBytes } from '../usage/footprint.ts'
 import type { Watchers } from '../watchers.ts'
@@ -32,6 +33,7 @@ export class KvTable {
   readonly tombstones = new Tombstones()
   readonly ranges = new DeletedRanges()
   readonly versions = new KeyVersions()
+  readonly expiring = new ExpiringKeys()
   /** Live keys, and tombstones of deleted ones as records with `createIndex` 0. */
   #records = new OrderedMap<KvRecord>()
   /** Number of live keys. */
@@ -120,12 +122,18 @@ export class KvTable {
     this.versions.restore({ ...row, before: own(before), after: own(after) })
   }
 
-  set(command: KvSetCommand, index: number): CommandResult {
+  set(command: KvWrite, index: number): CommandResult {
     const { key, value, flags, cas } = command
+    const expireMs = command.type === 'kv-set' ? undefined : command.expireMs
     const slot = byteOrdered(key)
     const old = this.#live(slot)
     if (cas !== undefined && cas !== (old?.modifyIndex ?? 0)) return missed
-    if (old && old.flags === flags && value.equals(old.value ?? nothing)) return done
+    if (expireMs !== undefined && old?.session !== undefined) return refuseLocked(key)
+    if (old && old.flags === flags && old.expireMs === expireMs && value.equals(old.value ?? nothing)) {
+      // No answer shows a renewal, so it wakes nobody.
+      if (expireMs !== undefined) this.#put(slot, { ...old, renewedAt: index })
+      return done
+    }
     const record: KvRecord = {
       key,
       value: value.length === 0 ? undefined : ownBytes(value),
@@ -135,6 +143,7 @@ export class KvTable {
       createIndex: old?.createIndex ?? index,
       modifyIndex: index,
       ...(old?.lockedAt !== undefined && { lockedAt: old.lockedAt }),
+      ...(expireMs !== undefined && { expireMs, renewedAt: index }),
     }
     this.#put(slot, record)
     this.#changed({ index, key, before: old, after: record })
@@ -353,6 +362,7 @@ export class KvTable {
   #count(record: KvRecord | undefined, sign: 1 | -1): void {
     if (!record || record.createIndex === 0) return
     this.#size += sign
+    if (record.expireMs !== undefined) this.expiring.count(record, sign)
     this.#bytes += sign * keyBytes(record)
   }
 
@@ -476,15 +486,4 @@ export class KvTable {
     this.#lists.set(question, fresh)
     return fresh
   }
-}
-
-const nothing = Buffer.alloc(0)
-
-function isSameRecord({ value, ...a }: KvRecord, { value: other, ...b }: KvRecord): boolean {
-  return (value ?? nothing).equals(other ?? nothing) && sameContent(a, b)
-}
-
-/** Sorts the keys of a session like the tree. All session ids have the same length. */
-function lockSlot(session: string, key: string): string {
-  return `${session} ${byteOrdered(key)}`
 }

@@ -28,3 +28,8 @@ function moveSurrogatesLast(unit: string): string {
   const code = unit.charCodeAt(0)
   return String.fromCharCode(code < 0xe000 ? code + 0x2000 : code - 0x800)
 }
+
+/** Converts a whole number from 0 to a key that sorts like it. */
+export function sortable(number: number): string {
+  return number.toString(36).padStart(11, '0')
+}

@@ -9,6 +9,8 @@ const overhead = {
   key: 170,
   /** A `Buffer` with its `ArrayBuffer`, and what the system needs to allocate it. */
   value: 330,
+  /** The entries in the list of keys that expire, and in the leader's deadlines. */
+  expiry: 320,
   lock: 150,
   /** Includes a coordinate, so that agents can report theirs at any time. */
   node: 1_100,
@@ -60,10 +62,16 @@ function dataBytes(data: unknown): number {
   return bytes
 }
 
-export function keyBytes({ key, value, session }: Pick<KvRecord, 'key' | 'value' | 'session'>): number {
+export function keyBytes({
+  key,
+  value,
+  session,
+  expireMs,
+}: Pick<KvRecord, 'key' | 'value' | 'session' | 'expireMs'>): number {
   const name = stringBytes(key)
   const lock = session === undefined ? 0 : overhead.lock + name
-  return overhead.key + name + lock + (value?.length ? overhead.value + value.length : 0)
+  const expiry = expireMs === undefined ? 0 : overhead.expiry
+  return overhead.key + name + lock + expiry + (value?.length ? overhead.value + value.length : 0)
 }
 
 export function nodeBytes({ id, name, address, taggedAddresses, meta, asSent = '' }: NodeData): number {

@@ -1,7 +1,7 @@
 /** Predicts how a command would change the size of the records. Conditions, such as a check-and-set, are assumed to hold. */
 import type { Catalog } from '../catalog/catalog.ts'
 import { storedCheckBytes } from '../catalog/host.ts'
-import type { Command, KvLockCommand, KvSetCommand, RegisterCommand } from '../commands/command.ts'
+import type { Command, KvLockCommand, KvWrite, RegisterCommand } from '../commands/command.ts'
 import type { Operation } from '../commands/operations.ts'
 import { branchFor, runOperations } from '../commands/transaction.ts'
 import type { ServiceData } from '../records.ts'
@@ -30,6 +30,7 @@ export const sweepStepsMax = 16
 export function growthOf(tables: Tables, command: Command, roomBytes: number): number {
   switch (command.type) {
     case 'kv-set':
+    case 'kv-set-expiring':
     case 'kv-lock':
     case 'kv-unlock':
       return keyGrowth(tables.kv, command)
@@ -41,6 +42,7 @@ export function growthOf(tables: Tables, command: Command, roomBytes: number): n
     case 'transaction':
       return transactionGrowth(tables, command.operations, roomBytes)
     case 'kv-delete':
+    case 'expire-keys':
     case 'deregister':
     case 'end-sessions':
     case 'end-lock-delays':
@@ -56,12 +58,13 @@ export function growthOf(tables: Tables, command: Command, roomBytes: number): n
   }
 }
 
-function keyGrowth(kv: KvTable, command: KvSetCommand | KvLockCommand): number {
+function keyGrowth(kv: KvTable, command: KvWrite | KvLockCommand): number {
   const { key, value } = command
   const old = kv.get(key).value
   const kept = command.type === 'kv-set' ? old?.session : undefined
   const session = command.type === 'kv-lock' ? command.session : kept
-  return keyBytes({ key, value, session }) - (old ? keyBytes(old) : 0)
+  const expiry = command.type === 'kv-set-expiring' && { expireMs: command.expireMs }
+  return keyBytes({ key, value, session, ...expiry }) - (old ? keyBytes(old) : 0)
 }
 
 export function registrationGrowth(

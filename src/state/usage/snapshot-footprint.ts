@@ -21,9 +21,11 @@ export class SnapshotFootprint {
 function frameBytes(kind: number, body: unknown): number {
   switch (kind) {
     case kinds.key: {
-      const [key, value, , , session, createIndex] = body as KeyRow
+      const [key, value, , , session, createIndex, , , expireMs] = body as KeyRow
       // Tombstones are history.
-      return createIndex === 0 ? 0 : keyBytes({ key, value, session })
+      return createIndex === 0
+        ? 0
+        : keyBytes({ key, value, session, ...(expireMs !== undefined && { expireMs }) })
     }
     case kinds.node:
       return nodeBytes(body as NodeRecord)

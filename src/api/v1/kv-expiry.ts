@@ -1,0 +1,31 @@
+/** `PUT /v1/kv/KEY?expire=30s` */
+import { parseDurationMs } from '../../base/duration.ts'
+import { failure } from '../../base/failure.ts'
+import { expiryGuard, expiryRange, isExpiry } from '../../base/rules/key-expiry.ts'
+import type { ClassifiedHandler } from '../../ports/route.ts'
+import type { QueryString } from '../query-string.ts'
+
+/** Returns undefined for a key that stays. Throws `api.bad-request`. */
+export function expiryOf(query: QueryString): number | undefined {
+  const text = query.first('expire')
+  if (text === undefined) return undefined
+  const ms = parseDurationMs(text)
+  if (!isExpiry(ms)) {
+    const reason = `Invalid expire ${JSON.stringify(text)}: expected ${expiryRange}`
+    throw failure('api.bad-request', { reason })
+  }
+  if (query.has('acquire') || query.has('release')) {
+    const reason =
+      'expire cannot be combined with acquire or release; use a session with a TTL and the Behavior "delete"'
+    throw failure('api.bad-request', { reason })
+  }
+  return Math.ceil(ms)
+}
+
+/** Makes older servers on the way refuse a write with `?expire`. It leaves invalid queries to the handler. */
+export function withExpiryGuard(handler: ClassifiedHandler): ClassifiedHandler {
+  return (request) => {
+    const isExpiring = request.route.mayExpire && /(^|&)expire(=|&|$)/.test(request.query)
+    return handler(isExpiring ? { ...request, query: `flags=${expiryGuard}&${request.query}` } : request)
+  }
+}

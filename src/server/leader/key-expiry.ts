@@ -1,0 +1,116 @@
+/**
+ * Deletes keys that nobody has written again in time. Only the leader measures time, and the results go through the log. A new
+ * leader or a restore restarts all timers: expiring late is safe, expiring early is not.
+ */
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { Registry } from '../../ports/registry.ts'
+import { OrderedMap, sortable, type StateReader } from '../../state/index.ts'
+
+interface ExpiryParts {
+  readonly registry: Pick<Registry, 'state' | 'write'>
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+type Write = readonly [key: string, renewedAt: number]
+type Slot = readonly [slot: string, write: Write]
+
+const pollIntervalMs = 250
+/** While this server was suspended for longer, nobody could write, so the rest of that time does not count. */
+const stepMsMax = 2_000
+/** These bound one turn of the event loop, and one log entry. */
+const noticedAtOnce = 1_024
+const expiredAtOnce = 256
+const nameUnitsAtOnce = 65_536
+
+/** Runs while this server leads. */
+export function expireKeys({ registry, clock, log }: ExpiryParts): Stop {
+  const { state } = registry
+  let deadlines = new KeyDeadlines(state)
+  let isStopped = false
+  let awakeMs = 0
+  let lastMs = clock.nowMs()
+  let cancelTimer = (): void => {}
+
+  /** Resolves with whether more work is waiting. */
+  const step = async (): Promise<boolean> => {
+    const nowMs = clock.nowMs()
+    awakeMs += Math.min(nowMs - lastMs, stepMsMax)
+    lastMs = nowMs
+    if (deadlines.restores !== state.restores) deadlines = new KeyDeadlines(state)
+    const isBehind = deadlines.follow(awakeMs)
+    const due = deadlines.due(awakeMs)
+    const keys = due.map(([, write]) => write).filter(([, renewedAt]) => state.expiringKeys.has(renewedAt))
+    if (keys.length > 0) await registry.write({ type: 'expire-keys', keys })
+    deadlines.remove(due)
+    return isBehind || due.length > 0
+  }
+
+  const run = async (): Promise<void> => {
+    const hasMore = await step().catch((error: unknown) => {
+      log.debug('could not delete keys that have expired; retrying', { error: String(error) })
+      return false
+    })
+    if (!isStopped) cancelTimer = clock.after(hasMore ? 0 : pollIntervalMs, () => void run())
+  }
+
+  void run()
+  return () => {
+    isStopped = true
+    cancelTimer()
+  }
+}
+
+/** When each write of a key expires. It includes some writes that later ones have replaced. */
+export class KeyDeadlines {
+  /** The number of restores when the timers started. */
+  readonly restores: number
+  readonly #state: StateReader
+  readonly #byDeadline = new OrderedMap<Write>()
+  /** The log index of the newest write that has a deadline. */
+  #noticed = 0
+  /** Where the search for replaced writes continues. */
+  #prunedTo = ''
+
+  constructor(state: StateReader) {
+    this.#state = state
+    this.restores = state.restores
+  }
+
+  get size(): number {
+    return this.#byDeadline.size
+  }
+
+  /** Starts the time of new writes. Returns true if there may be more of them. */
+  follow(nowMs: number): boolean {
+    const renewals = this.#state.expiringKeys.after(this.#noticed, noticedAtOnce)
+    for (const { key, expireMs, renewedAt } of renewals) {
+      this.#byDeadline.set(sortable(Math.ceil(nowMs + expireMs)) + sortable(renewedAt), [key, renewedAt])
+      this.#noticed = renewedAt
+    }
+    this.#prune(3 * renewals.length + 64)
+    return renewals.length === noticedAtOnce
+  }
+
+  /** Returns the first writes whose time is over, as many as fit into a log entry. */
+  due(nowMs: number): readonly Slot[] {
+    let units = 0
+    const first = this.#byDeadline.getRange('', sortable(Math.floor(nowMs) + 1), false, expiredAtOnce)
+    return first.filter(([, [key]], at) => (units += key.length) <= nameUnitsAtOnce || at === 0)
+  }
+
+  remove(slots: readonly Slot[]): void {
+    for (const [slot] of slots) this.#byDeadline.delete(slot)
+  }
+
+  /** Looks at more writes than arrive, so that memory follows the number of keys and not that of their renewals. */
+  #prune(count: number): void {
+    const { expiringKeys } = this.#state
+    if (this.size <= expiringKeys.size) return
+    const slots = this.#byDeadline.getRange(this.#prunedTo, '~', true, count)
+    this.#prunedTo = slots[count - 1]?.[0] ?? ''
+    this.remove(slots.filter(([, [, renewedAt]]) => !expiringKeys.has(renewedAt)))
+  }
+}
