@@ -6,7 +6,7 @@ import type { ApiHandler } from '../../ports/request.ts'
 /** Sizes, counted on demand. */
 export function measureState(
   metrics: Metrics,
-  state: Pick<StateReader, 'sizes'>,
+  state: Pick<StateReader, 'sizes' | 'expiringKeys'>,
   sessions: { readonly active: number | undefined },
 ): void {
   metrics.gauge('session_ttl.active', () => sessions.active)
