@@ -112,6 +112,8 @@ export interface CatalogLookup {
   nodeRecord(name: string): NodeRecord | undefined
   nodeById(id: string): NodeRecord | undefined
   service(node: string, id: string): ServiceRecord | undefined
+  /** The same with its overlay, as readers see it. */
+  shownService(node: string, id: string): ServiceRecord | undefined
   check(node: string, id: string): CheckRecord | undefined
   /** True if the command would change nothing. */
   isRegistered(command: RegisterCommand): boolean

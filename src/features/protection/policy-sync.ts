@@ -40,7 +40,7 @@ export class PolicySync {
     const marks = isContinuous ? state.instanceMarksAfter(seen.applied) : undefined
     if (!marks) await this.#scanCatalog()
     await forEachInSteps(marks ?? [], ({ service, node, id }) => {
-      const [name, record] = [foldCase(service), state.catalog.service(node, id)]
+      const [name, record] = [foldCase(service), state.catalog.shownService(node, id)]
       const isKnown = this.#problems.has(name) || state.table(protections).rows().get(name)
       if (isKnown || (record && hasOptions(record))) this.#pending.add(name)
     })

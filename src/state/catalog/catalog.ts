@@ -220,6 +220,10 @@ export class Catalog {
     return this.#hosts.get(foldCase(node))?.instance(id)?.service
   }
 
+  shownService(node: string, id: string): ServiceRecord | undefined {
+    return this.host(node)?.instance(id)?.overlaid
+  }
+
   check(node: string, id: string): CheckRecord | undefined {
     return this.#hosts.get(foldCase(node))?.check(id)
   }

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.ts'
 import { protections, recentInstances } from '../../../src/features/protection/records.ts'
-import { registryWorld } from '../../support/api-world.ts'
+import { ask, registryWorld } from '../../support/api-world.ts'
 import { newStore } from '../../support/new-store.ts'
 import { World } from './world.ts'
 
@@ -59,6 +59,24 @@ test.each([
   expect(await world.passing()).toBe('bc')
   world.deregister('a', id)
   expect(await world.passing()).toBe('bc')
+})
+
+test('overrides turn it on and off, and their maintenance takes instances out', async () => {
+  const world = new World()
+  world.meta = undefined
+  const override = async (body: object): Promise<void> => {
+    expect(await ask(world.server.api, 'PUT /v1/catalog/override', { body })).toMatchObject({ status: 200 })
+  }
+  await world.begin('abcd')
+  await override({ Node: 'd', ServiceID: 'web-1', Meta: { 'protect-threshold': '0.5' } })
+  await world.pass()
+  world.set('abcd', 'critical')
+  await override({ Node: 'a', Maintenance: 'dead' })
+  await override({ Node: 'b', ServiceID: 'web-1', Maintenance: 'dead' })
+  expect(await world.passing()).toBe('cd')
+  await override({ Node: 'd', ServiceID: 'web-1', Meta: { 'protect-threshold': '0' } })
+  await world.pass()
+  expect(await world.passing()).toBe('')
 })
 
 test('scaling down and maintenance start nothing, whatever share they leave', async () => {
