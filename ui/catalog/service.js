@@ -23,8 +23,10 @@ const tagsAboveMax = 8
 
 /** @param {Page} page @param {string} name */
 export function serviceDetail(page, name) {
+  // The page shows the real status of protected instances, whatever their metadata asks for.
+  const target = `/v1/health/service/${encodeURIComponent(name)}?protect-status=critical`
   /** @type {Live<Instance[]>} */
-  const instances = new Live(`/v1/health/service/${encodeURIComponent(name)}`, page)
+  const instances = new Live(target, page)
   const listing = new Listing(say('searchInstances'), page.redraw)
   const actions = new Actions(page.redraw)
   const rows = new InstanceRows(page.redraw, actions)

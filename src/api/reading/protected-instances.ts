@@ -18,6 +18,8 @@ export function protectionHeaders(
   instances: readonly ServiceInstance[],
   viewer: Authorizer | undefined,
 ): typeof protectedHeader | undefined {
+  // The list of an unknown service is a new one for each read.
+  if (instances.length === 0) return undefined
   let found = protectedIn.get(instances)
   if (!found) protectedIn.set(instances, (found = instances.filter(isProtected)))
   if (found.length === 0) return undefined

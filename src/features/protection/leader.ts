@@ -52,7 +52,8 @@ export class ProtectionLeader {
         await this.#wait(pauseMs)
         await this.#wait(this.#schedule.next - clock.nowMs(), changed)
       } catch (error) {
-        if (!leaderMoved(error)) log.warn('could not update protections; retrying', { error: String(error) })
+        if (!this.#isStopped && !leaderMoved(error))
+          log.warn('could not update protections; retrying', { error: String(error) })
         await this.#wait(retryMs)
       }
       unwatch()
