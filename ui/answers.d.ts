@@ -134,6 +134,8 @@ export interface KeyVersion {
   Value: string | null
   /** Of the current version, if a session holds the key. */
   LockedAt?: string
+  /** The token that wrote it. Missing if there was none, or if the reader may not know. */
+  Author?: { AccessorID: string; Description: string }
 }
 
 /** A row of `/v1/coordinate/nodes`. All times are in seconds. */

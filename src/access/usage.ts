@@ -52,7 +52,11 @@ export class Usage implements UsageRecord {
   observed(caller: Caller): Caller {
     const known = this.#callers.get(caller)
     if (known) return known
-    const observed = { accessorId: caller.accessorId, authorizer: new ObservedAuthorizer(caller, this) }
+    const observed = {
+      accessorId: caller.accessorId,
+      description: caller.description,
+      authorizer: new ObservedAuthorizer(caller, this),
+    }
     this.#callers.set(caller, observed)
     return observed
   }

@@ -3,6 +3,7 @@ import type { Access, Authorizer, Caller, Callers, Permission, Resource } from '
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
 import { omissionsHeader, type ClassifiedRequest, type RoutePermission } from '../ports/route.ts'
 import { anonymousAccessorId, failure, type RegistryError } from '../base/failure.ts'
+import { authorFrom, type Author } from '../state/author.ts'
 import { nameInPath } from './name-in-path.ts'
 
 /** The secret of the caller's token; no header for callers without one. */
@@ -68,6 +69,11 @@ export class Rights {
   /** Identifies the caller's token. Undefined if access control is disabled. */
   get accessorId(): string | undefined {
     return this.#caller?.accessorId
+  }
+
+  /** The caller, as versions of keys name it. Undefined if access control is disabled. */
+  get author(): Author | undefined {
+    return this.#caller && authorFrom(this.#caller.accessorId, this.#caller.description)
   }
 
   /** For responses that omit records. Callers without a token must not know about the omission. */

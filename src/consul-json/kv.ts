@@ -1,5 +1,6 @@
 /** A KV record as JSON. Written by hand, because this keeps flags exact up to 2^64 - 1 and is several times faster. */
 import { formatDurationMs } from '../base/duration.ts'
+import { authorJson } from '../state/author.ts'
 import type { KeyVersion } from '../state/reader.ts'
 import type { KvRecord } from '../state/records.ts'
 
@@ -24,11 +25,12 @@ export function kvText({
 
 /** A version of a key. Consul does not have them. */
 export function versionText(version: KeyVersion): string {
-  const { value, flags, index, writtenAt, isDeletion, lockedAt } = version
+  const { value, flags, index, writtenAt, author, isDeletion, lockedAt } = version
   const time = writtenAt > 0 ? timeText(writtenAt) : 'null'
   const shownValue = value ? `"${value.toString('base64')}"` : 'null'
   const shownLock = lockedAt === undefined ? '' : `,"LockedAt":${timeText(lockedAt)}`
-  return `{"ModifyIndex":${index},"Time":${time},"Deleted":${isDeletion},"Flags":${flags},"Value":${shownValue}${shownLock}}`
+  const shownAuthor = author === undefined ? '' : `,"Author":${JSON.stringify(authorJson(author))}`
+  return `{"ModifyIndex":${index},"Time":${time},"Deleted":${isDeletion},"Flags":${flags},"Value":${shownValue}${shownLock}${shownAuthor}}`
 }
 
 const timeText = (seconds: number): string => `"${timeOfSeconds(seconds)}"`

@@ -1,4 +1,5 @@
 /** The replicated registry, as API handlers see it. */
+import type { Author } from '../state/author.ts'
 import type { Cancellation } from '../base/cancellation.ts'
 import type { KeyReport, KeyTask } from '../base/rules/gossip-key.ts'
 import type { Command, CommandResult } from '../state/commands/command.ts'
@@ -36,8 +37,11 @@ export interface RegistryReader {
 
 /** Changes the registry. */
 export interface RegistryWriter {
-  /** Leader only: replicates and applies the command. Rejects with a `raft.…` failure. */
-  write(command: Command): Promise<{ readonly index: number; readonly result: CommandResult }>
+  /** Leader only: replicates and applies the command. Rejects with a `raft.…` failure. Versions of keys name the `author`. */
+  write(
+    command: Command,
+    author?: Author,
+  ): Promise<{ readonly index: number; readonly result: CommandResult }>
   /** Leader only: restarts the TTL of a session. Resolves with undefined if the session has ended. */
   renewSession(id: string): Promise<SessionRecord | undefined>
   /** Leader only. Coordinates are written in batches, after a short time. */

@@ -1,7 +1,11 @@
 import {
+  authorOf,
+  authorsLevel,
   decodeCommand,
   encodeCommand,
   timeOf,
+  withAuthor,
+  type Author,
   type Command,
   type StateReader,
   type StateStore,
@@ -11,7 +15,8 @@ import type { StateMachine } from '../raft/index.ts'
 /** Connects Raft to the state store: log entries in, results out. */
 export function stateMachine(state: StateStore): StateMachine {
   return {
-    apply: (index, data) => state.apply(index, decodeCommand(data, state.schema), timeOf(data)),
+    apply: (index, data) =>
+      state.apply(index, decodeCommand(data, state.schema), timeOf(data), authorOf(data)),
     flush: () => state.flush(),
     snapshot: () => state.snapshot(),
     restore: (origin) => state.restore(origin),
@@ -24,8 +29,11 @@ const alwaysTimedLevel = 4
 export function entryOf(
   command: Command,
   { versionLimits, formatLevel, schema }: Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema'>,
+  author?: Author,
 ): Buffer {
   const isTimed = formatLevel >= alwaysTimedLevel || versionLimits.perKey > 0
   const writtenAt = isTimed ? Math.floor(Date.now() / 1_000) : undefined
-  return encodeCommand(command, writtenAt, formatLevel, schema)
+  const entry = encodeCommand(command, writtenAt, formatLevel, schema)
+  const keepsAuthor = author !== undefined && formatLevel >= authorsLevel && versionLimits.perKey > 0
+  return keepsAuthor ? withAuthor(entry, author) : entry
 }

@@ -30,6 +30,7 @@ import { fireEvent } from '../agent/membership/user-events.ts'
 import { CoordinateBatches } from './leader/coordinate-batches.ts'
 import type { DatacenterRouter } from './datacenter-router.ts'
 import { LeaderLoss } from './raft-group/leader-loss.ts'
+import type { Author } from '../state/author.ts'
 import { entryOf } from './machine.ts'
 import { StateQuota, type StateQuotaParts } from './quota/state-quota.ts'
 import type { RaftGroup } from './group.ts'
@@ -188,7 +189,10 @@ export class ServerRegistry implements Registry {
     return { knownLeader: leader !== undefined, lastContactMs: Math.round(sinceLeaderMs ?? unknownAgeMs) }
   }
 
-  async write(command: Command): Promise<{ readonly index: number; readonly result: CommandResult }> {
+  async write(
+    command: Command,
+    author?: Author,
+  ): Promise<{ readonly index: number; readonly result: CommandResult }> {
     const { raft, levels } = this.#parts.group
     const { state } = this
     const clock = this.#clock
@@ -197,7 +201,9 @@ export class ServerRegistry implements Registry {
     const unchanged = unchangedAt({ raft, state }, command, this.#holdMs)
     const at = unchanged && (await unchanged)
     if (at !== undefined) return { index: at, result: { done: true } }
-    const { index, result } = await this.quota.admit(command, () => raft.propose(entryOf(command, state)))
+    const { index, result } = await this.quota.admit(command, () =>
+      raft.propose(entryOf(command, state, author)),
+    )
     this.#proposed.add(1)
     const tookMs = clock.nowMs() - beganMs
     this.#commitTime.add(tookMs)

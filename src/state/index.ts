@@ -1,6 +1,7 @@
 export { StateStore } from './store.ts'
 export { readSnapshot, type ListedRecord } from './snapshot/snapshot-listing.ts'
-export { decodeCommand, encodeCommand, timeOf } from './commands/command-codec.ts'
+export { authorsLevel, type Author } from './author.ts'
+export { authorOf, decodeCommand, encodeCommand, timeOf, withAuthor } from './commands/command-codec.ts'
 export { levelOf } from './commands/core-commands.ts'
 export { formatLevelTopic, lockDelaysTopic, metadataTopic } from './topics.ts'
 export type * from './access.ts'

@@ -1,5 +1,6 @@
 import { newestLevel } from '../base/format-level.ts'
 import { invariant } from '../base/invariant.ts'
+import type { Author } from './author.ts'
 import { Changes } from './changes.ts'
 import { applyCommand } from './commands/apply.ts'
 import type { Command, CommandResult, RegisterCommand, SetMetadataCommand } from './commands/command.ts'
@@ -28,15 +29,16 @@ export class StateStore extends StateQueries implements StateReader {
 
   /**
    * Applies log entries in order. Invalid requests give a result, never an exception. `writtenAt` is in seconds since
-   * 1970, for the versions of keys.
+   * 1970. Versions of keys keep it, and the `author`.
    */
-  apply(position: number, command: Command, writtenAt?: number): CommandResult {
+  apply(position: number, command: Command, writtenAt?: number, author?: Author): CommandResult {
     const { tables } = this
     const index = position + tables.indexOffset
     invariant(index > tables.applied, 'log entries are applied in order', { index, applied: tables.applied })
     tables.applied = index
     tables.kv.sweep()
     tables.kv.versions.writtenAt = writtenAt
+    tables.kv.versions.author = author
     const result = applyCommand(tables, command, index)
     tables.reportInstanceChanges()
     return result

@@ -7,6 +7,7 @@ import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { failure } from '../../src/base/failure.ts'
 import {
+  type Author,
   type Command,
   type CommandResult,
   type NodeCoordinate,
@@ -105,14 +106,17 @@ export class LocalRegistry implements Registry {
     return { knownLeader: true, lastContactMs: this.lastContactMs }
   }
 
-  async write(command: Command): Promise<{ readonly index: number; readonly result: CommandResult }> {
-    return this.apply(command)
+  async write(
+    command: Command,
+    author?: Author,
+  ): Promise<{ readonly index: number; readonly result: CommandResult }> {
+    return this.apply(command, author)
   }
 
-  apply(command: Command): { readonly index: number; readonly result: CommandResult } {
+  apply(command: Command, author?: Author): { readonly index: number; readonly result: CommandResult } {
     // Each entry is a second younger than the one before.
     const writtenAt = this.state.versionLimits.perKey > 0 ? 1_700_000_000 + this.index : undefined
-    const result = this.state.apply(++this.index, command, writtenAt)
+    const result = this.state.apply(++this.index, command, writtenAt, author)
     this.state.flush()
     return { index: this.index, result }
   }

@@ -31,9 +31,12 @@ export class History {
     // Servers of older releases ignore the question and return the key.
     const versions = (this.#versions.value ?? []).filter(({ Deleted }) => Deleted !== undefined)
     const earlier = versions.map((version, place) => ({ version, next: versions[place - 1] })).slice(1)
-    if (earlier.length === 0) return undefined
+    const [newest] = versions
+    const latest = newest?.Author && author(newest, period(newest.Time, null))
+    if (earlier.length === 0) return latest && h('section.history', latest)
     return h(
       'section.history',
+      latest,
       h('h2', say('earlierVersions')),
       h(
         'ol',
@@ -52,6 +55,7 @@ export class History {
                   say('restore'),
                 ),
             ),
+            author(version),
             version.Deleted ? h('p.empty', say('didNotExist')) : shownValue(version, next),
           ),
         ),
@@ -67,6 +71,19 @@ export class History {
         throw new Error(say('notRestored'))
     })
   }
+}
+
+/** @param {KeyVersion} version @param {string} [when] */
+function author({ Author, Deleted }, when) {
+  if (!Author) return undefined
+  const { AccessorID, Description } = Author
+  const token = Description ? `${Description} (${AccessorID.slice(0, 8)})` : AccessorID
+  return h(
+    'p.author',
+    { title: AccessorID },
+    say(Deleted ? 'deletedBy' : 'writtenBy', { token }),
+    when && ` · ${when}`,
+  )
 }
 
 /** @param {string | null} from @param {string | null} to */

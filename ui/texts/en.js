@@ -248,6 +248,8 @@ export const texts = {
   fromTo: '{from} to {to}',
   until: 'until {time}',
   since: 'since {time}',
+  writtenBy: 'Written by {token}',
+  deletedBy: 'Deleted by {token}',
   unknownTime: 'at an unknown time',
   didNotExist: 'The key did not exist.',
   lockedBy: 'Locked by {name} on {node}.',

@@ -229,6 +229,8 @@ export const texts = {
   fromTo: '{from} 至 {to}',
   until: '{time} 之前',
   since: '自 {time} 起',
+  writtenBy: '写入者：{token}',
+  deletedBy: '删除者：{token}',
   unknownTime: '时间未知',
   didNotExist: '该键当时不存在。',
   lockedBy: '由节点 {node} 上的会话 {name} 锁定。',

@@ -64,6 +64,14 @@ interface VersionRecord extends Pick<KeyRecord, 'Value' | 'Flags' | 'ModifyIndex
   readonly Time: string | null
   /** The key was deleted. */
   readonly Deleted: boolean
+  /** Undefined without access control, and unless your token may write the key or has `acl:read`. */
+  readonly Author?: KeyAuthor | undefined
+}
+
+/** The token that wrote a version, as it was at that time. */
+export interface KeyAuthor {
+  readonly AccessorID: string
+  readonly Description: string
 }
 
 /** What a key was at some time. */
@@ -72,13 +80,15 @@ export class KeyVersion extends StoredValue implements Omit<VersionRecord, 'Valu
   readonly Flags: number
   readonly Time: string | null
   readonly Deleted: boolean
+  readonly Author: KeyAuthor | undefined
 
-  constructor({ Value, ModifyIndex, Flags, Time, Deleted }: VersionRecord) {
+  constructor({ Value, ModifyIndex, Flags, Time, Deleted, Author }: VersionRecord) {
     super(Value)
     this.ModifyIndex = ModifyIndex
     this.Flags = Flags
     this.Time = Time
     this.Deleted = Deleted
+    this.Author = Author
   }
 }
 

@@ -5,6 +5,7 @@ import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
 import type { ApiConfig } from '../../config/config.ts'
+import type { Author } from '../../state/author.ts'
 import type { Command } from '../../state/commands/command.ts'
 import type { Answers, Question } from './answers.ts'
 import type { BlockingQueries } from './blocking-queries.ts'
@@ -111,8 +112,12 @@ export function freshness(registry: Registry, index: number): Record<string, str
 const nothing = Buffer.alloc(0)
 
 /** Returns `true` or `false` after the command is in the log and applied here. */
-export async function write({ registry }: RegistryContext, command: Command): Promise<ApiReply> {
-  const { index, result } = await registry.write(command)
+export async function write(
+  { registry }: RegistryContext,
+  command: Command,
+  author?: Author,
+): Promise<ApiReply> {
+  const { index, result } = await registry.write(command, author)
   if ('refused' in result) {
     // As in Consul, only for keys.
     const where = command.type.startsWith('kv-') ? 'raft apply failed: ' : ''

@@ -1,6 +1,6 @@
 /** Decides which parts of a result callers may see. Each query names one of these, and `read` removes the rest. */
 import type { Authorizer } from '../../ports/access.ts'
-import type { ListQuery, NodeWithServices, StateReader } from '../../state/reader.ts'
+import type { KeyVersion, ListQuery, NodeWithServices, StateReader } from '../../state/reader.ts'
 import type {
   CheckRecord,
   KvRecord,
@@ -167,6 +167,17 @@ export function visibleRecordsBelow(prefix: string): RowVisibility<KvRecord> {
 
 export function visibleKeysBelow(prefix: string): RowVisibility<string> {
   return rows(seesKeysBelow(prefix), seesKey)
+}
+
+/** Authors tell about tokens, so only those see them who write the key themselves, or may read tokens anyway. */
+export function visibleVersionsOf(key: string): Visibility<readonly KeyVersion[]> {
+  const isOpenTo = (authorizer: Authorizer): boolean =>
+    authorizer.allows('acl', 'read', '') || authorizer.allows('key', 'write', key)
+  return {
+    isOpenTo,
+    partFor: (versions) => versions.map((version) => ({ ...version, author: undefined })),
+    lacksRows: () => false,
+  }
 }
 
 /** For keys cut after a separator: keeps those that still represent a key that the caller may see. */

@@ -16,6 +16,7 @@ import {
   visibleKeysBelow,
   visibleRecordsBelow,
   visibleToAll,
+  visibleVersionsOf,
 } from '../reading/visibility.ts'
 import { expiryOf } from './kv-expiry.ts'
 
@@ -66,7 +67,7 @@ function readHistory(context: RegistryContext, call: Call): Promise<ApiReply> {
   return read(context, call, {
     query: context.registry.state.kvVersions(call.rest),
     form: '',
-    visible: visibleToAll,
+    visible: visibleVersionsOf(call.rest),
     permission: () => ({ resource: 'key', access: 'read', name: call.rest }),
     encode: (versions) => (versions.length > 0 ? encodeRows(versions, versionText) : undefined),
   })
@@ -109,7 +110,10 @@ function readRecords(context: RegistryContext, call: Call): Promise<ApiReply> {
   })
 }
 
-export function writeKv(context: RegistryContext, { rest: key, query, request }: Call): Promise<ApiReply> {
+export function writeKv(
+  context: RegistryContext,
+  { rest: key, query, request, rights }: Call,
+): Promise<ApiReply> {
   refuseForeign(query, context.registry.datacenter)
   requireKey(key)
   refuseBadKey(context, key)
@@ -130,12 +134,14 @@ export function writeKv(context: RegistryContext, { rest: key, query, request }:
   }
   // Consul reads session IDs as numbers, so their case does not matter.
   const [acquirer, releaser] = ['acquire', 'release'].map((name) => query.first(name)?.toLowerCase())
-  if (acquirer !== undefined) return write(context, { type: 'kv-lock', ...entry, session: acquirer })
-  if (releaser !== undefined) return write(context, { type: 'kv-unlock', ...entry, session: releaser })
+  if (acquirer !== undefined)
+    return write(context, { type: 'kv-lock', ...entry, session: acquirer }, rights.author)
+  if (releaser !== undefined)
+    return write(context, { type: 'kv-unlock', ...entry, session: releaser }, rights.author)
   const expected = cas === undefined ? undefined : Number(cas)
   if (expireMs !== undefined)
-    return write(context, { type: 'kv-set-expiring', ...entry, cas: expected, expireMs })
-  return write(context, { type: 'kv-set', ...entry, cas: expected })
+    return write(context, { type: 'kv-set-expiring', ...entry, cas: expected, expireMs }, rights.author)
+  return write(context, { type: 'kv-set', ...entry, cas: expected }, rights.author)
 }
 
 export function deleteKv(context: RegistryContext, { rest: key, query, rights }: Call): Promise<ApiReply> {
@@ -155,7 +161,7 @@ export function deleteKv(context: RegistryContext, { rest: key, query, rights }:
     recurse,
     cas: cas === undefined ? undefined : Number(cas),
   }
-  return write(context, command)
+  return write(context, command, rights.author)
 }
 
 export function requireKey(key: string): void {

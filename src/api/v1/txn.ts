@@ -44,7 +44,8 @@ export async function runTransaction(context: RegistryContext, call: Call): Prom
   if (onlyReads) return readAll(context, call)
   const refused = errors.length > 0 ? errors : refusedOperations(call.rights, registry.state, operations)
   if (refused.length > 0) return replyWith({ errors: refused }, call, registry)
-  const { index, result } = await registry.write({ type: 'transaction', operations })
+  const author = operations.some(({ on }) => on === 'key') ? call.rights.author : undefined
+  const { index, result } = await registry.write({ type: 'transaction', operations }, author)
   if ('refused' in result) throw failure('api.failed', { reason: result.refused })
   const reply = await replyWith(result.outcome ?? { rows: [] }, call, registry)
   return { ...reply, appliedIndex: index }

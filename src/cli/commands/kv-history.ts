@@ -11,6 +11,7 @@ interface Version {
   readonly Deleted: boolean
   readonly Flags: number | bigint
   readonly Value: string | null
+  readonly Author?: { readonly AccessorID: string; readonly Description: string }
 }
 
 export const kvHistory = agentCommand({
@@ -36,7 +37,7 @@ export const kvHistory = agentCommand({
     }
     const { key, versions } = await findVersions(api, given)
     const wanted = flags.restore ?? flags.show
-    if (wanted === undefined) return world.print(columns([header, ...versions.map(rowOf)]))
+    if (wanted === undefined) return world.print(tableOf(versions))
     const version = versions.find(({ ModifyIndex }) => ModifyIndex === wanted)
     if (!version) {
       const known = versions.map(({ ModifyIndex }) => ModifyIndex).join(', ')
@@ -66,6 +67,15 @@ async function findVersions(
 
 const header = ['Version', 'Written', 'Bytes', 'Value']
 const previewMax = 50
+
+/** Has columns for the token only if a version names one. */
+function tableOf(versions: readonly Version[]): string {
+  if (!versions.some(({ Author }) => Author)) return columns([header, ...versions.map(rowOf)])
+  const rows = versions.map((each) =>
+    rowOf(each).toSpliced(2, 0, each.Author?.AccessorID ?? '-', each.Author?.Description || '-'),
+  )
+  return columns([header.toSpliced(2, 0, 'Token', 'Description'), ...rows])
+}
 
 function rowOf({ ModifyIndex, Time, Deleted, Value }: Version): (string | number)[] {
   const written = Time ?? 'unknown'

@@ -1,12 +1,13 @@
 import { Packr, RESERVE_START_SPACE } from 'msgpackr'
 import { firstLevel } from '../../base/format-level.ts'
+import type { Author } from '../author.ts'
 import { Schema } from '../schema/schema.ts'
 import type { Command } from './command.ts'
 import { coreCommands, hasNamedPorts, isCoreType, otherNumbers } from './core-commands.ts'
 import { registrationOf, rowOf } from './registration-row.ts'
 
 const kvSet = coreCommands['kv-set'].number
-const { timed, registrationRow, registrationWithPorts, transactionWithPorts } = otherNumbers
+const { timed, authored, registrationRow, registrationWithPorts, transactionWithPorts } = otherNumbers
 const typesByByte = new Map<number, string>([
   ...Object.entries(coreCommands).map(([type, { number }]) => [number, type] as const),
   [registrationWithPorts, 'register'],
@@ -15,12 +16,11 @@ const typesByByte = new Map<number, string>([
 type KvSetBody = [key: string, value: Buffer, flags: number | bigint, cas: number | undefined]
 
 const timeBytes = 5
+const authorStart = timeBytes + 3
 const registrationRowLevel = 3
 const noTables = new Schema([])
 
 const packr = new Packr({ useRecords: false })
-const afterFirstByte = { start: 1 }
-const afterTime = { start: timeBytes + 1 }
 
 /**
  * The same command always gives the same bytes. The caller may keep the buffer. `writtenAt` is in seconds since 1970, and
@@ -51,14 +51,24 @@ export function timeOf(bytes: Buffer): number | undefined {
   return bytes[0] === timed ? bytes.readUInt32BE(1) : undefined
 }
 
+export function authorOf(bytes: Buffer): Author | undefined {
+  const end = commandStart(bytes)
+  return end > timeBytes ? bytes.toString('utf8', authorStart, end) : undefined
+}
+
+function commandStart(bytes: Buffer): number {
+  if (bytes[0] !== timed) return 0
+  return bytes[timeBytes] === authored ? authorStart + bytes.readUInt16BE(timeBytes + 1) : timeBytes
+}
+
 /**
  * Values are slices of `bytes`. Throws if this version does not know the command: a server that skipped it
  * would diverge from its peers, so it must stop.
  */
 export function decodeCommand(bytes: Buffer, schema = noTables): Command {
-  const isTimed = bytes[0] === timed
-  const first = bytes[isTimed ? timeBytes : 0] as number
-  const body = isTimed ? afterTime : afterFirstByte
+  const at = commandStart(bytes)
+  const first = bytes[at] as number
+  const body = { start: at + 1 }
   if (first === kvSet) {
     const [key, value, flags, cas]: KvSetBody = packr.unpack(bytes, body)
     return { type: 'kv-set', key, value, flags, cas }
@@ -81,5 +91,17 @@ function encode(type: number, body: unknown, writtenAt: number | undefined): Buf
     bytes.writeUInt32BE(writtenAt, 1)
   }
   bytes[at] = type
+  return bytes
+}
+
+/** Requires `authorsLevel`. Copies the entry, because the packer reserves at most 255 bytes before a body. */
+export function withAuthor(timedEntry: Buffer, author: Author): Buffer {
+  const length = Buffer.byteLength(author)
+  const bytes = Buffer.allocUnsafe(timedEntry.length + authorStart - timeBytes + length)
+  timedEntry.copy(bytes, 0, 0, timeBytes)
+  bytes[timeBytes] = authored
+  bytes.writeUInt16BE(length, timeBytes + 1)
+  bytes.write(author, authorStart)
+  timedEntry.copy(bytes, authorStart + length, timeBytes)
   return bytes
 }

@@ -30,6 +30,8 @@ export const coreCommands = {
 export const otherNumbers = {
   /** An entry may begin with this number and the time at which it was written, before the first byte of its command. */
   timed: 11,
+  /** After the time, an entry may have this number, two bytes with a length, and its author. */
+  authored: 93,
   /** A registration as a row, which format level 3 permits. */
   registrationRow: 12,
   /** These two have the bodies of `register` and `transaction`, with a service that has named ports. */

@@ -17,6 +17,7 @@ const isIndex: Test = (value) => Number.isSafeInteger(value) && (value as number
 const isValue: Test = (value) => value === undefined || Buffer.isBuffer(value)
 const isFlags: Test = (value) => typeof value === 'bigint' || isIndex(value)
 
+const isAuthor: Test = (value) => value === undefined || isText(value)
 const isFinite: Test = (value) => Number.isFinite(value)
 
 /** The content before a change, or where to find it. */
@@ -61,7 +62,16 @@ const tests = byKind<Test>({
   lockDelay: shaped({ key: isText, delayMs: isFinite, since: isIndex }),
   indexOffset: shaped({ offset: isIndex }),
   versionLimits: shaped({ perKey: isIndex, bytes: isIndex, room: isIndex }),
-  keyVersion: shaped({ 0: isText, 1: isValue, 2: isFlags, 3: isIndex, 4: isIndex, 5: isFlag, 6: isReplaced }),
+  keyVersion: shaped({
+    0: isText,
+    1: isValue,
+    2: isFlags,
+    3: isIndex,
+    4: isIndex,
+    5: isFlag,
+    6: isReplaced,
+    7: isAuthor,
+  }),
   end: shaped({ records: isIndex }),
   node: node.accepts,
   service: service.accepts,

@@ -7,6 +7,7 @@
 import { failure } from '../../base/failure.ts'
 import { withoutNamedPorts } from '../../records/service.ts'
 import { levelOf, namedPortsLevel } from '../commands/core-commands.ts'
+import { authorsLevel } from '../author.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import type { AutopilotRecord, LockDelay, ServiceRecord, Stamped } from '../records.ts'
 import {
@@ -117,8 +118,14 @@ const adopters = byKind<Adopt>({
     if (expireMs !== undefined && owner.formatLevel < needed) throw tooNew(needed, owner.formatLevel)
     return [key, value, flags, lockIndex, session, lower(createIndex), lower(modifyIndex), ...rest]
   },
-  keyVersion([key, value, flags, index, ...others]: VersionRow, lower): VersionRow {
-    return [key, value, flags, lower(index), ...others]
+  keyVersion(
+    [key, value, flags, index, writtenAt, isDeletion, before, ...author]: VersionRow,
+    lower,
+    owner,
+  ): VersionRow {
+    const row = [key, value, flags, lower(index), writtenAt, isDeletion, before] as const
+    // Older servers would drop the author, and then count other sizes than we do.
+    return owner.formatLevel < authorsLevel ? [...row] : [...row, ...author]
   },
   autopilot(record: AutopilotRecord, lower): AutopilotRecord {
     // Servers of older releases can only read whole numbers here.

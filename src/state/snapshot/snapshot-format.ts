@@ -93,6 +93,7 @@ export type VersionRow = [
   writtenAt: number,
   isDeletion: boolean,
   before: number | [value: Buffer | undefined, flags: number | bigint, index: number] | undefined,
+  author?: string,
 ]
 
 export interface VersionSettings extends VersionLimits {

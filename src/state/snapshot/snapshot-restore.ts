@@ -108,13 +108,22 @@ export function recordOf([
   return lockedAt === undefined ? record : { ...record, lockedAt }
 }
 
-export function versionOf([key, value, flags, index, writtenAt, isDeletion]: VersionRow): KeyVersion {
-  return { key, value, flags, index, writtenAt, isDeletion }
+export function versionOf([
+  key,
+  value,
+  flags,
+  index,
+  writtenAt,
+  isDeletion,
+  ,
+  author,
+]: VersionRow): KeyVersion {
+  return { key, value, flags, index, writtenAt, author, isDeletion }
 }
 
-function changeOf([key, value, flags, index, writtenAt, isDeletion, before]: VersionRow): ChangeRow {
+function changeOf([key, value, flags, index, writtenAt, isDeletion, before, author]: VersionRow): ChangeRow {
   const after = isDeletion ? undefined : { value, flags, modifyIndex: index }
-  return { key, index, writtenAt, after, before: Array.isArray(before) ? contentOf(before) : before }
+  return { key, index, writtenAt, author, after, before: Array.isArray(before) ? contentOf(before) : before }
 }
 
 function contentOf([value, flags, modifyIndex]: Exclude<VersionRow[6], number | undefined>): Content {

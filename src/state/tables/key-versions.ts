@@ -1,3 +1,4 @@
+import type { Author } from '../author.ts'
 import type { KeyChange } from '../changes.ts'
 import type { Answer } from '../reader.ts'
 import type { KvRecord } from '../records.ts'
@@ -11,6 +12,8 @@ export interface KeyVersion {
   readonly index: number
   /** In seconds since 1970. 0 if unknown, because versions were not kept at that time. */
   readonly writtenAt: number
+  /** Undefined if no token has made the change, or if the time is unknown too. */
+  readonly author?: Author | undefined
   readonly isDeletion: boolean
   /** See `KvRecord`. Only of the current value. */
   readonly lockedAt?: number
@@ -39,6 +42,7 @@ export interface ChangeRow extends Omit<ContentChange, 'before'> {
   /** A number if it is the result of the change that many rows before. */
   readonly before: Content | number | undefined
   readonly writtenAt: number
+  readonly author: Author | undefined
 }
 
 /**
@@ -48,6 +52,7 @@ export interface ChangeRow extends Omit<ContentChange, 'before'> {
 interface ChangeLog {
   readonly changes: ContentChange[]
   readonly times: number[]
+  readonly authors: (Author | undefined)[]
   /** Hashes of the keys, to find the changes of a key without looking at the others. */
   readonly hashes: number[]
   readonly sizes: number[]
@@ -66,6 +71,8 @@ const roomMin = 1_048_576
 export class KeyVersions {
   /** When the log entry that is being applied was written. Without it, changes are not kept. */
   writtenAt: number | undefined
+  /** Who wrote the log entry that is being applied. */
+  author: Author | undefined
   #limits: VersionLimits = { perKey: 0, bytes: 0 }
   /** Only ever extended or replaced, so that copies of it cost nothing. */
   #log: ChangeLog = emptyLog()
@@ -98,15 +105,15 @@ export class KeyVersions {
     const { before, after } = change
     // Other changes always have a new value or new flags.
     if (before && after && before.session !== after.session && isSame(before, after)) return
-    this.#room -= append(this.#log, change, this.writtenAt)
+    this.#room -= append(this.#log, change, this.writtenAt, this.author)
     if (this.#room < 0) this.#remove(this.#limits.perKey)
   }
 
   /** Newest first. Begins with the current value or its deletion, even if that change was not kept. */
   of(key: string, { index, value: current }: Answer<KvRecord | undefined>): readonly KeyVersion[] {
-    const { changes, times, hashes } = this.#log
+    const { changes, times, authors, hashes } = this.#log
     const versions: KeyVersion[] = []
-    const add = (content: Content | undefined, when: Pick<KeyVersion, 'index' | 'writtenAt'>): void => {
+    const add = (content: Content | undefined, when: Origin): void => {
       if (isShown(versions.at(-1), content)) return
       // A transaction may change a key several times. Nobody has seen the values in between.
       if (versions.at(-1)?.index === when.index) versions.pop()
@@ -122,7 +129,7 @@ export class KeyVersions {
       const { index, before, after } = changes[at] as ContentChange
       // Not yet there if the change that wrote it was not kept.
       if (before) add(before, { index: before.modifyIndex, writtenAt: 0 })
-      add(after, { index, writtenAt: times[at] as number })
+      add(after, { index, writtenAt: times[at] as number, author: authors[at] })
     }
     if (current || versions.length > 0) add(current, { index: current?.modifyIndex ?? index, writtenAt: 0 })
     return versions.slice(-Math.max(1, this.#limits.perKey)).reverse()
@@ -145,9 +152,9 @@ export class KeyVersions {
   }
 
   /** For an empty table, in the order of `copy`. */
-  restore({ before, writtenAt, ...change }: ChangeRow): void {
+  restore({ before, writtenAt, author, ...change }: ChangeRow): void {
     const replaced = typeof before === 'number' ? this.#log.changes.at(-before)?.after : before
-    append(this.#log, { ...change, before: replaced }, writtenAt)
+    append(this.#log, { ...change, before: replaced }, writtenAt, author)
   }
 
   /**
@@ -162,18 +169,16 @@ export class KeyVersions {
     const isTail = kept.length === log.changes.length - first
     const keep = <T>(list: readonly T[]): T[] => (isTail ? list.slice(first) : picked(list, kept))
     const [times, hashes, sizes] = [keep(log.times), keep(log.hashes), keep(log.sizes)]
-    this.#log = { changes: keep(log.changes), times, hashes, sizes, bytes: used }
+    this.#log = { changes: keep(log.changes), authors: keep(log.authors), times, hashes, sizes, bytes: used }
     this.#room = Math.min(bytes - used, Math.max(used, roomMin))
   }
 }
 
-function versionOf(
-  key: string,
-  content: Content | undefined,
-  { index, writtenAt }: Pick<KeyVersion, 'index' | 'writtenAt'>,
-): KeyVersion {
+type Origin = Pick<KeyVersion, 'index' | 'writtenAt' | 'author'>
+
+function versionOf(key: string, content: Content | undefined, origin: Origin): KeyVersion {
   const { value, flags } = content ?? { value: undefined, flags: 0 }
-  return { key, value, flags, index, writtenAt, isDeletion: !content }
+  return { key, value, flags, ...origin, isDeletion: !content }
 }
 
 function isShown(version: KeyVersion | undefined, content: Content | undefined): boolean {
@@ -187,11 +192,11 @@ function isSame(one: Pick<Content, 'value' | 'flags'>, other: Pick<Content, 'val
 }
 
 function emptyLog(): ChangeLog {
-  return { changes: [], times: [], hashes: [], sizes: [], bytes: 0 }
+  return { changes: [], times: [], authors: [], hashes: [], sizes: [], bytes: 0 }
 }
 
 /** Rows point back at the previous change of their key if that wrote what they replace. */
-function* rowsOf({ changes, times }: ChangeLog, positions: Uint32Array): Generator<ChangeRow> {
+function* rowsOf({ changes, times, authors }: ChangeLog, positions: Uint32Array): Generator<ChangeRow> {
   const latest = new Map<string, { readonly row: number; readonly index: number }>()
   for (const [row, at] of positions.entries()) {
     const { key, index, before, after } = changes[at] as ContentChange
@@ -203,18 +208,31 @@ function* rowsOf({ changes, times }: ChangeLog, positions: Uint32Array): Generat
       before: isLinked ? row - previous.row : before,
       after,
       writtenAt: times[at] as number,
+      author: authors[at],
     }
     latest.set(key, { row, index })
   }
 }
 
 /** Returns the size of the change. */
-function append(log: ChangeLog, change: ContentChange, writtenAt: number): number {
+function append(
+  log: ChangeLog,
+  change: ContentChange,
+  writtenAt: number,
+  author: Author | undefined,
+): number {
   const { key, before, after } = change
   // One of the two is usually also the current value, or part of the next change.
-  const size = overhead + key.length + Math.max(before?.value?.length ?? 0, after?.value?.length ?? 0)
+  const size =
+    overhead +
+    key.length +
+    (author?.length ?? 0) +
+    Math.max(before?.value?.length ?? 0, after?.value?.length ?? 0)
   log.changes.push(change)
   log.times.push(writtenAt)
+  // One token usually writes many keys in a row, which then share its string.
+  const previous = log.authors.at(-1)
+  log.authors.push(author === previous ? previous : author)
   log.hashes.push(hashOf(key))
   log.sizes.push(size)
   log.bytes += size

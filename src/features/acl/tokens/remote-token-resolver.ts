@@ -141,8 +141,8 @@ export class RemoteCallers implements Callers {
       rules: Rules,
       record: undefined,
     }))
-    const { AccessorID: accessorId, ExpiresAtMs: expiresAtMs } = rights
-    const caller = { accessorId, expiresAtMs, authorizer: this.#compiler.compile(policies) }
+    const { AccessorID: accessorId, Description: description, ExpiresAtMs: expiresAtMs } = rights
+    const caller = { accessorId, description, expiresAtMs, authorizer: this.#compiler.compile(policies) }
     return { caller, expiresAtMs: expiresAtMs ?? Infinity }
   }
 }
@@ -154,6 +154,8 @@ export const isUnknownToken = (error: unknown): boolean =>
 /** Response of `/v1/internal/acl/rights`. */
 export interface TokenRights {
   readonly AccessorID: string
+  /** Servers of 0.3.0 do not send it. */
+  readonly Description?: string
   /** Absent if the token does not expire. */
   readonly ExpiresAtMs?: number
   readonly Policies: readonly {

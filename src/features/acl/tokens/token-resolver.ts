@@ -53,8 +53,8 @@ export class StateCallers implements Callers {
     const known = this.#callers.get(token)
     if (known) return known
     const policies = policiesOf(token, { access, datacenter: this.#parts.registry.datacenter })
-    const { accessorId, expiresAtMs } = token
-    const caller = { accessorId, expiresAtMs, authorizer: this.#compiler.compile(policies) }
+    const { accessorId, description, expiresAtMs } = token
+    const caller = { accessorId, description, expiresAtMs, authorizer: this.#compiler.compile(policies) }
     this.#callers.set(token, caller)
     return caller
   }

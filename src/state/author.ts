@@ -1,0 +1,18 @@
+/** Who wrote a log entry: the accessor ID of a token, a line break and its description. One string costs least per put. */
+export type Author = string
+
+/** From this format level, entries may name their author. */
+export const authorsLevel = 4
+
+const descriptionLengthMax = 200
+
+/** The description is a copy, so it stays when the token changes or is deleted. */
+export function authorFrom(accessorId: string, description = ''): Author {
+  const isLong = description.length > descriptionLengthMax
+  return `${accessorId}\n${isLong ? `${description.slice(0, descriptionLengthMax - 1)}…` : description}`
+}
+
+export function authorJson(author: Author): { readonly AccessorID: string; readonly Description: string } {
+  const at = author.indexOf('\n')
+  return { AccessorID: author.slice(0, at), Description: author.slice(at + 1) }
+}
