@@ -78,6 +78,7 @@ export interface Node {
 export interface Service {
   ID: string
   Service: string
+  Weights: { Passing: number; Warning: number }
   Tags: string[] | null
   Address: string
   Port: number
@@ -104,6 +105,28 @@ export interface Instance {
   Service: Service
   Checks: Check[]
   Protected?: true
+}
+
+export type OverridePart = 'Maintenance' | 'Weights' | 'Tags' | 'Meta'
+
+export interface Origin {
+  AccessorID: string
+  Description: string
+  Reason: string
+  SetAt: string
+  ExpiresAt?: string
+}
+
+/** A row of `/v1/catalog/overrides`. */
+export interface Override {
+  Node: string
+  ServiceID: string
+  ServiceName: string
+  Maintenance?: string
+  Weights?: { Passing: number; Warning: number }
+  Tags?: string[]
+  Meta?: Record<string, string>
+  Origins: Partial<Record<OverridePart, Origin>>
 }
 
 /** `/v1/catalog/node/:name` */

@@ -42,9 +42,8 @@ test('a node can only be removed once its checks show that it has no agent', asy
   expect(await button('Remove node').count()).toBe(0)
   releaseChecks()
   await button('Start maintenance').click()
-  // Only for its own node can the page do it.
-  releaseSelf()
   await page.getByLabel('Reason').waitFor()
+  releaseSelf()
 })
 
 test('text typed while an earlier version of it is being tidied stays', async () => {

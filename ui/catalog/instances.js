@@ -7,6 +7,7 @@ import { say, sentence, verbatim } from '../parts/language.js'
 import { worstChecksFirst } from './causes.js'
 import { maintenanceButtons } from './maintenance.js'
 import { protectedMark } from './protection.js'
+import { targetOf } from './overrides.js'
 import { runButton } from './run-check.js'
 import { tagList } from './tags.js'
 
@@ -14,6 +15,8 @@ import { tagList } from './tags.js'
  * @import { Instance } from '../answers.d.ts'
  * @import { Actions } from '../parts/actions.js'
  * @import { Child } from '../parts/dom.js'
+ * @import { Overrides } from './overrides.js'
+ * @import { Traffic } from './traffic.js'
  */
 
 /** @param {Instance} instance */
@@ -46,22 +49,25 @@ export class InstanceRows {
   #open = new Set()
   #redraw
   #actions
+  #overrides
 
-  /** @param {() => void} redraw @param {Actions} actions */
-  constructor(redraw, actions) {
+  /** @param {() => void} redraw @param {Actions} actions @param {Overrides} overrides */
+  constructor(redraw, actions, overrides) {
+    this.#overrides = overrides
     this.#redraw = redraw
     this.#actions = actions
   }
 
   /**
    * @param {Instance} instance
-   * @param {{ title: Child, tags: readonly string[] }} about
+   * @param {{ title: Child, tags: readonly string[], traffic?: Traffic }} about
    */
-  draw(instance, { title, tags }) {
+  draw(instance, { title, tags, traffic }) {
     const { Node: node, Service: service, Checks: checks } = instance
     const key = `${node.Node} ${service.ID}`
     const counts = countChecks(checks)
     const failing = worstChecksFirst(checks.filter(({ Status }) => Status !== 'passing'))
+    const override = this.#overrides.of(targetOf(node.Node, service))
     const isOpen = this.#open.has(key)
     const toggle = () => this.#toggle(key)
     return h(
@@ -75,6 +81,8 @@ export class InstanceRows {
         title,
         instance.Protected === true && protectedMark(),
         tagList(tags),
+        traffic?.shareOf(instance),
+        !!override && h('span.overridden', say('overridden')),
         h('span.end', { class: worst(counts) }, inWords(counts)),
         h('button.fold', {
           'aria-expanded': String(isOpen),
@@ -89,10 +97,12 @@ export class InstanceRows {
           checkList(checks, (check) => runButton(check, this.#actions, this.#redraw)),
           portList(service),
           labels(service.Meta),
+          this.#overrides.draw(override),
           h(
             'span.actions',
             copyButton(addressOf(instance), this.#redraw, say('copyAddress')),
-            maintenanceButtons({ node: node.Node, service, checks }, this.#actions),
+            maintenanceButtons({ node: node.Node, service, checks }, this.#actions, this.#overrides),
+            traffic?.weightButton(instance),
           ),
         ),
     )

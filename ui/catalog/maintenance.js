@@ -1,13 +1,15 @@
 /** Maintenance mode and the removal of what is gone. */
-import { localCommand } from '../parts/addresses.js'
+import { localCommand, otherDatacenter } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { say, sentence, verbatim } from '../parts/language.js'
-import { send } from '../parts/live.js'
+import { Outage, send } from '../parts/live.js'
 import { selfWhenKnown } from '../parts/self.js'
+import { originFields, removeOverride, setOverrides, targetOf } from './overrides.js'
 
 /**
- * @import { Check } from '../answers.d.ts'
+ * @import { Check, Service } from '../answers.d.ts'
  * @import { Actions } from '../parts/actions.js'
+ * @import { Overrides, Target } from './overrides.js'
  */
 
 const ofNode = '_node_maintenance'
@@ -25,56 +27,89 @@ const gossipCheck = (checks) => checks.find(({ CheckID }) => CheckID === 'serfHe
 /**
  * Buttons for an instance or, without a service, for its node.
  *
- * @param {{ node: string, service?: { ID: string } | undefined, checks: readonly Check[] }} about
+ * @param {{ node: string, service?: Service | undefined, checks: readonly Check[] }} about
  * @param {Actions} actions
+ * @param {Overrides} overrides
  */
-export function maintenanceButtons({ node, service, checks }, actions) {
+export function maintenanceButtons({ node, service, checks }, actions, overrides) {
   const checkId = service ? ofService + service.ID : ofNode
   const isOn = checks.some(({ CheckID }) => CheckID === checkId)
-  if (isAbandoned(checks))
-    return h(
+  const target = targetOf(node, service)
+  const hasAgent = gossipCheck(checks) !== undefined
+  return [
+    h(
       'button',
-      {
-        onclick: () =>
-          askToRemove({ node, service: service?.ID, hasAgent: gossipCheck(checks) !== undefined }, actions),
-      },
-      say(service ? 'deregister' : 'removeNode'),
-    )
-  return h(
-    'button',
-    { onclick: () => void askForMaintenance({ node, service: service?.ID, isOn }, actions) },
-    say(isOn ? 'endMaintenance' : 'startMaintenance'),
-  )
+      { onclick: () => void (isOn ? askToEnd(target, actions, overrides) : askToStart(target, actions)) },
+      say(isOn ? 'endMaintenance' : 'startMaintenance'),
+    ),
+    isAbandoned(checks) &&
+      h(
+        'button',
+        { onclick: () => askToRemove({ node, service: service?.ID, hasAgent }, actions) },
+        say(service ? 'deregister' : 'removeNode'),
+      ),
+  ]
 }
 
-/** @param {{ node: string, service: string | undefined, isOn: boolean }} about @param {Actions} actions */
-async function askForMaintenance({ node, service, isOn }, actions) {
-  const name = service ?? node
-  // Only the agent on the host itself can switch it, and only ours can be reached from here.
-  const isHere = (await selfWhenKnown())?.Config.NodeName === node
-  const flags = [isOn ? '-disable' : '-enable', ...(service === undefined ? [] : [`-service=${service}`])]
-  const path =
-    service === undefined
-      ? '/v1/agent/maintenance'
-      : `/v1/agent/service/maintenance/${encodeURIComponent(service)}`
+/** Only the agent of the page can be reached from here. @param {Target} target */
+const isOwn = async ({ Node }) => !otherDatacenter() && (await selfWhenKnown())?.Config.NodeName === Node
+
+/** Switches the maintenance mode that the agent itself keeps. @param {Target} target @param {string} query */
+function switchAtAgent({ ServiceID: id }, query) {
+  const path = id ? `/v1/agent/service/maintenance/${encodeURIComponent(id)}` : '/v1/agent/maintenance'
+  return send('PUT', `${path}?${query}`)
+}
+
+/** @param {Target} target @param {Actions} actions */
+function askToStart(target, actions) {
+  const { Node, ServiceID } = target
   actions.ask({
-    title: say(isOn ? 'endMaintenance' : 'startMaintenance'),
-    about: [
-      sentence(isOn ? 'maintenanceEnds' : 'maintenanceStarts', { name }),
-      !isHere && [
-        say('space'),
-        sentence('onItsHost', { node }),
-        h('pre', { translate: 'no', tabindex: 0 }, localCommand('maint', ...flags)),
+    title: say('startMaintenance'),
+    about: sentence('maintenanceStarts', { name: ServiceID || Node }),
+    fields: originFields(true),
+    name: say('startMaintenance'),
+    async run(valueOf) {
+      const [reason, TTL] = [valueOf('reason'), valueOf('ttl')]
+      try {
+        await setOverrides([{ Node, ServiceID, Maintenance: reason || say('noMaintenanceReason'), TTL }])
+      } catch (error) {
+        // Servers of older releases have no overrides. The agent cannot end its own maintenance after a time.
+        if (error instanceof Outage || TTL !== '0s' || !(await isOwn(target))) throw error
+        await switchAtAgent(target, `enable=true&reason=${encodeURIComponent(reason)}`)
+      }
+    },
+  })
+}
+
+/** Ends an override first, then the agent's own maintenance. @param {Target} target @param {Actions} actions @param {Overrides} overrides */
+async function askToEnd(target, actions, overrides) {
+  const { Node: node, ServiceID: id } = target
+  const isHere = await isOwn(target)
+  actions.ask(() => {
+    const isOverride = overrides.of(target)?.Maintenance !== undefined
+    const command = localCommand('maint', '-disable', ...(id ? [`-service=${id}`] : []))
+    const canEnd = isOverride || isHere
+    return {
+      title: say('endMaintenance'),
+      about: [
+        sentence('maintenanceEnds', { name: id || node }),
+        !canEnd && [
+          say('space'),
+          sentence('onItsHost', { node }),
+          h('pre', { translate: 'no', tabindex: 0 }, command),
+        ],
       ],
-    ],
-    fields:
-      isHere && !isOn && h('label.field', say('reason'), h('input', { name: 'reason', autofocus: true })),
-    ...(isHere && {
-      name: say(isOn ? 'endMaintenance' : 'startMaintenance'),
-      isHarmless: isOn,
-      run: (valueOf) =>
-        send('PUT', `${path}?enable=${!isOn}&reason=${encodeURIComponent(isOn ? '' : valueOf('reason'))}`),
-    }),
+      ...(canEnd && {
+        name: say('endMaintenance'),
+        isHarmless: true,
+        async run() {
+          if (isOverride) return removeOverride(target, 'Maintenance')
+          await switchAtAgent(target, 'enable=false')
+          // The list may lack an override that was just set. Servers of older releases refuse this.
+          return removeOverride(target, 'Maintenance').catch(() => {})
+        },
+      }),
+    }
   })
 }
 

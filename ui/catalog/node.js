@@ -10,6 +10,7 @@ import { Live } from '../parts/live.js'
 import { absence } from '../parts/visibility.js'
 import { InstanceRows, addressOf, labels, statusOfInstance, textOfInstance } from './instances.js'
 import { maintenanceButtons } from './maintenance.js'
+import { Overrides, targetOf } from './overrides.js'
 import { RoundTrips } from './round-trips.js'
 import { runButton } from './run-check.js'
 import { sessionList } from './sessions.js'
@@ -28,7 +29,8 @@ export function nodeDetail(page, name) {
   const checks = new Live(`/v1/health/node/${encodeURIComponent(name)}`, page)
   const listing = new Listing(say('searchInstances'), page.redraw)
   const actions = new Actions(page.redraw)
-  const rows = new InstanceRows(page.redraw, actions)
+  const overrides = new Overrides('node', name, page, actions)
+  const rows = new InstanceRows(page.redraw, actions, overrides)
   /** @type {Live<Session[]>} */
   const sessions = new Live(`/v1/session/node/${encodeURIComponent(name)}`, page)
   const trips = new RoundTrips(name, page.redraw)
@@ -45,12 +47,13 @@ export function nodeDetail(page, name) {
         // Discovery skips all instances of a node that fails.
         Checks: [...own, ...(ofService.get(Service.ID) ?? [])],
       }))
+      const present = found ? [undefined, ...Object.values(found.Services)] : []
       return [
         wayUp([say('nodes'), viewLink('nodes')]),
         heading(
           verbatim(name),
           h('span.mono', found?.Node.Address),
-          found && maintenanceButtons({ node: name, checks: own }, actions),
+          found && maintenanceButtons({ node: name, checks: own }, actions, overrides),
         ),
         actions.draw(),
         node.known &&
@@ -62,6 +65,7 @@ export function nodeDetail(page, name) {
           }),
         found && [
           labels(found.Node.Meta),
+          overrides.draw(overrides.of(targetOf(name)), 'card'),
           h('h2', say('checksOfNode')),
           ownChecks(own, actions, page.redraw),
           h('header.heading.minor', h('h2', say('services')), instances.length > 1 && listing.field()),
@@ -83,6 +87,7 @@ export function nodeDetail(page, name) {
           sessionList(sessions.value ?? [], actions),
           trips.draw(),
         ],
+        node.known && checks.known && overrides.drawAbsent(present.map((service) => targetOf(name, service))),
       ]
     },
   }

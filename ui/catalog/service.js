@@ -9,9 +9,11 @@ import { Live } from '../parts/live.js'
 import { dashboardOf } from '../parts/self.js'
 import { absence } from '../parts/visibility.js'
 import { InstanceRows, addressOf, statusOfInstance, textOfInstance } from './instances.js'
+import { Overrides, targetOf } from './overrides.js'
 import { protectionNotice } from './protection.js'
 import { registration } from './services.js'
 import { tagList } from './tags.js'
+import { Traffic } from './traffic.js'
 
 /**
  * @import { Instance } from '../answers.d.ts'
@@ -29,7 +31,14 @@ export function serviceDetail(page, name) {
   const instances = new Live(target, page)
   const listing = new Listing(say('searchInstances'), page.redraw)
   const actions = new Actions(page.redraw)
-  const rows = new InstanceRows(page.redraw, actions)
+  const overrides = new Overrides('service', name, page, actions)
+  const traffic = new Traffic(name, {
+    actions,
+    overrides,
+    redraw: page.redraw,
+    instances: () => instances.value ?? [],
+  })
+  const rows = new InstanceRows(page.redraw, actions, overrides)
   return {
     title: name,
     draw() {
@@ -44,9 +53,11 @@ export function serviceDetail(page, name) {
           [verbatim(name), ' ', h('small', count)],
           isShort && tagList(tags),
           dashboard && h('a.button', { href: dashboard, rel: 'noreferrer' }, say('dashboard')),
+          traffic.shiftButton(),
           found.length > 1 && listing.field(),
         ),
         actions.draw(),
+        traffic.draw(),
         protectionNotice(found),
         instances.known &&
           found.length === 0 &&
@@ -57,8 +68,10 @@ export function serviceDetail(page, name) {
             textOf: textOfInstance,
             statusOf: statusOfInstance,
             row: (instance) =>
-              rows.draw(instance, { title: titleOf(instance), tags: otherTags(instance, tags) }),
+              rows.draw(instance, { title: titleOf(instance), tags: otherTags(instance, tags), traffic }),
           }),
+        instances.known &&
+          overrides.drawAbsent(found.map(({ Node, Service }) => targetOf(Node.Node, Service))),
         !isShort && [h('h2', say('tags')), tagList(tags)],
       ]
     },

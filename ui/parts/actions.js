@@ -17,7 +17,7 @@ import { Outage, whenAvailable } from './live.js'
  */
 
 export class Actions {
-  /** @type {Action | undefined} */
+  /** @type {Action | (() => Action) | undefined} */
   #asked
   /** Undefined if nothing went wrong. @type {Error | undefined} */
   #problem
@@ -30,7 +30,7 @@ export class Actions {
     this.#redraw = redraw
   }
 
-  /** @param {Action | undefined} action */
+  /** A function runs each time that the dialog is drawn. @param {Action | (() => Action) | undefined} action */
   ask(action) {
     if (action && !this.#asked) this.#returnFocus = placeOf(document.activeElement)
     this.#asked = action
@@ -66,7 +66,7 @@ export class Actions {
   draw() {
     return [
       this.#problem && h('p.notice.critical', { role: 'alert' }, this.#problem.message),
-      this.#asked && this.#dialog(this.#asked),
+      this.#asked && this.#dialog(typeof this.#asked === 'function' ? this.#asked() : this.#asked),
     ]
   }
 

@@ -30,6 +30,10 @@ document.documentElement.lang = language === 'zh' ? 'zh-CN' : language
 const { texts } = await import(`../texts/${language}.js`)
 const plural = new Intl.PluralRules(language)
 const numbers = new Intl.NumberFormat(locale)
+const percents = new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 1 })
+
+/** @param {number} share from 0 to 1 */
+export const percent = (share) => percents.format(share)
 
 /** Remembers the choice, and reloads the page in that language. @param {string} tag */
 export function useLanguage(tag) {

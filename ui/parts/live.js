@@ -39,6 +39,7 @@ const rememberedMax = 20
  * @property {AbortSignal} signal aborted when the view is left
  * @property {() => void} redraw
  * @property {(path: string) => void} go opens another view
+ * @property {boolean} [isPolled] no blocking query, which would keep a connection
  * @property {Live<unknown>[]} questions all requests of the view, to report rejected ones
  */
 
@@ -82,7 +83,7 @@ export class Live {
    * @param {Page} page
    * @param {number} everyMs
    */
-  async #follow({ signal, redraw }, everyMs) {
+  async #follow({ signal, redraw, isPolled }, everyMs) {
     while (!signal.aborted) {
       if (document.hidden) {
         await new Promise((resume) => document.addEventListener('visibilitychange', resume, { once: true }))
@@ -99,6 +100,7 @@ export class Live {
         agent.foreignStatus = isForeign(response) ? response.status : 0
         if (agent.foreignStatus > 0) throw new Error('the response is not from the agent')
         if (await this.#take(response)) redraw()
+        if (isPolled) this.#index = 0
         setLost(undefined)
         if (this.refusal === '') pauseMs = this.#pause(everyMs)
       } catch {
