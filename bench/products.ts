@@ -102,6 +102,13 @@ export function steadyProduct(program = ours): Product {
   return consulLike('proconsul', program, ['-hcl=performance { raft_multiplier = 5 }'])
 }
 
+/** Servers that own the services of a loopback network. */
+export function withClusterServices(network: string): Product {
+  return consulLike('proconsul', ours, [
+    `-hcl=cluster_services { enabled = true, allowed_cidrs = ["${network}"] }`,
+  ])
+}
+
 /** Measures the cost of encrypting gossip and the server port. */
 export function withAndWithoutKey(): readonly Product[] {
   const key = Buffer.alloc(32, 1).toString('base64')

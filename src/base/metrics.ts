@@ -76,6 +76,14 @@ export const metricTable = {
     help: 'Services with a problem in their `protect-` metadata, which the log names; on the leader',
   },
 
+  'cluster_services.instances': { kind: 'gauge', help: 'Instances that belong to the cluster' },
+  'cluster_services.probes': { kind: 'gauge', help: 'Checks of other hosts that this server runs' },
+  'cluster_services.heartbeats': { kind: 'counter', help: 'Reports of their TTL checks; on the leader' },
+  'cluster_services.status_changes': {
+    kind: 'counter',
+    help: 'Changes of status of cluster services and external checks; on the leader',
+  },
+
   'raft.apply': { kind: 'counter', help: 'Writes proposed to the cluster; counted on the leader' },
   'raft.commitTime': {
     kind: 'sample',

@@ -2,13 +2,22 @@
 import { schemaOf } from '../config/settings.ts'
 import { acl } from './acl/feature.ts'
 import { cache } from './cache/feature.ts'
+import { clusterServices } from './cluster-services/feature.ts'
 import type { Feature } from './feature.ts'
 import { history } from './history/feature.ts'
 import { overrides } from './overrides/feature.ts'
 import { protection } from './protection/feature.ts'
 import { queries } from './queries/feature.ts'
 
-export const features: readonly Feature[] = [acl, queries, protection, cache, overrides, history]
+export const features: readonly Feature[] = [
+  acl,
+  queries,
+  protection,
+  cache,
+  overrides,
+  history,
+  clusterServices,
+]
 
 /** The settings of the core and of all features. */
 export const schema = schemaOf(features.flatMap(({ settings }) => settings ?? []))

@@ -18,3 +18,4 @@ export type {
   UserEvent,
 } from './ports.ts'
 export { restartGraceMs } from './core/restart.ts'
+export { addressFilter } from './driver/address-filter.ts'

@@ -40,6 +40,7 @@ describe('defaults', () => {
           tokens: {},
         },
         audit: [],
+        clusterServices: { networks: [] },
         server: false,
         dev: false,
         ui: false,

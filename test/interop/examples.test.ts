@@ -20,6 +20,7 @@ afterAll(() => agent.kill())
 const builtIn: Readonly<Record<string, SharedFolder>> = {
   typescript: 'sdk/dist',
   java: 'the repository of Maven',
+  python: 'the Python example',
 }
 
 test.for(Object.keys(languages))(

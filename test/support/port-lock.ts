@@ -3,7 +3,11 @@ import { createServer } from 'node:net'
 import { eventually } from './eventually.ts'
 
 /** What several test files build or download, with the port of its lock. */
-const sharedFolders = { 'sdk/dist': 8297, 'the repository of Maven': 8298 } as const
+const sharedFolders = {
+  'the Python example': 8296,
+  'sdk/dist': 8297,
+  'the repository of Maven': 8298,
+} as const
 
 export type SharedFolder = keyof typeof sharedFolders
 

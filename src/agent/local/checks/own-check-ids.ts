@@ -9,7 +9,7 @@ import { doesTheSame, type HeldCheck } from './held-check.ts'
 /** The checks of one registration. `held`: the existing checks, which keep their IDs. */
 export function withOwnIds(
   checks: readonly HeldCheck[],
-  held: ReadonlyMap<string, Pick<CheckData, 'serviceId'>>,
+  held: Pick<ReadonlyMap<string, Pick<CheckData, 'serviceId'>>, 'get' | 'has'>,
 ): HeldCheck[] {
   const given = new Map<string, HeldCheck>()
   for (const check of checks) {

@@ -1,0 +1,151 @@
+/** On every server: the agent's reads show the cluster services beside this server's own. */
+import type { AgentContext } from '../../api/agent-context.ts'
+import type { Call } from '../../api/call.ts'
+import { agentServiceFields, checkFields } from '../../api/filter/fields.ts'
+import { filterOf } from '../../api/filter/filter.ts'
+import { agentRoutes } from '../../api/routing/agent-routes.ts'
+import type { BoundRoute } from '../../api/routing/route.ts'
+import * as checks from '../../api/v1/agent-checks.ts'
+import * as health from '../../api/v1/agent-health.ts'
+import * as services from '../../api/v1/agent-services.ts'
+import { forEachInSteps } from '../../base/steps.ts'
+import { agentCheckJson } from '../../consul-json/check.ts'
+import { agentServiceJson } from '../../consul-json/service.ts'
+import type { ServiceOwner } from '../../ports/local-services.ts'
+import type { RegistryReader } from '../../ports/registry.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import type { ServiceRecord } from '../../state/records.ts'
+import { checksOf } from './instances.ts'
+import { instanceOf, instanceTable, type View } from './tables.ts'
+
+export interface ReadParts {
+  readonly registry: RegistryReader
+  readonly view: View
+  /** For reads only. */
+  readonly owner: ServiceOwner
+}
+
+type Read = (parts: ReadParts, core: AgentContext, call: Call) => Promise<ApiReply>
+
+const reads = new Map<unknown, Read>([
+  [services.list, listServices],
+  [services.read, readService],
+  [checks.list, listChecks],
+  [health.readById, readHealthById],
+  [health.readByName, readHealthByName],
+])
+
+export function agentReads(parts: ReadParts, core: AgentContext): readonly BoundRoute[] {
+  return agentRoutes.flatMap((route): BoundRoute[] => {
+    const read = reads.get(route.handler)
+    return read ? [[route, (call) => read(parts, core, call)]] : []
+  })
+}
+
+/**
+ * Waits until this server has what the leader has. The agent's routes also work without a leader, so it then answers from
+ * its own state, but only if `isKnown`: it cannot tell that something does not exist.
+ */
+async function catchUp(registry: RegistryReader, { rights }: Call, isKnown: () => boolean): Promise<void> {
+  const canDoWithout = (): boolean => registry.isCaughtUp() && isKnown()
+  if (!registry.contact().knownLeader && canDoWithout()) return
+  try {
+    await registry.readBarrier('default')
+  } catch (error) {
+    if (!canDoWithout()) throw error
+  }
+  await rights.renew()
+}
+
+async function findInstance(
+  { registry, view }: ReadParts,
+  core: AgentContext,
+  call: Call,
+): Promise<ServiceRecord | undefined> {
+  const { rest: id } = call
+  if (id === '' || core.local.services().has(id)) return undefined
+  await catchUp(registry, call, () => instanceOf(view, id) !== undefined)
+  return instanceOf(view, id)
+}
+
+async function readService(parts: ReadParts, core: AgentContext, call: Call): Promise<ApiReply> {
+  const instance = await findInstance(parts, core, call)
+  return services.read(instance ? { ...core, local: parts.owner } : core, call)
+}
+
+function healthOf({ view, registry }: ReadParts, instance: ServiceRecord): health.Health {
+  const self = { nodeName: instance.node, datacenter: registry.datacenter }
+  return health.healthOf(self, instance, checksOf(view, instance))
+}
+
+async function readHealthById(parts: ReadParts, core: AgentContext, call: Call): Promise<ApiReply> {
+  const instance = await findInstance(parts, core, call)
+  if (!instance) return health.readById(core, call)
+  call.rights.require('service', 'read', instance.name)
+  return health.healthReply(call, healthOf(parts, instance))
+}
+
+async function readHealthByName(parts: ReadParts, core: AgentContext, call: Call): Promise<ApiReply> {
+  const { registry, view } = parts
+  const { rest: name } = call
+  const find = (): readonly ServiceRecord[] =>
+    registry.state
+      .instances(name)
+      .run()
+      .value.flatMap(({ service }) => {
+        const instance = instanceOf(view, service.id)
+        return instance?.node === service.node && instance.name === name ? instance : []
+      })
+  const isOwn = [...core.local.services().values()].some((service) => service.name === name)
+  await catchUp(registry, call, () => isOwn || find().length > 0)
+  const others: health.Health[] = []
+  await forEachInSteps(find(), (instance) => others.push(healthOf(parts, instance)))
+  return health.readByName(core, call, others)
+}
+
+function listServices(parts: ReadParts, core: AgentContext, call: Call): Promise<ApiReply> {
+  const { keep } = filterOf(call.query, agentServiceFields)
+  return extendList(parts, call, {
+    own: () => services.list(core, call),
+    entriesOf: (instance) => [[instance.id, agentServiceJson(instance, parts.registry.datacenter)]],
+    keep,
+  })
+}
+
+function listChecks(parts: ReadParts, core: AgentContext, call: Call): Promise<ApiReply> {
+  const { keep } = filterOf(call.query, checkFields)
+  return extendList(parts, call, {
+    own: () => checks.list(core, call),
+    entriesOf: (instance) =>
+      checksOf(parts.view, instance).map((check) => [check.id, agentCheckJson(check, check.node, instance)]),
+    keep,
+  })
+}
+
+interface List {
+  readonly own: () => ApiReply
+  readonly entriesOf: (instance: ServiceRecord) => readonly (readonly [id: string, json: object])[]
+  readonly keep: (json: object) => boolean
+}
+
+/** Adds to the JSON object in the agent's reply. The server's own entry wins if both have an ID. */
+async function extendList({ registry, view }: ReadParts, call: Call, list: List): Promise<ApiReply> {
+  const { rights } = call
+  await catchUp(registry, call, () => true)
+  const reply = list.own()
+  const own = new Map(Object.entries(JSON.parse(reply.body.toString()) as object))
+  const pieces: Buffer[] = []
+  const add = (id: string, json: unknown): void => {
+    pieces.push(Buffer.from(`${pieces.length > 0 ? ',' : ''}${JSON.stringify(id)}:${JSON.stringify(json)}`))
+  }
+  for (const [id, json] of own) add(id, json)
+  let isPartial = false
+  await forEachInSteps(view.rows(instanceTable).all(), (row) => {
+    const instance = instanceOf(view, row.id)
+    if (!instance) return
+    if (!rights.allows('service', 'read', instance.name)) isPartial = true
+    else for (const [id, json] of list.entriesOf(instance)) if (!own.has(id) && list.keep(json)) add(id, json)
+  })
+  const headers = { ...reply.headers, ...(isPartial ? rights.omissionHeader : {}) }
+  return { ...reply, headers, body: Buffer.concat([Buffer.from('{'), ...pieces, Buffer.from('}')]) }
+}

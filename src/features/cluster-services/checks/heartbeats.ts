@@ -1,0 +1,127 @@
+/**
+ * On the leader: keeps the heartbeats of TTL checks in memory, and writes when one is late. A new leader or a restore
+ * grants each TTL in full.
+ */
+import { cutOutput, expiredOutput } from '../../../agent/local/checks/check-output.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Meter, Metrics } from '../../../base/metrics.ts'
+import { stopAll, type Stop } from '../../../base/stop.ts'
+import type { ChecksConfig } from '../../../config/checks.ts'
+import type { RunResult } from '../../../ports/local-services.ts'
+import type { CheckRecord, StateReader } from '../../../state/index.ts'
+import { checkTable } from '../tables.ts'
+import { isOverdue, keyOf, type Job, type JobBoard } from './job-board.ts'
+import { isNews, type StatusWriter } from './status-writer.ts'
+
+interface HeartbeatParts {
+  readonly state: StateReader
+  readonly board: Pick<JobBoard, 'jobs' | 'onScan'>
+  readonly writer: StatusWriter
+  readonly settings: Pick<ChecksConfig, 'outputBytesMax' | 'discardOutput'>
+  readonly clock: Clock
+  readonly metrics: Metrics
+}
+
+const tickMs = 250
+/** Leaves room in Raft's queue for other writes when thousands expire together. */
+const writesMax = 256
+
+export class Heartbeats {
+  readonly #parts: HeartbeatParts
+  readonly #received: Meter
+  /** By check ID, in the time of `#now`. */
+  readonly #renewedAtMs = new Map<string, number>()
+  readonly #writing = new Set<string>()
+  #restores: number
+  /** The time that this server has led and was running. While it was suspended, no heartbeat could arrive. */
+  #awakeMs = 0
+  #lastMs: number
+  #beganMs = 0
+
+  constructor(parts: HeartbeatParts) {
+    this.#parts = parts
+    this.#received = parts.metrics.meter('cluster_services.heartbeats')
+    this.#restores = parts.state.restores
+    this.#lastMs = parts.clock.nowMs()
+  }
+
+  start(): Stop {
+    const { clock, board } = this.#parts
+    const tick = (): void => {
+      cancel = clock.after(tickMs, tick)
+      this.#look()
+    }
+    let cancel = clock.after(tickMs, tick)
+    return stopAll([() => cancel(), board.onScan(() => this.#forgetRemoved())])
+  }
+
+  renew(id: string): void {
+    const nowMs = this.#now()
+    this.#renewedAtMs.set(id, nowMs)
+  }
+
+  /** Resolves when the catalog has the status. */
+  report(check: CheckRecord, { status, output }: RunResult): Promise<void> {
+    const { board, writer, settings } = this.#parts
+    this.#received.add(1)
+    this.renew(check.id)
+    const bytesMax = Math.min(
+      board.jobs.get(keyOf(check))?.terms.outputBytesMax || Infinity,
+      settings.outputBytesMax,
+    )
+    const result = { status, output: cutOutput(output, bytesMax) }
+    return writer.write(check, (current) => (current.createIndex === check.createIndex ? result : undefined))
+  }
+
+  #now(): number {
+    const { clock, state } = this.#parts
+    const nowMs = clock.nowMs()
+    this.#awakeMs += Math.min(nowMs - this.#lastMs, 2 * tickMs)
+    this.#lastMs = nowMs
+    if (this.#restores !== state.restores) {
+      this.#restores = state.restores
+      this.#beganMs = this.#awakeMs
+      this.#renewedAtMs.clear()
+    }
+    return this.#awakeMs
+  }
+
+  #look(): void {
+    const { board, writer, settings, clock } = this.#parts
+    const nowMs = this.#now()
+    const expired = { status: 'critical', output: settings.discardOutput ? '' : expiredOutput('') } as const
+    for (const job of board.jobs.values()) {
+      const { check, terms } = job
+      if (terms.action.kind !== 'ttl') continue
+      const { ttlMs } = terms.action
+      if (!this.#renewedAtMs.has(check.id)) this.#renewedAtMs.set(check.id, nowMs)
+      const isLate = (): boolean => this.#awakeMs - (this.#renewedAtMs.get(check.id) ?? Infinity) >= ttlMs
+      // After an outage of the servers, a program gets one TTL to report that it is healthy.
+      if (isOverdue(job, clock.nowMs()) && nowMs - this.#beganMs >= ttlMs)
+        this.#once(job, () => writer.deregister(job))
+      else if (isLate() && isNews(check, expired))
+        this.#once(job, () => writer.write(check, () => (isLate() ? expired : undefined)))
+    }
+  }
+
+  /** The board may not have seen yet that the check has another status, TTL or kind. */
+  #isCurrent({ check, source }: Job): boolean {
+    const { state } = this.#parts
+    const terms = state.table(checkTable).rows().get(check.id)?.terms
+    return terms === source && state.catalog.check(check.node, check.id)?.modifyIndex === check.modifyIndex
+  }
+
+  #once(job: Job, write: () => Promise<void>): void {
+    const { key } = job
+    if (this.#writing.has(key) || this.#writing.size >= writesMax || !this.#isCurrent(job)) return
+    this.#writing.add(key)
+    void write()
+      .catch(this.#parts.writer.logFailure)
+      .finally(() => this.#writing.delete(key))
+  }
+
+  #forgetRemoved(): void {
+    const rows = this.#parts.state.table(checkTable).rows()
+    for (const id of this.#renewedAtMs.keys()) if (!rows.get(id)) this.#renewedAtMs.delete(id)
+  }
+}

@@ -1,0 +1,147 @@
+/** Derives from the state which checks the servers must run. Every server keeps the whole list, so that it can take over. */
+import type { Clock } from '../../../base/clock.ts'
+import { runSteps, type Steps } from '../../../base/steps.ts'
+import type { Stop } from '../../../base/stop.ts'
+import { onChange } from '../../../server/leader/passes.ts'
+import { formatLevelTopic, type CheckRecord, type StateReader } from '../../../state/index.ts'
+import { parseTerms, viewOf, type Terms } from '../instances.ts'
+import {
+  checkTable,
+  instanceOf,
+  instanceTable,
+  isClusterNode,
+  level,
+  resultOf,
+  type TidyCommand,
+} from '../tables.ts'
+import { externalTerms, isEsmRunning, isExternalNode } from './external.ts'
+
+export interface Job {
+  readonly key: string
+  readonly check: CheckRecord
+  /** The same object as long as the check does the same. */
+  readonly terms: Terms
+  /** The text that `terms` was read from. */
+  readonly source: string
+  readonly isExternal: boolean
+  /** When this server first saw this version of the check. It survives elections. */
+  readonly sinceMs: number
+}
+
+export const keyOf = ({ node, id }: Pick<CheckRecord, 'node' | 'id'>): string =>
+  `${node.length}:${node}/${id}`
+
+/** Whether the check has been critical for longer than its service may be. */
+export function isOverdue({ check, terms, sinceMs }: Job, nowMs: number): boolean {
+  const limitMs = terms.deregisterCriticalAfterMs
+  return check.status === 'critical' && check.serviceId !== '' && !!limitMs && nowMs - sinceMs >= limitMs
+}
+
+export type Leftovers = Omit<TidyCommand, 'type'>
+
+const pauseMsMin = 100
+const pauseMsMax = 2_000
+/** In a catalog that changes all the time, scans take about a twentieth of the time. */
+const pauseFactor = 20
+
+export class JobBoard {
+  jobs: ReadonlyMap<string, Job> = new Map()
+  leftovers: Leftovers = { services: [], checks: [], nodes: [] }
+  readonly #state: StateReader
+  readonly #clock: Clock
+  readonly #listeners = new Set<() => void>()
+  #restores = 0
+
+  constructor(state: StateReader, clock: Clock) {
+    this.#state = state
+    this.#clock = clock
+  }
+
+  /** Calls the listener after each scan. */
+  onScan(listener: () => void): Stop {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  start(): Stop {
+    const [state, clock] = [this.#state, this.#clock]
+    let [isDue, isBusy, isStopped] = [false, false, false]
+    let cancel: Stop = () => {}
+    const scan = async (): Promise<void> => {
+      isBusy = isDue
+      if (!isDue) return
+      isDue = false
+      const beganMs = clock.nowMs()
+      await runSteps(this.#scan())
+      if (isStopped) return
+      for (const listener of this.#listeners) listener()
+      const pauseMs = Math.min(pauseMsMin + pauseFactor * (clock.nowMs() - beganMs), pauseMsMax)
+      cancel = clock.after(pauseMs, () => void scan())
+    }
+    const request = (): void => {
+      isDue = true
+      if (!isBusy) void scan()
+    }
+    const topics = [
+      ...state.nodesWithChecks().topics,
+      ...state.table(checkTable).all().topics,
+      formatLevelTopic,
+    ]
+    const unwatch = onChange(state, topics, request)
+    request()
+    return () => {
+      isStopped = true
+      unwatch()
+      cancel()
+    }
+  }
+
+  *#scan(): Steps<void> {
+    // Listeners of the state must return before it is read.
+    yield
+    const state = this.#state
+    const view = viewOf(state)
+    if (state.formatLevel < level) return
+    const known = this.#restores === state.restores ? this.jobs : new Map<string, Job>()
+    this.#restores = state.restores
+    const jobs = new Map<string, Job>()
+    const leftovers = { services: [] as string[], checks: [] as string[], nodes: [] as string[] }
+    const add = (job: Job | undefined): unknown => job && jobs.set(job.key, job)
+    for (const [at, { id }] of view.rows(instanceTable).all().entries()) {
+      if (!instanceOf(view, id)) leftovers.services.push(id)
+      if (at % 64 === 0) yield
+    }
+    for (const [at, row] of view.rows(checkTable).all().entries()) {
+      const check = resultOf(view, row)
+      if (check) add(this.#jobOf(known, check, row.terms))
+      else leftovers.checks.push(row.id)
+      if (at % 64 === 0) yield
+    }
+    const runsExternal = !isEsmRunning(state)
+    for (const [at, node] of state.nodes().run().value.entries()) {
+      if (at % 64 === 0) yield
+      if (isClusterNode(node)) {
+        if (state.node(node.name).run().value?.services.length === 0) leftovers.nodes.push(node.name)
+      } else if (runsExternal && isExternalNode(node)) {
+        for (const check of state.registeredChecks(node.name).run().value) {
+          add(this.#jobOf(known, check, undefined))
+          yield
+        }
+      }
+    }
+    this.jobs = jobs
+    this.leftovers = leftovers
+  }
+
+  /** `stored` is undefined for an external check, whose definition is in the catalog. */
+  #jobOf(known: ReadonlyMap<string, Job>, check: CheckRecord, stored: string | undefined): Job | undefined {
+    const key = keyOf(check)
+    const before = known.get(key)
+    const isExternal = stored === undefined
+    if (before?.check === check && (isExternal ? before.isExternal : before.source === stored)) return before
+    const source = stored ?? JSON.stringify(check.definition)
+    const read = (): Terms | undefined => (isExternal ? externalTerms(check) : parseTerms(source))
+    const terms = before?.source === source ? before.terms : read()
+    return terms && { key, check, terms, source, isExternal, sinceMs: this.#clock.nowMs() }
+  }
+}

@@ -1,0 +1,45 @@
+/** What the servers and their leader tell each other about probes. */
+import { count, flag, list, object, oneOf, text } from '../../../records/decode.ts'
+
+/** Carries the metadata `server-secret`, which client agents and programs cannot read. */
+export const secretHeader = 'x-proconsul-server-secret'
+
+/** Later releases may add fields. */
+const lenient = { unknown: 'ignored' } as const
+const status = oneOf(['critical', 'warning', 'passing'])
+
+export const readPresence = object({ Server: text }, lenient)
+
+export const readRoster = object(
+  {
+    /** The servers that share the probes. */
+    Servers: list(text),
+    /** False while a new leader may not have heard from all of them. */
+    IsComplete: flag,
+    /** The checks that somebody wants to run now. */
+    Runs: list(object({ ID: text, Key: text }, lenient)),
+  },
+  lenient,
+)
+export type Roster = ReturnType<typeof readRoster>
+
+const readResult = object(
+  {
+    Node: text,
+    CheckID: text,
+    /** The ModifyIndex of the check that the result is about. */
+    Index: count,
+    Status: status,
+    Output: text,
+    /** The check was critical for too long, and has just failed again. */
+    IsOverdue: flag,
+  },
+  lenient,
+)
+export type Result = ReturnType<typeof readResult>
+
+const readRun = object({ ID: text, Status: status, Output: text }, lenient)
+export type FinishedRun = ReturnType<typeof readRun>
+
+export const readReport = object({ Results: list(readResult), Runs: list(readRun) }, lenient)
+export type Report = ReturnType<typeof readReport>

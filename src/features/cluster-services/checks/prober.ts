@@ -1,0 +1,200 @@
+/** On every server: runs this server's share of the probes, and tells the leader when a status should change. */
+import { outputLimit } from '../../../agent/local/checks/check-terms.ts'
+import { LiveCheck } from '../../../agent/local/checks/live-check.ts'
+import type { ProbeResult } from '../../../agent/local/probes/probe.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Condition } from '../../../base/condition.ts'
+import type { Random } from '../../../base/random.ts'
+import { runSteps, type Steps } from '../../../base/steps.ts'
+import { stopAll, type Stop } from '../../../base/stop.ts'
+import type { ChecksConfig } from '../../../config/checks.ts'
+import type { AddressGuard } from '../../../ports/local-services.ts'
+import type { RegistryReader } from '../../../ports/registry.ts'
+import type { ApiHandler } from '../../../ports/request.ts'
+import { isNetworkAction, type NetworkAction } from '../guard.ts'
+import { Contact } from './contact.ts'
+import { isOverdue, type Job, type JobBoard } from './job-board.ts'
+import { LeaderLine } from './leader-line.ts'
+import type { Roster } from './messages.ts'
+import { sharedProbe } from './shared-probe.ts'
+import { shareAmong } from './sharing.ts'
+import { isNews } from './status-writer.ts'
+
+interface ProberParts {
+  readonly registry: Pick<RegistryReader, 'state' | 'isCaughtUp' | 'contact'>
+  readonly board: Pick<JobBoard, 'jobs' | 'onScan'>
+  readonly ask: ApiHandler
+  readonly guard: AddressGuard
+  readonly nodeName: string
+  readonly settings: ChecksConfig
+  readonly clock: Clock
+  readonly random: Random
+}
+
+interface Running {
+  job: Job
+  readonly live: LiveCheck
+  readonly cancelFirstRun: Stop
+  /** The newest result that has passed the thresholds of the check. */
+  last?: ProbeResult
+  isRefused?: boolean
+}
+
+/** Checks that start together get this much time each for their first runs. */
+const firstRunMsEach = 1
+
+export class Prober {
+  readonly #parts: ProberParts
+  readonly #contact: Contact
+  readonly #line: LeaderLine
+  readonly #running = new Map<string, Running>()
+  readonly #open = { count: 0 }
+  #servers: readonly string[] = []
+  #requestedRuns = new Set<string>()
+  #isNeeded = false
+  #assigning: 'idle' | 'busy' | 'due again' | 'stopped' = 'idle'
+
+  constructor(parts: ProberParts) {
+    this.#parts = parts
+    this.#contact = new Contact(parts.clock)
+    this.#line = new LeaderLine({
+      ...parts,
+      contact: this.#contact,
+      isNeeded: () => this.#isNeeded,
+      onRoster: (roster) => this.#follow(roster),
+      onLost: (keys) => keys.forEach((key) => void this.#running.get(key)?.live.runNow()),
+    })
+  }
+
+  get size(): number {
+    return this.#running.size
+  }
+
+  start(): Stop {
+    const stopChecks = (): void => {
+      this.#assigning = 'stopped'
+      for (const key of this.#running.keys()) this.#stop(key)
+    }
+    return stopAll([stopChecks, this.#line.start(), this.#parts.board.onScan(() => this.#assign())])
+  }
+
+  conditions(): readonly Condition[] {
+    const refused = [...this.#running.values()].filter(({ job, isRefused }) => isRefused && job.isExternal)
+    const check = refused[0]?.job.check
+    if (!check) return []
+    const message =
+      `checks of external nodes keep their status, because they aim outside cluster_services.allowed_cidrs: ` +
+      `${refused.length} on this server, such as ${JSON.stringify(check.id)} of ${JSON.stringify(check.node)}; add their networks`
+    return [{ code: 'external-checks-refused', message }]
+  }
+
+  #follow({ Servers, IsComplete, Runs }: Roster): void {
+    // Until a new leader has heard from all, the old shares hold.
+    if ((IsComplete || this.#servers.length === 0) && Servers.join() !== this.#servers.join()) {
+      this.#servers = Servers
+      this.#assign()
+    }
+    const own = Runs.filter(({ Key }) => this.#running.has(Key))
+    for (const { ID, Key } of own) if (!this.#requestedRuns.has(ID)) void this.#runOnRequest(ID, Key)
+    this.#requestedRuns = new Set(own.map(({ ID }) => ID))
+  }
+
+  async #runOnRequest(id: string, key: string): Promise<void> {
+    const result = await this.#running.get(key)?.live.runNow()
+    if (result && !result.isInconclusive)
+      this.#line.reportRun({ ID: id, Status: result.status, Output: this.#outputOf(result) })
+    // The leader still lists the request, so it is tried again.
+    else this.#requestedRuns.delete(id)
+  }
+
+  #assign(): void {
+    if (this.#assigning === 'idle') void runSteps(this.#assignUntilCurrent(), this.#parts.board.jobs.size)
+    else if (this.#assigning === 'busy') this.#assigning = 'due again'
+  }
+
+  *#assignUntilCurrent(): Steps<void> {
+    const now = (): string => this.#assigning
+    do {
+      this.#assigning = 'busy'
+      for (const _ of this.#startAndStop()) {
+        yield
+        if (now() === 'stopped') return
+      }
+    } while (now() === 'due again')
+    this.#assigning = 'idle'
+  }
+
+  *#startAndStop(): Steps<void> {
+    const { nodeName } = this.#parts
+    const { jobs } = this.#parts.board
+    const serverOf = shareAmong(this.#servers)
+    for (const [key, running] of this.#running) {
+      const job = jobs.get(key)
+      const isSame =
+        job?.terms === running.job.terms && job.check.createIndex === running.job.check.createIndex
+      if (!job || !isSame || serverOf(key) !== nodeName) this.#stop(key)
+      else if (job !== running.job) {
+        running.job = job
+        // The leader drops a result about an older version of the check.
+        this.#report(running, { isFresh: false })
+      }
+      yield
+    }
+    let [isNeeded, started] = [false, 0]
+    for (const [key, job] of jobs) {
+      const { action } = job.terms
+      if (!isNetworkAction(action)) continue
+      isNeeded = true
+      if (!this.#running.has(key) && serverOf(key) === nodeName)
+        this.#start(job, action, (started++ * firstRunMsEach) % action.intervalMs)
+      yield
+    }
+    this.#isNeeded = isNeeded
+  }
+
+  #start(job: Job, action: NetworkAction, firstRunMs: number): void {
+    const { guard, settings, clock, random } = this.#parts
+    // The board measures how long a check has been critical, because the check may move between servers.
+    const held = { ...job.terms, data: job.check, deregisterCriticalAfterMs: undefined }
+    const probe = sharedProbe(action, outputLimit(settings, held), {
+      guard,
+      clock,
+      contact: this.#contact,
+      open: this.#open,
+      onDoubt: () => void live.runNow(),
+      // An external node did not ask to be probed, so enabling the feature must not fail it.
+      onGuard: (isRefused) => (running.isRefused = isRefused) && job.isExternal,
+    })
+    const onResult = (result: ProbeResult): void => {
+      running.last = result
+      this.#report(running, { isFresh: true })
+    }
+    const live = new LiveCheck({ clock, random, probe, onResult, onExpired() {}, onGivenUp() {} }, held)
+    const running: Running = { job, live, cancelFirstRun: clock.after(firstRunMs, () => void live.runNow()) }
+    this.#running.set(job.key, running)
+    live.resume(job.check.status)
+    live.start(job.check.status)
+  }
+
+  #stop(key: string): void {
+    const running = this.#running.get(key)
+    running?.cancelFirstRun()
+    running?.live.stop()
+    this.#running.delete(key)
+    this.#line.report(key, undefined)
+  }
+
+  #report({ job, last }: Running, { isFresh }: { readonly isFresh: boolean }): void {
+    if (!last) return
+    const { key, check } = job
+    const result = { status: last.status, output: this.#outputOf(last) }
+    const IsOverdue = isFresh && last.status === 'critical' && isOverdue(job, this.#parts.clock.nowMs())
+    if (!IsOverdue && !isNews(check, result)) return this.#line.report(key, undefined)
+    const { node: Node, id: CheckID, modifyIndex: Index } = check
+    this.#line.report(key, { Node, CheckID, Index, Status: result.status, Output: result.output, IsOverdue })
+  }
+
+  #outputOf({ output }: ProbeResult): string {
+    return this.#parts.settings.discardOutput ? '' : output
+  }
+}

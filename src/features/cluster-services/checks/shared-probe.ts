@@ -1,0 +1,73 @@
+/** Wraps a probe of the agent for a server that runs it for another host. */
+import { notAllowed } from '../../../agent/local/probes/dial.ts'
+import { probeOf } from '../../../agent/local/probes/index.ts'
+import { foregone, type Probe, type ProbeResult } from '../../../agent/local/probes/probe.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { AddressGuard } from '../../../ports/local-services.ts'
+import type { NetworkAction } from '../guard.ts'
+import type { Contact } from './contact.ts'
+
+export interface ProbeParts {
+  readonly guard: AddressGuard
+  readonly contact: Pick<Contact, 'confirm'>
+  readonly clock: Pick<Clock, 'nowMs'>
+  /** Shared by all probes of this server. */
+  readonly open: { count: number }
+}
+
+export interface ProbeEvents {
+  /** The run says nothing about the target, and should be repeated soon. */
+  onDoubt(): void
+  /** After each run, with whether the guard has stopped it. Returns true if the run then has no result. */
+  onGuard(isRefused: boolean): boolean
+}
+
+/** Raft needs file descriptors too, even if thousands of targets stop answering. */
+export const openProbesMax = 4_096
+
+const inconclusive: ProbeResult = { status: 'critical', output: '', isInconclusive: true }
+
+export function sharedProbe(
+  action: NetworkAction,
+  outputBytesMax: number,
+  parts: ProbeParts & ProbeEvents,
+): Probe {
+  const { guard, contact, clock, open, onDoubt, onGuard } = parts
+  const probe = probeOf({ ...action, guard }, outputBytesMax) as Probe
+  return (done) => {
+    const beganMs = clock.nowMs()
+    let isOver = false
+    const conclude = async (result: ProbeResult): Promise<void> => {
+      if (result.status !== 'critical') return done(result)
+      if (!result.isInconclusive && (await contact.confirm(beganMs))) return done(result)
+      done(inconclusive)
+      onDoubt()
+    }
+    const end = (): boolean => {
+      if (isOver) return false
+      isOver = true
+      open.count -= 1
+      return true
+    }
+    const isFull = open.count++ >= openProbesMax
+    const abort = start(isFull ? foregone('critical', '') : probe, (result) => {
+      if (!end()) return
+      if (onGuard(result.status === 'critical' && result.output.endsWith(notAllowed))) done(inconclusive)
+      else void conclude(isFull ? inconclusive : result)
+    })
+    return (cause) => {
+      if (isOver) return
+      if (cause === 'stop') end()
+      abort(cause)
+    }
+  }
+}
+
+/** A probe throws if the guard refuses its IP address, or a header is invalid. */
+function start(probe: Probe, done: (result: ProbeResult) => void): ReturnType<Probe> {
+  try {
+    return probe(done)
+  } catch (error) {
+    return foregone('critical', (error as Error).message)(done)
+  }
+}

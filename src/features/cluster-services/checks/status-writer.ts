@@ -1,0 +1,119 @@
+/** On the leader: writes the results of checks to the catalog, one after the other for each check. */
+import { failure } from '../../../base/failure.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Meter, Metrics } from '../../../base/metrics.ts'
+import type { ChecksConfig } from '../../../config/checks.ts'
+import type { RunResult } from '../../../ports/local-services.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import { leaderMoved } from '../../../server/registry.ts'
+import type { CheckRecord, Command } from '../../../state/index.ts'
+import { viewOf } from '../instances.ts'
+import { planRemoval } from '../registration.ts'
+import { keyOf, type Job } from './job-board.ts'
+
+interface WriterParts {
+  readonly registry: Pick<Registry, 'state' | 'write'>
+  readonly settings: Pick<ChecksConfig, 'discardOutput'>
+  readonly log: Logger
+  readonly metrics: Metrics
+}
+
+/** Only a new status enters the log, and the first reason of a check that is not passing. */
+export function isNews(check: RunResult, { status, output }: RunResult): boolean {
+  return status !== check.status || (status !== 'passing' && check.output === '' && output !== '')
+}
+
+/** Results of one check that may wait for each other. */
+const waitingMax = 64
+const attemptsMax = 4
+
+export class StatusWriter {
+  readonly #parts: WriterParts
+  readonly #turns = new Map<string, { last: Promise<unknown>; count: number }>()
+  readonly #changes: Meter
+
+  constructor(parts: WriterParts) {
+    this.#parts = parts
+    this.#changes = parts.metrics.meter('cluster_services.status_changes')
+  }
+
+  /** `decide` sees the check after all earlier results, and returns undefined to leave it alone. */
+  write(
+    place: Pick<CheckRecord, 'node' | 'id'>,
+    decide: (check: CheckRecord) => RunResult | undefined,
+  ): Promise<void> {
+    const { registry, settings, log } = this.#parts
+    return this.#inTurn(keyOf(place), async () => {
+      for (let attempt = 0; attempt < attemptsMax; attempt++) {
+        const check = registry.state.catalog.check(place.node, place.id)
+        const found = check && decide(check)
+        const result = found && { status: found.status, output: settings.discardOutput ? '' : found.output }
+        if (!check || !result || !isNews(check, result)) return
+        const written = await registry.write(resultCommand(check, result))
+        if (!('done' in written.result && written.result.done)) continue
+        if (check.status === result.status) return
+        this.#changes.add(1)
+        return log.info('check status changed', {
+          node: check.node,
+          check: check.id,
+          from: check.status,
+          to: result.status,
+        })
+      }
+      throw failure('api.busy', {
+        reason: `other requests keep changing the check ${JSON.stringify(place.id)}`,
+      })
+    })
+  }
+
+  /** Removes the service of a check that has been critical for too long, unless the check has changed since. */
+  deregister({ key, check, isExternal }: Job): Promise<void> {
+    const { registry, log } = this.#parts
+    const { node, id, serviceId } = check
+    return this.#inTurn(key, async () => {
+      if (registry.state.catalog.check(node, id)?.modifyIndex !== check.modifyIndex) return
+      await registry.write(
+        isExternal
+          ? { type: 'deregister', node, serviceId, checkId: '' }
+          : planRemoval(viewOf(registry.state), serviceId),
+      )
+      log.info('deregistered a critical service', { node, service: serviceId, check: id })
+    })
+  }
+
+  /** For writes that no caller waits for. Their cause lasts, so they are tried again. */
+  readonly logFailure = (error: unknown): void => {
+    if (!leaderMoved(error))
+      this.#parts.log.warn('could not write the result of a check', { error: String(error) })
+  }
+
+  async #inTurn(key: string, run: () => Promise<void>): Promise<void> {
+    const turn = this.#turns.get(key) ?? { last: Promise.resolve(), count: 0 }
+    if (turn.count >= waitingMax) throw failure('raft.overloaded', { waiting: turn.count })
+    const done = turn.last.then(run)
+    turn.last = done.catch(() => {})
+    turn.count += 1
+    this.#turns.set(key, turn)
+    try {
+      await done
+    } finally {
+      if (--turn.count === 0) this.#turns.delete(key)
+    }
+  }
+}
+
+/** The index makes sure that a result never brings back a check that was removed or replaced. */
+function resultCommand(record: CheckRecord, result: RunResult): Command {
+  const {
+    node,
+    modifyIndex: index,
+    createIndex: _created,
+    serviceName: _name,
+    serviceTags: _tags,
+    ...data
+  } = record
+  return {
+    type: 'transaction',
+    operations: [{ on: 'check', verb: 'cas', node, check: { ...data, ...result }, index }],
+  }
+}

@@ -1,0 +1,105 @@
+/** On the leader: answers the requests about cluster services that servers pass on. */
+import type { OwnerContext } from '../../api/agent-context.ts'
+import type { Call } from '../../api/call.ts'
+import { errorReply } from '../../api/replies.ts'
+import type { BoundRoute, Run } from '../../api/routing/route.ts'
+import * as checks from '../../api/v1/agent-checks.ts'
+import * as services from '../../api/v1/agent-services.ts'
+import type { Clock } from '../../base/clock.ts'
+import { failure, RegistryError } from '../../base/failure.ts'
+import type { AddressGuard } from '../../ports/local-services.ts'
+import type { Registry } from '../../ports/registry.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import { formatLevelTopic } from '../../state/index.ts'
+import { checkOf, viewOf } from './instances.ts'
+import { ClusterOwner, Overtaken, type Leading } from './owner.ts'
+import { normalIp } from './placement.ts'
+import { ownerRoutes } from './routes.ts'
+import { level } from './tables.ts'
+
+const ownerApi = { services, checks }
+export type OwnerApi = typeof ownerApi
+
+/** Only agents can set it. In a registration it has the address of the instance's host, and otherwise `-`. */
+export const hostHeader = 'x-proconsul-host'
+/** Marks a reply of the cluster. Without it, status 404 means that the leader takes no cluster services. */
+export const ownerHeader = 'X-Proconsul-Owner'
+
+const attemptsMax = 4
+/** A new cluster raises its format level within a moment of its first election. */
+const levelMsMax = 5_000
+
+export interface LeaderParts {
+  readonly registry: Registry
+  readonly clock: Clock
+  readonly nodeName: string
+  readonly guard: AddressGuard
+  readonly leading: () => Leading
+  /** Whether a server holds the cluster below the format level of cluster services. */
+  readonly hasOldServer: () => boolean
+}
+
+export function leaderHandlers(parts: LeaderParts): readonly BoundRoute[] {
+  return ownerRoutes.map((route) => {
+    const run = route.handler(ownerApi)
+    return [route, (call) => answer(parts, run, call)]
+  })
+}
+
+async function answer(parts: LeaderParts, run: Run<OwnerContext>, call: Call): Promise<ApiReply> {
+  const { registry } = parts
+  const host = call.request.headers[hostHeader]
+  if (host === undefined)
+    throw failure('api.not-found', { reason: 'only servers use this path; send the request to /v1/agent/' })
+  if (registry.state.formatLevel < level) {
+    if (parts.hasOldServer()) throw failure('api.not-found', { reason: 'not all servers are upgraded' })
+    await levelRaised(parts)
+  }
+  if (host !== '-' && (normalIp(host) !== host || !parts.guard(host))) {
+    const reason = `${host} is outside cluster_services.allowed_cidrs of the leader; give all servers the same list`
+    throw failure('api.failed', { reason })
+  }
+  const reply = await runAsOwner(parts, run, call, host).catch((error: unknown) => {
+    if (error instanceof RegistryError) return errorReply(error)
+    throw error
+  })
+  return { ...reply, headers: { ...reply.headers, [ownerHeader]: 'cluster' } }
+}
+
+async function runAsOwner(
+  parts: LeaderParts,
+  run: Run<OwnerContext>,
+  call: Call,
+  host: string,
+): Promise<ApiReply> {
+  const { registry, clock, guard, leading } = parts
+  const { rights } = call
+  const requireWrite = (name: string): void => rights.require('service', 'write', name)
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    // Only a confirmed leader may accept a heartbeat, or say that an ID is unknown.
+    await registry.readBarrier('consistent')
+    if (rights.areOutdated) await rights.renew()
+    leading()
+    const local = new ClusterOwner({ registry, guard, leading, host, requireWrite })
+    const nodeName = checkOf(viewOf(registry.state), call.rest)?.node ?? parts.nodeName
+    try {
+      const reply = await run({ self: { nodeName, datacenter: registry.datacenter }, local, clock }, call)
+      return local.appliedIndex === undefined ? reply : { ...reply, appliedIndex: local.appliedIndex }
+    } catch (error) {
+      if (!(error instanceof Overtaken)) throw error
+    }
+  }
+  throw failure('api.busy', { reason: 'other requests keep registering and removing the same ID' })
+}
+
+function levelRaised({ registry, clock }: LeaderParts): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      unwatch()
+      cancel()
+      resolve()
+    }
+    const unwatch = registry.state.watch([formatLevelTopic], end)
+    const cancel = clock.after(levelMsMax, end)
+  })
+}

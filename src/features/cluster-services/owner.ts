@@ -1,0 +1,156 @@
+/** The cluster as the owner of services. It serves one request on the leader, through the agent's own handlers. */
+import { holdCheck, holdMaintenance, holdServiceChecks } from '../../agent/local/checks/held-check.ts'
+import { failure } from '../../base/failure.ts'
+import { maintenanceCheckId, reservedFor } from '../../base/rules/check-ids.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { CheckDefinition, RunResult, ServiceOwner, UpdateOutcome } from '../../ports/local-services.ts'
+import type { Registry } from '../../ports/registry.ts'
+import { onChange } from '../../server/leader/passes.ts'
+import type { CheckData, CheckStatus, Command, ServiceData } from '../../state/index.ts'
+import type { Coordinator } from './checks/coordinator.ts'
+import type { Heartbeats } from './checks/heartbeats.ts'
+import { checkOf, checksAskedAs, viewOf } from './instances.ts'
+import { planRegistration, planRemoval, type Asked, type RegisterChange, type Rules } from './registration.ts'
+import { catalogCommand, checkTable, instanceOf, type View } from './tables.ts'
+
+/** What only the leader has. */
+export interface Leading {
+  readonly heartbeats: Heartbeats
+  readonly coordinator: Coordinator
+}
+
+export interface OwnerParts extends Rules {
+  readonly registry: Pick<Registry, 'state' | 'write'>
+  /** Throws `raft.not-leader` on other servers. */
+  readonly leading: () => Leading
+  /** For a registration, the IP address of the instance's host. */
+  readonly host: string
+}
+
+/** An ID changed hands between the check of the permissions and the write, so the request must start again. */
+export class Overtaken extends Error {}
+
+export class ClusterOwner implements ServiceOwner {
+  /** Of the last write. */
+  appliedIndex: number | undefined
+  readonly #parts: OwnerParts
+  readonly #view: View
+  readonly #reports: Promise<void>[] = []
+
+  constructor(parts: OwnerParts) {
+    this.#parts = parts
+    this.#view = viewOf(parts.registry.state)
+  }
+
+  services(): ReturnType<ServiceOwner['services']> {
+    return { get: (id) => instanceOf(this.#view, id) }
+  }
+
+  checks(): ReturnType<ServiceOwner['checks']> {
+    return { get: (id) => checkOf(this.#view, id) }
+  }
+
+  onServicesChanged(run: () => void): Stop {
+    const { state } = this.#parts.registry
+    return onChange(state, state.nodesWithServices().topics, run)
+  }
+
+  registerService(
+    service: ServiceData,
+    definitions: readonly CheckDefinition[],
+    replacesChecks: boolean,
+  ): Promise<void> {
+    const checks = holdServiceChecks(service, definitions)
+    return this.#register({ host: this.#parts.host, serviceId: service.id, service, checks, replacesChecks })
+  }
+
+  async registerCheck(definition: CheckDefinition): Promise<void> {
+    const { serviceId } = definition
+    const instance = instanceOf(this.#view, serviceId)
+    const host = instance && this.#view.catalog.nodeRecord(instance.node)?.address
+    if (host === undefined)
+      throw failure('api.not-found', { reason: `ServiceID "${serviceId}" does not exist` })
+    const checks = [holdCheck(definition)]
+    await this.#register({ host, serviceId, service: undefined, checks, replacesChecks: false })
+  }
+
+  async #register(asked: Asked): Promise<void> {
+    const command = planRegistration(this.#view, asked, this.#parts)
+    const { heartbeats } = this.#parts.leading()
+    for (const { data } of command.registration.checks) if (data.type === 'ttl') heartbeats.renew(data.id)
+    if (!this.#isRegistered(command)) await this.#write(command)
+  }
+
+  /** Many programs repeat their registration every few seconds. */
+  #isRegistered({ deletedServices, deletedChecks, registration }: RegisterChange): boolean {
+    const rows = this.#view.rows(checkTable)
+    return (
+      deletedServices.length + deletedChecks.length === 0 &&
+      instanceOf(this.#view, registration.serviceId) !== undefined &&
+      registration.checks.every(({ data, terms }) => rows.get(data.id)?.terms === terms) &&
+      this.#parts.registry.state.catalog.isRegistered(catalogCommand(this.#view, registration))
+    )
+  }
+
+  async deregisterService(id: string): Promise<boolean> {
+    if (!instanceOf(this.#view, id)) return false
+    await this.#write(planRemoval(this.#view, id))
+    return true
+  }
+
+  async deregisterCheck(id: string): Promise<boolean> {
+    const check = checkOf(this.#view, id)
+    if (!check) return false
+    const isMaintenance = reservedFor(id) !== undefined
+    await this.#write(
+      isMaintenance
+        ? { type: 'deregister', node: check.node, serviceId: '', checkId: id }
+        : planRemoval(this.#view, check.serviceId, id),
+    )
+    return true
+  }
+
+  async setMaintenance(serviceId: string | undefined, reason: string | undefined): Promise<boolean> {
+    const instance = instanceOf(this.#view, serviceId ?? '')
+    const node = instance && this.#view.catalog.nodeRecord(instance.node)
+    if (!node) return false
+    const id = maintenanceCheckId(serviceId)
+    if (reason === undefined) await this.deregisterCheck(id)
+    // The first reason is kept until maintenance ends.
+    else if (!checkOf(this.#view, id)) {
+      const { createIndex: _created, modifyIndex: _modified, ...data } = node
+      const checks = [holdMaintenance(serviceId, reason).data]
+      await this.#write({ type: 'register', node: data, skipNodeUpdate: true, service: undefined, checks })
+    }
+    return true
+  }
+
+  checksForUpdate(id: string): readonly CheckData[] {
+    return checksAskedAs(this.#view, id)
+  }
+
+  /** `settled` tells whether a new status was written. */
+  updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome {
+    const checks = checksAskedAs(this.#view, id).filter((check) => only?.includes(check.id) ?? true)
+    const reporting = checks.filter(({ type }) => type === 'ttl')
+    if (reporting.length === 0) return checks.length === 0 ? 'unknown' : 'not-ttl'
+    const { heartbeats } = this.#parts.leading()
+    for (const check of reporting) this.#reports.push(heartbeats.report(check, { status, output }))
+    return 'updated'
+  }
+
+  async settled(): Promise<void> {
+    await Promise.all(this.#reports)
+  }
+
+  runCheck(id: string): Promise<RunResult | undefined> {
+    const check = checkOf(this.#view, id)
+    return check ? this.#parts.leading().coordinator.requestRun(check) : Promise.resolve(undefined)
+  }
+
+  async #write(command: Command): Promise<void> {
+    const { index, result } = await this.#parts.registry.write(command)
+    if ('refused' in result || !result.done) throw new Overtaken()
+    this.appliedIndex = index
+  }
+}

@@ -1,0 +1,59 @@
+/** Decides whether a registration that a server receives is about another host, and finds that host's address. */
+import type { LookupAddress } from 'node:dns'
+import { isIP } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import { lookup } from '../../agent/local/probes/dial.ts'
+import { taggedAddressesOf } from '../../agent/membership/tagged-addresses.ts'
+import type { Clock } from '../../base/clock.ts'
+import { formatIp, parseIp } from '../../base/net/ip.ts'
+import type { AgentConfig } from '../../config/config.ts'
+import type { AddressGuard } from '../../ports/local-services.ts'
+import { guardOf } from './guard.ts'
+
+/** A registration does not wait longer for a name server. */
+const lookupMsMax = 3_000
+
+/** One spelling for each address, because nodes are named after it. Undefined for a name. */
+export function normalIp(text: string): string | undefined {
+  const bytes = isIP(text) ? parseIp(text) : undefined
+  const isMapped = bytes?.length === 16 && bytes.toString('hex').startsWith('00000000000000000000ffff')
+  return bytes && formatIp(isMapped ? bytes.subarray(12) : bytes)
+}
+
+/** Loopback addresses are this server's own, unless the whole cluster runs on them. */
+export function ownAddresses(config: AgentConfig): AddressGuard {
+  const isLoopback = guardOf(['127.0.0.0/8', '::1/128'])
+  const interfaces = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
+  const own = new Set(
+    [
+      ...Object.values(taggedAddressesOf(config)),
+      ...interfaces.filter(({ internal }) => !internal).map(({ address }) => address),
+    ].map(normalIp),
+  )
+  const hasLoopback = !isLoopback(config.advertiseHost)
+  return (address) => own.has(address) || (hasLoopback && isLoopback(address))
+}
+
+/** The address of the host, of those that its name has; undefined if the registration stays with this server. */
+export function chooseHost(
+  addresses: readonly string[],
+  { guard, isOwn }: { readonly guard: AddressGuard; readonly isOwn: AddressGuard },
+): string | undefined {
+  if (addresses.some((address) => isOwn(address))) return undefined
+  // Name servers rotate their answers, and every server must choose the same.
+  return addresses.toSorted((a, b) => isIP(a) - isIP(b) || (a < b ? -1 : 1)).find((address) => guard(address))
+}
+
+/** Resolves with an empty list if the name has no address, or the name server does not answer. */
+export function resolveHost(host: string, clock: Clock): Promise<readonly string[]> {
+  const literal = normalIp(host)
+  if (literal !== undefined) return Promise.resolve([literal])
+  if (!/^[\w.-]{1,253}$/.test(host)) return Promise.resolve([])
+  return new Promise((resolve) => {
+    const cancel = clock.after(lookupMsMax, () => resolve([]))
+    lookup(host, { all: true }, (error, found) => {
+      cancel()
+      resolve(error ? [] : (found as LookupAddress[]).flatMap(({ address }) => normalIp(address) ?? []))
+    })
+  })
+}

@@ -1,0 +1,47 @@
+/** The requests that servers send to their leader. Programs use the routes of the agent. */
+import type { OwnerContext } from '../../api/agent-context.ts'
+import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
+import type { OwnerApi } from './leader-handlers.ts'
+import type { Coordinator } from './checks/coordinator.ts'
+import type * as proberApi from './checks/prober-handlers.ts'
+
+export const agentFolder = '/v1/agent/'
+/** Each route below it stands for the agent's route with the same end. */
+export const ownerFolder = '/v1/internal/cluster-services/agent/'
+
+export const presencePath = '/v1/internal/cluster-services/presence'
+export const resultsPath = '/v1/internal/cluster-services/results'
+
+const owner = featureRoutes<OwnerApi, OwnerContext>()
+
+export const ownerRoutes: readonly FeatureRoute<OwnerApi, OwnerContext>[] = sharing(
+  { permission: 'by-record', exposes: ['/v1/agent/services', '/v1/agent/checks'] },
+  [
+    owner.put(`${ownerFolder}service/deregister/`, (api) => api.services.deregister),
+    owner.put(`${ownerFolder}check/deregister/`, (api) => api.checks.deregister),
+    ...sharing({ isRepeatable: true }, [
+      owner.put(`${ownerFolder}service/register`, (api) => api.services.register),
+      owner.put(`${ownerFolder}service/maintenance/`, (api) => api.services.setMaintenance),
+      owner.put(`${ownerFolder}check/register`, (api) => api.checks.register),
+      owner.put(`${ownerFolder}check/pass/`, (api) => api.checks.pass),
+      owner.put(`${ownerFolder}check/warn/`, (api) => api.checks.warn),
+      owner.put(`${ownerFolder}check/fail/`, (api) => api.checks.fail),
+      owner.put(`${ownerFolder}check/update/`, (api) => api.checks.update),
+      owner.put(`${ownerFolder}check/run/`, (api) => api.checks.run),
+    ]),
+  ],
+)
+
+const prober = featureRoutes<typeof proberApi, Coordinator>()
+
+/** Their handlers demand the secret of the servers instead of a token. */
+export const proberRoutes: readonly FeatureRoute<typeof proberApi, Coordinator>[] = sharing(
+  {
+    permission: 'none',
+    scope: 'cluster',
+    isRepeatable: true,
+    isRateExempt: true,
+    exposes: ['/v1/agent/checks'],
+  },
+  [prober.put(presencePath, (api) => api.notePresence), prober.put(resultsPath, (api) => api.acceptResults)],
+)

@@ -1,0 +1,31 @@
+import { networks } from '../../config/converters.ts'
+import { featureSettings } from '../../config/feature-settings.ts'
+import { rule, setting } from '../../config/setting.ts'
+
+const enabled = setting('cluster_services.enabled', {
+  kind: 'boolean',
+  help: 'Servers own the services that other hosts register with them, and check those and external nodes',
+  example: 'true, allowed_cidrs = ["10.1.0.0/16"]',
+})
+
+const allowedCidrs = setting('cluster_services.allowed_cidrs', {
+  kind: 'list',
+  help: 'The networks of these hosts; servers probe no other address for them',
+  example: '["10.1.0.0/16"]',
+  convert: networks,
+})
+
+export const clusterServicesSettings = featureSettings({
+  name: 'clusterServices',
+  title: 'Hosts without an agent',
+  fields: {
+    /** Empty while the feature is disabled. */
+    networks: rule({ enabled, allowedCidrs }, (values, { problems }): readonly string[] => {
+      if (values.enabled && values.allowedCidrs.length === 0)
+        problems.push(
+          `${enabled.key} needs ${allowedCidrs.key}: list the networks of your hosts, such as ["10.1.0.0/16"]`,
+        )
+      return values.enabled ? values.allowedCidrs : []
+    }),
+  },
+})

@@ -1,0 +1,101 @@
+/** One server with cluster services, which leads, without sockets. Its address is 10.1.0.1. */
+import { openLocalAgent } from '../../../src/agent/local/local-services.ts'
+import type { AgentContext } from '../../../src/api/agent-context.ts'
+import { dispatcher } from '../../../src/api/dispatch.ts'
+import type { RegistryContext } from '../../../src/api/reading/registry-context.ts'
+import type { AccessControl } from '../../../src/api/rights.ts'
+import { agentRoutes } from '../../../src/api/routing/agent-routes.ts'
+import { bindRoutes } from '../../../src/api/routing/route.ts'
+import { silentLogger as log } from '../../../src/base/logger.ts'
+import { silentMetrics as metrics } from '../../../src/base/metrics.ts'
+import { seededRandom } from '../../../src/base/random.ts'
+import type { AgentConfig } from '../../../src/config/config.ts'
+import { open } from '../../../src/features/cluster-services/on-server.ts'
+import type { ClusterPorts } from '../../../src/server/tasks.ts'
+import { nothingDefined, usualChecks as checks } from '../../agent/local/builders.ts'
+import { ask, registryWorld } from '../../support/api-world.ts'
+import { classified, routes } from '../../support/routes.ts'
+
+const self = { nodeName: 'n1', nodeId: 'id-1', datacenter: 'dc1', address: '10.1.0.1', taggedAddresses: {} }
+
+/** A token is the name of the one service that it may use. Callers without one may do everything. */
+const access: AccessControl = {
+  nodeName: self.nodeName,
+  isListingRestricted: false,
+  callers: {
+    of: (secret) => ({
+      accessorId: secret,
+      authorizer: {
+        id: secret,
+        allows: (resource, _, name) => secret === '' || (resource === 'service' && name === secret),
+        allowsAllBelow: () => secret === '',
+      },
+    }),
+  },
+}
+
+export async function clusterWorld({ level = 4 } = {}) {
+  const { registry, clock, api: catalog } = registryWorld()
+  registry.apply({ type: 'raise-format-level', level })
+  const tools = { clock, random: seededRandom(1), log, metrics }
+  const local = await openLocalAgent(
+    { ...tools, wallNowMs: () => 0, catalog, clusterSize: () => 1 },
+    { ...self, nodeMeta: {}, dataDir: undefined, checks, definitions: nothingDefined },
+  )
+  const config = {
+    ...self,
+    checks,
+    advertiseHost: self.address,
+    advertiseWanHost: self.address,
+  } as unknown as AgentConfig
+  const feature = open({ config, tools, conditions: { add() {} }, registry, tokens: undefined }, [
+    '10.1.0.0/16',
+  ])
+  const parts = { routes, log, access }
+  const leader = dispatcher(feature.handlers?.({} as RegistryContext) ?? [], parts)
+  const oldServer = {
+    name: 'old',
+    host: '10.1.0.2',
+    status: 'alive',
+    tags: { role: 'consul', id: 'old', port: '8300', format: String(level) },
+  }
+  const cluster = { pool: { members: () => [oldServer] }, ask: classified(leader) } as unknown as ClusterPorts
+  const core = { self, local, clock } as unknown as AgentContext
+  const agent = dispatcher(
+    [...bindRoutes(agentRoutes, core), ...(feature.agentHandlers?.(core) ?? [])],
+    parts,
+  )
+  feature.whileServer?.(cluster)
+  let resign = feature.whileLeader?.(cluster)
+  const send = (line: string, body: object | string = '', headers: Record<string, string> = {}) =>
+    ask(agent, line.replace(' ', ' /v1/agent/'), { body, headers })
+  return {
+    registry,
+    clock,
+    local,
+    leader,
+    /** `send('PUT check/pass/a')` */
+    send,
+    register: (ID: string, Address: string, more: object = {}, token = '') =>
+      send('PUT service/register', { ID, Name: 'shop', Address, ...more }, { 'x-consul-token': token }),
+    /** `10.1.0.7/service:a=passing` */
+    checks: () =>
+      registry.state
+        .checksInState('any')
+        .run()
+        .value.map(({ node, id, status }) => `${node}/${id}=${status}`),
+    nodes: () =>
+      registry.state
+        .nodes()
+        .run()
+        .value.map(({ name }) => name),
+    elect() {
+      resign?.()
+      resign = feature.whileLeader?.(cluster)
+    },
+    pass(ms: number) {
+      const endMs = clock.nowMs() + ms
+      return clock.advanceUntil(() => clock.nowMs() >= endMs)
+    },
+  }
+}
