@@ -14,4 +14,4 @@ export { table, type Table, type TableRef, type Unstamped } from './schema/table
 export type * from './reader.ts'
 export type * from './records.ts'
 export { isStoring, writeBytesMax } from './usage/growth.ts'
-export { OrderedMap, sortable } from './tables/ordered-map.ts'
+export { firstEntries, OrderedMap, sortable } from './tables/ordered-map.ts'

@@ -145,6 +145,15 @@ test('the changes of one log entry arrive in one batch, with the index that call
   expect([...agent.known.keys()]).toEqual(['c web-1'])
 })
 
+test('events have the named ports of a service', async () => {
+  const { registry, api } = registryWorld()
+  const service = aService({ port: 80, ports: [{ name: 'http', port: 80, isDefault: true }] })
+  registry.apply({ ...register('a'), service } as Command)
+  const agent = (await serve(api)).subscribe(web)
+  await eventually('the instance', () => agent.known.size === 1)
+  expect(JSON.stringify(agent.events)).toContain('"Ports":[{"Name":"http","Port":80,"Default":true}]')
+})
+
 test('names of services are followed too, and instances in the mesh are none', async () => {
   const { registry, api } = registryWorld()
   const { subscribe } = await serve(api)

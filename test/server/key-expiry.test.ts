@@ -122,6 +122,8 @@ test('a cluster below format level 4 refuses a snapshot with such a key', () => 
 test('keys that expire at once go in bounded entries', async () => {
   const { registry, state, write, pass } = leaderWorld()
   for (let at = 0; at < 10_240; at++) write(`k/${at}`, 1_000)
+  const deadlines = new KeyDeadlines(state)
+  expect([deadlines.follow(0), deadlines.size, deadlines.due(1_000).length]).toEqual([true, 1_024, 256])
   const { index } = registry
   await pass(5_000)
   expect(state.sizes().keys).toBe(0)

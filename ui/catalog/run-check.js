@@ -31,7 +31,7 @@ export function runButton({ Node: node, CheckID: id, Interval: interval }, actio
   // A disabled button would lose the focus.
   const isRunning = running.has(id)
   return h(
-    'p',
+    'p.run',
     h(
       'button',
       { 'aria-disabled': String(isRunning), onclick: run },

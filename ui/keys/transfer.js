@@ -34,10 +34,11 @@ export async function recordsIn(folder) {
 /** @param {string} folder */
 export async function exportFolder(folder) {
   const found = await recordsIn(folder)
-  const entries = found.records.map(({ Key, Flags, Value }) => ({
+  const entries = found.records.map(({ Key, Flags, Value, Expire }) => ({
     key: Key,
     flags: Flags,
     value: Value ?? '',
+    ...(Expire && { expire: Expire }),
   }))
   const name = folder.replaceAll('/', '-').slice(0, -1)
   saveFile(`${name || 'keys'}.json`, `${stringifyWithFlags(entries, '\t')}\n`)

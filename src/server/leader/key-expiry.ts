@@ -6,7 +6,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { Registry } from '../../ports/registry.ts'
-import { OrderedMap, sortable, type StateReader } from '../../state/index.ts'
+import { firstEntries, OrderedMap, sortable, type StateReader } from '../../state/index.ts'
 
 interface ExpiryParts {
   readonly registry: Pick<Registry, 'state' | 'write'>
@@ -97,7 +97,7 @@ export class KeyDeadlines {
   /** Returns the first writes whose time is over, as many as fit into a log entry. */
   due(nowMs: number): readonly Slot[] {
     let units = 0
-    const first = this.#byDeadline.getRange('', sortable(Math.floor(nowMs) + 1), false, expiredAtOnce)
+    const first = firstEntries(this.#byDeadline, ['', sortable(Math.floor(nowMs) + 1)], expiredAtOnce)
     return first.filter(([, [key]], at) => (units += key.length) <= nameUnitsAtOnce || at === 0)
   }
 
@@ -109,7 +109,7 @@ export class KeyDeadlines {
   #prune(count: number): void {
     const { expiringKeys } = this.#state
     if (this.size <= expiringKeys.size) return
-    const slots = this.#byDeadline.getRange(this.#prunedTo, '~', true, count)
+    const slots = firstEntries(this.#byDeadline, [this.#prunedTo, '~'], count)
     this.#prunedTo = slots[count - 1]?.[0] ?? ''
     this.remove(slots.filter(([, [, renewedAt]]) => !expiringKeys.has(renewedAt)))
   }

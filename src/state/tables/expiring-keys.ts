@@ -2,7 +2,7 @@
 import type { CommandResult, ExpireKeysCommand } from '../commands/command.ts'
 import type { KvRecord } from '../records.ts'
 import type { KvTable } from './kv-table.ts'
-import { OrderedMap, sortable } from './ordered-map.ts'
+import { firstEntries, OrderedMap, sortable } from './ordered-map.ts'
 
 /** The last write of a key that expires. No two have the same `renewedAt`. */
 export type Renewal = Required<Pick<KvRecord, 'key' | 'expireMs' | 'renewedAt'>>
@@ -29,12 +29,7 @@ export class ExpiringKeys implements ExpiringKeysReader {
   }
 
   after(index: number, limit: number): readonly Renewal[] {
-    const found = this.#byRenewal.getRange(
-      sortable(index + 1),
-      sortable(Number.MAX_SAFE_INTEGER),
-      true,
-      limit,
-    )
+    const found = firstEntries(this.#byRenewal, [sortable(index + 1), '~'], limit)
     return found.map(([, renewal]) => renewal)
   }
 

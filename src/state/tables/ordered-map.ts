@@ -33,3 +33,12 @@ function moveSurrogatesLast(unit: string): string {
 export function sortable(number: number): string {
   return number.toString(36).padStart(11, '0')
 }
+
+/** Returns up to `limit` entries from `low` to before `high`. `getRange` returns one more than it is asked for. */
+export function firstEntries<V>(
+  map: OrderedMap<V>,
+  [low, high]: readonly [string, string],
+  limit: number,
+): readonly (readonly [string, V])[] {
+  return map.getRange(low, high, false, limit).slice(0, limit)
+}
