@@ -164,7 +164,14 @@ test('no file imports more than 35 modules', () => {
 })
 
 test('folders hold about fifteen files, apart from lists of similar ones', () => {
-  const lists = ['src/base', 'src/config', 'src/api/v1', 'src/cli/commands', 'src/gossip/core']
+  const lists = [
+    'src/base',
+    'src/config',
+    'src/api/v1',
+    'src/cli/commands',
+    'src/gossip/core',
+    'src/gen/subscribe',
+  ]
   const counts = Map.groupBy(sources, (file) => dirname(file))
   const crowded = [...counts].filter(([folder, files]) => files.length > 18 && !lists.includes(folder))
   expect(crowded.map(([folder, files]) => `${folder}: ${files.length}`)).toEqual([])
