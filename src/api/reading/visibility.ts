@@ -172,7 +172,9 @@ export function visibleKeysBelow(prefix: string): RowVisibility<string> {
 /** Authors tell about tokens, so only those see them who write the key themselves, or may read tokens anyway. */
 export function visibleVersionsOf(key: string): Visibility<readonly KeyVersion[]> {
   const isOpenTo = (authorizer: Authorizer): boolean =>
-    authorizer.allows('acl', 'read', '') || authorizer.allows('key', 'write', key)
+    authorizer.allowsAllBelow('acl', 'read', '') ||
+    // Trial mode would note this question as a write.
+    (!authorizer.noteRead && authorizer.allows('key', 'write', key))
   return {
     isOpenTo,
     partFor: (versions) => versions.map((version) => ({ ...version, author: undefined })),
