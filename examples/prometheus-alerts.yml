@@ -91,6 +91,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The log of the leader of {{ $labels.job }} names services whose protect- metadata has a problem'
+      # These two need `telemetry.catalog_metrics`. Only the leader has the series, so they group by job.
+      - alert: ProconsulServiceDown
+        expr: max by (job, service_name) (consul_catalog_service_node_healthy) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} has no healthy instance'
+      - alert: ProconsulCatalogMetricsOmitted
+        expr: max by (job) (consul_catalog_metrics_omitted) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Metrics about the services of {{ $labels.job }} are missing; raise telemetry.catalog_metrics_max_series'
       - alert: ProconsulCertificateExpires
         expr: consul_agent_tls_cert_expiry < 14 * 86400
         labels: { severity: warning }

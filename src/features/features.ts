@@ -2,6 +2,7 @@
 import { schemaOf } from '../config/settings.ts'
 import { acl } from './acl/feature.ts'
 import { cache } from './cache/feature.ts'
+import { catalogMetrics } from './catalog-metrics/feature.ts'
 import { clusterServices } from './cluster-services/feature.ts'
 import type { Feature } from './feature.ts'
 import { history } from './history/feature.ts'
@@ -15,7 +16,7 @@ export const features: readonly Feature[] = [
   protection,
   cache,
   overrides,
-  history,
+  history, catalogMetrics,
   clusterServices,
 ]
 

@@ -16,7 +16,7 @@ const agent = new AgentProcess(`${net}.1`, 'measured', ['-dev', `-config-file=${
 const client = new AgentProcess(`${net}.2`, 'client', [`-data-dir=${folder}/client`, `-join=${net}.1`])
 
 beforeAll(async () => {
-  const telemetry = { prometheus_retention_time: '60s', disable_hostname: true }
+  const telemetry = { prometheus_retention_time: '60s', disable_hostname: true, catalog_metrics: true }
   const { cert, key } = new OpensslAuthority(join(folder, 'ca')).issue('measured')
   const tls = { https: { cert_file: cert, key_file: key } }
   writeFileSync(file, JSON.stringify({ telemetry, tls }))
@@ -37,7 +37,9 @@ test('a server reports every documented metric when it becomes the leader', asyn
   onTestFailed(() => console.log(agent.output))
   // A dev agent keeps its log in memory.
   const expected = Object.keys(metricTable).filter((name) => name !== 'raft.disk_free_bytes')
-  const documented = expected.map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`)
+  const manual = readFileSync(join(import.meta.dirname, '../../docs/metrics.md'), 'utf8')
+  const ofCatalog = Array.from(manual.matchAll(/^\| `(consul_\w+)`/gm), ([, name]) => name)
+  const documented = [...expected.map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`), ...ofCatalog]
   // `runtime.live_bytes` exists after the first full garbage collection, which large writes bring nearer.
   await eventually('all metrics are there', async () => {
     await agent.put('/v1/kv/first', 'x'.repeat(400_000))

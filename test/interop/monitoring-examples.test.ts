@@ -79,6 +79,17 @@ const cases = [
     series: [{ series: `consul_server_isLeader{${labels}}`, values: '1x200 stale' }, ...backups('0+60x300')],
     fires: ['ProconsulServersDown'],
   },
+  ...[0, 1].map((second) => ({
+    name: `a service with ${second} of two instances healthy`,
+    series: [
+      ...[0, second].map((value, id) => ({
+        series: `consul_catalog_service_node_healthy{${labels}, service_name="shop", service_id="${id}"}`,
+        values: `${value}x300`,
+      })),
+      ...backups('0+60x300'),
+    ],
+    fires: second ? [] : ['ProconsulServiceDown'],
+  })),
   { name: 'no backup at all', series: [], fires: ['ProconsulBackupMissing'] },
 ]
 

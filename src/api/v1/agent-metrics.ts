@@ -8,10 +8,8 @@ import { whileAllowed } from '../rights.ts'
 
 const prometheusType = { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8' }
 
-export function read({ telemetry }: AgentContext, { query, request }: Call): ApiReply {
-  if (query.first('format') !== 'prometheus' && !asksForText(request.headers['accept'])) {
-    return jsonReply(summary(telemetry.report()))
-  }
+export function read({ telemetry }: AgentContext, call: Call): ApiReply {
+  if (!asksForPrometheus(call)) return jsonReply(summary(telemetry.report()))
   if (telemetry.prometheus) return textReply(200, exposition(telemetry.report()), prometheusType)
   const reason = 'Prometheus is not enabled since its retention time is not positive'
   // A comment, so that scraping all agents causes no error, and readers learn which setting is missing.
@@ -30,6 +28,10 @@ export function stream({ telemetry, clock }: AgentContext, { request, rights }: 
     }
   }
   return { ...textReply(200, ''), stream: whileAllowed(rights, reports()) }
+}
+
+export function asksForPrometheus({ query, request }: Call): boolean {
+  return query.first('format') === 'prometheus' || asksForText(request.headers['accept'])
 }
 
 /** The `Accept` header of Prometheus. */

@@ -1,0 +1,72 @@
+/** Writes gauges in the text format of Prometheus, in steps and within a limit. */
+import type { Steps } from '../../base/steps.ts'
+
+/** The value, then that of each label. */
+export type Sample = readonly [value: number, ...labels: string[]]
+
+export interface Family {
+  readonly name: string
+  readonly help: string
+  readonly labels: readonly string[]
+  /** A long search yields undefined now and then, so that it can be paused. */
+  samples(): Iterable<Sample | undefined>
+}
+
+interface Size {
+  readonly series: number
+  readonly bytes: number
+}
+
+/** Names may be long, so the limit on series is also one on bytes. */
+const bytesPerSeriesMax = 256
+const pieceLength = 65_536
+
+/** A family is complete or missing, because alerts would take a missing series for a missing instance. */
+export function* exposition(families: readonly Family[], seriesMax: number): Steps<readonly Buffer[]> {
+  let room: Size = { series: seriesMax, bytes: seriesMax * bytesPerSeriesMax }
+  let pieces: readonly Buffer[] = []
+  let omitted = 0
+  for (const family of families) {
+    const written = yield* write(family, room)
+    if (written) {
+      pieces = pieces.concat(written.pieces)
+      room = { series: room.series - written.series, bytes: room.bytes - written.bytes }
+    } else omitted++
+  }
+  const name = 'consul_catalog_metrics_omitted'
+  const help = 'Number of metrics that are missing because of telemetry.catalog_metrics_max_series'
+  return [...pieces, Buffer.from(`${heading({ name, help })}${name} ${omitted}\n`)]
+}
+
+/** Returns undefined if the family does not fit. */
+function* write(
+  family: Family,
+  room: Size,
+): Steps<(Size & { readonly pieces: readonly Buffer[] }) | undefined> {
+  const pieces: Buffer[] = []
+  let [text, series, bytes] = [heading(family), 0, 0]
+  for (const sample of family.samples()) {
+    yield
+    if (!sample) continue
+    const line = lineOf(family, sample)
+    if (++series > room.series || (bytes += line.length) > room.bytes) return undefined
+    text += line
+    if (text.length < pieceLength) continue
+    pieces.push(Buffer.from(text))
+    text = ''
+  }
+  return { series, bytes, pieces: [...pieces, Buffer.from(text)] }
+}
+
+const heading = ({ name, help }: Pick<Family, 'name' | 'help'>): string =>
+  `# HELP ${name} ${help}\n# TYPE ${name} gauge\n`
+
+function lineOf({ name, labels }: Family, [value, ...values]: Sample): string {
+  const pairs = labels.map((label, at) => `${label}="${escaped(values[at] ?? '')}"`)
+  return pairs.length === 0 ? `${name} ${value}\n` : `${name}{${pairs.join(',')}} ${value}\n`
+}
+
+/** Prometheus knows only these three escapes, and rejects the whole scrape for any other. */
+function escaped(text: string): string {
+  return /[\\"\n]/.test(text) ? text.replaceAll(/[\\"]/g, '\\$&').replaceAll('\n', '\\n') : text
+}

@@ -1,0 +1,65 @@
+/** Appends the series of consul_exporter to what `/v1/agent/metrics` gives Prometheus. */
+import { noteInstances } from '../../access/read-scopes.ts'
+import type { AgentContext } from '../../api/agent-context.ts'
+import type { Call } from '../../api/call.ts'
+import { seesNode, visibleOnNodes } from '../../api/reading/visibility.ts'
+import { agentRoutes } from '../../api/routing/agent-routes.ts'
+import * as metrics from '../../api/v1/agent-metrics.ts'
+import { failure } from '../../base/failure.ts'
+import { runSteps } from '../../base/steps.ts'
+import type { Registry } from '../../ports/registry.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import type { NodeWithChecks } from '../../state/index.ts'
+import type { FeatureOnServer } from '../feature.ts'
+import { exposition, type Family } from './exposition.ts'
+import { catalogFamilies, serverFamilies } from './families.ts'
+
+/** Each one holds its whole text in memory. */
+export const scrapesMax = 8
+
+export function openOnServer(registry: Registry, seriesMax: number): FeatureOnServer {
+  let isLeader = false
+  let scrapes = 0
+  const scrape = async (context: AgentContext, call: Call): Promise<ApiReply> => {
+    const reply = metrics.read(context, call)
+    if (!metrics.asksForPrometheus(call)) return reply
+    if (scrapes === scrapesMax)
+      throw failure('api.busy', { reason: `${scrapesMax} scrapes are already running` })
+    scrapes++
+    try {
+      // Only the leader reports the catalog, or sums in dashboards would count everything once for each server.
+      const catalog = isLeader ? await readCatalog(registry, context, call) : []
+      const pieces = await runSteps(exposition([...serverFamilies(registry.raft()), ...catalog], seriesMax))
+      return { ...reply, body: Buffer.concat([reply.body, ...pieces]) }
+    } finally {
+      scrapes--
+    }
+  }
+  return {
+    agentHandlers: (context) =>
+      agentRoutes
+        .filter(({ handler }) => handler === metrics.read)
+        .map((route) => [route, (call) => scrape(context, call)]),
+    whileLeader() {
+      isLeader = true
+      return () => void (isLeader = false)
+    },
+  }
+}
+
+async function readCatalog(
+  { state }: Registry,
+  { membership }: AgentContext,
+  { rights }: Call,
+): Promise<readonly Family[]> {
+  const query = state.nodesWithChecks()
+  const steps = query.prepare?.()
+  if (steps) await runSteps(steps)
+  const [nodes, members, viewer] = [query.run().value, membership.members(), rights.authorizer]
+  if (!viewer) return catalogFamilies(nodes, members)
+  noteInstances(viewer)
+  return catalogFamilies(
+    await visibleOnNodes<NodeWithChecks>().partFor(nodes, viewer),
+    members.filter(({ name }) => seesNode(viewer, name)),
+  )
+}

@@ -1,0 +1,11 @@
+/** See `ServerFeature`. */
+import { settingsOf } from '../../config/feature-settings.ts'
+import type { FeatureOnServer, ServerPorts } from '../feature.ts'
+import { catalogMetricsSettings } from './settings.ts'
+
+export function open({ config, registry }: ServerPorts): Promise<FeatureOnServer> | undefined {
+  const { enabled, seriesMax } = settingsOf(config, catalogMetricsSettings)
+  return enabled
+    ? import('./on-server.ts').then(({ openOnServer }) => openOnServer(registry, seriesMax))
+    : undefined
+}
