@@ -62,6 +62,12 @@ const benchmarks: readonly Benchmark[] = [
     seconds: 90,
   },
   {
+    name: 'Many hosts',
+    command: 'hosts.ts',
+    smoke: '--hosts=20 --services=20 --seconds=1',
+    seconds: 75,
+  },
+  {
     name: 'An idle client agent',
     command: 'footprint.ts EXECUTABLE --settle=20 --seconds=20',
     smoke: '--settle=0 --seconds=1',
