@@ -115,7 +115,7 @@ async function restart(servers: readonly BenchAgent[]): Promise<string> {
   return `${await untilFollowing(killedAtMs)}; a leader answers after ${(electedMs / 1_000).toFixed(1)} s`
 }
 
-const messages = (): number => hosts.reduce((sum, host) => sum + host.messages, 0)
+const updates = (): number => hosts.reduce((sum, host) => sum + host.updates, 0)
 
 /** Prints a row. `run` returns its last cell. A restarted server counts from its start. */
 async function measure(what: string, run: () => Promise<string>): Promise<void> {
@@ -125,7 +125,7 @@ async function measure(what: string, run: () => Promise<string>): Promise<void> 
   ]
   const before = new Map(pids().map((pid) => [pid, processorTime(pid)]))
   const beganMs = performance.now()
-  const [loop, messagesBefore] = [performance.eventLoopUtilization(), messages()]
+  const [loop, updatesBefore] = [performance.eventLoopUtilization(), updates()]
   const result = await run()
   const busy = (100 * performance.eventLoopUtilization(loop).utilization).toFixed(0)
   const tookMs = performance.now() - beganMs
@@ -137,7 +137,7 @@ async function measure(what: string, run: () => Promise<string>): Promise<void> 
       .map((value) => value.toFixed(0))
       .join(', ')
   const simulator = `${loads.at(-1)?.toFixed(0)} %, busy ${busy} %, ${memories.at(-1)?.toFixed(0)} MB`
-  const rate = (((messages() - messagesBefore) * 1_000) / tookMs).toFixed(0)
+  const rate = (((updates() - updatesBefore) * 1_000) / tookMs).toFixed(0)
   const cells = [what, `${ofServers(loads)} %`, `${ofServers(memories)} MB`, rate, simulator, result]
   console.log(`| ${cells.join(' | ')} |`)
 }
@@ -154,7 +154,7 @@ try {
     `${hostCount} hosts follow ${followed} of ${serviceCount} services with ${instances} instances each.\n`,
   )
   console.log(
-    '| | Each server, of a core | Their memory | Messages a second | Simulator | Result |\n| --- | --- | --- | --- | --- | --- |',
+    '| | Each server, of a core | Their memory | Updates a second | Simulator | Result |\n| --- | --- | --- | --- | --- | --- |',
   )
   await measure('Without hosts', rest)
   await measure('All hosts start', () => {

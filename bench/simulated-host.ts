@@ -6,7 +6,7 @@ import { systemClock as clock } from '../src/agent/system-clock.ts'
 import { silentLogger as log } from '../src/base/logger.ts'
 import { silentMetrics as metrics } from '../src/base/metrics.ts'
 import type { Random } from '../src/base/random.ts'
-import { Entry } from '../src/features/cache/client/entry.ts'
+import { Entry, type Contact } from '../src/features/cache/client/entry.ts'
 import { Stream, type StreamOwner } from '../src/features/cache/client/stream.ts'
 import type { Change, Head, Subject } from '../src/features/cache/protocol.ts'
 import { plainText } from '../src/rpc/credentials.ts'
@@ -24,21 +24,25 @@ class TimedEntry extends Entry {
   /** Each index that arrived, and when. */
   readonly indexes: number[] = []
   readonly timesMs: number[] = []
+  /** When a server first confirmed its current stream. */
+  resumedAtMs = -Infinity
+  #lastContact: Contact | undefined
 
   override apply(change: Omit<Change, 'subject'>, head: Head): void {
     super.apply({ ...change, edits: [] }, head)
     this.indexes.push(change.index)
     this.timesMs.push(performance.now())
   }
+
+  /** Each stream gives its entries a new contact, and then wakes them. */
+  override wake(): void {
+    if (this.contact !== this.#lastContact) this.resumedAtMs = performance.now()
+    this.#lastContact = this.contact
+  }
 }
 
 export class SimulatedHost implements StreamOwner {
   readonly secret = ''
-  /** When a server first confirmed the current stream. */
-  resumedAtMs = -Infinity
-  /** Each message of a server ends with a confirmation. */
-  messages = 0
-  #confirmedAtMs = -Infinity
   readonly #link = new AgentLink({ log, datacenter: 'dc1', credentials: plainText })
   readonly #entries: ReadonlyMap<Subject, TimedEntry>
   readonly #stream: Stream
@@ -55,8 +59,21 @@ export class SimulatedHost implements StreamOwner {
 
   /** The host has every write up to this position of the log. */
   get position(): number {
-    const [entry] = this.#entries.values()
-    return entry?.contact?.position ?? 0
+    return this.#first.contact?.position ?? 0
+  }
+
+  get resumedAtMs(): number {
+    return this.#first.resumedAtMs
+  }
+
+  /** The number of lists and changes that have arrived. */
+  get updates(): number {
+    return [...this.#entries.values()].reduce((sum, { indexes }) => sum + indexes.length, 0)
+  }
+
+  /** All entries share the stream, and so its contact. */
+  get #first(): TimedEntry {
+    return this.#entries.values().next().value as TimedEntry
   }
 
   start(): void {
@@ -74,7 +91,7 @@ export class SimulatedHost implements StreamOwner {
   }
 
   isConfirmedSince(atMs: number): boolean {
-    return !this.#stream.isDown && this.#confirmedAtMs >= atMs
+    return !this.#stream.isDown && (this.#first.contact?.heardAtMs ?? -Infinity) >= atMs
   }
 
   /** Undefined if the host does not follow the subject. Throws if it has missed the change. */
@@ -84,12 +101,6 @@ export class SimulatedHost implements StreamOwner {
     const at = entry.indexes.findIndex((each) => each >= index)
     if (at < 0) throw new Error(`a host has ${subject} at index ${entry.indexes.at(-1)}, and lacks ${index}`)
     return entry.timesMs[at]
-  }
-
-  onConfirm(_: Stream, isFirst: boolean): void {
-    this.#confirmedAtMs = performance.now()
-    this.messages++
-    if (isFirst) this.resumedAtMs = this.#confirmedAtMs
   }
 
   onRefusal(what: string): void {
