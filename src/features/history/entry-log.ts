@@ -1,6 +1,6 @@
 import type { CustomStore, ReportChange } from '../../state/schema/custom-store.ts'
 import { foldCase } from '../../state/topics.ts'
-import { entryBytes, evict } from './eviction.ts'
+import { bytesOf, evict } from './eviction.ts'
 import type { Entry } from './records.ts'
 
 /** The entries of the history, oldest first. */
@@ -54,7 +54,7 @@ export class EntryLog implements CustomStore {
   shrink(bytesMax: number, index: number): void {
     if (this.bytes > bytesMax) {
       this.#entries = bytesMax === 0 ? [] : evict(this.#entries, bytesMax)
-      this.bytes = this.#entries.reduce((sum, entry) => sum + entryBytes(entry), 0)
+      this.bytes = bytesOf(this.#entries)
     }
     this.#report(index, this.bytes)
   }
@@ -65,6 +65,6 @@ export class EntryLog implements CustomStore {
 
   load(entry: Entry): void {
     this.#entries.push(entry)
-    this.bytes += entryBytes(entry)
+    this.bytes += entry.bytes
   }
 }

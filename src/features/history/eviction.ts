@@ -16,17 +16,16 @@ const shares = {
   target: 3 / 4,
 }
 
-export function entryBytes(entry: Entry): number {
-  const { node, serviceId, serviceName, checkId, checkName, output } = entry
-  return (
-    220 +
-    node.length +
-    serviceId.length +
-    serviceName.length +
-    checkId.length +
-    checkName.length +
-    output.length
-  )
+/** Besides its strings. */
+export const entryOverheadBytes = 240
+
+/** 0 without a check. Otherwise 30 bits, which V8 stores without an object. */
+export function hashOfCheck(node: string, checkId: string): number {
+  if (checkId === '') return 0
+  let hash = 0
+  for (let at = 0; at < node.length; at++) hash = Math.imul(hash ^ node.charCodeAt(at), 0x9e3779b1)
+  for (let at = 0; at < checkId.length; at++) hash = Math.imul(hash ^ checkId.charCodeAt(at), 0x85ebca77)
+  return hash >>> 2 || 1
 }
 
 /** Returns a new list. Flapping checks lose entries first, then the busiest services, and only then everybody. */
@@ -41,25 +40,28 @@ export function evict(entries: readonly Entry[], bytesMax: number): Entry[] {
   return older.concat(recent)
 }
 
-function bytesOf(entries: readonly Entry[]): number {
-  return entries.reduce((sum, entry) => sum + entryBytes(entry), 0)
+export function bytesOf(entries: readonly Entry[]): number {
+  return entries.reduce((sum, entry) => sum + entry.bytes, 0)
 }
 
 /** At least one. */
 function newest(entries: readonly Entry[], bytesMax: number): Entry[] {
   let bytes = 0
-  const lastDropped = entries.findLastIndex((entry) => (bytes += entryBytes(entry)) > bytesMax)
+  const lastDropped = entries.findLastIndex((entry) => (bytes += entry.bytes) > bytesMax)
   return entries.slice(Math.min(lastDropped + 1, entries.length - 1))
 }
 
 /** The check of a node changes all of its instances in one log entry, which counts once. */
 function withoutFlapping(entries: readonly Entry[]): Entry[] {
-  const byNode = new Map<string, Map<string, { changes: number; index: number }>>()
-  return keepFromNewest(entries, ({ node, checkId, createIndex }) => {
-    if (checkId === '') return true
-    const checks = byNode.get(node) ?? new Map<string, { changes: number; index: number }>()
-    const seen = checks.get(checkId) ?? { changes: 0, index: 0 }
-    if (seen.changes === 0) byNode.set(node, checks.set(checkId, seen))
+  // Most checks change rarely, which a count for each hash shows without looking at their names.
+  const slots = new Uint32Array(65_536)
+  for (const { checkHash } of entries) slots[checkHash >>> 14]! += Math.sign(checkHash)
+  const byCheck = new Map<string, { changes: number; index: number }>()
+  return keepFromNewest(entries, ({ checkHash, node, checkId, createIndex }) => {
+    if (checkHash === 0 || (slots[checkHash >>> 14] as number) <= changesPerCheck) return true
+    const key = `${node.length}:${node}${checkId}`
+    const seen = byCheck.get(key) ?? { changes: 0, index: 0 }
+    byCheck.set(key, seen)
     if (seen.index !== createIndex) seen.changes++
     seen.index = createIndex
     return seen.changes <= changesPerCheck
@@ -68,16 +70,21 @@ function withoutFlapping(entries: readonly Entry[]): Entry[] {
 
 /** Gives all services the same allowance. The entries of all nodes together count as one service. */
 function withoutBusiest(entries: readonly Entry[], sizes: { target: number; floor: number }): Entry[] {
-  const used = new Map<string, number>()
-  const add = (entry: Entry): number => {
-    const bytes = (used.get(entry.serviceName) ?? 0) + entryBytes(entry)
-    used.set(entry.serviceName, bytes)
-    return bytes
-  }
-  for (const entry of entries) add(entry)
-  const allowance = Math.max(sizes.floor, fairShare([...used.values()], sizes.target))
-  used.clear()
-  return keepFromNewest(entries, (entry) => add(entry) <= allowance)
+  const services = new Map<string, { bytes: number }>()
+  const serviceAt = entries.map(({ serviceName, bytes }) => {
+    let service = services.get(serviceName)
+    if (!service) services.set(serviceName, (service = { bytes: 0 }))
+    service.bytes += bytes
+    return service
+  })
+  const demands = Array.from(services.values(), ({ bytes }) => bytes)
+  const allowance = Math.max(sizes.floor, fairShare(demands, sizes.target))
+  return entries.filter(({ bytes }, at) => {
+    const service = serviceAt[at] as { bytes: number }
+    if (service.bytes <= allowance) return true
+    service.bytes -= bytes
+    return false
+  })
 }
 
 /** Max-min fairness: the largest share with which all demands together fit into `total`. */

@@ -3,6 +3,7 @@ import type { CheckRecord } from '../../state/index.ts'
 import type { StateWriter } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
 import type { EntryLog } from './entry-log.ts'
+import { entryOverheadBytes, hashOfCheck } from './eviction.ts'
 import { worse, type CheckState, type Entry, type Limit, type Status, type Timeline } from './records.ts'
 import type { Moment, Observation, Timelines } from './timelines.ts'
 
@@ -116,6 +117,7 @@ function append(
 ): void {
   if (!log) return
   const id = Math.max(log.lastId, limit.lastId) + 1
+  const names = node.length + serviceId.length + serviceName.length
   const statusBefore = old?.status ?? ''
   log.append(
     {
@@ -133,6 +135,8 @@ function append(
       statusBefore,
       status,
       isInherited,
+      bytes: entryOverheadBytes + names + checkId.length + checkName.length + output.length,
+      checkHash: hashOfCheck(node, checkId),
       createIndex: index,
       modifyIndex: index,
     },

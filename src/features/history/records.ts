@@ -1,5 +1,5 @@
 /** The records of the history. Times are the leader's, in seconds since 1970. */
-import { field, record, stamps } from '../../records/record.ts'
+import { field, internal, record, stamps } from '../../records/record.ts'
 import { choice, count, flag, list, text, type TypeOf } from '../../records/types.ts'
 
 /** From best to worst. The empty status means that the check, instance, node or service does not exist. */
@@ -27,6 +27,9 @@ export const entry = record({
   status: field('Status', status),
   /** The check belongs to the node, and has changed the status of this instance. */
   isInherited: field('Inherited', flag),
+  /** With these two, an eviction rarely has to read the strings, which no cache of the processor holds. */
+  bytes: internal(count),
+  checkHash: internal(count),
   ...stamps,
 })
 export type Entry = TypeOf<typeof entry>

@@ -22,6 +22,7 @@ export function stripUntil({ past, status, since }: Timeline, time: number): str
   const shared = bestFirst.indexOf(last) > bestFirst.indexOf(letter) ? last : letter
   // The clock of a new leader may be behind.
   const elapsed = Math.min(slots, Math.max(0, slotOf(time) - slotOf(since)))
+  if (elapsed === 0 && shared === past.at(-1)) return past
   return (past.slice(0, -1) + shared + letter.repeat(elapsed)).slice(-slots)
 }
 
