@@ -89,3 +89,25 @@ test('it finds everything as it registered it, also after a restart', async () =
   // It writes its node once after each start, whatever the catalog has.
   expect(written()).toEqual(['Synced node info'])
 })
+
+test('it shows overrides to programs, and does not see them when it compares', async () => {
+  onTestFailed(() => console.log(server.output, client.output))
+  const change = { Maintenance: 'dump', Weights: { Passing: 0 }, Tags: ['canary'], Meta: { x: '2' } }
+  await server.put('/v1/catalog/override', [
+    { Node: 'web-1', Maintenance: 'disks' },
+    ...services.map(({ id }) => ({ Node: 'web-1', ServiceID: id, ...change })),
+  ])
+  await client.kill()
+  client.output = ''
+  await client.start()
+  await eventually('the agent has compared everything', () => found() >= records)
+  expect(written()).toEqual(['Synced node info'])
+  expect(client.output).not.toContain('Deregistered')
+  expect(await client.get('/v1/agent/service/everything')).toMatchObject({ Tags: ['a', ''] })
+  const Service = { Tags: ['canary'], Weights: { Passing: 0, Warning: 0 } }
+  const Checks = [{ Notes: 'disks' }, {}, {}, { Notes: 'dump', Status: 'critical' }]
+  for (const query of ['', '?index=1']) {
+    expect(await client.get(`/v1/health/service/empty${query}`)).toMatchObject([{ Service, Checks }])
+  }
+  expect(await client.get('/v1/catalog/node/web-1?stale')).toMatchObject({ Services: { empty: Service } })
+})

@@ -101,8 +101,8 @@ export class InstanceRows {
           h(
             'span.actions',
             copyButton(addressOf(instance), this.#redraw, say('copyAddress')),
-            maintenanceButtons({ node: node.Node, service, checks }, this.#actions, this.#overrides),
             traffic?.weightButton(instance),
+            maintenanceButtons({ node: node.Node, service, checks }, this.#actions, this.#overrides),
           ),
         ),
     )

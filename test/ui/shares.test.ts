@@ -1,0 +1,42 @@
+/** How the web page turns a share of traffic into weights. */
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import type { Instance, Status } from '../../ui/answers.d.ts'
+
+type Shares = ReadonlyMap<Instance, number>
+
+const module = join(import.meta.dirname, '../../ui/catalog/shares.js')
+const { sharesOf, sumOf, weightsFor, withWeight } = (await import(module)) as {
+  sharesOf: (instances: Instance[]) => Shares
+  sumOf: (some: Instance[], shares: Shares) => number
+  weightsFor: (percent: number, chosen: Instance[], others: Instance[]) => { chosen: number; others: number }
+  withWeight: (instance: Instance, weight: number) => Instance
+}
+
+const some = (count: number, Status: Status = 'passing'): Instance[] =>
+  Array.from(
+    { length: count },
+    () => ({ Service: { Weights: { Passing: 1, Warning: 1 } }, Checks: [{ Status }] }) as Instance,
+  )
+
+test.each([
+  [5, some(1), some(1)],
+  [5, [...some(2), ...some(3, 'critical')], some(7)],
+  [1, some(3), some(5_000)],
+  [100, some(2), some(3)],
+  [0, some(2), some(3)],
+])(
+  'the chosen instances get %i percent, however many are healthy on each side',
+  (percent, chosen, others) => {
+    const weights = weightsFor(percent, chosen, others)
+    expect(Math.max(weights.chosen, weights.others)).toBeLessThanOrEqual(65_535)
+    const after = chosen.map((instance) => withWeight(instance, weights.chosen))
+    const shares = sharesOf([...after, ...others.map((instance) => withWeight(instance, weights.others))])
+    expect(100 * sumOf(after, shares)).toBeCloseTo(percent, 2)
+  },
+)
+
+test('instances with weight 0 share the traffic if no other is usable', () => {
+  const idle = some(2).map((instance) => withWeight(instance, 0))
+  expect([...sharesOf([...idle, ...some(1, 'critical')]).values()]).toEqual([0.5, 0.5])
+})
