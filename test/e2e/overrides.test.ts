@@ -87,6 +87,16 @@ test('agents of this release and of 0.3.0 do not fight overrides when they compa
   expect((await cli('maint -node=old')).stdout).toMatch(/Reason: disks[^]*Reason: dump/)
 })
 
+test('programs see the overrides of a node through every kind of read', async () => {
+  for (const agent of [fresh, ...cluster.servers]) {
+    for (const query of ['', '?stale', '?stale', '?consistent', '?registered', '?registered&stale']) {
+      const reads = await Promise.all([1, 2, 3].map(() => agent.get(`/v1/health/node/old${query}`)))
+      for (const read of reads)
+        expect(JSON.stringify(read).includes('disks'), query).toBe(!query.includes('registered'))
+    }
+  }
+})
+
 test('a snapshot brings overrides back, and a new leader ends their time', async () => {
   const file = join(fresh.dataDir, 'backup.snap')
   expect(await cli('maint -node=old -disable')).toMatchObject({ code: 0 })

@@ -14,6 +14,8 @@ export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryCont
     ...sharing(
       {
         isRepeatable: true,
+        // The cache of a client agent then waits for the write.
+        isDiscovery: true,
         exposes: ['/v1/catalog/register', '/v1/agent/maintenance', '/v1/agent/service/maintenance/'],
       },
       [
