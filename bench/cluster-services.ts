@@ -84,7 +84,7 @@ async function measure(): Promise<void> {
   await register('tcp', (host) => ({ TCP: `${host}:${port}`, Interval: '10s' }))
   await register('ttl', () => ({ TTL: '60s', Status: 'passing' }))
   await eventually('all instances are passing', async () => (await unhealthy()) === 0)
-  // The servers write their first network coordinates in this time.
+  // Warms the servers up.
   await beat(intervalMs)
   const before = {
     ...counts,

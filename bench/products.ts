@@ -102,10 +102,11 @@ export function steadyProduct(program = ours): Product {
   return consulLike('proconsul', program, ['-hcl=performance { raft_multiplier = 5 }'])
 }
 
-/** Servers that own the services of a loopback network. */
+/** Servers that own the services of a loopback network. Network coordinates would be in the log beside their writes. */
 export function withClusterServices(network: string): Product {
   return consulLike('proconsul', ours, [
     `-hcl=cluster_services { enabled = true, allowed_cidrs = ["${network}"] }`,
+    '-hcl=disable_coordinates = true',
   ])
 }
 

@@ -71,7 +71,7 @@ async function probed(paths: readonly string[], times: number): Promise<void> {
 test('each request of a client library may go to another server', async () => {
   onTestFailed(() => console.log(cluster.output()))
   await register(one, 'beat', { TTL: '1m' })
-  await two.put('/v1/agent/check/pass/service:beat?note=fine')
+  await two.put('/v1/agent/check/pass/service:beat?note=fine&dc=ignored')
   expect(await three.get('/v1/health/service/beat?passing')).toMatchObject([
     { Node: { Node: host, Address: host }, Checks: [{ CheckID: 'service:beat', Output: 'fine' }] },
   ])

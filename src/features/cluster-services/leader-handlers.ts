@@ -7,6 +7,7 @@ import * as checks from '../../api/v1/agent-checks.ts'
 import * as services from '../../api/v1/agent-services.ts'
 import type { Clock } from '../../base/clock.ts'
 import { failure, RegistryError } from '../../base/failure.ts'
+import type { Logger } from '../../base/logger.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { ApiReply } from '../../ports/request.ts'
@@ -32,6 +33,7 @@ const levelMsMax = 5_000
 export interface LeaderParts {
   readonly registry: Registry
   readonly clock: Clock
+  readonly log: Logger
   readonly nodeName: string
   readonly guard: AddressGuard
   readonly leading: () => Leading
@@ -72,7 +74,7 @@ async function runAsOwner(
   call: Call,
   host: string,
 ): Promise<ApiReply> {
-  const { registry, clock, guard, leading } = parts
+  const { registry, clock, log, guard, leading } = parts
   const { rights } = call
   const requireWrite = (name: string): void => rights.require('service', 'write', name)
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
@@ -80,7 +82,7 @@ async function runAsOwner(
     await registry.readBarrier('consistent')
     if (rights.areOutdated) await rights.renew()
     leading()
-    const local = new ClusterOwner({ registry, guard, leading, host, requireWrite })
+    const local = new ClusterOwner({ registry, log, guard, leading, host, requireWrite })
     const nodeName = checkOf(viewOf(registry.state), call.rest)?.node ?? parts.nodeName
     try {
       const reply = await run({ self: { nodeName, datacenter: registry.datacenter }, local, clock }, call)

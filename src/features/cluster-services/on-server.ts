@@ -63,10 +63,10 @@ export function open(
     route,
     (call) => route.handler(proberApi)(leading().coordinator, call),
   ])
-  const reader = new ClusterOwner({ registry, guard, leading, host: '-', requireWrite() {} })
+  const reader = new ClusterOwner({ registry, log, guard, leading, host: '-', requireWrite() {} })
   return {
     handlers: () => [
-      ...leaderHandlers({ registry, clock, nodeName, guard, leading, hasOldServer }),
+      ...leaderHandlers({ registry, clock, log, nodeName, guard, leading, hasOldServer }),
       ...proberHandlers,
     ],
     agentHandlers: (core) => [

@@ -1,6 +1,7 @@
 /** The cluster as the owner of services. It serves one request on the leader, through the agent's own handlers. */
 import { holdCheck, holdMaintenance, holdServiceChecks } from '../../agent/local/checks/held-check.ts'
 import { failure } from '../../base/failure.ts'
+import type { Logger } from '../../base/logger.ts'
 import { maintenanceCheckId, reservedFor } from '../../base/rules/check-ids.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { CheckDefinition, RunResult, ServiceOwner, UpdateOutcome } from '../../ports/local-services.ts'
@@ -21,6 +22,7 @@ export interface Leading {
 
 export interface OwnerParts extends Rules {
   readonly registry: Pick<Registry, 'state' | 'write'>
+  readonly log: Logger
   /** Throws `raft.not-leader` on other servers. */
   readonly leading: () => Leading
   /** For a registration, the IP address of the instance's host. */
@@ -78,7 +80,13 @@ export class ClusterOwner implements ServiceOwner {
     const command = planRegistration(this.#view, asked, this.#parts)
     const { heartbeats } = this.#parts.leading()
     for (const { data } of command.registration.checks) if (data.type === 'ttl') heartbeats.renew(data.id)
-    if (!this.#isRegistered(command)) await this.#write(command)
+    if (this.#isRegistered(command)) return
+    await this.#write(command)
+    const { serviceId: service, node } = command.registration
+    for (const holder of command.holders.filter(({ id }) => command.deletedServices.includes(id))) {
+      const fields = { service, node: node.name, replaced: holder.id, from: holder.node }
+      this.#parts.log.warn('an instance has taken an ID from another address', fields)
+    }
   }
 
   /** Many programs repeat their registration every few seconds. */

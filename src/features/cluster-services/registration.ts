@@ -91,7 +91,9 @@ function refuseBadCheck({ data, action }: HeldCheck, guard: AddressGuard): void 
 /** Some gateways connect to the name of a node, so it is the address, unless an agent or an operator uses that name. */
 function nodeFor({ catalog }: View, address: string, before: ServiceRecord | undefined): NodeData {
   const isThere = before && catalog.nodeRecord(before.node)?.address === address
-  const names = isThere ? [before.node] : [address, `${address}-services`]
+  // Resolvers reject a colon in the target of an SRV record.
+  const label = address.replaceAll(':', '-')
+  const names = isThere ? [before.node] : [label, `${label}-services`]
   const name =
     names.find((each) => isClusterNode(catalog.nodeRecord(each))) ??
     names.find((each) => !catalog.nodeRecord(each))

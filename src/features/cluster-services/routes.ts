@@ -15,7 +15,12 @@ export const resultsPath = '/v1/internal/cluster-services/results'
 const owner = featureRoutes<OwnerApi, OwnerContext>()
 
 export const ownerRoutes: readonly FeatureRoute<OwnerApi, OwnerContext>[] = sharing(
-  { permission: 'by-record', exposes: ['/v1/agent/services', '/v1/agent/checks'] },
+  // An agent ignores `?dc=` on these routes, and some client libraries add it to every request.
+  {
+    permission: 'by-record',
+    coversAllDatacenters: true,
+    exposes: ['/v1/agent/services', '/v1/agent/checks'],
+  },
   [
     owner.put(`${ownerFolder}service/deregister/`, (api) => api.services.deregister),
     owner.put(`${ownerFolder}check/deregister/`, (api) => api.checks.deregister),

@@ -11,6 +11,7 @@ const as = (token: string): Record<string, string> => ({ 'x-consul-token': token
 test.each([
   ['another host of the networks', here, {}, [here]],
   ['that host in the form of IPv6', `::ffff:${here}`, {}, [here]],
+  ['a host with IPv6', 'FD00:0::7', {}, ['fd00--7']],
   ['the server itself', '10.1.0.1', {}, []],
   ['a host outside the networks', '10.2.0.7', {}, []],
   ['localhost', 'localhost', {}, []],

@@ -50,6 +50,7 @@ export async function clusterWorld({ level = 4 } = {}) {
   } as unknown as AgentConfig
   const feature = open({ config, tools, conditions: { add() {} }, registry, tokens: undefined }, [
     '10.1.0.0/16',
+    'fd00::/8',
   ])
   const parts = { routes, log, access }
   const leader = dispatcher(feature.handlers?.({} as RegistryContext) ?? [], parts)
