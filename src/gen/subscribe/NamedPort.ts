@@ -2,13 +2,13 @@
 
 
 export interface NamedPort {
-  'Name'?: (string);
   'Port'?: (number);
+  'Name'?: (string);
   'Default'?: (boolean);
 }
 
 export interface NamedPort__Output {
-  'Name'?: (string);
   'Port'?: (number);
+  'Name'?: (string);
   'Default'?: (boolean);
 }
