@@ -48,6 +48,13 @@ test('the file has the catalog for the same token, with its age, and neither key
   ])
 })
 
+test('entries wait for a program that needs long to come back with its token', async () => {
+  const { host } = await start(await savedFile())
+  host.connect(undefined)
+  host.clock.advance(3_600_000)
+  expect(nodesIn(await host.get(web, 'secret'))).toEqual(['n1'])
+})
+
 test('with servers, the first read after a restart is current, and an unchanged entry is not sent again', async () => {
   const file = await savedFile()
   for (const nodes of [['n1'], ['n1', 'n2']]) {

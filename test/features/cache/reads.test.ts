@@ -63,6 +63,18 @@ describe('with servers', () => {
     ])
   })
 
+  test('?cached repeats the result of a prepared query for a second, or as long as max-age allows', async () => {
+    const host = await hostWithWeb()
+    await host.send('POST /v1/query', { body: { Name: 'shop', Service: { Service: 'web' } } })
+    const seen: unknown[] = []
+    for (const [afterMs, control] of [[0, ''], [500, ''], [2_000, 'max-age=5'], [0, ''], [0, 'must-revalidate']] as const) {
+      await host.pass(afterMs)
+      const { headers } = await host.get('/v1/query/shop/execute?cached', '', { 'cache-control': control })
+      seen.push(headers['Age'] ?? headers['X-Cache'])
+    }
+    expect([seen, host.forwarded.length]).toEqual([['MISS', '0', '2', 'MISS', 'MISS'], 1 + 3])
+  })
+
   test('one change reaches 200 watchers as one row', async () => {
     const host = await hostWithWeb()
     for (let node = 2; node < 50; node++) host.reached.register('web', `n${node}`)

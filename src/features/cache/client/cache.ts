@@ -263,7 +263,7 @@ export class Cache implements ViewOwner {
     for (const view of this.#byHash.values()) {
       view.tick(nowMs)
       for (const entry of view.entries.values()) {
-        if (bytesMax() === 0 || isIdle(entry, nowMs, view.isDown(entry))) this.#drop({ view, entry })
+        if (bytesMax() === 0 || isIdle(view, entry, nowMs)) this.#drop({ view, entry })
         // Its age grows, so it may have become too old for a reader.
         else if (wakesAll || !view.isConfirmed(entry)) entry.wake()
       }

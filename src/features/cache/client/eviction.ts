@@ -1,5 +1,6 @@
 /** Which entries leave the cache first. */
 import type { Entry } from './entry.ts'
+import type { View } from './view.ts'
 
 /** An entry in use stays for as long as Consul's agents keep theirs. */
 const usedIdleMsMax = 3 * 86_400_000
@@ -32,10 +33,12 @@ export function inOrderOfEviction<T extends { readonly entry: Entry }>(
 }
 
 /** While no server confirms an entry, it could not be fetched again, so it stays. */
-export function isIdle(entry: Entry, nowMs: number, isDown: boolean): boolean {
+export function isIdle(view: View, entry: Entry, nowMs: number): boolean {
   const own = rankOf(entry, nowMs)
   if (own >= rank.inUse) return false
   const idleMs = nowMs - entry.usedAtMs
   if (!entry.contact) return idleMs > unloadedIdleMsMax
-  return !isDown && idleMs > (own === rank.disused ? usedIdleMsMax : otherIdleMsMax)
+  // Without the secret of its token, the agent cannot even tell whether a server would.
+  const staysLong = own === rank.disused || view.secret === undefined
+  return !view.isDown(entry) && idleMs > (staysLong ? usedIdleMsMax : otherIdleMsMax)
 }

@@ -1,5 +1,6 @@
-/** Reads that the cache cannot compute. A server answers them, and without one their last reply does. */
+/** Reads that the cache cannot compute. A server answers them, and their last reply does while it is young or none answers. */
 import type { Call } from '../../../api/call.ts'
+import { parseCacheControl } from '../../../api/reading/cached-read.ts'
 import { readOptions, type ReadDefaults, type ReadOptions } from '../../../api/reading/read-options.ts'
 import { tokenOf } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
@@ -15,6 +16,9 @@ import { LastReplies, type LastReply } from './last-replies.ts'
 
 /** If the cache has an answer, a server gets this long for a better one. */
 export const patienceMs = 1_000
+
+/** `?cached` without a `max-age` takes a last reply of this age instead of asking a server. */
+const reusedMs = 1_000
 
 export interface ForwardParts {
   readonly cache: Cache
@@ -56,6 +60,8 @@ export class ForwardedReads {
     // Its stream tells whether the token still has the same rights, and whether servers are there.
     const held = cache.use(tokenOf(request), 'rights:')
     if (!held) return forward(request)
+    const young = index === 0 && call.query.has('cached') && this.#young(held, call)
+    if (young) return young
     const untilMs = clock.nowMs() + (index > 0 ? waitMs : 0)
     for (let asked = request; ; asked = withWait(request, untilMs - clock.nowMs())) {
       const isDown = held.view.isDown(held.entry)
@@ -76,9 +82,13 @@ export class ForwardedReads {
     const { clock, forward } = this.#parts
     const before = held.view.head
     const asked = forward(request).then((reply) => {
-      // The server may have answered with the rights from before a change.
-      const isSure = !before || before.rights === held.view.head?.rights
-      if (isSure) this.#keep(held, request, { reply, receivedAtMs: clock.nowMs() })
+      const last = { reply, receivedAtMs: clock.nowMs() }
+      const { head } = held.view
+      if (request.cancellation.cancelled) return reply
+      // The first reply may arrive before the stream has told the rights.
+      if (!head) held.entry.watch(() => this.#keep(held, request, last))
+      // After a change, the server may have answered with the rights from before.
+      else if (!before || before.rights === head.rights) this.#keep(held, request, last)
       return reply
     })
     return hasFallback ? withTimeout(clock, patienceMs, asked) : asked
@@ -86,27 +96,33 @@ export class ForwardedReads {
 
   #keep(held: Held, request: ClassifiedRequest, last: LastReply): void {
     const { reply } = last
-    if (isOutage(reply) || request.cancellation.cancelled) return
-    // The first reply may arrive before the stream has told the rights.
-    if (!held.view.head && held.view.standingOf(held.entry) === 'loading') {
-      return void held.entry.watch(() => this.#keep(held, request, last))
-    }
+    if (isOutage(reply) || !held.view.head) return
     const key = keyOf(held, request)
     if (reply.status !== 200 || reply.stream) return this.#replies.delete(key)
     this.#replies.set(key, { ...last, reply: { ...reply, body: ownBytes(reply.body) } })
   }
 
+  /** The last reply, if it saves asking a server that is there. */
+  #young(held: Held, call: Call): ApiReply | undefined {
+    const { view, entry } = held
+    const last = this.#replies.get(keyOf(held, call.request))
+    if (!last || !view.isConfirmed(entry) || !view.areRightsFresh(last.receivedAtMs)) return undefined
+    const { maxAge } = parseCacheControl(call.request.headers['cache-control'])
+    if (maxAge === Infinity && this.#parts.clock.nowMs() - last.receivedAtMs > reusedMs) return undefined
+    return this.#last(held, call, entry.contact?.knownLeader)
+  }
+
   /** Undefined if there is none that the caller may read and would accept at its age. */
-  #last(held: Held, call: Call): ApiReply | undefined {
+  #last(held: Held, call: Call, knownLeader = false): ApiReply | undefined {
     const { clock, defaults } = this.#parts
     const last = this.#replies.get(keyOf(held, call.request))
     if (!last || held.entry.isDropped || !held.view.permits(last.receivedAtMs)) return undefined
     const { reply, receivedAtMs } = last
     const ageMs =
       Math.round(clock.nowMs() - receivedAtMs) + Number(reply.headers['X-Consul-Lastcontact'] ?? 0)
-    const options = optionsAt({ knownLeader: false, lastContactMs: ageMs }, call, defaults)
+    const options = optionsAt({ knownLeader, lastContactMs: ageMs }, call, defaults)
     if (options.mode !== 'stale') return undefined
-    const age = { 'X-Consul-Knownleader': 'false', 'X-Consul-Lastcontact': String(ageMs) }
+    const age = { 'X-Consul-Knownleader': String(knownLeader), 'X-Consul-Lastcontact': String(ageMs) }
     return { ...reply, headers: { ...reply.headers, ...age, ...options.headers } }
   }
 }

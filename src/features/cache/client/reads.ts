@@ -103,7 +103,7 @@ export class CachedReads {
     this.#misses.add(1)
     const reply = await forward(request)
     if (isUnknownToken(reply) && elsewhere(request, datacenter) === undefined) cache.revoke(tokenOf(request))
-    return reply
+    return asMiss(reply)
   }
 
   async #read(request: ClassifiedRequest): Promise<ApiReply> {
@@ -196,11 +196,7 @@ export class CachedReads {
     // The handler has made this object for this reply.
     const headers = Object.assign(reply.headers as Record<string, string>, options.headers)
     if (marks.isPartial) Object.assign(headers, new Rights(undefined, call.request).omissionHeader)
-    if (isMiss && headers['X-Cache']) {
-      headers['X-Cache'] = 'MISS'
-      delete headers['Age']
-    }
-    return reply
+    return isMiss ? asMiss(reply) : reply
   }
 
   #untilLoaded({ view, entry }: Held, call: Call): Promise<void> {
@@ -240,4 +236,11 @@ export class CachedReads {
       if (--entry.waiting === 0) this.#awaited.delete(entry.topic)
     }
   }
+}
+
+/** The agent had to ask a server, whatever that server calls its own state. */
+function asMiss(reply: ApiReply): ApiReply {
+  if (reply.headers['X-Cache'] !== 'HIT') return reply
+  const { Age: _, ...headers } = reply.headers
+  return { ...reply, headers: { ...headers, 'X-Cache': 'MISS' } }
 }
