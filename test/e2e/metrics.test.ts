@@ -33,10 +33,14 @@ async function told(): Promise<ReadonlyMap<string, number>> {
   return new Map(Array.from(lines, ([, name = '', value]) => [name, Number(value)]))
 }
 
+const cacheGauges = ['age', 'bytes', 'entries_count', 'evicted', 'queries_blocking']
+const clientGauges = ['client.rpc.kept_bytes', ...cacheGauges.map((name) => `cache.${name}`)]
+
 test('a server reports every documented metric when it becomes the leader', async () => {
   onTestFailed(() => console.log(agent.output))
   // A dev agent keeps its log in memory.
-  const expected = Object.keys(metricTable).filter((name) => name !== 'raft.disk_free_bytes')
+  const absent = ['raft.disk_free_bytes', ...clientGauges]
+  const expected = Object.keys(metricTable).filter((name) => !absent.includes(name))
   const manual = readFileSync(join(import.meta.dirname, '../../docs/metrics.md'), 'utf8')
   const ofCatalog = Array.from(manual.matchAll(/^\| `(consul_\w+)`/gm), ([, name]) => name)
   const documented = [...expected.map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`), ...ofCatalog]

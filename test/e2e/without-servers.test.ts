@@ -115,6 +115,9 @@ test('a change wakes the watchers at the client agent, and none of them waits at
   }
   await eventually('all wait', async () => (await gauge(client, 'cache.queries_blocking')) === 5)
   for (const server of cluster.servers) expect(await gauge(server, 'rpc.queries_blocking')).toBe(0)
+  for (const name of ['age', 'bytes', 'entries_count', 'evicted']) {
+    expect(await gauge(client, `cache.${name}`), name).toBeGreaterThanOrEqual(0)
+  }
   await register('web', '10.0.0.2')
   for (const { body } of await Promise.all(watchers)) expect(body.toString()).toContain('10.0.0.2')
 })

@@ -8,6 +8,7 @@ import { merge, RuleSet } from '../../src/access/rule-set.ts'
 import { fillIn } from '../../src/config/address-template.ts'
 import { parseHcl } from '../../src/base/syntax/hcl.ts'
 import { loadConfig } from '../../src/config/load.ts'
+import { parseStreamRequest } from '../../src/features/cache/server/publisher.ts'
 import { schema } from '../../src/features/features.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import { compile, Unfit } from '../../src/api/filter/compile.ts'
@@ -201,6 +202,13 @@ export const apiTargets: readonly Target[] = [
         if (rules) new RuleSet(merge([rules])).deciding('key', 'write', 'a/b')
       }
     },
+  },
+  {
+    name: 'requests of caches',
+    samples: bytesOf([
+      '{"subjects":[["service:web","4.a"]],"known":{"epoch":"e","applied":5},"needsLeader":true}',
+    ]),
+    open: () => (input) => refusing(() => parseStreamRequest(input), RegistryError),
   },
   {
     name: 'templates and durations',

@@ -67,7 +67,13 @@ describe('with servers', () => {
     const host = await hostWithWeb()
     await host.send('POST /v1/query', { body: { Name: 'shop', Service: { Service: 'web' } } })
     const seen: unknown[] = []
-    for (const [afterMs, control] of [[0, ''], [500, ''], [2_000, 'max-age=5'], [0, ''], [0, 'must-revalidate']] as const) {
+    for (const [afterMs, control] of [
+      [0, ''],
+      [500, ''],
+      [2_000, 'max-age=5'],
+      [0, ''],
+      [0, 'must-revalidate'],
+    ] as const) {
       await host.pass(afterMs)
       const { headers } = await host.get('/v1/query/shop/execute?cached', '', { 'cache-control': control })
       seen.push(headers['Age'] ?? headers['X-Cache'])
