@@ -45,6 +45,8 @@ export interface Role {
   readonly registry?: RegistryReader
   readonly directoryLayer?: DirectoryLayer | undefined
   readonly agentHandlers?: readonly Handlers<AgentContext>[]
+  /** The role's features that take over a reloaded configuration. */
+  readonly reloadListeners?: readonly ((config: AgentConfig) => void)[]
   /** Call when the gossip pools are open. */
   joinCluster?(pools: Pools): void
 }

@@ -8,6 +8,7 @@ import { methodsOf } from './consul-rpc/index.ts'
 import { StateDirectory } from './dns/index.ts'
 import { loadServerFeatures, loadTables, openFeatures, type ServerFeature } from './features/feature.ts'
 import { features } from './features/features.ts'
+import type { Caller } from './ports/access.ts'
 import type { Registry } from './ports/registry.ts'
 import { openServer, type ServerApi } from './server/server.ts'
 
@@ -32,18 +33,19 @@ export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Prom
     onFatal,
   })
   shutdown.push(stop)
-  const { control, agentHandlers } = api
-  return { handler, control, agentHandlers, server: self, registry, joinCluster }
+  const { control, agentHandlers, reloadListeners } = api
+  return { handler, control, agentHandlers, reloadListeners, server: self, registry, joinCluster }
 }
 
 async function openApi(
   registry: Registry,
   serverFeatures: readonly ServerFeature[],
   { config, tools, network, resources: { conditions }, routes, access }: RoleParts,
-): Promise<ServerApi & Required<Pick<Role, 'control' | 'agentHandlers'>>> {
+): Promise<ServerApi & Required<Pick<Role, 'control' | 'agentHandlers' | 'reloadListeners'>>> {
   const { clock, random, log, metrics } = tools
   const tokens = access?.tokens
-  const used = await openFeatures(serverFeatures, { config, tools, conditions, registry, tokens })
+  const callerOf = async (secret: string): Promise<Caller | undefined> => control?.callers.of(secret)
+  const used = await openFeatures(serverFeatures, { config, tools, conditions, registry, tokens, callerOf })
   const control = used.find((feature) => feature.control)?.control
   const handlers = used.flatMap((feature) => feature.handlers ?? [])
   const names = new StateDirectory(registry.state, clock)
@@ -52,6 +54,7 @@ async function openApi(
   return {
     control,
     agentHandlers: used.flatMap((feature) => feature.agentHandlers ?? []),
+    reloadListeners: used.flatMap((feature) => feature.reconfigure ?? []),
     tasks: used,
     handler: createRegistryApi(
       {
@@ -71,7 +74,7 @@ async function openApi(
     certificates: ({ provesKey }) =>
       certificateIssuer({
         registry,
-        callerOf: async (secret) => control?.callers.of(secret),
+        callerOf,
         ring: provesKey ? network.keyrings.lan : undefined,
         datacenter: config.datacenter,
         domain: config.dns.domain,

@@ -98,6 +98,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const listeners = [
     (next: AgentConfig) => telemetry.setFilter(next.telemetry.filter),
     ...used.flatMap((feature) => feature.reconfigure ?? []),
+    ...(role.reloadListeners ?? []),
     apis.reconfigure,
   ]
   return lifecycle.running(departure, (next) =>

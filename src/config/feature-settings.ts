@@ -9,6 +9,8 @@ export interface FeatureSettings<S extends Section = Section> {
   /** The heading in the manual. An entry inside a block of the core, such as `dns_config`, stands with that block. */
   readonly title: string
   readonly fields: S
+  /** The types of `watches` that the feature reads and runs. The core skips them. */
+  readonly watchTypes?: readonly string[]
   /** Fields of `DebugConfig` that need more than the value of one field. */
   readonly debug?: (config: AgentConfig) => DebugFields
 }

@@ -84,7 +84,11 @@ export function readWatch(json: Json): Watch {
 /** Throws an error with a message if it is invalid. */
 export function readSubject(json: Json): Subject {
   const type = typeOf(json)
-  const known = [...commonFields, ...fieldsOf[type]]
+  refuseUnknownFields(json, [...commonFields, ...fieldsOf[type]])
+  return subjectOf(type, json)
+}
+
+export function refuseUnknownFields(json: Json, known: readonly string[]): void {
   const unknown = Object.keys(json).find((name) => !known.includes(name))
   if (unknown !== undefined) {
     const meant = nearest(unknown, known)
@@ -92,17 +96,16 @@ export function readSubject(json: Json): Subject {
       `Invalid parameters: [${unknown}]${meant === undefined ? '' : `; did you mean ${meant}?`}`,
     )
   }
-  return subjectOf(type, json)
 }
 
-function typeOf(json: Json): Subject['type'] {
+function typeOf(json: Json, featureTypes: readonly string[] = []): Subject['type'] {
   const type = text(json, 'type')
   if (type === undefined) throw new Error('Watch type must be specified')
   if (Object.hasOwn(fieldsOf, type)) return type as Subject['type']
   const remedy = foreignTypes.includes(type)
     ? 'this needs the service mesh, which is not there'
     : 'known are '
-  const names = foreignTypes.includes(type) ? '' : Object.keys(fieldsOf).join(', ')
+  const names = foreignTypes.includes(type) ? '' : [...Object.keys(fieldsOf), ...featureTypes].join(', ')
   throw new Error(`Unsupported watch type: ${type}; ${remedy}${names}`)
 }
 
@@ -128,7 +131,7 @@ function subjectOf(type: Subject['type'], json: Json): Subject {
   }
 }
 
-function handlerOf(json: Json): WatchHandler {
+export function handlerOf(json: Json): WatchHandler {
   const kind = text(json, 'handler_type') ?? (json['http_handler_config'] === undefined ? 'script' : 'http')
   if (kind === 'http') return httpHandler(json['http_handler_config'])
   if (kind !== 'script') throw new Error(`Handler type '${kind}' not recognized; known are script, http`)
@@ -178,7 +181,7 @@ function headersOf(given: unknown): Readonly<Record<string, readonly string[]>> 
 }
 
 /** Undefined if it is absent or empty. */
-function text(json: Json, name: string): string | undefined {
+export function text(json: Json, name: string): string | undefined {
   const value = json[name] ?? ''
   if (typeof value === 'string') return value || undefined
   throw new Error(`${name}: expected a text, got ${JSON.stringify(value)}`)
@@ -211,12 +214,15 @@ export const watches = setting('watches', {
   convert: readWatches,
 })
 
-function readWatches(blocks: readonly Block[], { problems }: Resolver): readonly Watch[] {
+function readWatches(blocks: readonly Block[], { problems, choices }: Resolver): readonly Watch[] {
+  const featureTypes = choices.schema.features.flatMap(({ watchTypes = [] }) => watchTypes)
   return blocks.flatMap((block) => {
+    const { type } = block
+    if (featureTypes.some((each) => each === type)) return []
     try {
+      typeOf(block, featureTypes)
       return [readWatch(block)]
     } catch (error) {
-      const { type } = block
       problems.push(`Failed to parse watch (${JSON.stringify({ type })}): ${(error as Error).message}`)
       return []
     }

@@ -11,6 +11,7 @@ import type { Findings } from '../archive/finding.ts'
 import type { Methods } from '../consul-rpc/methods/method.ts'
 import type { DeclaredName } from '../dns/declared-name.ts'
 import type { DirectoryLayer } from '../dns/directory/directory.ts'
+import type { Caller } from '../ports/access.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { ConditionSink } from '../ports/conditions.ts'
 import type { Registry } from '../ports/registry.ts'
@@ -105,9 +106,13 @@ export interface ServerPorts extends AgentBasics {
   readonly registry: Registry
   /** Undefined if access control is disabled. */
   readonly tokens: AgentTokens | undefined
+  /** Resolves a token once the tasks run; with undefined if access control is disabled. Rejects if it is unknown. */
+  callerOf(secret: string): Promise<Caller | undefined>
 }
 
 export interface FeatureOnServer extends ServerTasks {
+  /** Takes over a reloaded configuration, which is valid. It must not throw. */
+  readonly reconfigure?: (config: AgentConfig) => void
   /** For the routes that servers answer. */
   readonly handlers?: Handlers<RegistryContext>
   /** For the routes that this server answers as an agent. They replace those of the core for the same route. */

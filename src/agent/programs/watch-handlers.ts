@@ -11,23 +11,44 @@ import { agentThrough } from '../../base/net/proxy-agent.ts'
 /** The end of a handler's output is logged, up to this size. */
 const outputBytesMax = 4_096
 
+interface RunOptions {
+  /** Kills the program, or ends the request. */
+  readonly signal?: AbortSignal
+  /** Further variables for a program. */
+  readonly environment?: Readonly<Record<string, string>>
+}
+
 /** Resolves with the output; rejects with an error message if the handler failed. */
-export function runHandler(handler: WatchHandler, update: WatchUpdate): Promise<string> {
-  if (handler.kind === 'http') return post(handler, update)
+export function runHandler(
+  handler: WatchHandler,
+  update: WatchUpdate,
+  { signal, environment }: RunOptions = {},
+): Promise<string> {
+  if (handler.kind === 'http') return post(handler, update, signal)
   const args =
     handler.kind === 'program' ? handler.args : [process.env['SHELL'] || '/bin/sh', '-c', handler.line]
   return new Promise((resolve, reject) => {
-    const task = { args, input: `${update.payload}\n`, environment: { CONSUL_INDEX: update.index } }
+    const task = {
+      args,
+      input: `${update.payload}\n`,
+      environment: { ...environment, CONSUL_INDEX: update.index },
+    }
     const program = runProgram(task, outputBytesMax, ({ code, problem }) => {
+      signal?.removeEventListener('abort', program.kill)
       const output = program.output()
       if (code === 0) return resolve(output)
       const how = code === undefined ? 'it was killed' : `exit status ${code}`
       reject(new Error(problem ?? (output === '' ? how : `${how}: ${output}`)))
     })
+    signal?.addEventListener('abort', program.kill)
   })
 }
 
-function post(handler: Extract<WatchHandler, { kind: 'http' }>, update: WatchUpdate): Promise<string> {
+function post(
+  handler: Extract<WatchHandler, { kind: 'http' }>,
+  update: WatchUpdate,
+  signal?: AbortSignal,
+): Promise<string> {
   const { url, method, headers, timeoutMs, tlsSkipVerify } = handler
   const own = Object.entries(headers).map(([name, values]) => [
     name.toLowerCase(),
@@ -60,7 +81,12 @@ function post(handler: Extract<WatchHandler, { kind: 'http' }>, update: WatchUpd
       target.protocol === 'https:'
         ? https.request(url, { ...options, agent, rejectUnauthorized: !tlsSkipVerify }, receive)
         : http.request(url, { ...options, agent }, receive)
-    request.on('close', () => agent.destroy())
+    const abort = (): void => void request.destroy(new Error('the request was cancelled'))
+    signal?.addEventListener('abort', abort)
+    request.on('close', () => {
+      signal?.removeEventListener('abort', abort)
+      agent.destroy()
+    })
     request.on('error', reject)
     // A protocol switch causes no other event.
     request.on('upgrade', (_response, socket) => {

@@ -48,7 +48,7 @@ export async function clusterWorld({ level = 4 } = {}) {
     advertiseHost: self.address,
     advertiseWanHost: self.address,
   } as unknown as AgentConfig
-  const feature = open({ config, tools, conditions: { add() {} }, registry, tokens: undefined }, [
+  const feature = open({ config, tools, conditions: { add() {} }, registry, tokens: undefined, callerOf: async () => undefined }, [
     '10.1.0.0/16',
     'fd00::/8',
   ])
