@@ -84,6 +84,23 @@ export const metricTable = {
     help: 'Changes of status of cluster services and external checks; on the leader',
   },
 
+  'notifications.delivered': {
+    kind: 'counter',
+    help: 'Notifications that the receiver accepted, by `watch`',
+  },
+  'notifications.failed': {
+    kind: 'counter',
+    help: 'Attempts to deliver a notification that failed, by `watch`',
+  },
+  'notifications.queued': {
+    kind: 'gauge',
+    help: 'Notifications that wait for their receiver; on the leader',
+  },
+  'notifications.announced': {
+    kind: 'gauge',
+    help: 'Failures that watches have announced and not yet resolved; on the leader',
+  },
+
   'raft.apply': { kind: 'counter', help: 'Writes proposed to the cluster; counted on the leader' },
   'raft.commitTime': {
     kind: 'sample',

@@ -6,6 +6,7 @@ import { catalogMetrics } from './catalog-metrics/feature.ts'
 import { clusterServices } from './cluster-services/feature.ts'
 import type { Feature } from './feature.ts'
 import { history } from './history/feature.ts'
+import { notifications } from './notifications/feature.ts'
 import { overrides } from './overrides/feature.ts'
 import { protection } from './protection/feature.ts'
 import { queries } from './queries/feature.ts'
@@ -16,8 +17,10 @@ export const features: readonly Feature[] = [
   protection,
   cache,
   overrides,
-  history, catalogMetrics,
+  history,
+  catalogMetrics,
   clusterServices,
+  notifications,
 ]
 
 /** The settings of the core and of all features. */

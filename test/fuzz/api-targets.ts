@@ -10,6 +10,9 @@ import { parseHcl } from '../../src/base/syntax/hcl.ts'
 import { loadConfig } from '../../src/config/load.ts'
 import { parseStreamRequest } from '../../src/features/cache/server/publisher.ts'
 import { schema } from '../../src/features/features.ts'
+import { formats } from '../../src/features/notifications/formats.ts'
+import { checkJson, parseTemplate } from '../../src/features/notifications/template.ts'
+import { exampleViews } from '../../src/features/notifications/view.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import { compile, Unfit } from '../../src/api/filter/compile.ts'
 import { instanceFields } from '../../src/api/filter/fields.ts'
@@ -126,6 +129,14 @@ const consulStates = ['1.8.7', '1.21.4'].map((release) => {
 })
 
 export const apiTargets: readonly Target[] = [
+  {
+    name: 'templates of notifications',
+    samples: bytesOf(Object.values(formats).flatMap(({ template }) => template ?? [])),
+    open() {
+      const [view] = exampleViews()
+      return (input) => refusing(() => checkJson(parseTemplate(input.toString(), view), view), SyntaxError)
+    },
+  },
   {
     name: 'snapshots of Consul',
     samples: consulStates,

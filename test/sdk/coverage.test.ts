@@ -145,6 +145,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     raftConfiguration: [],
     removePeer: [{ id: 'a' }],
     transferLeader: [],
+    notifications: [],
     autopilotConfiguration: [],
     setAutopilotConfiguration: [{}],
     autopilotHealth: [],

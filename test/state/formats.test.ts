@@ -38,6 +38,8 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'set-protection': [70, 4],
   'advance-protection': [71, 4],
   'limit-health-history': [86, 4],
+  'queue-notification': [90, 4],
+  'edit-notifications': [91, 4],
 }
 
 test.each(Object.entries(commands))(
@@ -87,6 +89,8 @@ test('the numbers of snapshot record kinds never change', () => {
     ['health change', 86, 4],
     ['health timeline', 87, 4],
     ['health history limit', 88, 4],
+    ['announced failure', 90, 4],
+    ['queued notification', 91, 4],
   ])
 })
 

@@ -10,6 +10,7 @@ import { silentMetrics } from '../../src/base/metrics.ts'
 import { StateDirectory } from '../../src/dns/index.ts'
 import { aclHandlers } from '../../src/features/acl/handlers.ts'
 import { historyHandlers } from '../../src/features/history/server.ts'
+import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
 import { queryHandlers } from '../../src/features/queries/api.ts'
 import { seededRandom } from '../../src/base/random.ts'
@@ -80,7 +81,13 @@ export function registryWorld(
     residentAt: (address: string) => names.addressOwner(address).run().value,
     access,
     routes,
-    features: [queryHandlers, overrideHandlers, historyHandlers, ...(acl ? [aclHandlers(acl)] : [])],
+    features: [
+      queryHandlers,
+      overrideHandlers,
+      historyHandlers,
+      notificationHandlers(() => []),
+      ...(acl ? [aclHandlers(acl)] : []),
+    ],
     defaultPolicy: acl?.defaultPolicy ?? 'allow',
     ...(answerBytesMax !== undefined && { answerBytesMax }),
   }

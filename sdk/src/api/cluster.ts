@@ -4,6 +4,7 @@ import type {
   AutopilotHealth,
   AutopilotState,
   KeyringState,
+  NotificationStatus,
   RaftConfiguration,
 } from '../records/cluster.ts'
 import { path } from '../transport/query.ts'
@@ -41,6 +42,11 @@ export class Operator extends Endpoints {
     readonly Success: boolean
   }> {
     return this.write('POST', path`/v1/operator/raft/transfer-leader`, { options, query: { id } })
+  }
+
+  /** The watches of the type `health_changes` that the leader runs. Only in Proconsul. */
+  notifications(options?: ReadOptions): Read<readonly NotificationStatus[]> {
+    return this.read(path`/v1/operator/notifications`, options)
   }
 
   autopilotConfiguration(options?: ReadOptions): Read<AutopilotConfiguration> {

@@ -103,3 +103,21 @@ export interface CertificateRoots {
 export interface MeshRecord {
   readonly [field: string]: unknown
 }
+
+export interface NotificationStatus {
+  readonly Name: string
+  readonly Format: string
+  /** The origin of the URL, or the program. */
+  readonly Receiver: string
+  /** Failures without a recovery so far. */
+  readonly Announced: number
+  /** Messages that the receiver has not accepted yet. */
+  readonly Queued: number
+  /** Null until this leader has delivered a message. */
+  readonly LastDelivery: string | null
+  readonly FailedAttempts: number
+  /** Why the last attempt failed; empty if it succeeded. */
+  readonly Error: string
+  /** Why the watch holds notifications back; empty if it does not. */
+  readonly Blocked: string
+}

@@ -1,0 +1,35 @@
+/** Servers compare their watches through a gossip tag, because only those of the leader run. */
+import { hash } from 'node:crypto'
+import type { Condition } from '../../base/condition.ts'
+import type { GossipPool } from '../../gossip/index.ts'
+import type { HealthWatch } from './settings.ts'
+
+type Pool = Pick<GossipPool, 'self' | 'setTags' | 'members'>
+
+const tag = 'notify'
+
+/** Leaves out handlers and secrets, which may differ between servers and must not reach other agents. */
+function digestOf(watches: readonly HealthWatch[]): string | undefined {
+  const parts = watches.map(({ name, filter, forMs, recoveryForMs, format }) =>
+    JSON.stringify([name, filter, forMs, recoveryForMs, format]),
+  )
+  return parts.length === 0 ? undefined : hash('sha256', parts.toSorted().join()).slice(0, 8)
+}
+
+export function publishWatches(pool: Pool, watches: readonly HealthWatch[]): void {
+  const { [tag]: published, ...others } = pool.self().tags
+  const digest = digestOf(watches)
+  if (digest !== published) pool.setTags(digest === undefined ? others : { ...others, [tag]: digest })
+}
+
+/** Only servers that have watches report a difference. */
+export function differences(pool: Pool): readonly Condition[] {
+  const { [tag]: own, role } = pool.self().tags
+  if (own === undefined) return []
+  const names = pool
+    .members()
+    .filter(({ status, tags }) => status === 'alive' && tags['role'] === role && tags[tag] !== own)
+    .map(({ name }) => name)
+  const message = `the watches of the type health_changes differ on ${names.join(', ')}, and only those of the leader run; give all servers the same`
+  return names.length === 0 ? [] : [{ code: 'notifications-differ', message }]
+}

@@ -1,0 +1,12 @@
+/** Notifications: the leader tells receivers about failed checks and their recovery. */
+import type { Feature } from '../feature.ts'
+import { notificationRoutes } from './routes.ts'
+import { notificationSettings } from './settings.ts'
+
+export const notifications: Feature = {
+  name: 'notifications',
+  settings: notificationSettings,
+  routes: notificationRoutes,
+  tables: () => import('./tables.ts'),
+  server: () => import('./server.ts'),
+}

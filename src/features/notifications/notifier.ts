@@ -1,0 +1,181 @@
+/** Runs the watches while this server leads. */
+import { isDeepStrictEqual } from 'node:util'
+import { Cancellation } from '../../base/cancellation.ts'
+import type { Condition } from '../../base/condition.ts'
+import { pause } from '../../base/pause.ts'
+import { runSteps } from '../../base/steps.ts'
+import { leaderMoved } from '../../server/registry.ts'
+import type { Timeline } from '../history/records.ts'
+import { historyLimit, historyTimelines, limitKey } from '../history/tables.ts'
+import { deliver, receiverOf } from './deliver.ts'
+import { failingTimelines } from './failures.ts'
+import { ledgerOf, reinstatementOf, removalOf, type Ledger } from './ledger.ts'
+import { RunningWatch, type WatchParts } from './running-watch.ts'
+import type { HealthWatch } from './settings.ts'
+import { level } from './tables.ts'
+
+export type NotifierParts = Omit<WatchParts, 'ledger' | 'deliver'> & Partial<Pick<WatchParts, 'deliver'>>
+
+export interface WatchStatus {
+  readonly Name: string
+  readonly Format: string
+  readonly Receiver: string
+  readonly Announced: number
+  readonly Queued: number
+  readonly LastDelivery: string | null
+  readonly FailedAttempts: number
+  readonly Error: string
+  readonly Blocked: string
+}
+
+const passMs = 1_000
+/** A new cluster needs a moment to raise its format level and to begin its history. */
+const startMs = 10_000
+/** Another server may still have a watch that this one lacks, so its records stay for this long. */
+export const orphanMs = 3_600_000
+
+export class Notifier {
+  readonly #parts: NotifierParts
+  readonly #cancellation = new Cancellation()
+  readonly #running = new Map<string, RunningWatch>()
+  readonly #startedMs: number
+  #watches: readonly HealthWatch[] = []
+  #ledger: Ledger
+  #failing: { readonly index: number; readonly timelines: readonly Timeline[] } | undefined
+  #removeOrphansAtMs = Infinity
+
+  constructor(watches: readonly HealthWatch[], parts: NotifierParts) {
+    this.#parts = parts
+    this.#ledger = ledgerOf(parts.registry.state)
+    this.#startedMs = parts.clock.nowMs()
+    this.configure(watches)
+    void this.#run()
+  }
+
+  /** An unchanged watch continues. A changed one starts anew with the records of its name. */
+  configure(watches: readonly HealthWatch[]): void {
+    if (this.#removeOrphansAtMs === Infinity || !isDeepStrictEqual(watches, this.#watches))
+      this.#removeOrphansAtMs = this.#parts.clock.nowMs() + orphanMs
+    this.#watches = watches
+    this.#stopUnless((running) => watches.some((watch) => isDeepStrictEqual(watch, running)))
+    this.#startMissing()
+  }
+
+  stop(): void {
+    this.#cancellation.cancel()
+    this.#stopUnless(() => false)
+  }
+
+  status(): readonly WatchStatus[] {
+    return [...this.#running.values()].map(({ watch, sender, obstacle }) => ({
+      Name: watch.name,
+      Format: watch.format,
+      Receiver: receiverOf(watch.handler),
+      Announced: this.#ledger.announced.where('watch', watch.name).length,
+      Queued: this.#ledger.queue.where('watch', watch.name).length,
+      LastDelivery: sender.deliveredAtMs === undefined ? null : new Date(sender.deliveredAtMs).toISOString(),
+      FailedAttempts: sender.error?.attempts ?? 0,
+      Error: sender.error?.reason ?? '',
+      Blocked: this.#obstacle() ?? obstacle ?? '',
+    }))
+  }
+
+  conditions(): readonly Condition[] {
+    const all = this.status()
+    const isStarting = this.#parts.clock.nowMs() < this.#startedMs + startMs
+    const failing = all
+      .filter((each) => each.Error !== '')
+      .map(
+        ({ Name, Receiver, Error }) =>
+          `the watch ${Name} cannot deliver to ${Receiver}, and keeps trying: ${Error}`,
+      )
+    const blocked = all
+      .filter((each) => each.Blocked !== '' && !isStarting)
+      .map(({ Name, Blocked }) => `the watch ${Name} holds notifications back: ${Blocked}`)
+    return [
+      { code: 'notifications-failing', message: failing.join('; ') },
+      { code: 'notifications-blocked', message: blocked.join('; ') },
+    ].filter(({ message }) => message !== '')
+  }
+
+  #stopUnless(isKept: (watch: HealthWatch) => boolean): void {
+    for (const [name, running] of this.#running) {
+      if (isKept(running.watch)) continue
+      running.stop()
+      this.#running.delete(name)
+    }
+  }
+
+  #startMissing(): void {
+    if (this.#cancellation.cancelled) return
+    const parts = { deliver, ...this.#parts, ledger: this.#ledger }
+    for (const watch of this.#watches)
+      if (!this.#running.has(watch.name)) this.#running.set(watch.name, new RunningWatch(watch, parts))
+  }
+
+  /** What keeps all watches from seeing failures. */
+  #obstacle(): string | undefined {
+    const { state } = this.#parts.registry
+    if (state.formatLevel < level)
+      return 'notifications begin when all servers run release 0.4.0 or newer; update them'
+    if (state.table(historyLimit).rows().get(limitKey)?.bytesMax) return undefined
+    return 'the cluster keeps no history of health; set limits.health_history_size above 0 on the servers'
+  }
+
+  async #run(): Promise<void> {
+    const { clock, log } = this.#parts
+    while (!this.#cancellation.cancelled) {
+      try {
+        await this.#pass()
+      } catch (error) {
+        if (!leaderMoved(error)) log.warn('could not queue notifications; retrying', { error: String(error) })
+      }
+      await pause(clock, passMs, this.#cancellation)
+    }
+  }
+
+  async #pass(): Promise<void> {
+    if (!this.#ledger.isCurrent()) await this.#reinstate()
+    if (this.#parts.clock.nowMs() >= this.#removeOrphansAtMs) await this.#removeOrphans()
+    if (this.#running.size === 0 || this.#obstacle() !== undefined) return
+    for (const running of this.#running.values()) await running.update(await this.#failingTimelines())
+  }
+
+  /** Reads all timelines only after one of them has changed. */
+  async #failingTimelines(): Promise<readonly Timeline[]> {
+    const { state } = this.#parts.registry
+    const { index } = state
+      .store(historyTimelines)
+      .query(() => 0)
+      .run()
+    if (this.#failing?.index !== index)
+      this.#failing = { index, timelines: await runSteps(failingTimelines(state), 0) }
+    return this.#failing.timelines
+  }
+
+  async #reinstate(): Promise<void> {
+    const { registry } = this.#parts
+    const restored = ledgerOf(registry.state)
+    for (const command of reinstatementOf(this.#ledger, restored)) await registry.write(command)
+    if (!restored.isCurrent()) return this.#reinstate()
+    this.#ledger = restored
+    this.#failing = undefined
+    this.#stopUnless(() => false)
+    this.#startMissing()
+  }
+
+  async #removeOrphans(): Promise<void> {
+    const isOrphan = ({ watch }: { readonly watch: string }): boolean => !this.#running.has(watch)
+    const announced = this.#ledger.announced.all().filter(isOrphan)
+    const queue = this.#ledger.queue.all().filter(isOrphan)
+    for (const command of removalOf(announced, queue)) await this.#parts.registry.write(command)
+    this.#removeOrphansAtMs = this.#parts.clock.nowMs() + orphanMs
+    const watches = [...new Set([...announced, ...queue].map(({ watch }) => watch))].join()
+    if (watches !== '')
+      this.#parts.log.warn('dropped the notifications of watches that this server lacks', {
+        watches,
+        failures: announced.length,
+        messages: queue.length,
+      })
+  }
+}

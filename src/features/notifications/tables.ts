@@ -1,0 +1,96 @@
+/** What each watch has announced, and what it must still deliver. Pure. */
+import { table, type CommandDeclaration, type Table, type Unstamped } from '../../state/schema/table.ts'
+import { announced, announcedKey, failureOf, messageKey, queued } from './records.ts'
+import type { Announced, Message, Queued } from './records.ts'
+
+/** Queues a message, and records what it announces or ends. */
+export interface QueueNotificationCommand {
+  readonly type: 'queue-notification'
+  readonly message: Message
+}
+
+/** Deletes records by key, then writes others. */
+export interface EditNotificationsCommand {
+  readonly type: 'edit-notifications'
+  readonly dequeue?: readonly string[]
+  readonly forget?: readonly string[]
+  readonly queue?: readonly Message[]
+  readonly announce?: readonly Unstamped<Announced>[]
+}
+
+declare module '../../state/commands/command.ts' {
+  interface FeatureCommands {
+    readonly notifications: QueueNotificationCommand | EditNotificationsCommand
+  }
+}
+
+export const level = 4
+
+// The leader limits the records of each watch, and a full registry must not silence alerts.
+const growth = (): number => 0
+
+const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
+  type: 'queue-notification',
+  number: 90,
+  level,
+  growth,
+  apply({ message }, state, index) {
+    const rows = state.rows(announcedTable)
+    const isRecovery = message.event === 'recovery'
+    const failures = message.changes.map((change) => ({ watch: message.watch, ...failureOf(change) }))
+    // The leader plans again if it has not learned the outcome of a write, which must not queue the same news twice.
+    const isNews = message.changes.every((change) => {
+      const known = rows.get(announcedKey({ watch: message.watch, ...change }))
+      return (known?.status ?? '') === (isRecovery ? change.status : change.previous)
+    })
+    if (!isNews) return { done: false }
+    for (const failure of failures) {
+      if (isRecovery) rows.delete(announcedKey(failure), index)
+      else rows.put(failure, index)
+    }
+    state.rows(queueTable).put(message, index)
+    return { done: true }
+  },
+}
+
+const editNotifications: CommandDeclaration<EditNotificationsCommand> = {
+  type: 'edit-notifications',
+  number: 91,
+  level,
+  growth,
+  apply({ dequeue = [], forget = [], queue = [], announce = [] }, state, index) {
+    for (const key of dequeue) state.rows(queueTable).delete(key, index)
+    for (const key of forget) state.rows(announcedTable).delete(key, index)
+    for (const message of queue) state.rows(queueTable).put(message, index)
+    for (const failure of announce) state.rows(announcedTable).put(failure, index)
+    return { done: true }
+  },
+}
+
+const common = {
+  command: [queueNotification, editNotifications],
+  groups: { watch: ({ watch }: { readonly watch: string }) => watch },
+  level,
+  consul: 'none',
+  isHistory: true,
+} as const
+
+export const announcedTable: Table<Announced, never, 'watch'> = table<Announced, never, 'watch'>({
+  ...common,
+  name: 'announced failure',
+  record: announced,
+  key: announcedKey,
+  snapshotKind: 90,
+  decodedAs: 'AnnouncedFailure',
+})
+
+export const queueTable: Table<Queued, never, 'watch'> = table<Queued, never, 'watch'>({
+  ...common,
+  name: 'queued notification',
+  record: queued,
+  key: messageKey,
+  snapshotKind: 91,
+  decodedAs: 'QueuedNotification',
+})
+
+export const tables: readonly Table[] = [announcedTable, queueTable]

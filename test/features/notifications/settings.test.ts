@@ -1,0 +1,67 @@
+/** What `validate` says about watches of the type `health_changes`. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { formats } from '../../../src/features/notifications/formats.ts'
+import { client, load, write } from '../../config/loading.ts'
+
+const watch = (fields: object = {}): object => ({ type: 'health_changes', args: ['notify'], ...fields })
+const loaded = (watches: readonly object[], flags = '-dev') =>
+  load(`${flags} -config-file=${write('watches.json', { watches })}`)
+
+test.each([
+  [{ template: '{"a": "{{Titles}}"}' }, 'template: At 1:8: unknown variable {{Titles}}; did you mean Title?'],
+  [{ template: '{"a": "{{Output}}"}' }, 'unknown variable {{Output}}; known here are ID, Watch'],
+  [{ template: '{"a": "{{constructor}}"}' }, 'unknown variable {{constructor}}'],
+  [{ template: '{"a":\n {{Title}}}' }, 'At 2:2: Title is a text; put it in quotes'],
+  [{ template: '{"a": "\\{{Title}}"}' }, 'a backslash cannot stand before a tag'],
+  [{ template: '{"a": "{{Title"}' }, 'At 1:8: this tag has no end'],
+  [{ template: '{"a": "{{Checks}}"}' }, 'Checks is a list'],
+  [{ template: '[{{#Checks}}1]' }, 'At 1:2: the section Checks has no {{/Checks}}'],
+  [{ template: '[{{/Checks}}]' }, '{{/Checks}} closes no open section'],
+  [
+    { template: '[{{#IsRecovery}}"{{/IsRecovery}}{{Title}}"]' },
+    'the section IsRecovery has an odd number of quotes',
+  ],
+  [{ template: '"{{#Checks}}{{#Checks}}{{/Checks}}{{/Checks}}"' }, 'cannot stand inside itself'],
+  [
+    { template: '[{{#Checks}}{"id": {{Count}}}{{/Checks}}]' },
+    'unexpected "{" in JSON, at the end of: [{"id": 2}{',
+  ],
+  [{ template: '[]', format: 'feishu' }, 'Feishu expects an object'],
+  [{ filter: 'Servce == web' }, 'filter: '],
+  [{ for: '30' }, 'for: expected a duration of up to 24h, such as "30s", got "30"'],
+  [{ format: 'teams' }, 'format: expected one of json, slack, dingtalk, feishu, alertmanager'],
+  [{ format: 'alertmanager', repeat: '0s' }, 'repeat: the format alertmanager needs at least 1s'],
+  [{ secret: 's' }, 'secret: only HTTP handlers'],
+  [{ name: 'a b' }, 'name: expected up to 64 letters'],
+  [{ filtr: '' }, 'did you mean filter?'],
+  [{ type: 'health_change' }, 'checks, event, health_changes'],
+])('%j is refused', (fields, problem) => {
+  expect(loaded([watch(fields)]).problems).toEqual([expect.stringContaining(problem)])
+})
+
+test('each watch needs its own name', () => {
+  expect(loaded([watch(), watch()]).problems).toEqual([
+    expect.stringContaining('two watches have the name default'),
+  ])
+  expect(loaded([watch(), watch({ name: 'other' })]).problems).toEqual([])
+})
+
+test('a client agent warns of the watch, and runs only the others', () => {
+  const { config, warnings } = loaded(
+    [watch(), { type: 'nodes', args: ['list'] }],
+    `${client} -bind=10.0.0.4`,
+  )
+  expect(config?.watches).toMatchObject([{ subject: { type: 'nodes' } }])
+  expect(warnings).toContainEqual(expect.stringContaining('has no effect on a client agent'))
+})
+
+test('the manual has the template of each format, and its examples are valid', () => {
+  const manual = readFileSync(join(import.meta.dirname, '../../../docs/notifications.md'), 'utf8')
+  for (const { template = '' } of Object.values(formats)) expect(manual).toContain(template)
+  const examples = [...manual.matchAll(/```hcl\n(.*?)```/gs)]
+  expect(
+    examples.map(([, text]) => load(`-dev -config-file=${write('example.hcl', text)}`).problems),
+  ).toEqual([[], []])
+})
