@@ -87,6 +87,7 @@ describe('defaults', () => {
         definitions: { services: [], checks: [] },
         checks: { scripts: 'none', outputBytesMax: 4_096, outputsEveryMs: 300_000, discardOutput: false },
         watches: [],
+        notifications: { watches: [] },
         remoteExec: false,
         autoReload: false,
         sessionTtlMinMs: 10_000,

@@ -1,5 +1,5 @@
 /** Reads the watches of the type `health_changes`. */
-import { compile } from '../../api/filter/compile.ts'
+import { compile, Unfit } from '../../api/filter/compile.ts'
 import type { Field, Fields } from '../../api/filter/fields.ts'
 import { parse } from '../../api/filter/parse.ts'
 import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
@@ -72,7 +72,7 @@ export function readHealthWatch(json: Block): HealthWatch {
       'secret: only HTTP handlers with the format dingtalk or feishu sign their messages; remove it',
     )
   const filter = text(json, 'filter')
-  if (filter !== undefined) inField('filter', () => compileFilter(filter))
+  if (filter !== undefined) inField('filter', () => checkFilter(filter))
   const source = text(json, 'template') ?? formats[format].template
   const forMs = durationOf(json, 'for') ?? 30_000
   return {
@@ -86,6 +86,17 @@ export function readHealthWatch(json: Block): HealthWatch {
     secret,
     token: text(json, 'token'),
     handler,
+  }
+}
+
+function checkFilter(filter: string): void {
+  try {
+    compileFilter(filter)
+  } catch (error) {
+    if (!(error instanceof Unfit)) throw error
+    throw new Error(`${error.message}; the selectors are ${Object.keys(filterFields).join(', ')}`, {
+      cause: error,
+    })
   }
 }
 

@@ -29,7 +29,7 @@ test.each([
     'unexpected "{" in JSON, at the end of: [{"id": 2}{',
   ],
   [{ template: '[]', format: 'feishu' }, 'Feishu expects an object'],
-  [{ filter: 'Servce == web' }, 'filter: '],
+  [{ filter: 'Servce == web' }, 'filter: Selector "Servce" is not valid; the selectors are Node, '],
   [{ for: '30' }, 'for: expected a duration of up to 24h, such as "30s", got "30"'],
   [{ format: 'teams' }, 'format: expected one of json, slack, dingtalk, feishu, alertmanager'],
   [{ format: 'alertmanager', repeat: '0s' }, 'repeat: the format alertmanager needs at least 1s'],
