@@ -48,10 +48,10 @@ export async function clusterWorld({ level = 4 } = {}) {
     advertiseHost: self.address,
     advertiseWanHost: self.address,
   } as unknown as AgentConfig
-  const feature = open({ config, tools, conditions: { add() {} }, registry, tokens: undefined, callerOf: async () => undefined }, [
-    '10.1.0.0/16',
-    'fd00::/8',
-  ])
+  const feature = open(
+    { config, tools, conditions: { add() {} }, registry, tokens: undefined, callerOf: async () => undefined },
+    ['10.1.0.0/16', 'fd00::/8'],
+  )
   const parts = { routes, log, access }
   const leader = dispatcher(feature.handlers?.({} as RegistryContext) ?? [], parts)
   const oldServer = {
