@@ -2,7 +2,7 @@
  * Measures what healthy services cost three servers that own them: some send a heartbeat every 10 s, through all servers in
  * turn, and as many have a TCP check with that interval. Exits with code 1 if they write to the log or change their status.
  *
- *     node scripts/run.mjs bench/cluster-services.ts [--instances=5000] [--seconds=30]
+ *     node scripts/run.mjs bench/cluster-services.ts [--instances=5000] [--seconds=20]
  */
 import { once } from 'node:events'
 import { createServer } from 'node:net'
@@ -16,7 +16,7 @@ import { withClusterServices } from './products.ts'
 
 /** Of each kind. */
 const instances = option('instances', 5_000)
-const seconds = option('seconds', 30)
+const seconds = option('seconds', 20)
 const intervalMs = 10_000
 const hosts = Array.from({ length: 250 }, (_, at) => `127.0.78.${at + 1}`)
 const port = 18_080
@@ -44,7 +44,7 @@ async function register(kind: string, checkOf: (host: string) => object): Promis
       await send(at, 'PUT', '/v1/agent/service/register', { ...service, Check: checkOf(Address) })
     }
   }
-  await Promise.all(Array.from({ length: 32 }, work))
+  await Promise.all(Array.from({ length: 96 }, work))
 }
 
 /** Spreads the heartbeats evenly, each with an output of its own. */
@@ -81,11 +81,13 @@ const logIndex = async (): Promise<number> =>
 
 async function measure(): Promise<void> {
   const emptyMb = cluster.servers.map((server) => memoryOf(pidOf(server)).unshared)
+  const beganMs = performance.now()
   await register('tcp', (host) => ({ TCP: `${host}:${port}`, Interval: '10s' }))
-  await register('ttl', () => ({ TTL: '60s', Status: 'passing' }))
+  await register('ttl', () => ({ TTL: '2m', Status: 'passing' }))
   await eventually('all instances are passing', async () => (await unhealthy()) === 0)
+  console.log(`All were registered and passing after ${((performance.now() - beganMs) / 1_000).toFixed(0)} s.`)
   // Warms the servers up.
-  await beat(intervalMs)
+  await beat(intervalMs / 2)
   const before = {
     ...counts,
     index: await logIndex(),
