@@ -85,7 +85,9 @@ async function measure(): Promise<void> {
   await register('tcp', (host) => ({ TCP: `${host}:${port}`, Interval: '10s' }))
   await register('ttl', () => ({ TTL: '2m', Status: 'passing' }))
   await eventually('all instances are passing', async () => (await unhealthy()) === 0)
-  console.log(`All were registered and passing after ${((performance.now() - beganMs) / 1_000).toFixed(0)} s.`)
+  console.log(
+    `All were registered and passing after ${((performance.now() - beganMs) / 1_000).toFixed(0)} s.`,
+  )
   // Warms the servers up.
   await beat(intervalMs / 2)
   const before = {

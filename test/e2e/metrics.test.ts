@@ -19,7 +19,8 @@ beforeAll(async () => {
   const telemetry = { prometheus_retention_time: '60s', disable_hostname: true, catalog_metrics: true }
   const { cert, key } = new OpensslAuthority(join(folder, 'ca')).issue('measured')
   const tls = { https: { cert_file: cert, key_file: key } }
-  writeFileSync(file, JSON.stringify({ telemetry, tls }))
+  const clusterServices = { enabled: true, allowed_cidrs: [`${net}.128/25`] }
+  writeFileSync(file, JSON.stringify({ telemetry, tls, cluster_services: clusterServices }))
   await agent.start()
 })
 afterAll(async () => {
