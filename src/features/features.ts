@@ -10,6 +10,7 @@ import { notifications } from './notifications/feature.ts'
 import { overrides } from './overrides/feature.ts'
 import { protection } from './protection/feature.ts'
 import { queries } from './queries/feature.ts'
+import { webUi } from './web-ui/feature.ts'
 
 export const features: readonly Feature[] = [
   acl,
@@ -21,6 +22,7 @@ export const features: readonly Feature[] = [
   catalogMetrics,
   clusterServices,
   notifications,
+  webUi,
 ]
 
 /** The settings of the core and of all features. */

@@ -35,7 +35,7 @@ import type { TableRef } from './schema/table.ts'
 import type { CustomStore, StoreRef } from './schema/custom-store.ts'
 import { storeQueries, tableQueries, type StoreQueries, type TableQueries } from './schema/table-queries.ts'
 import { scopedQuery } from './scoped-query.ts'
-import { withLock, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
+import { withLock, type KeyEdit, type KeyVersion, type VersionLimits } from './tables/key-versions.ts'
 import type { SessionTable } from './tables/session-table.ts'
 import type { ExpiringKeysReader } from './tables/expiring-keys.ts'
 import type { Tables } from './tables/tables.ts'
@@ -87,6 +87,18 @@ export class StateQueries {
         const versions = this.tables.kv.versions.of(key, current)
         return { index: current.index, value: withLock(versions, current.value) }
       },
+    }
+  }
+
+  kvEdits(): Query<Iterable<KeyEdit>> {
+    return {
+      key: 'kv-edits',
+      topics: [],
+      busyTopics: [topics.keysTopic],
+      run: () => ({
+        index: Math.max(this.tables.kv.changedAt, emptyIndex),
+        value: this.tables.kv.versions.edits(),
+      }),
     }
   }
 

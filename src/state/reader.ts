@@ -21,7 +21,7 @@ import type { CustomStore, StoreRef } from './schema/custom-store.ts'
 import type { StoreQueries, TableQueries } from './schema/table-queries.ts'
 import type { RegisterCommand, SetMetadataCommand } from './commands/command.ts'
 import type { Operation, TransactionOutcome } from './commands/operations.ts'
-import type { KeyVersion, VersionLimits } from './tables/key-versions.ts'
+import type { KeyEdit, KeyVersion, VersionLimits } from './tables/key-versions.ts'
 
 /** A part of the state that can change. Opaque outside of `src/state`. */
 export type Topic = string
@@ -70,7 +70,7 @@ export interface ListQuery<Row> extends Query<readonly Row[]> {
   pages(): Iterable<readonly Row[]> | undefined
 }
 
-export type { KeyChange, KeyVersion, VersionLimits }
+export type { KeyChange, KeyEdit, KeyVersion, VersionLimits }
 
 /** The current state of an instance after one or more changes. `after` is undefined if it was removed. */
 export interface InstanceChange extends InstanceMark {
@@ -134,6 +134,8 @@ export interface StateReader {
   kv(key: string): Query<KvRecord | undefined>
   /** The latest versions of a key, newest first. The current value is always one of them. */
   kvVersions(key: string): Query<readonly KeyVersion[]>
+  /** The changes behind the versions of all keys, newest first. */
+  kvEdits(): Query<Iterable<KeyEdit>>
   /** A restore replaces it, so do not keep it. */
   readonly expiringKeys: ExpiringKeysReader
   /** How many versions are kept. */

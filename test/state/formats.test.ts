@@ -40,6 +40,7 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'limit-health-history': [86, 4],
   'queue-notification': [90, 4],
   'edit-notifications': [91, 4],
+  'record-leader': [87, 4],
 }
 
 test.each(Object.entries(commands))(
@@ -91,6 +92,7 @@ test('the numbers of snapshot record kinds never change', () => {
     ['health history limit', 88, 4],
     ['announced failure', 90, 4],
     ['queued notification', 91, 4],
+    ['election', 89, 4],
   ])
 })
 

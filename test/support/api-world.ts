@@ -11,6 +11,7 @@ import { StateDirectory } from '../../src/dns/index.ts'
 import { aclHandlers } from '../../src/features/acl/handlers.ts'
 import { historyHandlers } from '../../src/features/history/server.ts'
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
+import { webUiHandlers } from '../../src/features/web-ui/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
 import { queryHandlers } from '../../src/features/queries/api.ts'
 import { seededRandom } from '../../src/base/random.ts'
@@ -86,6 +87,7 @@ export function registryWorld(
       overrideHandlers,
       historyHandlers,
       notificationHandlers(() => []),
+      webUiHandlers,
       ...(acl ? [aclHandlers(acl)] : []),
     ],
     defaultPolicy: acl?.defaultPolicy ?? 'allow',

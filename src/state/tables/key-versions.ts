@@ -19,6 +19,11 @@ export interface KeyVersion {
   readonly lockedAt?: number
 }
 
+/** That a key was changed, without its value. */
+export interface KeyEdit extends Pick<KeyVersion, 'key' | 'index' | 'writtenAt' | 'author'> {
+  readonly kind: 'created' | 'changed' | 'deleted'
+}
+
 export interface VersionLimits {
   /** 0 keeps none. */
   readonly perKey: number
@@ -135,6 +140,14 @@ export class KeyVersions {
     return versions.slice(-Math.max(1, this.#limits.perKey)).reverse()
   }
 
+  /** The kept changes of all keys, newest first. Later changes do not affect the result. */
+  edits(): Iterable<KeyEdit> {
+    const log = this.#log
+    const { length } = log.changes
+    const { perKey } = this.#limits
+    return { [Symbol.iterator]: () => editsOf(log, length, perKey) }
+  }
+
   /** What a snapshot contains: unaffected by later changes, and equal on all servers. */
   copy(): Iterable<ChangeRow> {
     const log = this.#log
@@ -193,6 +206,22 @@ function isSame(one: Pick<Content, 'value' | 'flags'>, other: Pick<Content, 'val
 
 function emptyLog(): ChangeLog {
   return { changes: [], times: [], authors: [], hashes: [], sizes: [], bytes: 0 }
+}
+
+function* editsOf(
+  { changes, times, authors }: ChangeLog,
+  length: number,
+  perKey: number,
+): Generator<KeyEdit> {
+  const counts = new Map<string, number>()
+  for (let at = length - 1; at >= 0; at--) {
+    const { key, index, before, after } = changes[at] as ContentChange
+    const count = counts.get(key) ?? 0
+    if (count >= perKey) continue
+    counts.set(key, count + 1)
+    const kind = !after ? 'deleted' : before ? 'changed' : 'created'
+    yield { key, index, kind, writtenAt: times[at] as number, author: authors[at] }
+  }
 }
 
 /** Rows point back at the previous change of their key if that wrote what they replace. */

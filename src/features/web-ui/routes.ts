@@ -1,0 +1,18 @@
+import type { RegistryContext } from '../../api/reading/registry-context.ts'
+import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
+import type * as handlers from './handlers.ts'
+
+type WebUiApi = typeof handlers
+
+const { get } = featureRoutes<WebUiApi, RegistryContext>()
+
+export const webUiRoutes: readonly FeatureRoute<WebUiApi, RegistryContext>[] = [
+  get('/v1/internal/ui/leaders', (api) => api.listLeaders, {
+    permission: 'by-record',
+    exposes: ['/v1/status/leader', '/v1/catalog/nodes'],
+  }),
+  ...sharing({ permission: 'by-record', exposes: ['/v1/kv/'] }, [
+    get('/v1/internal/ui/key-changes', (api) => api.listKeyChanges),
+    get('/v1/internal/ui/folder', (api) => api.readFolder),
+  ]),
+]
