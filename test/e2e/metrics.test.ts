@@ -20,7 +20,8 @@ beforeAll(async () => {
   const { cert, key } = new OpensslAuthority(join(folder, 'ca')).issue('measured')
   const tls = { https: { cert_file: cert, key_file: key } }
   const clusterServices = { enabled: true, allowed_cidrs: [`${net}.128/25`] }
-  writeFileSync(file, JSON.stringify({ telemetry, tls, cluster_services: clusterServices }))
+  const watches = [{ type: 'health_changes', args: ['true'] }]
+  writeFileSync(file, JSON.stringify({ telemetry, tls, watches, cluster_services: clusterServices }))
   await agent.start()
 })
 afterAll(async () => {

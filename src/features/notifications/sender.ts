@@ -1,5 +1,6 @@
 /** Delivers the queue of one watch in order, and repeats each message until the receiver accepts it. */
 import { Cancellation } from '../../base/cancellation.ts'
+import type { Meter } from '../../base/metrics.ts'
 import { pause } from '../../base/pause.ts'
 import type { Tools } from '../../ports/tools.ts'
 import type { Deliver } from './deliver.ts'
@@ -25,6 +26,8 @@ export class Sender {
   deliveredAtMs: number | undefined
   readonly #watch: HealthWatch
   readonly #parts: SenderParts
+  readonly #delivered: Meter
+  readonly #failed: Meter
   readonly #cancellation = new Cancellation()
   /** The message that the receiver has accepted, while its removal from the queue is not committed. */
   #acceptedId: string | undefined
@@ -33,6 +36,8 @@ export class Sender {
   constructor(watch: HealthWatch, parts: SenderParts) {
     this.#watch = watch
     this.#parts = parts
+    this.#delivered = parts.metrics.meter('notifications.delivered', { watch: watch.name })
+    this.#failed = parts.metrics.meter('notifications.failed', { watch: watch.name })
     // A receiver that forgets failures must not wait another interval after each election.
     this.#remindAtMs = parts.clock.nowMs() + (formats[watch.format].repeatMs > 0 ? 0 : watch.repeatMs)
     void this.#run()
@@ -87,7 +92,7 @@ export class Sender {
   /** Resolves with whether the receiver has accepted the message. */
   async #attempt(message: Message, index: number): Promise<boolean> {
     if (!this.#isActive) return false
-    const { registry, deliver, log, metrics } = this.#parts
+    const { registry, deliver, log } = this.#parts
     const { watch, id, event } = message
     const aborting = new AbortController()
     const forget = this.#cancellation.onCancel(() => aborting.abort())
@@ -99,7 +104,7 @@ export class Sender {
         signal: aborting.signal,
       }
       await deliver(this.#watch, message, attempt)
-      metrics.meter('notifications.delivered', { watch }).add(1)
+      this.#delivered.add(1)
       const facts = { watch, id, event, checks: message.changes.length }
       log[event === 'reminder' ? 'debug' : 'info']('delivered a notification', facts)
       this.error = undefined
@@ -108,7 +113,7 @@ export class Sender {
     } catch (error) {
       if (this.#cancellation.cancelled) return false
       this.error = { reason: (error as Error).message, attempts: (this.error?.attempts ?? 0) + 1 }
-      metrics.meter('notifications.failed', { watch }).add(1)
+      this.#failed.add(1)
       log.warn('could not deliver a notification; retrying', { watch, id, ...this.error })
       return false
     } finally {
