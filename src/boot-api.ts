@@ -15,6 +15,7 @@ import { agentLayers, ownLayers } from './boot-layers.ts'
 import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
 import { startDns } from './dns/index.ts'
+import type { FeatureOnAgent } from './features/feature.ts'
 import { features } from './features/features.ts'
 import { openAuditFiles } from './log/audit-files.ts'
 import type { AgentTokens } from './ports/agent-tokens.ts'
@@ -36,6 +37,7 @@ interface ApiParts {
   readonly host: Host
   /** Those of features. */
   readonly handlers: readonly Handlers<AgentContext>[]
+  readonly used: readonly FeatureOnAgent[]
 }
 
 export interface RunningApis {
@@ -55,7 +57,12 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   const { config, tools, routes, role, tokens } = parts
   const { clock, random, log, metrics } = tools
   const { servers } = parts.network
-  const entrances = agentLayers({ config, tools, servers, tokens, agentApi: agentApi(parts) }, role.handler)
+  const fromPrograms = parts.used.map((feature) => feature.fromPrograms)
+  const observer = parts.used.find((feature) => feature.dnsObserver)?.dnsObserver
+  const entrances = agentLayers(
+    { config, tools, servers, tokens, fromPrograms, agentApi: agentApi(parts) },
+    role.handler,
+  )
   await serveHttp(entrances.http, parts, shutdown)
 
   const watches = new WatchRunner({ api: routes.classified(entrances.watches), clock, log })
@@ -66,7 +73,11 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   const access = role.control && { callers: role.control.callers, secret: () => tokens?.get('dns') ?? '' }
   const declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? [])
   const dnsParts = { registry: role.registry, handler, declaredNames, access, clock, random, log, metrics }
-  const dns = await startDns({ ...dnsParts, layer: role.directoryLayer }, config.dns, config.datacenter)
+  const dns = await startDns(
+    { ...dnsParts, observer, layer: role.directoryLayer },
+    config.dns,
+    config.datacenter,
+  )
   shutdown.push(() => dns.stop())
   return {
     reconfigure(next) {

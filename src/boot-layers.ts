@@ -31,6 +31,8 @@ interface AgentParts {
   readonly tokens: AgentTokens | undefined
   /** Answers the routes about this agent itself. */
   readonly agentApi: ClassifiedHandler
+  /** From `fromPrograms` of the features, in their order. */
+  readonly fromPrograms?: Layers
 }
 
 /** Where the requests of each source enter. */
@@ -38,7 +40,7 @@ export type Entrances = Readonly<Record<'http' | 'watches' | 'dns', ClassifiedHa
 
 /** On every agent. `role` continues with the list of a server or of a client agent. */
 export function agentLayers(
-  { config, tools, servers, tokens, agentApi }: AgentParts,
+  { config, tools, servers, tokens, agentApi, fromPrograms = [] }: AgentParts,
   role: ClassifiedHandler,
 ): Entrances {
   const http: Layers = [
@@ -49,7 +51,11 @@ export function agentLayers(
     withExpiryGuard,
   ]
   // Watches enter here.
-  const local: Layers = [ownToken(tokens, 'default'), (next) => joinApis({ agent: agentApi, registry: next })]
+  const local: Layers = [
+    ownToken(tokens, 'default'),
+    ...fromPrograms,
+    (next) => joinApis({ agent: agentApi, registry: next }),
+  ]
   // DNS enters here, with its own token.
   const registry: Layers = [
     (next) => fromNode(config.nodeName, next),

@@ -56,6 +56,8 @@ async function openApi(
     agentHandlers: used.flatMap((feature) => feature.agentHandlers ?? []),
     reloadListeners: used.flatMap((feature) => feature.reconfigure ?? []),
     tasks: used,
+    fromAgents: (next) =>
+      used.reduceRight((inner, feature) => feature.fromAgents?.(inner, control?.callers) ?? inner, next),
     handler: createRegistryApi(
       {
         registry,

@@ -71,7 +71,8 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
     shutdown,
   )
   const { local } = host
-  for (const feature of used) if (feature.start) shutdown.push(feature.start({ local }))
+  const ports = { local, pool: pools.lan, catalog, tokens, callers: role.control?.callers }
+  for (const feature of used) if (feature.start) shutdown.push(feature.start(ports))
   const departure = new Departure({ server, pools, local }, config)
   const leave = (force: boolean) => lifecycle.leaveOnRequest(departure, force)
   const self = describeSelf({
@@ -88,7 +89,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   })
   const handlers = used.flatMap((feature) => feature.handlers ?? [])
   const apis = await startApis(
-    { config, limits, tools, network, routes, role, tokens, self, pools, host, handlers },
+    { config, limits, tools, network, routes, role, tokens, self, pools, host, handlers, used },
     shutdown,
   )
 

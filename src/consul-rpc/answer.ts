@@ -46,14 +46,21 @@ const noReply: ApiReply = { status: 200, headers: {}, body: nothing }
 
 async function request(
   method: Method,
-  { args }: Call,
+  { args, peer }: Call,
   { handler, cancellation }: { readonly handler: ApiHandler; readonly cancellation: Cancellation },
 ): Promise<ApiReply> {
   if (!method.request) return noReply
   const { query = '', body = nothing, headers, ...target } = method.request(args)
   const token = textOf(args['Token'])
   const caller = token === '' ? {} : { 'x-consul-token': token }
-  return handler({ ...target, query, body, headers: { ...caller, ...headers }, cancellation })
+  return handler({
+    ...target,
+    query,
+    body,
+    headers: { ...caller, ...headers },
+    cancellation,
+    ...(peer && { peer }),
+  })
 }
 
 function isResult({ expects = [] }: Method, { status }: ApiReply): boolean {

@@ -3,6 +3,7 @@ import { Malformed } from '../base/msgpack/malformed.ts'
 import { Cancellation } from '../base/cancellation.ts'
 import { encodeValues, fieldsOf, numberOf, textOf, type Fields, type Value } from '../base/msgpack/value.ts'
 import type { Arriving } from '../base/body.ts'
+import type { Peer } from '../ports/request.ts'
 import { ValueReader } from './value-reader.ts'
 import type { ConsulLimits } from './limits.ts'
 import type { Stream, StreamUser } from './yamux/stream.ts'
@@ -11,6 +12,7 @@ export interface Call {
   readonly method: string
   readonly sequence: number
   readonly args: Fields
+  readonly peer?: Peer
 }
 
 export function callOf([head, args]: readonly Value[]): Call {

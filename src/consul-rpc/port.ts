@@ -4,11 +4,11 @@ import { TLSSocket } from 'node:tls'
 import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js'
 import type { Arriving } from '../base/body.ts'
 import type { Logger } from '../base/logger.ts'
-import type { ApiHandler } from '../ports/request.ts'
+import { peerAddress, type ApiHandler } from '../ports/request.ts'
 import type { OtherProtocol } from '../rpc/agent-port.ts'
 import { streamOptions } from '../rpc/outgoing-stream.ts'
 import { answerWith } from './answer.ts'
-import { Calls } from './calls.ts'
+import { Calls, type Answer } from './calls.ts'
 import { withCertificates, type CertificateIssuer } from './certificates/answers.ts'
 import { Entrance, type EntranceParts } from './entrance.ts'
 import { consulLimits, type ConsulLimits } from './limits.ts'
@@ -111,7 +111,9 @@ export class ConsulPort implements OtherProtocol {
 
   #serveCalls(socket: Socket): void {
     const refuse = (reason: string): void => this.#entrance.report(socket, reason)
-    const parts = { answer: this.#answers.answer, limits: this.#limits, arriving: this.#arriving, refuse }
+    const peer = { address: peerAddress(socket.remoteAddress, { hasPort: false }), isLegacy: true }
+    const answer: Answer = (call, cancellation) => this.#answers.answer({ ...call, peer }, cancellation)
+    const parts = { answer, limits: this.#limits, arriving: this.#arriving, refuse }
     const use = (stream: Stream): StreamUser => new Calls(stream, parts)
     const { silentMs, streamsMax, queueBytesMax } = this.#limits
     socket.setTimeout(silentMs, () => socket.destroy())

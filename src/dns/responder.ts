@@ -7,7 +7,7 @@ import type { Meter, Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
 import { withTimeout } from '../base/timeout.ts'
 import { resolveExternalNames } from './answer/external-names.ts'
-import { chooseOne, type Answer } from './answer/answer.ts'
+import { chooseOne, type Answer, type Sought } from './answer/answer.ts'
 import { AnswerCache } from './answer-cache.ts'
 import { callerOf } from './caller.ts'
 import { Composer } from './answer/composer.ts'
@@ -20,7 +20,11 @@ import type { NameRights } from './name-rights.ts'
 import { Recursor } from './sockets/recursor.ts'
 import type { DnsConfig } from '../config/dns.ts'
 
+/** Learns who asked for what. It runs for every such query, so it must be fast. */
+export type DnsObserver = (sought: Sought, sender: string, nowMs: number) => void
+
 export interface ResponderParts {
+  readonly observer?: DnsObserver | undefined
   readonly directory: Directory
   readonly declaredNames?: readonly DeclaredName[] | undefined
   readonly freshnessOf: (settings: DnsConfig) => Freshness
@@ -78,16 +82,16 @@ export class Responder {
   }
 
   /** Returns the reply, undefined if there must be none, or `later` if the caller must use `answerLater`. */
-  answer(packet: Buffer, isTcp: boolean): Buffer | 'later' | undefined {
+  answer(packet: Buffer, isTcp: boolean, sender = ''): Buffer | 'later' | undefined {
     try {
-      return this.#answerNow(packet, isTcp)
+      return this.#answerNow(packet, isTcp, sender)
     } catch (error) {
       this.#logError(error)
       return this.#current.composer.refuse(packet, rcode.serverFailure, this.#question)
     }
   }
 
-  #answerNow(packet: Buffer, isTcp: boolean): Buffer | 'later' | undefined {
+  #answerNow(packet: Buffer, isTcp: boolean, sender: string): Buffer | 'later' | undefined {
     const { composer, answers, recursor, freshness } = this.#current
     const beganMs = this.#parts.clock.nowMs()
     this.#parts.rights?.refresh(beganMs)
@@ -102,6 +106,7 @@ export class Responder {
     if (answer !== foreignAnswer && !isSure) return 'later'
     if (!answer || answer.isForCaller || (recursor && isUnfinished(answer))) return 'later'
     const reply = this.#compose(packet, question, answer, isTcp)
+    if (answer.sought) this.#parts.observer?.(answer.sought, sender, beganMs)
     this.#measure(type, beganMs)
     return reply
   }
@@ -142,6 +147,7 @@ export class Responder {
       const known = this.#findFresh(packet, question, sender)
       const answer = await (recursor && isReverse(question.name) ? this.#findInTime(known) : known)
       if (!answer) return undefined
+      if (answer.sought) this.#parts.observer?.(answer.sought, sender, this.#parts.clock.nowMs())
       if (!recursor || !isUnfinished(answer)) return this.#compose(packet, question, answer, isTcp)
       if (answer.isForRecursors) return await recursor.ask(packet, isTcp)
       const chosen = chooseOne(answer, this.#parts.random)

@@ -14,7 +14,7 @@ import { alwaysFresh, freshnessOf } from './directory/freshness.ts'
 import { GuardedDirectory } from './directory/guarded-directory.ts'
 import { RemoteDirectory } from './directory/remote-directory.ts'
 import { NameRights } from './name-rights.ts'
-import { Responder, type ResponderParts } from './responder.ts'
+import { Responder, type DnsObserver, type ResponderParts } from './responder.ts'
 import { StateDirectory } from './directory/state-directory.ts'
 import { serveTcp } from './sockets/tcp.ts'
 import { UdpHosts } from './sockets/udp-hosts.ts'
@@ -27,6 +27,7 @@ export interface DnsParts {
   readonly handler: ApiHandler
   /** Only on a client agent. */
   readonly layer?: DirectoryLayer | undefined
+  readonly observer?: DnsObserver | undefined
   /** The names that features add. */
   readonly declaredNames: readonly DeclaredName[]
   readonly clock: Clock

@@ -11,12 +11,14 @@ import type { Findings } from '../archive/finding.ts'
 import type { Methods } from '../consul-rpc/methods/method.ts'
 import type { DeclaredName } from '../dns/declared-name.ts'
 import type { DirectoryLayer } from '../dns/directory/directory.ts'
-import type { Caller } from '../ports/access.ts'
+import type { DnsObserver } from '../dns/responder.ts'
+import type { GossipPool } from '../gossip/index.ts'
+import type { Caller, Callers } from '../ports/access.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { ConditionSink } from '../ports/conditions.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
-import type { Layer } from '../ports/route.ts'
+import type { ClassifiedHandler, Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { ServerTasks } from '../server/tasks.ts'
 import type { Table } from '../state/index.ts'
@@ -62,6 +64,10 @@ export interface FeatureOnAgent {
   readonly access?: AgentAccess
   /** Runs on a client agent when it can send requests to servers. */
   onClient?(client: ClientPorts): Promise<FeatureOnClient>
+  /** Sees the requests of HTTP clients and watches, with their token, before anything answers them. */
+  readonly fromPrograms?: Layer
+  /** Only the list of consumers has this. */
+  readonly dnsObserver?: DnsObserver
   /** Sections for `proconsul info`. */
   stats?(): Readonly<Record<string, Readonly<Record<string, string>>>>
   /** Runs when the agent is in its gossip pool and has its local services, before it serves HTTP. */
@@ -72,6 +78,13 @@ export interface FeatureOnAgent {
 
 export interface AgentPorts {
   readonly local: LocalServices
+  /** The agents of this datacenter. */
+  readonly pool: GossipPool
+  /** Sends a request to the registry, with the agent's own token. */
+  readonly catalog: ApiHandler
+  /** Both are undefined if access control is disabled. */
+  readonly tokens: AgentTokens | undefined
+  readonly callers: Callers | undefined
 }
 
 export interface ClientPorts {
@@ -117,6 +130,8 @@ export interface FeatureOnServer extends ServerTasks {
   readonly handlers?: Handlers<RegistryContext>
   /** For the routes that this server answers as an agent. They replace those of the core for the same route. */
   readonly agentHandlers?: Handlers<AgentContext>
+  /** Sees the requests that other agents send to this server, before all other layers. It is called once. */
+  fromAgents?(next: ClassifiedHandler, callers: Callers | undefined): ClassifiedHandler
   /** Only access control has this. */
   readonly control?: AccessControl
 }

@@ -30,6 +30,23 @@ export interface ApiRequest {
    * Undefined if an agent reads the reply itself.
    */
   readonly caller?: Caller
+  /** On a server: the agent that sent the request. It is not passed on to other agents. */
+  readonly peer?: Peer
+}
+
+export interface Peer {
+  /** Its IP address; empty if it is unknown. */
+  readonly address: string
+  /** It runs Consul or Proconsul 0.3. */
+  readonly isLegacy: boolean
+  /** It keeps following the answer until the request is cancelled. */
+  readonly isSubscribed?: boolean
+}
+
+/** Accepts an IP address with or without a port, as sockets and gRPC report it. */
+export function peerAddress(text: string | undefined, { hasPort }: { readonly hasPort: boolean }): string {
+  if (text === undefined || text === 'unknown') return ''
+  return (hasPort ? text.replace(/:\d+$/, '') : text).replace(/^\[|\]$/g, '').replace(/^::ffff:/, '')
 }
 
 export interface Caller {

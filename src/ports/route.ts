@@ -67,6 +67,8 @@ export interface RouteFacts {
    * client agent may give one answer to several equal reads. Writes ignore this.
    */
   readonly isShareable?: boolean
+  /** Its caller uses what the path names, and so counts as a consumer. */
+  readonly consumes?: Consumption
   /** `discovery_max_stale` applies to it. */
   readonly isDiscovery?: boolean
   /** The answer contains addresses of nodes or services, which `translate_wan_addrs` replaces. */
@@ -75,6 +77,14 @@ export interface RouteFacts {
   readonly needsAccessControl?: boolean
   /** Reads from a reply in which datacenter its rows were found, if that may differ from the one that was asked. */
   readonly datacenterInReply?: (body: Buffer) => string | undefined
+}
+
+export interface Consumption {
+  readonly kind: 'service' | 'key' | 'query'
+  /** The reply is an endless stream of events. */
+  readonly isStream?: boolean
+  /** Only paths with this after the name count. */
+  readonly suffix?: string
 }
 
 /** A request with its route. Each agent determines the route once, when the request arrives. */
@@ -106,6 +116,9 @@ export const routedHeader = 'x-proconsul-routed'
  * differs. External clients cannot set it.
  */
 export const exactHeader = 'x-proconsul-exact'
+
+/** Set by clients that only display data, such as the web UI. Their reads do not count as use. */
+export const observerHeader = 'x-proconsul-observer'
 
 /** Whether only the leader can answer. This includes most writes, and data that only the leader has. */
 export function needsLeader(request: ClassifiedRequest): boolean {

@@ -11,7 +11,7 @@ import type { Methods } from '../consul-rpc/index.ts'
 import type { OwnServer } from '../ports/own-server.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiRequest } from '../ports/request.ts'
-import type { ClassifiedHandler, ClassifiedRequest } from '../ports/route.ts'
+import type { ClassifiedHandler, ClassifiedRequest, Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
 import { streamOptions } from '../rpc/outgoing-stream.ts'
 import { StateStore, type Table } from '../state/index.ts'
@@ -51,6 +51,8 @@ export interface ServerApi {
   readonly handler: ClassifiedHandler
   readonly certificates: CertificateApi
   readonly tasks: readonly ServerTasks[]
+  /** Requests of other agents pass it first. */
+  readonly fromAgents: Layer
 }
 
 export interface OpenServer<Api extends ServerApi> {
@@ -106,7 +108,8 @@ async function open<Api extends ServerApi>(
   const api = await parts.openApi(registry)
   const layers = createLayers({ holdMs: config.holdMs, limits, tools, network, raft, router })
   const handler = parts.stackLayers(layers, api.handler)
-  const answer = countedRequests((request) => handler(classify(request)), metrics)
+  const fromAgents = api.fromAgents(handler)
+  const answer = countedRequests((request) => fromAgents(classify(request)), metrics)
   const { certificates, tasks } = api
   await openServerPort(
     { config, limits, tools, network, grpc, raft, registry, answer, methods, certificates, pools },

@@ -7,3 +7,6 @@ const contract = fileURLToPath(new URL('../../../proto/proconsul/agent/v1/link.p
 const loaded = loadPackageDefinition(loadSync(contract, { longs: Number })) as unknown as ProtoGrpcType
 
 export const linkService = loaded.proconsul.agent.v1.Link.service
+
+/** A key in the metadata of a stream. Agents of 0.3 do not send it. */
+export const currentAgentKey = 'link-revision'

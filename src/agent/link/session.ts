@@ -6,11 +6,12 @@ import type { Frame__Output } from '../../gen/proconsul/agent/v1/Frame.ts'
 import type { Frames, Frames__Output } from '../../gen/proconsul/agent/v1/Frames.ts'
 import type { ReplyHead } from '../../gen/proconsul/agent/v1/ReplyHead.ts'
 import type { RequestHead__Output } from '../../gen/proconsul/agent/v1/RequestHead.ts'
-import { type ApiHandler, type ApiReply, replyOf } from '../../ports/request.ts'
+import { type ApiHandler, type ApiReply, type Peer, peerAddress, replyOf } from '../../ports/request.ts'
 import { isWriteMethod } from '../../ports/route.ts'
 import type { LinkLimits } from './limits.ts'
 import { Outbox } from './outbox.ts'
 import { readRelayMark, streamedIfLong } from './relayed-replies.ts'
+import { currentAgentKey } from './service-definition.ts'
 import { StreamedBodies } from './streamed-bodies.ts'
 
 export type IncomingStream = ServerDuplexStream<Frames__Output, Frames>
@@ -26,6 +27,7 @@ interface Incoming {
 export class LinkSession {
   readonly #stream: IncomingStream
   readonly #handler: ApiHandler
+  readonly #peer: Peer
   readonly #limits: LinkLimits
   readonly #arriving: Arriving
   readonly #outbox: Outbox
@@ -38,6 +40,8 @@ export class LinkSession {
   constructor(stream: IncomingStream, handler: ApiHandler, limits: LinkLimits, arriving: Arriving) {
     this.#stream = stream
     this.#handler = handler
+    const address = peerAddress(stream.getPeer(), { hasPort: true })
+    this.#peer = { address, isLegacy: stream.metadata.get(currentAgentKey).length === 0 }
     this.#limits = limits
     this.#arriving = arriving
     this.#outbox = new Outbox(stream)
@@ -102,7 +106,7 @@ export class LinkSession {
     const { method = 'GET', path = '/', query = '', headers = {}, streamed } = head
     const request = { method, path, query, body: body.join(), cancellation, ...readRelayMark(headers) }
     const stream = streamed && { stream: this.#bodies.expect(id, () => {}) }
-    const answered = this.#handler({ ...request, ...stream }).then((reply) =>
+    const answered = this.#handler({ ...request, peer: this.#peer, ...stream }).then((reply) =>
       this.#reply(id, request.caller ? streamedIfLong(reply) : reply),
     )
     if (isRead(head)) return

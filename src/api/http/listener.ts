@@ -349,6 +349,7 @@ const readNames = new Set([
   'last-event-id',
   'x-consul-namespace',
   'x-consul-partition',
+  'x-proconsul-observer',
 ])
 
 function headersRead(

@@ -53,7 +53,7 @@ const withoutLeader = { answeredBy: 'any-server', needsNoState: true } as const
 /** Answered from the replicated state, here or on another agent. */
 export const registryRoutes: readonly Route<RegistryContext>[] = [
   ...sharing({ isShareable: true, permission: 'by-record' }, [
-    get('/v1/kv/', kv.readKv),
+    get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' } }),
     put('/v1/kv/', kv.writeKv, { permission: keyWrite, mayExpire: true }),
     del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
     put('/v1/txn', txn.runTransaction, { answeredBy: leaderIfChanging, scope: 'cluster' }),
@@ -66,7 +66,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
 
   ...sharing({ isDiscovery: true, isShareable: true, hasAddresses: true, permission: 'by-record' }, [
-    get('/v1/health/service/', health.readService),
+    get('/v1/health/service/', health.readService, { consumes: { kind: 'service' } }),
     get('/v1/health/node/', health.readNodeChecks),
     get('/v1/health/checks/', health.readServiceChecks),
     get('/v1/health/state/', health.readChecksInState),
@@ -82,7 +82,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     }),
     get('/v1/catalog/nodes', catalog.listNodes, { scope: 'partition' }),
     get('/v1/catalog/services', catalog.listServices),
-    get('/v1/catalog/service/', catalog.readService),
+    get('/v1/catalog/service/', catalog.readService, { consumes: { kind: 'service' } }),
     get('/v1/catalog/node/', catalog.readNode),
     get('/v1/catalog/node-services/', catalog.readNodeServices),
     get('/v1/catalog/connect/', noMesh.listNothingOf('service name')),
@@ -102,8 +102,14 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
 
   put('/v1/event/fire/', events.fire, { ...withoutLeader, scope: 'cluster', permission: eventWrite }),
   ...sharing({ permission: 'by-record' }, [
-    get('/v1/watch/kv/', watch.watchKeys, { exposes: ['/v1/kv/*'] }),
-    get('/v1/watch/service/', watch.watchInstances, { exposes: ['/v1/health/service/*'] }),
+    get('/v1/watch/kv/', watch.watchKeys, {
+      exposes: ['/v1/kv/*'],
+      consumes: { kind: 'key', isStream: true },
+    }),
+    get('/v1/watch/service/', watch.watchInstances, {
+      exposes: ['/v1/health/service/*'],
+      consumes: { kind: 'service', isStream: true },
+    }),
     get('/v1/watch/services', watch.watchServices, { exposes: ['/v1/catalog/services'] }),
   ]),
 

@@ -7,7 +7,7 @@ import type { Logger } from '../../base/logger.ts'
 import { foreignScopeOf, type Scope } from '../../base/msgpack/value.ts'
 import { createFollow, type Follow } from '../../follow/follow.ts'
 import type { Question__Output as Question } from '../../gen/subscribe/Question.ts'
-import { apiRequest, isBehind, type ApiHandler, type ApiReply } from '../../ports/request.ts'
+import { apiRequest, isBehind, peerAddress, type ApiHandler, type ApiReply } from '../../ports/request.ts'
 import { omissionsHeader } from '../../ports/route.ts'
 import { scopeRefusal } from '../arguments.ts'
 import { encodeEvent, subscriptionService } from './contract.ts'
@@ -67,6 +67,7 @@ export class Subscriptions {
       if (!call.cancelled) call.emit('error', error instanceof Refusal ? error : this.#internalError(error))
     } finally {
       forget()
+      cancellation.cancel()
     }
   }
 
@@ -97,8 +98,13 @@ export class Subscriptions {
   async #send(call: Subscriber, feed: Feed, target: string, cancellation: Cancellation): Promise<void> {
     const { Token: token = '', Index: known = 0 } = call.request
     const headers = { [omissionsHeader]: '1', ...(token !== '' && { 'x-consul-token': token }) }
+    const peer = {
+      address: peerAddress(call.getPeer(), { hasPort: true }),
+      isLegacy: true,
+      isSubscribed: true,
+    }
     const ask = (options: string): Promise<ApiReply> =>
-      this.#handler({ ...apiRequest('GET', target + options), headers, cancellation })
+      this.#handler({ ...apiRequest('GET', target + options), headers, cancellation, peer })
     let first = await ask('')
     if (codeOf(first) === 'raft.no-leader' && !cancellation.cancelled) first = await ask('&stale')
     if (cancellation.cancelled) return

@@ -88,6 +88,15 @@ export interface Answer {
   readonly alias: string | undefined
   /** Targets of the rows outside our domain. */
   readonly externalTargets: readonly string[]
+  /** Undefined unless the query is for a service or a declared name of this datacenter. */
+  readonly sought: Sought | undefined
+}
+
+export interface Sought {
+  /** `service`, or the label of a declared name. */
+  readonly label: string
+  readonly name: string
+  readonly isFound: boolean
 }
 
 const nothing: Answer = {
@@ -108,6 +117,7 @@ const nothing: Answer = {
   oneOfWeights: undefined,
   alias: undefined,
   externalTargets: [],
+  sought: undefined,
 }
 
 export function answerOf(parts: Partial<Answer>): Answer {

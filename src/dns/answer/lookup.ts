@@ -2,7 +2,15 @@
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Query, Topic } from '../../state/reader.ts'
 import type { DeclaredName } from '../declared-name.ts'
-import { answerOf, pointerPlaceholder, rowOf, rowWithTarget, type Answer, type Row } from './answer.ts'
+import {
+  answerOf,
+  pointerPlaceholder,
+  rowOf,
+  rowWithTarget,
+  type Answer,
+  type Row,
+  type Sought,
+} from './answer.ts'
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
 import { rcode, recordType } from './message.ts'
@@ -67,6 +75,7 @@ export class Lookup {
   #topics: Topic[] = []
   #isPending = false
   #caller: string | undefined
+  #sought: Sought | undefined
   /** The last instance chosen from a service that does not fit into a message. */
   #last = 0
 
@@ -88,6 +97,7 @@ export class Lookup {
     this.#topics = []
     this.#isPending = false
     this.#caller = caller
+    this.#sought = undefined
     const labels = splitName(name)
     const { disableCompression } = this.#settings
     const answer = this.#answer({
@@ -100,7 +110,16 @@ export class Lookup {
       datacenter: undefined,
       depth: 0,
     })
-    return { answer: this.#isPending ? undefined : answer, topics: this.#topics }
+    if (this.#isPending) return { answer: undefined, topics: this.#topics }
+    return {
+      answer: this.#sought ? answerOf({ ...answer, sought: this.#sought }) : answer,
+      topics: this.#topics,
+    }
+  }
+
+  /** Aliases and other datacenters do not count. */
+  #noteSought({ depth, datacenter }: Pick<Request, 'depth' | 'datacenter'>, sought: Sought): void {
+    if (depth === 0 && datacenter === undefined) this.#sought = sought
   }
 
   #read<T>(query: Query<T | Pending>): T | undefined {
@@ -137,7 +156,9 @@ export class Lookup {
     if (subject.kind === 'declared') {
       const scope = { datacenter: asked.datacenter, caller: this.#caller }
       const found = this.#read(this.#directory.declared(subject.declaration, subject.name, scope))
-      if (!found || found.instances.length === 0) return this.#nothing(asked, rcode.noSuchName)
+      const isFound = found !== undefined && found.instances.length > 0
+      this.#noteSought(asked, { label: subject.declaration.label, name: subject.name, isFound })
+      if (!isFound) return this.#nothing(asked, rcode.noSuchName)
       const { isOrdered, isForCaller } = found
       const weighted = this.#settings.weighted ? found.instances.filter(hasWeight) : []
       return {
@@ -166,11 +187,14 @@ export class Lookup {
    */
   #usable(
     names: readonly ServiceName[],
-    { datacenter, type }: Request,
+    { datacenter, type, depth }: Request,
   ): { usable: readonly Instance[]; isAbove: boolean } {
     for (const { service, tag, port } of names) {
       const instances = this.#read(this.#directory.instances(service, datacenter)) ?? []
-      if (instances.length > 0) {
+      const isFound = instances.length > 0
+      if (isFound || !this.#sought)
+        this.#noteSought({ depth, datacenter }, { label: 'service', name: service, isFound })
+      if (isFound) {
         const isWell = (each: Instance): boolean => isHealthy(each, this.#settings.onlyPassing)
         const wanted = tag.toLowerCase()
         const tagPort = portInTag(wanted)

@@ -13,7 +13,7 @@ import { loadSystem, logFallback, type System } from './system-calls.ts'
 
 export interface Exchange {
   /** Returns the reply, if it is available immediately. The packet's memory is reused afterwards. */
-  answer(packet: Buffer): Buffer | 'later' | undefined
+  answer(packet: Buffer, senderAddress: string): Buffer | 'later' | undefined
   /** Receives its own copy of the packet. */
   answerLater(packet: Buffer, sender: Sender): void
   /** Sends a reply that the kernel did not accept. */
@@ -38,6 +38,7 @@ const packetsMax = 128
 /** One byte more than the limit, to detect queries that are too long. */
 const packetBytes = questionBytesMax + 1
 const repliesBytes = 131_072
+const sendersMax = 4_096
 
 /** Sizes of `struct mmsghdr`, `iovec` and `sockaddr_in6` with 64-bit pointers. */
 const [headerBytes, partBytes, nameBytes] = [64, 16, 28]
@@ -83,6 +84,8 @@ export class Batch {
   readonly #headers: bigint
   /** Set when a full batch was received, so that other work comes first. */
   #isFull = false
+  /** The addresses of recent senders by a hash, because formatting one takes longer than the answer. */
+  readonly #senders = new Map<number, { readonly words: Uint32Array; readonly address: string }>()
 
   constructor(system: System) {
     this.#system = system
@@ -132,7 +135,7 @@ export class Batch {
     for (let index = 0; index < count; index++) {
       const packetAt = packetsAt + index * packetBytes
       const packet = this.#memory.subarray(packetAt, packetAt + this.#read(index * headerBytes + receivedAt))
-      const reply = answer(packet)
+      const reply = answer(packet, this.#addressOf(index))
       if (reply instanceof Buffer) {
         if (at + reply.length > this.#memory.length) {
           this.#send(route, first, index)
@@ -175,6 +178,24 @@ export class Batch {
     const part = partsAt + index * partBytes
     const at = this.#read(part) + this.#read(part + 4) * 2 ** 32 - this.#base
     return Buffer.from(this.#memory.subarray(at, at + this.#read(part + lengthAt)))
+  }
+
+  #addressOf(index: number): string {
+    const all = this.#words
+    const nameAt = (namesAt + index * nameBytes) / 4
+    const isV4 = ((all[nameAt] as number) & 0xffff) === ipv4
+    const at = nameAt + (isV4 ? 1 : 2)
+    const count = isV4 ? 1 : 4
+    const last = all[at + count - 1] as number
+    const hash = (last ^ (last >>> 16)) & 0xffff
+    const known = this.#senders.get(hash)
+    let isSame = known?.words.length === count
+    for (let word = 0; isSame && word < count; word++) isSame = known?.words[word] === all[at + word]
+    if (known && isSame) return known.address
+    if (this.#senders.size >= sendersMax) this.#senders.clear()
+    const address = addressText(this.#memory.subarray(at * 4, (at + count) * 4))
+    this.#senders.set(hash, { words: all.slice(at, at + count), address })
+    return address
   }
 
   #senderOf(index: number): Sender {

@@ -95,7 +95,7 @@ class Connection {
   }
 
   #answer(packet: Buffer): void {
-    const reply = this.#responder.answer(packet, true)
+    const reply = this.#responder.answer(packet, true, this.#socket.remoteAddress)
     if (reply === 'later') void this.#answerLater(packet)
     else if (reply) this.#send(reply)
   }

@@ -64,9 +64,9 @@ export class UdpHosts {
   /** For the wildcard socket: a packet that arrives there may mean that the host has a new address. */
   #withAddressCheck(): Parts {
     const { responder } = this.#parts
-    const answer: typeof responder.answer = (packet, isTcp) => {
+    const answer: typeof responder.answer = (packet, isTcp, sender) => {
       if (this.#parts.clock.nowMs() >= this.#nextCheckAtMs) this.#checking = this.#checkAddresses()
-      return responder.answer(packet, isTcp)
+      return responder.answer(packet, isTcp, sender)
     }
     const answerLater: typeof responder.answerLater = (...given) => responder.answerLater(...given)
     return { ...this.#parts, responder: { answer, answerLater } }

@@ -66,14 +66,14 @@ export async function serveUdp(
   }
   const exchange: Exchange = {
     send,
-    answer: (packet) => responder.answer(packet, false),
+    answer: (packet, sender) => responder.answer(packet, false, sender),
     answerLater(packet, from) {
       void responder.answerLater(packet, false, from.address).then((reply) => send(reply, from))
     },
   }
   const fd = batch?.bind({ host, port }, isShared)
   socket.on('message', (packet: Buffer, from: RemoteInfo) => {
-    const reply = exchange.answer(packet)
+    const reply = exchange.answer(packet, from.address)
     if (reply === 'later') exchange.answerLater(packet, from)
     else if (reply) send(reply, from)
     if (batch && fd !== undefined) batch.exchange(fd, exchange)
