@@ -111,6 +111,10 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'List services',
     load: async () => (await import('./commands/catalog.ts')).catalogServices,
   },
+  'catalog consumers': {
+    purpose: 'List who reads a service or key',
+    load: async () => (await import('./commands/consumers.ts')).catalogConsumers,
+  },
   'catalog datacenters': {
     purpose: 'List datacenters',
     load: async () => (await import('./commands/catalog.ts')).catalogDatacenters,

@@ -4,6 +4,7 @@ import { acl } from './acl/feature.ts'
 import { cache } from './cache/feature.ts'
 import { catalogMetrics } from './catalog-metrics/feature.ts'
 import { clusterServices } from './cluster-services/feature.ts'
+import { consumers } from './consumers/feature.ts'
 import type { Feature } from './feature.ts'
 import { history } from './history/feature.ts'
 import { notifications } from './notifications/feature.ts'
@@ -23,6 +24,7 @@ export const features: readonly Feature[] = [
   clusterServices,
   notifications,
   webUi,
+  consumers,
 ]
 
 /** The settings of the core and of all features. */

@@ -41,6 +41,7 @@ describe('defaults', () => {
         },
         audit: [],
         clusterServices: { networks: [] },
+        consumers: { readersMax: 10_000 },
         server: false,
         dev: false,
         ui: false,

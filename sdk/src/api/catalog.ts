@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http'
 import type {
   CatalogDeregistration,
   CatalogRegistration,
@@ -16,11 +17,12 @@ import type {
   Status,
   StoredQuery,
 } from '../records/catalog.ts'
+import type { Consumer, Consumers, KeyConsumer } from '../records/consumers.ts'
 import type { HealthChange, HealthTimeline } from '../records/history.ts'
 import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
-import type { Read } from './read.ts'
+import { parseJson, type Read } from './read.ts'
 
 export interface ServiceOptions extends ReadOptions {
   /** Instances must have all of them. */
@@ -41,6 +43,14 @@ export interface OverrideSelection {
   readonly node?: string | undefined
   readonly serviceId?: string | undefined
   readonly service?: string | undefined
+}
+
+function consumersIn<T>(body: Buffer, headers: IncomingHttpHeaders): Consumers<T> {
+  return {
+    consumers: parseJson<readonly T[]>(body),
+    isIncomplete: headers['x-proconsul-incomplete'] === 'true',
+    agentsUnreached: Number(headers['x-proconsul-agents-unreached'] ?? 0),
+  }
 }
 
 /** Everything that is registered in the datacenter. To find services, use `health`. */
@@ -87,6 +97,23 @@ export class Catalog extends Endpoints {
 
   deregister(what: CatalogDeregistration, options?: RequestOptions): Promise<boolean> {
     return this.write('PUT', path`/v1/catalog/deregister`, { options, body: what })
+  }
+
+  /** Who has read the service in the last 24 hours, on any host. Only in Proconsul. */
+  consumers(service: string, options?: ReadOptions): Read<Consumers> {
+    return this.read(path`/v1/catalog/consumers/${service}`, options, { decode: consumersIn<Consumer> })
+  }
+
+  /** Who has read the key, and whether they have its current version. Only in Proconsul. */
+  keyConsumers(key: string, options?: ReadOptions): Read<Consumers<KeyConsumer>> {
+    return this.read(path`/v1/catalog/key-consumers/${key}`, options, { decode: consumersIn<KeyConsumer> })
+  }
+
+  /** Who has asked for services that have no instance. Only in Proconsul. */
+  missingServices(options?: ReadOptions): Read<Consumers<Consumer & { readonly Service: string }>> {
+    return this.read(path`/v1/catalog/missing-services`, options, {
+      decode: consumersIn<Consumer & { readonly Service: string }>,
+    })
   }
 
   /** Only in Proconsul. */

@@ -1,0 +1,31 @@
+/** A program that reads a service or key. */
+export interface Consumer {
+  /** The agent that it asked. Empty if that is unknown, or in another datacenter. */
+  readonly Node: string
+  readonly Address: string
+  /** Its token. Empty without access control. */
+  readonly AccessorID: string
+  /** `agent` stands for some program behind an agent that does not report its readers. */
+  readonly Via: 'http' | 'stream' | 'dns' | 'watch' | 'agent'
+  readonly LastSeen: string
+  /** It has a blocking query or a stream open. */
+  readonly Watching: boolean
+  /** The prepared query that it used. */
+  readonly Query?: string
+}
+
+export interface KeyConsumer extends Consumer {
+  /** The index of the last answer that it got. */
+  readonly Index: number
+  readonly UpToDate: boolean
+  /** It read the key through this prefix. */
+  readonly Prefix?: string
+}
+
+export interface Consumers<T = Consumer> {
+  /** The most recent first. */
+  readonly consumers: readonly T[]
+  /** There may be others, so an empty list does not prove that nobody reads it. */
+  readonly isIncomplete: boolean
+  readonly agentsUnreached: number
+}

@@ -1,0 +1,64 @@
+import type { Consumer } from '../../features/consumers/listing.ts'
+import { clusterFlags } from '../agent-api.ts'
+import { columns } from '../columns.ts'
+import { agentCommand } from '../command.ts'
+import { Refusal } from '../refusal.ts'
+
+export const catalogConsumers = agentCommand({
+  purpose: 'Lists who has read a service or key in the last 24 hours, on any host.',
+  usage: '[flags] [SERVICE]',
+  examples: [
+    ['Who uses a service', 'web'],
+    ['Who does not have the new value yet', "-key=shop/config -filter='UpToDate == false'"],
+    ['Who asks for services that do not exist', '-missing'],
+  ],
+  flags: {
+    key: { kind: 'text', value: 'KEY', help: 'List the readers of this key' },
+    missing: { kind: 'boolean', help: 'List the readers of services that have no instance' },
+    filter: { kind: 'text', value: 'EXPRESSION', help: "Only readers that match, e.g. 'Via == dns'" },
+    json: { kind: 'boolean', help: 'Print the readers as JSON' },
+    ...clusterFlags,
+  },
+  trouble: 'Error listing consumers',
+  async run({ flags: { key, missing, filter, json }, args, api, world }) {
+    const paths = [
+      ...args.map((service) => `consumers/${encodeURIComponent(service)}`),
+      ...(key === undefined ? [] : [`key-consumers/${encodeURIComponent(key.replace(/^\//, ''))}`]),
+      ...(missing ? ['missing-services'] : []),
+    ]
+    if (paths.length !== 1) throw new Refusal('Give exactly one of these: a service, -key=KEY or -missing')
+    const { body, headers } = await api.send('GET', `/v1/catalog/${paths[0]}`, { query: { filter } })
+    const consumers = api.read<Consumer[]>(body)
+    if (json) world.print(`${JSON.stringify(consumers, undefined, 2)}\n`)
+    else if (consumers.length === 0) world.complain('No consumers were found.')
+    else world.print(table(consumers))
+    if (headers['x-proconsul-incomplete'] === 'true')
+      world.complain(`The list may be incomplete: ${gap(Number(headers['x-proconsul-agents-unreached']))}.`)
+    if (headers['x-consul-results-filtered-by-acls'] === 'true')
+      world.complain('The list leaves out consumers that this token may not see.')
+  },
+})
+
+const cells: Readonly<Record<string, (consumer: Consumer) => string | undefined>> = {
+  Service: ({ Service }) => Service,
+  Node: ({ Node }) => Node,
+  Address: ({ Address }) => Address,
+  Via: ({ Via }) => Via,
+  Query: ({ Query }) => Query,
+  Prefix: ({ Prefix }) => (Prefix === '' ? '(all keys)' : Prefix),
+  Token: ({ AccessorID }) => AccessorID,
+  Index: ({ Index, UpToDate }) => Index?.toString().concat(UpToDate ? '' : ' (outdated)'),
+  'Last seen': ({ LastSeen, Watching }) => (Watching ? 'watching now' : LastSeen),
+}
+
+/** Leaves out columns that would be empty. */
+function table(consumers: readonly Consumer[]): string {
+  const used = Object.entries(cells).filter(([, cell]) => consumers.some(cell))
+  const rows = consumers.map((consumer) => used.map(([, cell]) => cell(consumer) || '-'))
+  return columns([used.map(([title]) => title), ...rows])
+}
+
+function gap(unreached: number): string {
+  if (unreached > 0) return `${unreached} ${unreached === 1 ? 'agent' : 'agents'} did not answer`
+  return 'an agent records nothing, has reached a limit, or may not report; see limits.consumers and its agent token'
+}

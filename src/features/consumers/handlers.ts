@@ -1,0 +1,152 @@
+/** The endpoints that list consumers, and those through which agents and servers contribute to the lists. */
+import type { Call } from '../../api/call.ts'
+import { filterOf } from '../../api/filter/filter.ts'
+import { readOptions } from '../../api/reading/read-options.ts'
+import { checkOptions, type RegistryContext } from '../../api/reading/registry-context.ts'
+import { emptyReply, jsonReply } from '../../api/replies.ts'
+import { tokenHeaders } from '../../api/rights.ts'
+import { nameOf } from '../../api/v1/catalog.ts'
+import { requireKey } from '../../api/v1/kv.ts'
+import { failure } from '../../base/failure.ts'
+import { foldCase } from '../../state/topics.ts'
+import { isUuid } from '../../base/rules/uuid.ts'
+import { forEachInSteps } from '../../base/steps.ts'
+import type { GossipPool } from '../../gossip/index.ts'
+import { apiRequest, type ApiReply } from '../../ports/request.ts'
+import type { Inbox } from './inbox.ts'
+import { absentDetails, consumerFields, describer, merge, type Consumer } from './listing.ts'
+import { decodeReport, isTopic, nameLengthMax, type Row, type Subject } from './protocol.ts'
+import type { Recorder } from './recorder.ts'
+import type { Rounds } from './rounds.ts'
+import { reportsPath } from './routes.ts'
+
+export interface ConsumersContext extends RegistryContext {
+  readonly inbox: Inbox
+  /** Has the agents that cannot report their readers. Undefined if this server records nothing. */
+  readonly recorder: Recorder | undefined
+  /** Throws `link.busy` until the gossip pool is open. */
+  readonly cluster: () => { readonly pool: GossipPool; readonly rounds: Rounds }
+}
+
+/** What one server contributes to a list. */
+interface Part {
+  readonly server: string
+  readonly consumers: readonly Consumer[]
+  readonly isComplete: boolean
+  readonly hasHidden: boolean
+}
+
+interface Wanted {
+  /** Of the round. */
+  readonly id: string
+  readonly asked: Subject
+}
+
+const consumersMax = 10_000
+/** How long a list waits for the other servers. */
+const serversMs = 2_000
+
+export function listOfService(context: ConsumersContext, call: Call): Promise<ApiReply> {
+  return list(context, call, { topic: 'service', name: nameOf(call, 'service name') })
+}
+
+export function listOfKey(context: ConsumersContext, call: Call): Promise<ApiReply> {
+  requireKey(call.rest)
+  return list(context, call, { topic: 'key', name: call.rest })
+}
+
+export function listOfMissing(context: ConsumersContext, call: Call): Promise<ApiReply> {
+  return list(context, call, { topic: 'missing', name: '' })
+}
+
+async function list(context: ConsumersContext, call: Call, asked: Subject): Promise<ApiReply> {
+  checkOptions(context, call)
+  // An invalid filter must fail before all agents are asked.
+  filterOf(call.query, consumerFields)
+  const { pool, rounds } = context.cluster()
+  const round = await rounds.ask(normalized(asked))
+  const wanted = { id: round.id, asked }
+  const [own, others] = await Promise.all([partOf(context, call, wanted), otherParts(context, call, wanted)])
+  const parts = [own, ...others]
+  const silentServers = pool
+    .members()
+    .filter(({ tags, status }) => tags['role'] === 'consul' && status === 'alive')
+    .filter(({ name }) => !parts.some(({ server }) => server === name))
+  const unreached = new Set([...round.unreached, ...silentServers.map(({ name }) => name)]).size
+  const consumers = merge(parts.flatMap((part) => part.consumers))
+  const isWhole = unreached === 0 && !round.isPartial && parts.every(({ isComplete }) => isComplete)
+  const fits = consumers.length <= consumersMax && asked.name.length <= nameLengthMax
+  return jsonReply(consumers.slice(0, consumersMax), 200, {
+    'X-Proconsul-Incomplete': String(!(isWhole && fits)),
+    'X-Proconsul-Agents-Unreached': String(unreached),
+    ...(parts.some(({ hasHidden }) => hasHidden) && call.rights.omissionHeader),
+  })
+}
+
+async function otherParts(
+  context: ConsumersContext,
+  call: Call,
+  { id, asked }: Wanted,
+): Promise<readonly Part[]> {
+  const query = new URLSearchParams({ ...asked, filter: call.query.first('filter') ?? '' })
+  if (readOptions(call, context).mode === 'stale') query.set('stale', '')
+  const request = apiRequest('GET', `${reportsPath}${id}?${query.toString()}`)
+  const cancelTimer = context.clock.after(serversMs, () => request.cancellation.cancel())
+  const replies = await context.registry.fromOtherServers({ ...request, headers: tokenHeaders(call.request) })
+  cancelTimer()
+  return replies.filter(({ status }) => status === 200).map(({ body }) => JSON.parse(body.toString()) as Part)
+}
+
+const normalized = ({ topic, name }: Subject): Subject => ({
+  topic,
+  name: topic === 'service' ? foldCase(name) : name,
+})
+
+/** The server that collects a list calls this with the token of its caller. */
+export async function readPart(context: ConsumersContext, call: Call): Promise<ApiReply> {
+  const [topic = '', name = ''] = [call.query.first('topic'), call.query.first('name')]
+  if (!isTopic(topic))
+    throw failure('api.bad-request', { reason: `invalid topic "${topic}": use service, key or missing` })
+  if (topic !== 'missing') call.rights.require(topic, 'read', name)
+  return jsonReply(await partOf(context, call, { id: call.rest, asked: { topic, name } }))
+}
+
+async function partOf(context: ConsumersContext, call: Call, { id, asked }: Wanted): Promise<Part> {
+  const { registry, inbox, recorder, cluster } = context
+  const { rights, query } = call
+  // The state says which version of a key is current, and which services exist.
+  await registry.readBarrier(readOptions(call, context).mode)
+  await rights.renew()
+  const { pool } = cluster()
+  const subject = normalized(asked)
+  const filter = filterOf(query, consumerFields)
+  const own = await recorder?.select(subject, consumersMax)
+  const members = pool.members().filter(({ status }) => status === 'alive')
+  const membersAt = Map.groupBy(members, ({ host }) => host)
+  const describe = describer({ subject, state: registry.state, rights, wallNowMs: registry.nowMs() })
+  const consumers: Consumer[] = []
+  let hasHidden = false
+  const add = (node: string, row: Row): void => {
+    const consumer = describe(node, row)
+    if (consumer === 'hidden') hasHidden = true
+    else if (consumer && filter.keep({ ...absentDetails, ...consumer })) consumers.push(consumer)
+  }
+  await forEachInSteps(own?.rows ?? [], (row) => {
+    const [member, another] = membersAt.get(row.address) ?? []
+    add(member && !another ? member.name : '', row)
+  })
+  const reported = inbox.reportsOf(id).flatMap(({ node, rows }) => rows.map((row) => ({ node, row })))
+  await forEachInSteps(reported, ({ node, row }) => add(node, row))
+  const merged = merge(consumers)
+  const isComplete = (own?.isComplete ?? false) && merged.length <= consumersMax
+  return { server: pool.self().name, consumers: merged.slice(0, consumersMax), isComplete, hasHidden }
+}
+
+/** An agent may only speak for a node that it may write. */
+export function takeReport({ inbox }: ConsumersContext, { rest, request, rights }: Call): ApiReply {
+  if (!isUuid(rest)) throw failure('api.bad-request', { reason: 'the path must end with the ID of a round' })
+  const report = decodeReport(request.body)
+  rights.require('node', 'write', report.node)
+  inbox.add(rest, report)
+  return emptyReply
+}

@@ -1,0 +1,54 @@
+/** Keeps the reports of agents for the few seconds until the server that asked for them fetches them. */
+import type { Clock } from '../../base/clock.ts'
+import { failure } from '../../base/failure.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { Report } from './protocol.ts'
+
+const keptMs = 10_000
+const rowsMax = 100_000
+const roundsMax = 1_024
+
+interface Round {
+  /** By node, so that a repeated report counts once. */
+  readonly reports: Map<string, Report>
+  readonly cancelTimer: Stop
+}
+
+export class Inbox {
+  readonly #clock: Clock
+  readonly #rounds = new Map<string, Round>()
+  #rows = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Throws `link.busy`. */
+  add(id: string, report: Report): void {
+    const known = this.#rounds.get(id)
+    if (report.rows.length === 0 || known?.reports.has(report.node)) return
+    if (this.#rows + report.rows.length > rowsMax || (!known && this.#rounds.size >= roundsMax))
+      throw failure('link.busy', { reason: `${this.#rows} reported consumers are already waiting` })
+    const round = known ?? {
+      reports: new Map(),
+      cancelTimer: this.#clock.after(keptMs, () => this.#drop(id)),
+    }
+    round.reports.set(report.node, report)
+    this.#rounds.set(id, round)
+    this.#rows += report.rows.length
+  }
+
+  reportsOf(id: string): readonly Report[] {
+    return [...(this.#rounds.get(id)?.reports.values() ?? [])]
+  }
+
+  clear(): void {
+    for (const id of this.#rounds.keys()) this.#drop(id)
+  }
+
+  #drop(id: string): void {
+    for (const { rows } of this.reportsOf(id)) this.#rows -= rows.length
+    this.#rounds.get(id)?.cancelTimer()
+    this.#rounds.delete(id)
+  }
+}

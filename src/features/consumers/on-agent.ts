@@ -1,0 +1,53 @@
+/** What every agent does: it records the readers on its host, and reports them when a server asks. */
+import { settingsOf } from '../../config/feature-settings.ts'
+import { apiRequest, type ApiHandler } from '../../ports/request.ts'
+import type { AgentBasics, AgentPorts, FeatureOnAgent } from '../feature.ts'
+import { decodeQuestion, gossipQueryName, reportRowsMax, type Outcome, type Report } from './protocol.ts'
+import type { Read } from './reader-table.ts'
+import { Recorder } from './recorder.ts'
+import { reportsPath } from './routes.ts'
+import { consumerSettings } from './settings.ts'
+
+/** Any member of the pool can ask, so the work in progress has a limit. */
+const reportsMax = 32
+
+const answer = (outcome: Outcome): Buffer => Buffer.from(outcome)
+
+export function openConsumers({ config, tools: { clock, log } }: AgentBasics): FeatureOnAgent {
+  const { readersMax } = settingsOf(config, consumerSettings)
+  if (readersMax === 0) return { start: ({ pool }) => pool.onQuery(gossipQueryName, () => answer('partial')) }
+  let ports: AgentPorts | undefined
+  let reporting = 0
+  const accessorOf = async ({ via, secret }: Read): Promise<string> =>
+    (await ports?.callers?.of(via === 'dns' ? (ports.tokens?.get('dns') ?? '') : secret))?.accessorId ?? ''
+  const recorder = new Recorder({ clock, datacenter: config.datacenter, readersMax, accessorOf })
+
+  async function report(payload: Buffer, catalog: ApiHandler): Promise<Outcome> {
+    const question = decodeQuestion(payload)
+    if (!question || reporting >= reportsMax) return 'partial'
+    reporting++
+    try {
+      const { rows, isComplete } = await recorder.select(question.subject, reportRowsMax)
+      if (rows.length > 0) {
+        const body: Report = { node: config.nodeName, rows }
+        const reply = await catalog(apiRequest('PUT', reportsPath + question.id, body))
+        if (reply.status !== 200) {
+          log.debug('cannot report consumers to a server', { error: reply.body.toString() })
+          return 'partial'
+        }
+      }
+      return isComplete ? 'complete' : 'partial'
+    } finally {
+      reporting--
+    }
+  }
+
+  return {
+    fromPrograms: (next) => (request) => recorder.observe(request, next),
+    dnsObserver: recorder.observeDns,
+    start(given) {
+      ports = given
+      return given.pool.onQuery(gossipQueryName, ({ payload }) => report(payload, given.catalog).then(answer))
+    },
+  }
+}

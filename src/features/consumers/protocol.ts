@@ -1,0 +1,106 @@
+/** What servers ask agents about their readers, and what agents report. */
+import { failure } from '../../base/failure.ts'
+
+const kinds = ['service', 'query', 'key', 'prefix'] as const
+const vias = ['http', 'stream', 'dns', 'watch', 'agent'] as const
+const topics = ['service', 'key', 'missing'] as const
+
+export type Kind = (typeof kinds)[number]
+export type Via = (typeof vias)[number]
+
+/** What a request wants to know the consumers of. Names of services are in lower case. */
+export interface Subject {
+  readonly topic: (typeof topics)[number]
+  readonly name: string
+}
+
+export interface Row {
+  readonly kind: Kind
+  readonly name: string
+  readonly via: Via
+  readonly address: string
+  readonly accessorId: string
+  /** An age, because the clocks of hosts differ. */
+  readonly ageMs: number
+  readonly isWatching: boolean
+  readonly index: number
+}
+
+export interface Report {
+  readonly node: string
+  readonly rows: readonly Row[]
+}
+
+export const gossipQueryName = 'proconsul:consumers'
+/** The gossip answer of an agent. `partial` also stands for a report that no server took. */
+export type Outcome = 'complete' | 'partial'
+
+/** Reads of longer names are not recorded. */
+export const nameLengthMax = 1_024
+export const reportRowsMax = 2_000
+/** So many characters of a name fit into a gossip query. */
+const askedLengthMax = 150
+
+export function encodeQuestion(id: string, { topic, name }: Subject): Buffer {
+  return Buffer.from(`${id} ${topic} ${Array.from(name).slice(0, askedLengthMax).join('')}`)
+}
+
+/** The name may be the start of a longer one. Any member of the pool can send anything. */
+export function decodeQuestion(
+  payload: Buffer,
+): { readonly id: string; readonly subject: Subject } | undefined {
+  const [, id, topic = '', name = ''] = /^([0-9a-f-]{36}) (\w+) (.*)$/s.exec(payload.toString()) ?? []
+  return id !== undefined && isTopic(topic) ? { id, subject: { topic, name } } : undefined
+}
+
+export const isTopic = (text: string): text is Subject['topic'] => topics.some((each) => each === text)
+
+/** Selects a superset of the consumers. Only servers know what exists, and where a prepared query leads. */
+export function mayConcern(
+  { topic, name: asked }: Subject,
+  { kind, name, isEmpty }: { readonly kind: Kind; readonly name: string; readonly isEmpty: boolean },
+): boolean {
+  const isOfKeys = kind === 'key' || kind === 'prefix'
+  if (isOfKeys !== (topic === 'key')) return false
+  if (kind === 'query') return true
+  if (topic === 'missing') return isEmpty
+  if (asked.length >= askedLengthMax && name.startsWith(asked)) return true
+  return kind === 'prefix' ? asked.startsWith(name) : asked === name
+}
+
+/** Throws `api.bad-request`. */
+export function decodeReport(body: Buffer): Report {
+  const { node, rows } = parse(body)
+  if (isText(node) && Array.isArray(rows) && rows.length <= reportRowsMax && rows.every(isRow))
+    return { node, rows: rows.map(withoutOtherFields) }
+  const reason = `the body is not a report of an agent with at most ${reportRowsMax} readers`
+  throw failure('api.bad-request', { reason })
+}
+
+function parse(body: Buffer): Readonly<Record<string, unknown>> {
+  try {
+    return Object(JSON.parse(body.toString())) as Record<string, unknown>
+  } catch {
+    return {}
+  }
+}
+
+const isText = (value: unknown): value is string => typeof value === 'string' && value.length <= nameLengthMax
+const isCount = (value: unknown, max: number): boolean =>
+  typeof value === 'number' && value >= 0 && value <= max
+
+function isRow(value: unknown): value is Row {
+  const row = Object(value) as Row
+  return (
+    kinds.includes(row.kind) &&
+    vias.includes(row.via) &&
+    [row.name, row.address, row.accessorId].every(isText) &&
+    isCount(row.ageMs, 2 ** 32) &&
+    isCount(row.index, Number.MAX_SAFE_INTEGER) &&
+    typeof row.isWatching === 'boolean'
+  )
+}
+
+function withoutOtherFields({ kind, name, via, address, accessorId, ageMs, isWatching, index }: Row): Row {
+  return { kind, name, via, address, accessorId, ageMs, isWatching, index }
+}

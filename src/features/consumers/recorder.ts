@@ -1,0 +1,150 @@
+/** Records the reads that pass an agent, and selects those that a request asks about. */
+import type { Clock } from '../../base/clock.ts'
+import type { DnsObserver } from '../../dns/responder.ts'
+import { peerAddress, type ApiReply } from '../../ports/request.ts'
+import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
+import { knownIndex, parseRead } from './parse-read.ts'
+import { mayConcern, type Row, type Subject } from './protocol.ts'
+import { newReader, ReaderTable, type Read, type Reader } from './reader-table.ts'
+
+interface RecorderParts {
+  readonly clock: Clock
+  readonly datacenter: string
+  readonly readersMax: number
+  /** Rejects if the token is unknown. */
+  readonly accessorOf: (read: Read) => Promise<string>
+}
+
+export interface Selection {
+  /** The most recent first. */
+  readonly rows: readonly Row[]
+  readonly isComplete: boolean
+}
+
+export class Recorder {
+  readonly #parts: RecorderParts
+  readonly #table: ReaderTable
+  /** Blocking queries and streams in progress. The limits on connections and requests bound them. */
+  readonly #open = new Set<Reader>()
+
+  constructor(parts: RecorderParts) {
+    this.#parts = parts
+    this.#table = new ReaderTable(parts.readersMax, (reader) => void this.#resolve(reader))
+  }
+
+  readonly observeDns: DnsObserver = ({ label, name, isFound }, address, nowMs) => {
+    if (label !== 'service' && label !== 'query') return
+    this.#table.note({ kind: label, name, via: 'dns', address, secret: '' }, nowMs).isEmpty = !isFound
+  }
+
+  /** Passes the request on, and records it unless it fails. */
+  observe(request: ClassifiedRequest, next: ClassifiedHandler): Promise<ApiReply> {
+    const read = parseRead(request, this.#parts.datacenter)
+    if (!read) return next(request)
+    const index = knownIndex(request)
+    const isEndless = request.route.consumes?.isStream || request.peer?.isSubscribed
+    if (index > 0 || isEndless) return this.#observeWatch(request, next, { read, index })
+    return next(request).then((reply) => {
+      if (isAnswer(read, reply)) this.#note(read, indexOf(reply), isEmpty(reply))
+      return reply
+    })
+  }
+
+  async select(subject: Subject, rowsMax: number): Promise<Selection> {
+    const nowMs = this.#parts.clock.nowMs()
+    const open = [...this.#open].filter((reader) => mayConcern(subject, reader))
+    const past = this.#table.recent(nowMs).filter((reader) => mayConcern(subject, reader))
+    const all = [...open, ...past.sort((a, b) => b.lastMs - a.lastMs)]
+    const rows = all.slice(0, rowsMax).map(async (reader, at): Promise<Row> => {
+      const { kind, name, via, index, lastMs } = reader
+      const isWatching = at < open.length
+      const address = peerAddress(reader.address, { hasPort: false })
+      const accessorId = await this.#resolve(reader)
+      return {
+        kind,
+        name,
+        via,
+        address,
+        accessorId,
+        index,
+        isWatching,
+        ageMs: isWatching ? 0 : nowMs - lastMs,
+      }
+    })
+    return { rows: await Promise.all(rows), isComplete: all.length <= rowsMax && !this.#table.hasLost(nowMs) }
+  }
+
+  async #observeWatch(
+    request: ClassifiedRequest,
+    next: ClassifiedHandler,
+    { read, index }: { readonly read: Read; readonly index: number },
+  ): Promise<ApiReply> {
+    const { cancellation, peer, route } = request
+    const watcher = newReader(read, this.#parts.clock.nowMs())
+    const known = this.#table.find(read)
+    watcher.index = index
+    watcher.isEmpty = known?.isEmpty ?? true
+    watcher.accessorId = known?.accessorId
+    this.#open.add(watcher)
+    const reply = await next(request)
+    const close = (): void => {
+      if (this.#open.delete(watcher)) this.#note(read, watcher.index, watcher.isEmpty)
+    }
+    if (cancellation.cancelled) close()
+    else if (!isAnswer(read, reply)) this.#open.delete(watcher)
+    else if (reply.stream && route.consumes?.isStream) {
+      watcher.isEmpty = true
+      cancellation.onCancel(close)
+      return { ...reply, stream: withProgress(reply.stream, watcher, close) }
+    } else {
+      watcher.index = indexOf(reply)
+      watcher.isEmpty = isEmpty(reply) || peer?.isSubscribed === true
+      if (peer?.isSubscribed) cancellation.onCancel(close)
+      else close()
+    }
+    return reply
+  }
+
+  #note(read: Read, index: number, isEmptyNow: boolean): void {
+    const reader = this.#table.note(read, this.#parts.clock.nowMs())
+    reader.index = index
+    reader.isEmpty = isEmptyNow
+  }
+
+  /** It runs early, because the token may be gone when somebody asks. */
+  async #resolve(reader: Reader): Promise<string> {
+    reader.accessorId ??= await this.#parts.accessorOf(reader).catch(() => undefined)
+    return reader.accessorId ?? ''
+  }
+}
+
+/** A key that does not exist has readers too. */
+const isAnswer = ({ kind }: Read, { status }: ApiReply): boolean =>
+  status === 200 || (status === 404 && (kind === 'key' || kind === 'prefix'))
+
+const indexOf = ({ headers }: ApiReply): number => Number(headers['X-Consul-Index'] ?? 0)
+
+const isEmpty = ({ body, stream }: ApiReply): boolean => !stream && body.length <= '[]'.length
+
+/** Follows the IDs of server-sent events. Each says up to which index the reader has everything. */
+async function* withProgress(
+  stream: AsyncIterable<Buffer>,
+  watcher: Reader,
+  close: () => void,
+): AsyncGenerator<Buffer> {
+  const isOfKeys = watcher.kind !== 'service'
+  try {
+    for await (const chunk of stream) {
+      if (isOfKeys) watcher.index = lastEventId(chunk) ?? watcher.index
+      yield chunk
+    }
+  } finally {
+    close()
+  }
+}
+
+function lastEventId(chunk: Buffer): number | undefined {
+  const at = chunk.lastIndexOf('\nid: ') + 1
+  const digits = /^id: (\d{1,15})\n/.exec(chunk.toString('latin1', at, at + 20))?.[1]
+  return digits === undefined ? undefined : Number(digits)
+}

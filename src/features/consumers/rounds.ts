@@ -1,0 +1,74 @@
+/** Asks all agents of the datacenter to report their readers of one subject. */
+import { formatTag, releaseTag } from '../../agent/membership/tags.ts'
+import { failure } from '../../base/failure.ts'
+import type { GossipPool, PoolMember } from '../../gossip/index.ts'
+import { encodeQuestion, gossipQueryName, type Outcome, type Subject } from './protocol.ts'
+
+export interface Round {
+  /** Servers keep the reports under this ID. */
+  readonly id: string
+  /** The names of the agents that did not answer. */
+  readonly unreached: readonly string[]
+  /** Some agent answered that it lacks readers. */
+  readonly isPartial: boolean
+}
+
+type Pool = Pick<GossipPool, 'members' | 'query'>
+
+/** Each round makes every agent work, and takes a place in the gossip queues. */
+const roundsMax = 8
+
+export class Rounds {
+  readonly #pool: Pool
+  readonly #newId: () => string
+  readonly #running = new Map<string, Promise<Round>>()
+
+  constructor(pool: Pool, newId: () => string) {
+    this.#pool = pool
+    this.#newId = newId
+  }
+
+  /** Requests for the same subject share a round. Throws `link.busy`. */
+  ask(subject: Subject): Promise<Round> {
+    const key = `${subject.topic} ${subject.name}`
+    const running = this.#running.get(key)
+    if (running) return running
+    if (this.#running.size >= roundsMax)
+      throw failure('link.busy', { reason: `${roundsMax} requests for consumers are already in progress` })
+    const round = this.#run(subject).finally(() => this.#running.delete(key))
+    this.#running.set(key, round)
+    return round
+  }
+
+  async #run(subject: Subject): Promise<Round> {
+    const id = this.#newId()
+    const members = this.#pool.members().filter(recordsReaders)
+    const namesOf = (wanted: PoolMember['status']): string[] =>
+      members.filter(({ status }) => status === wanted).map(({ name }) => name)
+    const awaited = new Set(namesOf('alive'))
+    const allAnswered = Promise.withResolvers<void>()
+    let isPartial = false
+    const query = {
+      name: gossipQueryName,
+      payload: encodeQuestion(id, subject),
+      timeoutMs: timeoutMs(members.length),
+    }
+    const ended = this.#pool.query(query, {
+      onAnswer({ from, payload }) {
+        isPartial ||= payload.toString() !== ('complete' satisfies Outcome)
+        if (awaited.delete(from) && awaited.size === 0) allAnswered.resolve()
+      },
+    })
+    // The pool also waits for agents that do not know this query.
+    await Promise.race([ended, allAnswered.promise])
+    return { id, unreached: [...awaited, ...namesOf('failed')], isPartial }
+  }
+}
+
+/** The release counts too, because `format_level` can make an agent announce an older format. */
+function recordsReaders({ tags }: PoolMember): boolean {
+  return Number(tags[formatTag]) >= 4 || !/^0\.[0-3]\./.test(tags[releaseTag] ?? '0.0.')
+}
+
+/** Gossip needs a few more rounds for each tenfold size: 1.5 s up to 9 agents, 3 s for 2,000. */
+const timeoutMs = (members: number): number => 1_000 + 500 * Math.ceil(Math.log10(members + 1))

@@ -1,0 +1,30 @@
+import { serviceRead } from '../../api/routing/permissions.ts'
+import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
+import type * as handlers from './handlers.ts'
+
+type ConsumersApi = typeof handlers
+
+const { get, put } = featureRoutes<ConsumersApi, handlers.ConsumersContext>()
+
+export const reportsPath = '/v1/internal/consumers/'
+
+export const consumerRoutes: readonly FeatureRoute<ConsumersApi, handlers.ConsumersContext>[] = sharing(
+  { permission: 'by-record' },
+  [
+    get('/v1/catalog/consumers/', (api) => api.listOfService, {
+      permission: serviceRead,
+      exposes: ['/v1/catalog/service/*'],
+    }),
+    get('/v1/catalog/key-consumers/', (api) => api.listOfKey, {
+      permission: { resource: 'key', access: 'read', on: 'name-in-path' },
+      exposes: ['/v1/kv/*'],
+    }),
+    get('/v1/catalog/missing-services', (api) => api.listOfMissing, { exposes: ['/v1/catalog/services'] }),
+    get(reportsPath, (api) => api.readPart, { exposes: ['/v1/catalog/service/', '/v1/kv/'] }),
+    put(reportsPath, (api) => api.takeReport, {
+      answeredBy: 'any-server',
+      isRepeatable: true,
+      exposes: ['/v1/catalog/register'],
+    }),
+  ],
+)

@@ -1,0 +1,50 @@
+/** What servers do: they collect the lists, and record the agents that cannot report their readers. */
+import { bindFeatureRoutes } from '../../api/routing/route.ts'
+import { failure } from '../../base/failure.ts'
+import { settingsOf } from '../../config/feature-settings.ts'
+import { forwardedHeader, routedHeader, type ClassifiedRequest, type Layer } from '../../ports/route.ts'
+import type { Callers } from '../../ports/access.ts'
+import type { FeatureOnServer, ServerPorts } from '../feature.ts'
+import * as handlers from './handlers.ts'
+import { Inbox } from './inbox.ts'
+import type { Read } from './reader-table.ts'
+import { Recorder } from './recorder.ts'
+import { Rounds } from './rounds.ts'
+import { consumerRoutes } from './routes.ts'
+import { consumerSettings } from './settings.ts'
+
+export async function open({ config, registry, tools: { clock } }: ServerPorts): Promise<FeatureOnServer> {
+  const { readersMax } = settingsOf(config, consumerSettings)
+  let callers: Callers | undefined
+  let joined: ReturnType<handlers.ConsumersContext['cluster']> | undefined
+  const accessorOf = async ({ secret }: Read): Promise<string> =>
+    (await callers?.of(secret))?.accessorId ?? ''
+  const { datacenter } = config
+  const recorder = readersMax > 0 ? new Recorder({ clock, datacenter, readersMax, accessorOf }) : undefined
+  const inbox = new Inbox(clock)
+  const cluster: handlers.ConsumersContext['cluster'] = () => {
+    if (!joined) throw failure('link.busy', { reason: 'this server is still starting' })
+    return joined
+  }
+  return {
+    handlers: (core) => bindFeatureRoutes(consumerRoutes, handlers, { ...core, inbox, recorder, cluster }),
+    fromAgents(next, given) {
+      callers = given
+      return recorder ? recording(recorder)(next) : next
+    },
+    whileServer({ pool }) {
+      joined = { pool, rounds: new Rounds(pool, () => registry.newId()) }
+      return () => inbox.clear()
+    },
+  }
+}
+
+function recording(recorder: Recorder): Layer {
+  return (next) => (request) => (isUnreported(request) ? recorder.observe(request, next) : next(request))
+}
+
+/** Whether no agent of this datacenter has recorded the request on its way here. */
+function isUnreported({ peer, headers }: ClassifiedRequest): boolean {
+  if (!peer) return false
+  return peer.isLegacy || (headers[routedHeader] !== undefined && headers[forwardedHeader] === undefined)
+}
