@@ -68,6 +68,12 @@ const benchmarks: readonly Benchmark[] = [
     seconds: 75,
   },
   {
+    name: 'Services of the cluster',
+    command: 'cluster-services.ts',
+    smoke: '--instances=20 --seconds=1',
+    seconds: 70,
+  },
+  {
     name: 'An idle client agent',
     command: 'footprint.ts EXECUTABLE --settle=20 --seconds=20',
     smoke: '--settle=0 --seconds=1',
