@@ -78,8 +78,6 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/index.ts': ['src/embedded.ts'],
   'src/embedded.ts': ['src/'],
 }
-/** The core still imports these. */
-const notYetMoved = ['src/features/', 'src/server/', 'src/raft/index.ts', 'src/api/']
 const pure = [
   'src/records/',
   'src/base/',
@@ -110,7 +108,7 @@ test('imports follow the map', () => {
   const wrong = sources.flatMap((file) => {
     const area = areaOf(file)
     const own = area === 'src/base/' ? [area] : [area, 'src/base/', 'src/gen/', 'src/records/']
-    const allowed = [...own, ...(map[area] ?? []), ...(process.env['STRICT'] ? [] : notYetMoved)]
+    const allowed = [...own, ...(map[area] ?? [])]
     return importsOf(file)
       .filter((target) => target.startsWith('src/') && !allowed.some((folder) => target.startsWith(folder)))
       .map((target) => `${file} must not import ${target}`)
