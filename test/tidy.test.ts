@@ -155,9 +155,7 @@ test('no file imports itself through others, except for types', () => {
 })
 
 test('no file imports more than 35 modules', () => {
-  // The command table is a list, and loads only the one command that runs.
-  const files = sources.filter((file) => file !== 'src/cli/command-table.ts')
-  const counts = files.map((file) => [file, new Set(importsOf(file)).size] as const)
+  const counts = sources.map((file) => [file, new Set(importsOf(file)).size] as const)
   expect(counts.filter(([, count]) => count > 35)).toEqual([])
 })
 

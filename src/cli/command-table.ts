@@ -1,5 +1,8 @@
 import type { Command } from './command.ts'
 import { aclCommands } from './commands/acl/table.ts'
+import { kvCommands } from './commands/kv-table.ts'
+import { operatorCommands } from './commands/operator-table.ts'
+import { snapshotCommands } from './commands/snapshot-table.ts'
 
 export interface Entry {
   readonly purpose: string
@@ -78,31 +81,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Record diagnostics for a while',
     load: async () => (await import('./commands/debug.ts')).debug,
   },
-  'kv get': {
-    purpose: 'Print values or key names',
-    load: async () => (await import('./commands/kv-get.ts')).kvGet,
-  },
-  'kv put': { purpose: 'Write a value', load: async () => (await import('./commands/kv-put.ts')).kvPut },
-  'kv delete': {
-    purpose: 'Delete keys',
-    load: async () => (await import('./commands/kv-delete.ts')).kvDelete,
-  },
-  'kv history': {
-    purpose: 'Print earlier versions of a key, or restore one',
-    load: async () => (await import('./commands/kv-history.ts')).kvHistory,
-  },
-  'kv export': {
-    purpose: 'Export keys as JSON',
-    load: async () => (await import('./commands/kv-transfer.ts')).kvExport,
-  },
-  'kv import': {
-    purpose: 'Import keys from kv export',
-    load: async () => (await import('./commands/kv-transfer.ts')).kvImport,
-  },
-  'kv list': {
-    purpose: 'List keys with a prefix',
-    load: async () => (await import('./commands/kv-get.ts')).kvList,
-  },
+  ...kvCommands,
   'catalog nodes': {
     purpose: 'List nodes',
     load: async () => (await import('./commands/catalog.ts')).catalogNodes,
@@ -139,59 +118,9 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Print the changes of health',
     load: async () => (await import('./commands/health-history.ts')).healthHistory,
   },
-  'operator raft list-peers': {
-    purpose: 'List the servers in the Raft group',
-    load: async () => (await import('./commands/list-peers.ts')).listPeers,
-  },
-  'operator raft remove-peer': {
-    purpose: 'Remove a failed server from the Raft group',
-    load: async () => (await import('./commands/raft-peers.ts')).removePeer,
-  },
-  'operator raft transfer-leader': {
-    purpose: 'Transfer leadership to another server',
-    load: async () => (await import('./commands/raft-peers.ts')).transferLeader,
-  },
-  'operator raft recover': {
-    purpose: 'Recover after a permanent loss of most servers',
-    load: async () => (await import('./commands/recover.ts')).recover,
-  },
-  'operator autopilot get-config': {
-    purpose: 'Print the autopilot configuration',
-    load: async () => (await import('./commands/autopilot.ts')).getConfig,
-  },
-  'operator autopilot set-config': {
-    purpose: 'Change the autopilot configuration',
-    load: async () => (await import('./commands/autopilot.ts')).setConfig,
-  },
-  'operator autopilot state': {
-    purpose: 'Print the health of each server and the failure tolerance',
-    load: async () => (await import('./commands/autopilot.ts')).state,
-  },
-  'operator usage instances': {
-    purpose: 'Count nodes, services and instances',
-    load: async () => (await import('./commands/usage.ts')).usageInstances,
-  },
+  ...operatorCommands,
   ...aclCommands,
-  'snapshot save': {
-    purpose: 'Save the state of the cluster to a file',
-    load: async () => (await import('./commands/snapshot.ts')).save,
-  },
-  'snapshot restore': {
-    purpose: 'Restore the state of the cluster from a file',
-    load: async () => (await import('./commands/snapshot.ts')).restore,
-  },
-  'snapshot inspect': {
-    purpose: 'Summarise a saved snapshot',
-    load: async () => (await import('./commands/snapshot-inspect.ts')).inspect,
-  },
-  'snapshot decode': {
-    purpose: 'Print every record of a saved snapshot',
-    load: async () => (await import('./commands/snapshot-inspect.ts')).decode,
-  },
-  'snapshot agent': {
-    purpose: 'Take backups at an interval',
-    load: async () => (await import('./commands/snapshot-agent.ts')).snapshotAgent,
-  },
+  ...snapshotCommands,
   migrate: {
     purpose: 'Move a Consul cluster to this one',
     load: async () => (await import('./commands/migrate.ts')).migrate,
