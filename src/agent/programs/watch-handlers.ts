@@ -50,6 +50,8 @@ function post(
   signal?: AbortSignal,
 ): Promise<string> {
   const { url, method, headers, timeoutMs, tlsSkipVerify } = handler
+  // Errors name only the origin, because the rest of a webhook's URL is often its secret.
+  const target = new URL(url)
   const own = Object.entries(headers).map(([name, values]) => [
     name.toLowerCase(),
     values.length === 1 ? values[0] : [...values],
@@ -72,10 +74,9 @@ function post(
       response.on('error', reject)
       response.on('end', () => {
         if (statusCode >= 200 && statusCode < 300) resolve(output)
-        else reject(new Error(`${url} returned status ${statusCode}: ${output}`))
+        else reject(new Error(`${target.origin} returned status ${statusCode}: ${output}`))
       })
     }
-    const target = new URL(url)
     const agent = agentThrough(proxyOf(target, process.env), target.protocol, trusting(undefined))
     const request =
       target.protocol === 'https:'
@@ -91,7 +92,7 @@ function post(
     // A protocol switch causes no other event.
     request.on('upgrade', (_response, socket) => {
       socket.destroy()
-      reject(new Error(`${url} returned status 101, which switches to another protocol`))
+      reject(new Error(`${target.origin} returned status 101, which switches to another protocol`))
     })
     request.end(update.payload)
   })

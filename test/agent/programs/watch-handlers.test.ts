@@ -44,3 +44,8 @@ test('the certificate of an HTTPS handler may be for another name', async () => 
   const handler = { ...post('/200'), url: 'https://127.0.14.4:9/', headers: { Host: ['web.example'] } }
   await expect(runHandler(handler, news)).rejects.toThrow('ECONNREFUSED')
 })
+
+test('the error of a handler does not reveal the password or the path of its URL', async () => {
+  const handler = { ...post(''), url: `${url.replace('//', '//me:secret@')}/500` }
+  await expect(runHandler(handler, news)).rejects.toThrow(new Error(`${url} returned status 500: heard`))
+})
