@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { schemaKey, type AgentConfig } from '../../src/config/config.ts'
 import type { Host } from '../../src/config/host.ts'
 import { loadConfig } from '../../src/config/load.ts'
-import { schema } from '../../src/features/features.ts'
+import { features, schema } from '../../src/features/features.ts'
 import { client, host, load, problemsOf, write } from './loading.ts'
 
 const noTls = {
@@ -22,6 +22,10 @@ describe('defaults', () => {
     expect(load(client)).toEqual({
       config: {
         [schemaKey]: schema,
+        // Each feature tests its own defaults.
+        ...Object.fromEntries(
+          features.flatMap(({ settings }) => (settings ? [[settings.name, expect.any(Object)]] : [])),
+        ),
         nodeName: 'web-1',
         nodeId: undefined,
         nodeMeta: { 'consul-network-segment': '', 'consul-version': '1.22.0' },
@@ -40,8 +44,6 @@ describe('defaults', () => {
           tokens: {},
         },
         audit: [],
-        clusterServices: { networks: [] },
-        consumers: { readersMax: 10_000 },
         server: false,
         dev: false,
         ui: false,
@@ -88,7 +90,6 @@ describe('defaults', () => {
         definitions: { services: [], checks: [] },
         checks: { scripts: 'none', outputBytesMax: 4_096, outputsEveryMs: 300_000, discardOutput: false },
         watches: [],
-        notifications: { watches: [] },
         remoteExec: false,
         autoReload: false,
         sessionTtlMinMs: 10_000,
