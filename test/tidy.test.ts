@@ -178,6 +178,7 @@ test('pure folders import nothing from node: but types', () => {
     'src/base/files/',
     'src/base/net/proxy-agent.ts',
     'src/base/steps.ts',
+    'src/base/system/',
     'src/base/version.ts',
   ]
   const files = sources.filter(

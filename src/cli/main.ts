@@ -6,6 +6,8 @@ import { runCommandLine } from './run.ts'
 import { letHeapGrowAfter } from './agent/heap-growth.ts'
 import { openOutput } from '../log/standard-output.ts'
 import type { World } from './world.ts'
+import { system } from '../base/system/system.ts'
+import { signalsOf } from './signals.ts'
 
 /** An agent keeps running when its output fails. For any other command the output is the purpose. */
 const isAgent = process.argv[2] === 'agent'
@@ -34,12 +36,7 @@ const world: World = {
     write: async (dataDir, servers) => (await import('../boot-server.ts')).writePeersFile(dataDir, servers),
   },
   startProgram,
-  nextStop: () =>
-    new Promise((resolve) => {
-      process.once('SIGINT', resolve)
-      process.once('SIGTERM', resolve)
-    }),
-  onSignal: (name, run) => void process.on(name, run),
+  ...signalsOf(process, system),
 }
 
 process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {

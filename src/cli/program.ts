@@ -1,5 +1,6 @@
-import { spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import type { World } from './world.ts'
+import { system } from '../base/system/system.ts'
 
 export interface Program {
   readonly command: string
@@ -26,14 +27,14 @@ interface Way {
   readonly environment: Readonly<Record<string, string | undefined>>
 }
 
-/** Runs the typed words in a shell (`$SHELL`), or directly. */
+/** Runs the typed words in a shell (`$SHELL`, or cmd.exe), or directly. */
 export function programFor(
   [command = '', ...args]: readonly string[],
   { shell, environment }: Way,
 ): Pick<Program, 'command' | 'args' | 'withInput'> {
   if (!shell) return { command, args, withInput: false }
-  const line = [command, ...args].join(' ')
-  return { command: environment['SHELL'] || '/bin/sh', args: ['-c', line], withInput: false }
+  const [program, ...words] = system.programs.shell([command, ...args].join(' '), environment)
+  return { command: program, args: words, withInput: false }
 }
 
 const passedSignals = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const
@@ -62,31 +63,42 @@ export async function passSignals(
 }
 
 /** Inherits our standard output and error. */
-export function startProgram({ command, args, environment, withInput, input }: Program): RunningProgram {
-  const child = spawn(command, args, {
+export function startProgram(program: Program): RunningProgram {
+  try {
+    return follow(spawnProgram(program), program)
+  } catch (error) {
+    return { pid: undefined, ended: Promise.resolve(notStarted(error as Error)), signal: () => {} }
+  }
+}
+
+const notStarted = ({ message }: Error): string => `it could not be started: ${message}`
+
+function spawnProgram({ command, args, environment, withInput, input }: Program): ChildProcess {
+  return system.programs.spawn([command, ...args], {
     env: { ...process.env, ...environment },
     stdio: [input !== undefined ? 'pipe' : withInput ? 'inherit' : 'ignore', 'inherit', 'inherit'],
     // A process group can be ended as a whole, but cannot read from the terminal.
     detached: !withInput,
   })
+}
+
+function follow(child: ChildProcess, { withInput, input }: Program): RunningProgram {
   // Many programs end before they have read all of it.
   child.stdin?.on('error', () => {})
   child.stdin?.end(input)
   const ended = new Promise<string | undefined>((resolve) => {
-    child.on('error', ({ message }) => resolve(`it could not be started: ${message}`))
+    child.on('error', (error) => resolve(notStarted(error)))
     child.on('exit', (code, signal) => {
       if (code === 0) resolve(undefined)
       else resolve(signal === null ? `exit status ${code}` : `signal: ${signal}`)
     })
   })
-  const { pid } = child
   return {
-    pid,
+    pid: child.pid,
     ended,
     signal(name) {
-      if (pid === undefined) return
       try {
-        process.kill(withInput ? pid : -pid, name)
+        system.programs.signal(child, name, withInput ? 'process' : 'group')
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
       }

@@ -72,6 +72,9 @@ export function readAddresses(text: string, host: Host): { readonly ips: readonl
   const found = readWords(text, host)
   if ('problem' in found) return found
   const ips = found.words.map((word) => word.replace(/^\[(.*)\]$/, '$1'))
+  const socket = ips.find(isSocket)
+  if (socket && host.unsupported?.unixSockets)
+    return { problem: `${socket}: ${host.unsupported.unixSockets}` }
   const wrong = ips.find((ip) => isIP(ip) === 0 && !isSocket(ip))
   if (wrong === undefined) return { ips: [...new Set(ips)] }
   const isInterface = host.addresses.some(({ on }) => on === wrong)

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
+import { system, type System } from '../base/system/system.ts'
 
 /** The properties of the host that the configuration depends on. */
 export interface Host {
@@ -7,6 +7,7 @@ export interface Host {
   readonly addresses: readonly HostAddress[]
   /** The interface with the default route; undefined if unknown. */
   readonly defaultRoute?: string | undefined
+  readonly unsupported?: System['unsupported']
 }
 
 export interface HostAddress {
@@ -19,39 +20,25 @@ export interface HostAddress {
   readonly flags?: readonly string[]
 }
 
-export function thisHost(): Host {
-  const addresses = Object.entries(networkInterfaces()).flatMap(([on, entries]) =>
-    (entries ?? []).map(({ address: ip, cidr }) => ({
+export function thisHost({ network, unsupported }: System = system): Host {
+  const interfaces = networkInterfaces()
+  const addresses = Object.entries(interfaces).flatMap(([on, entries]) =>
+    (entries ?? []).map((entry) => ({
       on,
-      ip,
-      flags: flagsOf(on),
-      ...(cidr !== null && { bits: Number(cidr.split('/')[1]) }),
+      ip: entry.address,
+      flags: network.flagsOf(on, entry),
+      ...(entry.cidr !== null && { bits: Number(entry.cidr.split('/')[1]) }),
     })),
   )
-  return { name: hostname(), addresses, defaultRoute: defaultRoute(readSystem('/proc/net/route')) }
-}
-
-/** Flag values on Linux. Other systems do not provide them, but Node.js only lists interfaces that are up. */
-const flagBits = { up: 0x1, broadcast: 0x2, loopback: 0x8, 'point-to-point': 0x10, multicast: 0x1000 }
-
-function flagsOf(name: string): string[] {
-  const bits = Number(readSystem(`/sys/class/net/${name}/flags`) || flagBits.up)
-  return Object.entries(flagBits).flatMap(([flag, bit]) => ((bits & bit) === 0 ? [] : [flag]))
-}
-
-/**
- * Finds the default route among lines of the form `INTERFACE DESTINATION GATEWAY FLAGS REFCNT USE METRIC MASK …`. VPN
- * clients add a route for each half of the internet, and the first half has the same destination.
- */
-export function defaultRoute(table: string): string | undefined {
-  return /^(\S+)\s+00000000(?:\s+\S+){5}\s+00000000\s/m.exec(table)?.[1]
-}
-
-/** Empty if the file does not exist on this system. */
-function readSystem(file: string): string {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch {
-    return '' // The caller has a default.
+  let route: { readonly on: string | undefined } | undefined
+  return {
+    name: hostname(),
+    addresses,
+    unsupported,
+    // Only templates need it, and Windows runs a program to find it.
+    get defaultRoute() {
+      route ??= { on: network.defaultRoute(interfaces) }
+      return route.on
+    },
   }
 }

@@ -190,8 +190,10 @@ interface SocketRights {
 
 function socketRights(
   { user, group, mode }: Resolved<typeof socketSettings>,
-  { problems }: Resolver,
+  { host, problems }: Resolver,
 ): SocketRights {
+  const reason = host.unsupported?.unixSockets
+  if (reason && (user || group || mode)) problems.push(`unix_sockets: ${reason}`)
   if (mode && !/^[0-7]{3,4}$/.test(mode)) {
     problems.push(`unix_sockets.mode: "${mode}": expected an octal mode such as 0660`)
   }

@@ -9,6 +9,7 @@ import { failure, RegistryError } from '../base/failure.ts'
 import { replaceFileSync } from '../base/files/replace-file.ts'
 import { isUuid } from '../base/rules/uuid.ts'
 import type { AgentConfig } from './config.ts'
+import { system } from '../base/system/system.ts'
 
 /**
  * Creates the data directory if needed, and the ID at the first start. With `dev`, every call returns a new ID. Throws
@@ -18,6 +19,7 @@ export function settleNodeId({ dataDir, nodeId }: Pick<AgentConfig, 'dataDir' | 
   if (dataDir === undefined) return nodeId ?? randomUUID()
   try {
     mkdirSync(dataDir, { recursive: true, mode: 0o750 })
+    system.files.restrictFolder(dataDir)
     const file = join(dataDir, 'node-id')
     const kept = readKept(file)
     if (kept !== undefined && (nodeId ?? kept) === kept) return kept

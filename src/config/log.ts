@@ -101,7 +101,11 @@ export const logSettings = {
         convert: facility,
       }),
     },
-    (values) => (values.enabled ? values.facility : undefined),
+    (values, { host, problems }) => {
+      if (values.enabled && host.unsupported?.syslog)
+        problems.push(`enable_syslog: ${host.unsupported.syslog}`)
+      return values.enabled ? values.facility : undefined
+    },
     {
       debug: (name) => ({
         'Logging.EnableSyslog': name !== undefined,

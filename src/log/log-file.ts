@@ -4,7 +4,7 @@
  */
 import { close, fstat, fstatSync, open, openSync, statSync, type Stats } from 'node:fs'
 import { readdir, rename, rm } from 'node:fs/promises'
-import { basename, dirname, extname, join } from 'node:path'
+import { basename, dirname, extname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
 import type { LogFileConfig } from '../config/log.ts'
 import { LineWriter } from '../base/files/line-writer.ts'
@@ -42,7 +42,8 @@ export class LogFile {
     const { path } = config
     this.#config = config
     this.#parts = parts
-    const isFolder = path.endsWith('/') || statSync(path, { throwIfNoEntry: false })?.isDirectory()
+    const isFolder =
+      path.endsWith('/') || path.endsWith(sep) || statSync(path, { throwIfNoEntry: false })?.isDirectory()
     this.#folder = isFolder ? path : dirname(path)
     this.#name = isFolder ? 'consul.log' : basename(path)
     this.#ending = extname(this.#name) || '.log'

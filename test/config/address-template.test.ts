@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { fillIn } from '../../src/config/address-template.ts'
-import { defaultRoute, thisHost, type Host } from '../../src/config/host.ts'
+import { defaultRoute } from '../../src/base/system/posix.ts'
+import { thisHost, type Host } from '../../src/config/host.ts'
 
 const host: Host = {
   name: 'web-1',

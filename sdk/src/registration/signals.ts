@@ -1,5 +1,7 @@
 /** Ends what is running before a signal ends the process. */
-const names = ['SIGTERM', 'SIGINT'] as const
+const isWindows = process.platform === 'win32'
+// Windows reports Ctrl-Break as SIGBREAK, and the closing of the console as SIGHUP.
+const names: readonly NodeJS.Signals[] = isWindows ? ['SIGINT', 'SIGBREAK', 'SIGHUP'] : ['SIGTERM', 'SIGINT']
 const endings = new Set<() => Promise<void>>()
 
 /** The returned function ends that. */
@@ -18,5 +20,6 @@ async function stop(name: NodeJS.Signals): Promise<void> {
   // The next signal ends the process immediately.
   for (const each of names) process.off(each, stop)
   await Promise.allSettled([...endings].map((run) => run()))
-  if (isOurs) process.kill(process.pid, name)
+  // Windows cannot send its own signals.
+  if (isOurs) process.kill(process.pid, isWindows ? 'SIGTERM' : name)
 }

@@ -49,6 +49,8 @@ type Environment = Readonly<Record<string, string | undefined>>
 export function targetOf(wanted: string | undefined, environment: Environment): Target {
   const given = wanted ?? (environment['CONSUL_HTTP_ADDR'] || '127.0.0.1:8500')
   if (given.startsWith('unix://')) {
+    if (process.platform === 'win32')
+      throw new TypeError(`${given}: Unix domain sockets are not available on Windows; use host:port`)
     return { address: given, secure: false, place: { socketPath: given.slice('unix://'.length) }, prefix: '' }
   }
   const scheme = /^(1|t|true)$/i.test(environment['CONSUL_HTTP_SSL'] ?? '') ? 'https' : 'http'

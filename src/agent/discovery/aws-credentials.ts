@@ -11,6 +11,7 @@ import { fromContainer, fromInstance } from './aws-host.ts'
 import { readProfiles, type Profile, type Profiles } from './aws-profiles.ts'
 import { complete, endpointOf, signed, type AwsCredentials } from './aws-request.ts'
 import { jsonFromProgram } from './credential-program.ts'
+import { system } from '../../base/system/system.ts'
 
 interface Context {
   readonly region: string
@@ -125,10 +126,9 @@ async function fromProcess(
   { environment }: CloudWorld,
 ): Promise<AwsCredentials> {
   const name = `credential_process of the AWS profile "${profile}"`
-  return credentialsIn(
-    await jsonFromProgram({ name, command: '/bin/sh', args: ['-c', line], environment }),
-    name,
-  )
+  // AWS ignores $SHELL.
+  const [command, ...args] = system.programs.shell(line, {})
+  return credentialsIn(await jsonFromProgram({ name, command, args, environment }), name)
 }
 
 type StsResponse = Readonly<Record<string, Readonly<Record<string, { readonly Credentials?: Issued }>>>>

@@ -6,6 +6,7 @@ import { compilePattern } from '../../base/pattern.ts'
 import type { CloudSearch } from '../../config/clouds.ts'
 import { jsonFrom, textFrom, type CloudWorld } from './ask.ts'
 import type { FindAddresses } from './discover.ts'
+import { system } from '../../base/system/system.ts'
 
 interface Page {
   readonly items?: Readonly<
@@ -87,7 +88,8 @@ async function readAccount(
 ): Promise<Account | undefined> {
   const file = chosen ?? environment['GOOGLE_APPLICATION_CREDENTIALS']
   if (file) return JSON.parse(await readFile(file, 'utf8')) as Account
-  const folder = environment['CLOUDSDK_CONFIG'] ?? join(home, '.config/gcloud')
+  const folder =
+    environment['CLOUDSDK_CONFIG'] ?? join(system.files.configFolder(environment, home), 'gcloud')
   const usual = await readFile(join(folder, 'application_default_credentials.json'), 'utf8').catch(() => '')
   return usual === '' ? undefined : (JSON.parse(usual) as Account)
 }

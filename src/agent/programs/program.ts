@@ -1,5 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
+import { basename } from 'node:path'
 import { Tail } from '../local/checks/check-output.ts'
+import { system } from '../../base/system/system.ts'
 
 export interface Ended {
   /** Undefined if it did not start, or was killed. */
@@ -32,7 +34,7 @@ export function runProgram(
   ended: (how: Ended) => void,
 ): RunningProgram {
   const tail = new Tail(outputBytesMax)
-  const child = spawn(name, args, {
+  const child = system.programs.spawn([name, ...args], {
     detached: true,
     stdio: [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
     ...(environment && { env: { ...process.env, ...environment } }),
@@ -53,13 +55,12 @@ export function runProgram(
 }
 
 /** Kills a process group by its leader. */
-export function killGroup({ pid, stdout, stderr }: ChildProcess): void {
+export function killGroup(child: ChildProcess): void {
   // A daemon that left the group may keep the pipes open forever.
-  stdout?.destroy()
-  stderr?.destroy()
-  if (pid === undefined) return
+  child.stdout?.destroy()
+  child.stderr?.destroy()
   try {
-    process.kill(-pid, 'SIGKILL')
+    system.programs.signal(child, 'SIGKILL', 'group')
   } catch (error) {
     // It has just ended, or changed its user, in which case it cannot be killed.
     const { code = '' } = error as NodeJS.ErrnoException
@@ -73,7 +74,7 @@ const reasons: Readonly<Record<string, string>> = {
 }
 
 function problemText(name: string, { code = '', message }: NodeJS.ErrnoException): string {
-  return code === 'ENOENT' && !name.includes('/')
+  return code === 'ENOENT' && basename(name) === name
     ? `exec: ${JSON.stringify(name)}: executable file not found in $PATH`
     : `fork/exec ${name}: ${reasons[code] ?? message}`
 }

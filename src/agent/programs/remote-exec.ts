@@ -3,7 +3,7 @@
  * event with its location. Each agent writes its output and exit code there. Everything is deleted when the session
  * ends.
  */
-import { spawn, type ChildProcess } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -12,6 +12,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { killGroup } from './program.ts'
 import { type ApiHandler, apiRequest } from '../../ports/request.ts'
+import { system } from '../../base/system/system.ts'
 
 interface ExecutionParts {
   readonly api: ApiHandler
@@ -91,9 +92,10 @@ async function run(task: Task, keys: TaskKeys, { clock }: ExecutionParts): Promi
   if (!task.Script) return follow(commandOf(task), { keys, clock, silenceMs })
   const folder = await mkdtemp(join(tmpdir(), 'proconsul-exec-'))
   try {
-    const file = join(folder, 'script')
+    system.files.restrictFolder(folder)
+    const file = join(folder, system.programs.scriptName)
     await writeFile(file, Buffer.from(task.Script, 'base64'), { mode: 0o700 })
-    return await follow(commandOf({ Command: file }), { keys, clock, silenceMs })
+    return await follow(commandOf({ Command: `"${file}"` }), { keys, clock, silenceMs })
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
@@ -110,7 +112,10 @@ async function follow(
   [program = '', ...args]: readonly string[],
   { keys, clock, silenceMs }: Reporting,
 ): Promise<number> {
-  const child = spawn(program, args, { detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = system.programs.spawn([program, ...args], {
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
   const ended = new Promise<number>((resolve) => {
     child.on('error', () => resolve(notStarted))
     child.on('close', (code) => resolve(code ?? notStarted))
@@ -135,7 +140,7 @@ async function follow(
 }
 
 function commandOf({ Command = '', Args }: Task): readonly string[] {
-  return Args?.length ? Args : [process.env['SHELL'] || '/bin/sh', '-c', Command]
+  return Args?.length ? Args : system.programs.shell(Command, process.env)
 }
 
 /** Both outputs combined. Output that arrives during a write is sent as one piece. */

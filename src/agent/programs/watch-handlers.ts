@@ -7,6 +7,7 @@ import type { WatchUpdate } from '../../watch/plan.ts'
 import type { WatchHandler } from '../../config/watches.ts'
 import { runProgram } from './program.ts'
 import { agentThrough } from '../../base/net/proxy-agent.ts'
+import { system } from '../../base/system/system.ts'
 
 /** The end of a handler's output is logged, up to this size. */
 const outputBytesMax = 4_096
@@ -25,8 +26,7 @@ export function runHandler(
   { signal, environment }: RunOptions = {},
 ): Promise<string> {
   if (handler.kind === 'http') return post(handler, update, signal)
-  const args =
-    handler.kind === 'program' ? handler.args : [process.env['SHELL'] || '/bin/sh', '-c', handler.line]
+  const args = handler.kind === 'program' ? handler.args : system.programs.shell(handler.line, process.env)
   return new Promise((resolve, reject) => {
     const task = {
       args,

@@ -7,6 +7,7 @@ import { agentThrough } from '../../base/net/proxy-agent.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { type Proxy, proxyOf } from '../../base/net/proxy.ts'
 import type { Trust } from '../../base/net/trust.ts'
+import { system } from '../../base/system/system.ts'
 
 export interface ApiClientSettings {
   /** `127.0.0.1:8500`, `http://…`, `https://…` or `unix:///path/to/socket`. Behind a proxy, it may include a path. */
@@ -116,6 +117,8 @@ export class ApiClient {
 }
 
 function targetOf(address: string): http.RequestOptions {
+  const reason = system.unsupported.unixSockets
+  if (reason && address.startsWith('unix://')) throw failure('client.unreachable', { address, reason })
   if (address.startsWith('unix://')) return { socketPath: address.slice('unix://'.length), host: 'localhost' }
   const url = URL.parse(address)
   if (!url || !/^https?:$/.test(url.protocol)) throw failure('client.bad-address', { address })

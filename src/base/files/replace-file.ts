@@ -2,6 +2,7 @@
 import { rename as renameThen, renameSync, rmSync, writeFile as writeFileThen, writeFileSync } from 'node:fs'
 import { open, rm } from 'node:fs/promises'
 import { promisify } from 'node:util'
+import { system } from '../system/system.ts'
 
 // Half the processor time of `node:fs/promises`, which matters when a thousand services register at once.
 const [rename, writeFile] = [promisify(renameThen), promisify(writeFileThen)]
@@ -11,7 +12,7 @@ export async function replaceFile(path: string, text: string, mode = 0o600): Pro
   const temporary = `${path}.new`
   try {
     await writeFile(temporary, text, { mode, flush: true })
-    await rename(temporary, path)
+    await system.files.retryWhileOpen(() => rename(temporary, path))
   } catch (error) {
     // On a full disk, a partial file would use up the last free space.
     await rm(temporary, { force: true })
@@ -19,12 +20,18 @@ export async function replaceFile(path: string, text: string, mode = 0o600): Pro
   }
 }
 
+/** Replaces a file with secrets outside the data directory. On Windows this blocks the event loop for a moment. */
+export async function replacePrivateFile(path: string, text: string): Promise<void> {
+  system.files.preparePrivateFile(`${path}.new`)
+  await replaceFile(path, text)
+}
+
 /** Only for the start of an agent, or a command: on a frozen disk it blocks the event loop. */
 export function replaceFileSync(path: string, text: string): void {
   const temporary = `${path}.new`
   try {
     writeFileSync(temporary, text, { mode: 0o600, flush: true })
-    renameSync(temporary, path)
+    system.files.retryWhileOpenSync(() => renameSync(temporary, path))
   } catch (error) {
     rmSync(temporary, { force: true })
     throw error
@@ -33,6 +40,7 @@ export function replaceFileSync(path: string, text: string): void {
 
 /** After a power failure, a new name is only there if its folder was synced. */
 export async function syncFolder(path: string): Promise<void> {
+  if (!system.files.syncsFolders) return
   const handle = await open(path, 'r')
   try {
     await handle.sync()

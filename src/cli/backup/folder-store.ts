@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { syncFolder } from '../../base/files/replace-file.ts'
 import type { Bytes } from './encryption.ts'
 import { timeOf, type BackupStore } from './store.ts'
+import { system } from '../../base/system/system.ts'
 
 const suffix = '.partial'
 const dayMs = 24 * 3_600_000
@@ -24,8 +25,9 @@ export function folderStore(path: string): BackupStore {
       await removeRemains(folder)
       const partial = join(folder, `${name}${suffix}`)
       try {
+        system.files.preparePrivateFile(partial)
         await pipeline(Readable.fromWeb(content), createWriteStream(partial, { flush: true, mode: 0o600 }))
-        await rename(partial, join(folder, name))
+        await system.files.retryWhileOpen(() => rename(partial, join(folder, name)))
         await syncFolder(folder)
       } catch (error) {
         await rm(partial, { force: true })

@@ -5,6 +5,7 @@ import { commandTable } from '../command-table.ts'
 import type { Command, Help } from '../command.ts'
 import { Refusal } from '../refusal.ts'
 import type { World } from '../world.ts'
+import { system } from '../../base/system/system.ts'
 
 type Run = (world: World, argv: readonly string[]) => void | Promise<void>
 
@@ -94,6 +95,7 @@ function shellFiles(program: string): ShellFile[] {
 
 /** Configures the shells of this user. Throws a `Refusal` if none of them is supported. */
 function installCompletion({ environment, program, print }: World): void {
+  if (system.unsupported.completion) throw new Refusal(system.unsupported.completion)
   const home = environment['HOME'] ?? '/'
   const used = shellFiles(program).filter(({ onlyIf }) => existsSync(join(home, onlyIf)))
   if (used.length === 0)

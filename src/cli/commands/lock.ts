@@ -42,7 +42,7 @@ export const lock = agentCommand({
     'pass-stdin': { kind: 'boolean', help: 'Pass standard input to the program' },
     shell: {
       kind: 'boolean',
-      help: 'Run the program in a shell: $SHELL or /bin/sh (default true)',
+      help: 'Run the program in a shell: $SHELL or /bin/sh, on Windows cmd.exe (default true)',
     },
     verbose: { kind: 'boolean', help: 'Print each step' },
     'session-ttl': {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { replaceFile } from '../../base/files/replace-file.ts'
+import { replacePrivateFile } from '../../base/files/replace-file.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
@@ -47,7 +47,7 @@ export const login = agentCommand({
     const reply = await api.send('POST', '/v1/acl/login', { body })
     const { SecretID } = api.read<{ readonly SecretID: string }>(reply.body)
     try {
-      await replaceFile(sink, SecretID)
+      await replacePrivateFile(sink, SecretID)
     } catch (error) {
       throw new Refusal(`Error writing token to file sink: ${(error as Error).message}`)
     }

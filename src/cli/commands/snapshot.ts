@@ -14,6 +14,7 @@ import { Refusal } from '../refusal.ts'
 import type { World } from '../world.ts'
 import { loadTables } from '../../features/feature.ts'
 import { features } from '../../features/features.ts'
+import { system } from '../../base/system/system.ts'
 
 const attemptsMax = 5
 
@@ -42,13 +43,14 @@ export const save = agentCommand({
     try {
       const { format } = flags
       const { body } = await api.transfer('GET', '/v1/snapshot', { query: { format } })
-      await pipeline(body, createWriteStream(unverified, { flush: true, mode: 0o600 })).catch(
-        (error: Error) => {
-          throw new Refusal(`Error writing unverified snapshot file: ${error.message}`)
-        },
-      )
+      try {
+        system.files.preparePrivateFile(unverified)
+        await pipeline(body, createWriteStream(unverified, { flush: true, mode: 0o600 }))
+      } catch (error) {
+        throw new Refusal(`Error writing unverified snapshot file: ${(error as Error).message}`)
+      }
       const { Index } = await verify(unverified, format)
-      await rename(unverified, file)
+      await system.files.retryWhileOpen(() => rename(unverified, file))
       world.print(`Saved and verified snapshot to index ${Index}\n`)
       world.complain(
         `${file} contains secrets: all keys, and all tokens. Allow only administrators to read it.`,
@@ -108,6 +110,7 @@ async function omissionsIn(archive: AsyncIterable<Buffer>): Promise<readonly Omi
 
 async function saveOmissions(omissions: readonly Omission[], source: string, world: World): Promise<void> {
   const file = `${source}.not-restored.json`
+  system.files.preparePrivateFile(file)
   await writeFile(file, `${JSON.stringify(omissions, undefined, 2)}\n`, { mode: 0o600 })
   world.complain(`Not supported and not restored: ${countsInWords(omissions)}. They are saved in ${file}.`)
 }

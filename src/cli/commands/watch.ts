@@ -43,7 +43,7 @@ export const watch = agentCommand({
     ...subjectFlags,
     shell: {
       kind: 'boolean',
-      help: 'Run the program in a shell: $SHELL or /bin/sh (default true)',
+      help: 'Run the program in a shell: $SHELL or /bin/sh, on Windows cmd.exe (default true)',
     },
     ...clusterFlags,
   },

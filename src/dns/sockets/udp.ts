@@ -6,6 +6,7 @@ import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Batch, Exchange, Sender } from './batch.ts'
 import type { Responder } from '../responder.ts'
+import { system } from '../../base/system/system.ts'
 
 export interface ServingParts {
   readonly responder: Pick<Responder, 'answer' | 'answerLater'>
@@ -35,11 +36,6 @@ const recvBufferSize = 262_144
  * Further ones would be late, and are dropped.
  */
 const sendQueueMax = 1_048_576
-/**
- * On Linux, only programs of the same user can share a port with
- * this option. Other systems may not support it.
- */
-const sharing = process.platform === 'linux' ? { reusePort: true } : { reuseAddr: true }
 
 /**
  * Resolves with a function that stops the socket. Node reads at most 32 packets before other work has
@@ -57,7 +53,7 @@ export async function serveUdp(
     type: isIPv6(host) ? 'udp6' : 'udp4',
     recvBufferSize,
     lookup: noLookup as never,
-    ...(isShared && sharing),
+    ...(isShared && system.network.udpSharing),
   })
   let isOpen = true
   const send = (reply: Buffer, { port, address }: Sender): void => {

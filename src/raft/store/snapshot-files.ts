@@ -6,6 +6,7 @@ import { failure, isFailure, type RegistryError } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Chunks, SnapshotMeta, SnapshotStore, StoredSnapshot } from '../ports.ts'
 import { encodeSnapshot, inBlocks, inspectSnapshot, readContent } from './snapshot-format.ts'
+import { system } from '../../base/system/system.ts'
 
 const ending = '.snapshot'
 const partialEnding = '.partial'
@@ -56,7 +57,7 @@ export class FileSnapshotStore implements SnapshotStore {
         // The log will be compacted because of this file, so check that it can be read.
         return inspectSnapshot(file, partial)
       })
-      await rename(partial, join(this.#folder, nameOf(meta)))
+      await system.files.retryWhileOpen(() => rename(partial, join(this.#folder, nameOf(meta))))
       await syncFolder(this.#folder)
       if (stored.index >= (this.#newest?.index ?? 0)) this.#newest = stored
       await this.#removeOld()
@@ -121,7 +122,7 @@ export class FileSnapshotStore implements SnapshotStore {
       if (!isFailure(error, 'snapshot.damaged') && (error as NodeJS.ErrnoException).code !== 'EIO')
         throw error
       const aside = join(this.#folder, damagedName)
-      await rename(path, aside)
+      await system.files.retryWhileOpen(() => rename(path, aside))
       const { message: reason } = error as Error
       this.#log.error('moved a damaged snapshot aside; check the disk', { file: path, aside, reason })
       return undefined

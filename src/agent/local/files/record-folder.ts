@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Logger } from '../../../base/logger.ts'
 import { replaceFile, syncFolder } from '../../../base/files/replace-file.ts'
 import { fileWrites } from '../../../base/files/write-queue.ts'
+import { system } from '../../../base/system/system.ts'
 
 const unknown =
   'this version does not support this kind of registration and ignores it; upgrade this agent, or register it again'
@@ -127,7 +128,7 @@ export class RecordFolder {
   async #setAside(file: string): Promise<void> {
     const aside = `${file}.damaged`
     try {
-      await rename(file, aside)
+      await system.files.retryWhileOpen(() => rename(file, aside))
       this.#log.warn('a registration file was damaged and has been renamed; register it again', {
         file: aside,
       })

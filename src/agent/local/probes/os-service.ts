@@ -1,33 +1,24 @@
-import type { CheckStatus } from '../../../state/records.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { failedWith, type Probe } from './probe.ts'
 import { runProgram } from '../../programs/program.ts'
+import { system } from '../../../base/system/system.ts'
 
 const outputBytesMax = 4096
 
-/** States between healthy and unhealthy are a warning. */
-const statuses: Readonly<Record<string, CheckStatus>> = {
-  active: 'passing',
-  activating: 'warning',
-  deactivating: 'warning',
-  reloading: 'warning',
-  refreshing: 'warning',
-  maintenance: 'warning',
-}
-
-/** Reports the state of a systemd unit. */
+/** Reports the state of a systemd unit or a Windows service. */
 export function osServiceProbe({ name }: Extract<CheckAction, { kind: 'os_service' }>): Probe {
+  const { services } = system
   return (done) => {
     let late = false
-    const program = runProgram(
-      { args: ['systemctl', 'is-active', '--', name] },
-      outputBytesMax,
-      ({ problem, error }) => {
-        const said = late ? 'systemctl did not respond in time' : (problem ?? program.output().trim())
-        const output = `OS service ${JSON.stringify(name)}: ${said}`
-        done(error ? failedWith(error, output) : { status: statuses[said] ?? 'critical', output })
-      },
-    )
+    const program = runProgram({ args: services.query(name) }, outputBytesMax, ({ code, problem, error }) => {
+      const trouble = late ? `${services.name} did not respond in time` : problem
+      const { status, text } =
+        trouble === undefined
+          ? services.stateIn(program.output().trim(), code)
+          : { status: 'critical' as const, text: trouble }
+      const output = `OS service ${JSON.stringify(name)}: ${text}`
+      done(error ? failedWith(error, output) : { status, output })
+    })
     return () => {
       late = true
       program.kill()

@@ -1,5 +1,6 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { Refusal } from '../../refusal.ts'
+import { system } from '../../../base/system/system.ts'
 
 export interface NewPair {
   readonly certFile: string
@@ -22,9 +23,14 @@ export function saveNew({ certFile, certificate, keyFile, key }: NewPair): void 
 }
 
 function write(file: string, text: string, mode: number): void {
+  let isOurs = false
   try {
-    writeFileSync(file, text, { flag: 'wx', mode })
+    writeFileSync(file, '', { flag: 'wx', mode })
+    isOurs = true
+    if (mode === 0o600) system.files.preparePrivateFile(file)
+    writeFileSync(file, text)
   } catch (error) {
+    if (isOurs) rmSync(file)
     throw new Refusal(`Error writing ${file}: ${(error as Error).message}`)
   }
 }

@@ -1,0 +1,68 @@
+/** What differs between Windows and the other systems. Code asks `system`, and tests pass the one that they need. */
+import type { ChildProcess, SpawnOptions } from 'node:child_process'
+import type { NetworkInterfaceInfo } from 'node:os'
+import { posix } from './posix.ts'
+import { windows } from './windows.ts'
+
+export type Environment = Readonly<Record<string, string | undefined>>
+export type StopSignal = 'SIGINT' | 'SIGTERM'
+
+/** A program and its arguments. */
+export type Argv = readonly [command: string, ...args: string[]]
+
+export interface Programs {
+  /** Returns the program that runs a line in the shell. */
+  shell(line: string, environment: Environment): Argv
+  /** The shell runs a file with this name as a script. */
+  readonly scriptName: string
+  /** With `detached`, the program and all that it starts form a group. Throws if it cannot pass the arguments. */
+  spawn(argv: Argv, options: SpawnOptions): ChildProcess
+  /** Windows has no signals for other programs, and ends the program with all that it started. */
+  signal(child: ChildProcess, name: NodeJS.Signals, target: 'process' | 'group'): void
+}
+
+export interface Files {
+  readonly syncsFolders: boolean
+  /** Repeats a rename for a moment while another program, such as a virus scanner, has the file open. */
+  retryWhileOpen(rename: () => Promise<void>): Promise<void>
+  retryWhileOpenSync(rename: () => void): void
+  /** Where modes have no effect, this keeps other users out of a folder and all that it will contain. */
+  restrictFolder(path: string): void
+  /** Where modes have no effect, this puts an empty file at `path` that other users cannot read. */
+  preparePrivateFile(path: string): void
+  /** Returns the folder in which programs keep the settings of a user. */
+  configFolder(environment: Environment, home: string): string
+}
+
+export interface Network {
+  /** The options with which our UDP sockets for the wildcard and for single addresses share a port. */
+  readonly udpSharing: { readonly reusePort?: true; readonly reuseAddr?: true }
+  /** Returns the interface with the default route, or undefined if that is unknown. */
+  defaultRoute(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]>): string | undefined
+  flagsOf(name: string, address: NetworkInterfaceInfo): string[]
+}
+
+export interface ServiceState {
+  readonly status: 'passing' | 'warning' | 'critical'
+  readonly text: string
+}
+
+export interface ServiceManager {
+  /** The name of its program, for messages. */
+  readonly name: string
+  query(service: string): Argv
+  stateIn(output: string, exitCode: number | undefined): ServiceState
+}
+
+export interface System {
+  readonly programs: Programs
+  readonly files: Files
+  readonly network: Network
+  readonly services: ServiceManager
+  /** The signals that ask a process to stop, and what each of them means. */
+  readonly stopSignals: Readonly<Partial<Record<NodeJS.Signals, StopSignal>>>
+  /** The reason and the remedy for each thing that cannot work. */
+  readonly unsupported: Readonly<Partial<Record<'syslog' | 'unixSockets' | 'completion', string>>>
+}
+
+export const system: System = process.platform === 'win32' ? windows() : posix
