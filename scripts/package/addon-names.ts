@@ -4,6 +4,7 @@ export const addons: Readonly<Record<string, string>> = {
   'linux-x64-musl': 'linux-x64/classic-level.musl.node',
   'linux-arm64': 'linux-arm64/classic-level.armv8.node',
   darwin: 'darwin-x64+arm64/classic-level.node',
+  'win32-x64': 'win32-x64/classic-level.node',
 }
 
 /** Throws if there is none for this system. */

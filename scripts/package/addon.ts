@@ -2,13 +2,16 @@
  * Loads the native part of `classic-level` in bundled programs. Builds replace that package's own search with this
  * module, because the search expects the folders of an npm installation.
  */
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
 import { addonFor } from './addon-names.ts'
+import { system } from '../../src/base/system/system.ts'
 
 const name = 'classic-level.node'
+const prefix = 'proconsul-storage-'
+const isWindows = process.platform === 'win32'
 
 function load(file: string): unknown {
   const module = { exports: {} }
@@ -16,24 +19,38 @@ function load(file: string): unknown {
   return module.exports
 }
 
+/** Windows cannot delete a loaded library, so a later start does. A young folder may belong to a start in progress. */
+function removeUnused(place: string): void {
+  for (const each of readdirSync(place).filter((one) => one.startsWith(prefix))) {
+    const folder = join(place, each)
+    try {
+      if (statSync(folder).mtimeMs < Date.now() - 60_000) rmSync(folder, { recursive: true })
+    } catch {
+      // Another server uses it.
+    }
+  }
+}
+
 /** The system can only load libraries from files. This file can be deleted after loading. */
 function loadFromExecutable(): unknown {
-  const places = [...new Set([tmpdir(), '/dev/shm', '/var/tmp', process.cwd()])]
+  const places = [...new Set([tmpdir(), ...(isWindows ? [] : ['/dev/shm', '/var/tmp']), process.cwd()])]
   const reasons: string[] = []
   for (const place of places) {
     let folder: string | undefined
     try {
-      folder = mkdtempSync(join(place, 'proconsul-'))
+      if (isWindows) removeUnused(place)
+      folder = mkdtempSync(join(place, prefix))
+      system.files.restrictFolder(folder)
       writeFileSync(join(folder, name), new Uint8Array(getRawAsset(name)), { mode: 0o700 })
       return load(join(folder, name))
     } catch (error) {
       reasons.push((error as Error).message)
     } finally {
-      if (folder !== undefined) rmSync(folder, { recursive: true, force: true })
+      if (folder !== undefined && !isWindows) rmSync(folder, { recursive: true, force: true })
     }
   }
   throw new Error(
-    `the storage library cannot be loaded: ${reasons.join('; ')}. Set TMPDIR to a folder that may hold programs`,
+    `the storage library cannot be loaded: ${reasons.join('; ')}. Set ${isWindows ? 'TEMP' : 'TMPDIR'} to a folder that may hold programs`,
   )
 }
 

@@ -3,12 +3,13 @@
  * import in the sources starts another module, which takes no memory until it is needed.
  */
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, sep } from 'node:path'
 import protobuf from 'protobufjs'
 import { rolldown, type Plugin } from 'rolldown'
 import { pageLibraries, readOwnPage } from '../../src/api/http/own-page.ts'
 
 const root = join(import.meta.dirname, '../..')
+const withSlashes = (path: string): string => path.replaceAll(sep, '/')
 
 /** Modules that read files of the project or need others that packages leave out, and their replacements. */
 const replacements: Readonly<Record<string, (code: string) => string>> = {
@@ -51,7 +52,9 @@ function replace(): Plugin {
     name: 'files-of-the-project',
     transform(code, id) {
       // Packages may be in a folder that is a symbolic link.
-      const file = id.replace(/^.*\/(?=node_modules\/)/, '').replace(`${root}/`, '')
+      const file = withSlashes(id)
+        .replace(/^.*\/(?=node_modules\/)/, '')
+        .replace(`${withSlashes(root)}/`, '')
       const changed = replacements[file]?.(code)
       if (changed === undefined) {
         if (file.startsWith('src/') && /import\.meta\.(url|dirname)/.test(code))
@@ -107,7 +110,7 @@ export async function bundle(): Promise<Bundle> {
   const chunks = output.filter((each) => each.type === 'chunk')
   const ofLibrary = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/
   const ids = [...chunks.flatMap(({ moduleIds }) => moduleIds), ...Object.values(pageLibraries)]
-  const libraries = ids.flatMap((id) => ofLibrary.exec(id)?.[0] ?? [])
+  const libraries = ids.flatMap((id) => ofLibrary.exec(withSlashes(id))?.[0] ?? [])
   return {
     files: new Map(chunks.map(({ fileName, code }) => [fileName, inLatin(withoutUnused(code))])),
     libraries: [...new Set(libraries)].toSorted(),

@@ -55,8 +55,8 @@ function limitMemory(): void {
   }
 }
 
-// The rest of what `bin/proconsul` does.
-if (process.argv[2] === 'agent') limitMemory()
+// The rest of what `bin/proconsul` does. Windows cannot replace a process, so its executable contains the limit.
+if (process.argv[2] === 'agent' && process.platform !== 'win32') limitMemory()
 process.env['UV_THREADPOOL_SIZE'] ??= '16'
-process.env['PROCONSUL_INVOKED_AS'] = basename(process.argv0)
+process.env['PROCONSUL_INVOKED_AS'] = basename(process.argv0).replace(/\.exe$/i, '')
 await load('./proconsul.js')

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { copyFileSync, globSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { rolldown } from 'rolldown'
-import { fetchNode, type Platform } from './platforms.ts'
+import { fetchNode, isForWindows, programIn, type Platform } from './platforms.ts'
 
 const built = join(import.meta.dirname, '../../dist')
 
@@ -17,15 +17,16 @@ const nodeFlags = [
   '--experimental-vm-modules',
 ]
 
-/** Writes the executable for a Linux architecture to `output`. */
+/** Writes the executable for Linux or Windows to `output`. */
 export async function makeExecutable({ node, addon }: Platform, output: string): Promise<void> {
   const work = `${output}.build`
   const executable = join(work, 'node')
   mkdirSync(work, { recursive: true })
-  copyFileSync(join(fetchNode(node), 'bin/node'), executable)
-  const isOurs = spawnSync(executable, ['--version']).status === 0
+  copyFileSync(join(fetchNode(node), programIn(node)), executable)
+  const isWindows = isForWindows(node)
+  const isOurs = !isWindows && spawnSync(executable, ['--version']).status === 0
   // A quarter of the file is debug symbols. Not every `strip` supports every architecture.
-  spawnSync(isOurs ? 'strip' : 'llvm-strip', ['--strip-all', executable])
+  if (!isWindows) spawnSync(isOurs ? 'strip' : 'llvm-strip', ['--strip-all', executable])
   const modules = globSync(join(built, '*.js'))
   const compile = join(import.meta.dirname, 'compile.ts')
   // Compiled code only works on the same architecture.
@@ -39,7 +40,7 @@ export async function makeExecutable({ node, addon }: Platform, output: string):
     executable,
     output,
     disableExperimentalSEAWarning: true,
-    execArgv: nodeFlags,
+    execArgv: isWindows ? [...nodeFlags, '--max-old-space-size-percentage=75'] : nodeFlags,
     assets: {
       'classic-level.node': join(built, addon),
       ...Object.fromEntries(modules.map((file) => [basename(file), file])),

@@ -17,21 +17,22 @@ const needed = [
 ]
 
 /** The libraries are bundled, so npm only needs to install Node.js. */
-export function copyProgram(folder: string): void {
+export function copyProgram(folder: string, additions: object = {}): void {
   const built = readdirSync(join(root, 'dist')).map((name) => join('dist', name))
-  for (const file of ['LICENSE', 'README.md', 'bin/proconsul', ...built]) {
+  for (const file of ['LICENSE', 'README.md', 'bin/proconsul', 'bin/windows.mjs', ...built]) {
     mkdirSync(dirname(join(folder, file)), { recursive: true })
     copyFileSync(join(root, file), join(folder, file))
   }
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<string, unknown>
   const ours = Object.fromEntries(needed.map((name) => [name, manifest[name]]))
-  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(ours, undefined, 2)}\n`)
+  writeFileSync(join(folder, 'package.json'), `${JSON.stringify({ ...ours, ...additions }, undefined, 2)}\n`)
 }
 
 /** Writes `proconsul-VERSION.tgz` to the folder `output`. */
 export function makeNpmPackage(output: string): void {
   const folder = join(output, 'npm')
-  copyProgram(folder)
+  copyProgram(folder, { scripts: { preinstall: 'node bin/preinstall.mjs' } })
+  copyFileSync(join(import.meta.dirname, 'preinstall.mjs'), join(folder, 'bin/preinstall.mjs'))
   pack(folder, output)
   rmSync(folder, { recursive: true })
 }
