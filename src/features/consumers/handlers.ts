@@ -17,7 +17,7 @@ import type { Inbox } from './inbox.ts'
 import { absentDetails, consumerFields, describer, merge, type Consumer } from './listing.ts'
 import { decodeReport, isTopic, nameLengthMax, type Row, type Subject } from './protocol.ts'
 import type { Recorder } from './recorder.ts'
-import type { Rounds } from './rounds.ts'
+import { recordsReaders, type Rounds } from './rounds.ts'
 import { reportsPath } from './routes.ts'
 
 export interface ConsumersContext extends RegistryContext {
@@ -121,8 +121,8 @@ async function partOf(context: ConsumersContext, call: Call, { id, asked }: Want
   const subject = normalized(asked)
   const filter = filterOf(query, consumerFields)
   const own = await recorder?.select(subject, consumersMax)
-  const members = pool.members().filter(({ status }) => status === 'alive')
-  const membersAt = Map.groupBy(members, ({ host }) => host)
+  const legacy = pool.members().filter((member) => member.status !== 'left' && !recordsReaders(member))
+  const membersAt = Map.groupBy(legacy, ({ host }) => host)
   const describe = describer({ subject, state: registry.state, rights, wallNowMs: registry.nowMs() })
   const consumers: Consumer[] = []
   let hasHidden = false

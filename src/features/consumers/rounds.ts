@@ -66,7 +66,7 @@ export class Rounds {
 }
 
 /** The release counts too, because `format_level` can make an agent announce an older format. */
-function recordsReaders({ tags }: PoolMember): boolean {
+export function recordsReaders({ tags }: PoolMember): boolean {
   return Number(tags[formatTag]) >= 4 || !/^0\.[0-3]\./.test(tags[releaseTag] ?? '0.0.')
 }
 
