@@ -1,90 +1,47 @@
-import { type ClientRequest, type IncomingMessage, type RequestOptions, request } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import { Tail } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
+import { askEngine, engineAddress, sendToEngine } from '../docker-engine.ts'
 import { dialErrorText } from './dial.ts'
 import { failedWith, type Probe, type ProbeResult } from './probe.ts'
 import { statusOf } from './script.ts'
 
 type DockerAction = Extract<CheckAction, { kind: 'docker' }>
 
-const answerBytesMax = 65_536
-
 /** Runs a program inside a container, through the API of the container engine. */
 export function dockerProbe(action: DockerAction, outputBytesMax: number): Probe {
-  const engine = engineAt(process.env['DOCKER_HOST'] || 'unix:///var/run/docker.sock')
   return (done) => {
-    const run = new DockerRun(engine, action, new Tail(outputBytesMax))
-    void run.result().then(done)
-    return () => run.stop()
+    const run = new AbortController()
+    void execute(action, new Tail(outputBytesMax), run.signal).then(done)
+    return () => run.abort()
   }
 }
 
-function engineAt(address: string): RequestOptions {
-  if (address.startsWith('unix://')) return { socketPath: address.slice('unix://'.length), host: 'docker' }
-  const url = URL.parse(address)
-  return { host: url?.hostname || 'localhost', port: url?.port || 2375 }
-}
-
-class DockerRun {
-  readonly #engine: RequestOptions
-  readonly #action: DockerAction
-  readonly #tail: Tail
-  #request: ClientRequest | undefined
-  #late = false
-
-  constructor(engine: RequestOptions, action: DockerAction, tail: Tail) {
-    this.#engine = engine
-    this.#action = action
-    this.#tail = tail
-  }
-
-  stop(): void {
-    this.#late = true
-    this.#request?.destroy(late())
-  }
-
-  async result(): Promise<ProbeResult> {
-    const { container, args } = this.#action
-    try {
-      const wish = { AttachStdout: true, AttachStderr: true, Cmd: args }
-      const path = `/containers/${encodeURIComponent(container)}/exec`
-      const { Id } = await this.#ask<{ Id: string }>('POST', path, wish)
-      const output = await this.#send('POST', `/exec/${Id}/start`, { Detach: false, Tty: false })
-      await readFrames(output, (chunk) => this.#tail.add(chunk))
-      const { ExitCode } = await this.#ask<{ ExitCode: number | null }>('GET', `/exec/${Id}/json`)
-      return { status: statusOf(ExitCode ?? undefined), output: this.#tail.text() }
-    } catch (error) {
-      // An aborted response does not say why.
-      const reason = dialErrorText(this.#late ? late() : (error as Error), 'docker')
-      return failedWith(error, `exec in container ${container} failed: ${reason}`)
-    }
-  }
-
-  async #ask<T>(method: string, path: string, body?: object): Promise<T> {
-    return JSON.parse(await textOf(await this.#send(method, path, body))) as T
-  }
-
-  /** Resolves with a successful response, otherwise rejects with the error message of the engine. */
-  async #send(method: string, path: string, body?: object): Promise<IncomingMessage> {
-    if (this.#late) throw late()
-    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-      const headers = { 'Content-Type': 'application/json' }
-      this.#request = request({ ...this.#engine, method, path, headers, agent: false }, resolve)
-      this.#request.on('error', reject).end(body && JSON.stringify(body))
+async function execute(
+  { container, args }: DockerAction,
+  tail: Tail,
+  signal: AbortSignal,
+): Promise<ProbeResult> {
+  try {
+    const engine = engineAddress()
+    const post = (path: string, body: object) => ({ method: 'POST', path, body, signal }) as const
+    const wish = { AttachStdout: true, AttachStderr: true, Cmd: args }
+    const { Id } = await askEngine<{ Id: string }>(
+      engine,
+      post(`/containers/${encodeURIComponent(container)}/exec`, wish),
+    )
+    const output = await sendToEngine(engine, post(`/exec/${Id}/start`, { Detach: false, Tty: false }))
+    await readFrames(output, (chunk) => tail.add(chunk))
+    const { ExitCode } = await askEngine<{ ExitCode: number | null }>(engine, {
+      path: `/exec/${Id}/json`,
+      signal,
     })
-    const { statusCode = 0 } = answer
-    if (statusCode < 300) return answer
-    throw new Error(`the container engine returned status ${statusCode}: ${(await textOf(answer)).trim()}`)
+    return { status: statusOf(ExitCode ?? undefined), output: tail.text() }
+  } catch (error) {
+    // An aborted response does not say why.
+    const reason = signal.aborted ? 'i/o timeout' : dialErrorText(error as Error, 'docker')
+    return failedWith(error, `exec in container ${container} failed: ${reason}`)
   }
-}
-
-const late = (): Error => new Error('i/o timeout')
-
-async function textOf(answer: IncomingMessage): Promise<string> {
-  let text = ''
-  for await (const chunk of answer.setEncoding('utf8'))
-    if (text.length < answerBytesMax) text += String(chunk)
-  return text
 }
 
 /** Both outputs arrive in frames with an 8-byte header, whose last 4 bytes are the length. */

@@ -1,0 +1,65 @@
+import { once } from 'node:events'
+import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { askEngine, engineAddress } from '../../../src/agent/local/docker-engine.ts'
+import { OpensslAuthority } from '../../support/openssl.ts'
+
+test.each([
+  ['linux', '', { socketPath: '/var/run/docker.sock' }],
+  ['linux', 'unix:///run/user/1000/docker.sock', { socketPath: '/run/user/1000/docker.sock' }],
+  ['win32', '', { socketPath: '//./pipe/docker_engine' }],
+  ['win32', 'npipe:////./pipe/other', { socketPath: '//./pipe/other' }],
+  ['win32', 'tcp://engine', { host: 'engine', port: 2375 }],
+  ['linux', 'tcp://[::1]:99/', { host: '::1', port: 99 }],
+  ['linux', 'tcp://:99', { host: 'localhost', port: 99 }],
+  ['linux', 'engine:99', { host: 'engine', port: 99 }],
+])('on %s, DOCKER_HOST=%s names an engine', (platform, DOCKER_HOST, target) => {
+  expect(engineAddress({ DOCKER_HOST }, platform)).toEqual({ text: expect.any(String), target })
+})
+
+test.each([
+  ['linux', 'ssh://me@engine'],
+  ['linux', 'npipe:////./pipe/docker_engine'],
+  ['linux', 'tcp://engine:port'],
+  ['win32', 'unix:///var/run/docker.sock'],
+])('on %s, DOCKER_HOST=%s is refused with the remedy', (platform, DOCKER_HOST) => {
+  expect(() => engineAddress({ DOCKER_HOST }, platform)).toThrow(/^DOCKER_HOST is ".*"; use .* or tcp:/)
+})
+
+test('TLS has its own default port', () => {
+  expect(
+    engineAddress({ DOCKER_HOST: 'tcp://engine', DOCKER_TLS: '1', DOCKER_CERT_PATH: '/certs' }),
+  ).toMatchObject({
+    target: { port: 2376 },
+    tls: { folder: '/certs', verify: false },
+  })
+})
+
+test('with DOCKER_TLS_VERIFY, both sides show a certificate of the authority', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'proconsul-docker-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const authority = new OpensslAuthority(folder)
+  const pair = authority.issue('engine')
+  copyFileSync(authority.issue('cert').key, join(folder, 'key.pem'))
+  const tls = {
+    cert: readFileSync(pair.cert),
+    key: readFileSync(pair.key),
+    ca: authority.pem,
+    requestCert: true,
+  }
+  const server = createServer(tls, (_, response) => response.end('[]')).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const DOCKER_HOST = `tcp://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const ask = (DOCKER_CERT_PATH: string) =>
+    askEngine(engineAddress({ DOCKER_HOST, DOCKER_TLS_VERIFY: '1', DOCKER_CERT_PATH }), {
+      path: '/containers/json',
+      signal: new AbortController().signal,
+    })
+  expect(await ask(folder)).toEqual([])
+  await expect(ask(join(folder, 'issued'))).rejects.toThrow(/certificate/)
+})
