@@ -101,6 +101,12 @@ export const metricTable = {
     help: 'Failures that watches have announced and not yet resolved; on the leader',
   },
 
+  'docker.containers': { kind: 'gauge', help: 'Running containers whose labels name a service' },
+  'docker.problems': {
+    kind: 'gauge',
+    help: 'Wrong labels and conflicts of these containers, which the log names',
+  },
+
   'raft.apply': { kind: 'counter', help: 'Writes proposed to the cluster; counted on the leader' },
   'raft.commitTime': {
     kind: 'sample',

@@ -5,6 +5,7 @@ import { cache } from './cache/feature.ts'
 import { catalogMetrics } from './catalog-metrics/feature.ts'
 import { clusterServices } from './cluster-services/feature.ts'
 import { consumers } from './consumers/feature.ts'
+import { docker } from './docker/feature.ts'
 import type { Feature } from './feature.ts'
 import { history } from './history/feature.ts'
 import { notifications } from './notifications/feature.ts'
@@ -25,6 +26,7 @@ export const features: readonly Feature[] = [
   notifications,
   webUi,
   consumers,
+  docker,
 ]
 
 /** The settings of the core and of all features. */

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vit
 import { eventually } from '../support/eventually.ts'
 import { ComposeProject, type Peer } from './compose-project.ts'
 import { output } from './engine.ts'
+import { LabelsExample } from './labels-example.ts'
 
 const project = new ComposeProject()
 const servers = ['consul-1', 'consul-2', 'consul-3']
@@ -103,4 +104,35 @@ test('new containers at other addresses, one of them late, are the same cluster'
   await project.healthy(4)
   const after = await project.peers('client', `${late?.name} is back`, complete)
   expect(after.map((peer) => peer.name).toSorted()).toEqual(servers)
+})
+
+test('DNS follows a web server with labels that is scaled, loses a container and is stopped', async () => {
+  const example = new LabelsExample(await project.image())
+  const dnsFollows = async (count: number): Promise<readonly string[]> => {
+    const found = await eventually(
+      `${count} addresses in DNS`,
+      () => example.resolve().then((addresses) => addresses.length === count && addresses),
+      2_000,
+    )
+    expect(found).toEqual((await example.running('web')).map(({ address }) => address).toSorted())
+    return found
+  }
+  try {
+    await example.start()
+    await eventually('the first web server', async () => (await example.resolve()).length === 1)
+    await example.compose('up', '--detach', '--scale', 'web=3', 'web')
+    for (const address of await dnsFollows(3))
+      expect(await (await fetch(`http://${address}/`)).text()).toBe('hello\n')
+    const [lost] = await example.running('web')
+    await output(['docker', 'kill', lost?.id as string])
+    await dnsFollows(2)
+    await example.compose('stop', 'web')
+    await dnsFollows(0)
+    expect(await example.catalog()).toEqual({ consul: [] })
+  } catch (error) {
+    console.log(await example.compose('logs', '--no-color'))
+    throw error
+  } finally {
+    await example.compose('down', '--volumes', '--timeout', '0')
+  }
 })

@@ -1,0 +1,144 @@
+/** What the agent keeps of the engine's description of a container. Pure. */
+
+export interface Container {
+  readonly id: string
+  readonly name: string
+  /** Changes with each restart. */
+  readonly startedAt: string
+  /** Those that start with `SERVICE_`, without this prefix and in lower case. */
+  readonly labels: ReadonlyMap<string, string>
+  readonly variables: ReadonlyMap<string, string>
+  /** Undefined without a `HEALTHCHECK`. */
+  readonly health: string | undefined
+  readonly usesHostNetwork: boolean
+  /** Sorted by name. */
+  readonly networks: readonly Network[]
+  /** Exposed and published ports. */
+  readonly ports: readonly Port[]
+  readonly stopSignal: number
+  readonly stopTimeoutMs: number
+}
+
+export interface Network {
+  readonly name: string
+  /** IPv4 comes first. */
+  readonly addresses: readonly string[]
+  readonly gateway: string
+}
+
+export interface Port {
+  readonly number: number
+  readonly protocol: string
+  /** Where the host publishes it. */
+  readonly bindings: readonly { readonly host: string; readonly port: number }[]
+}
+
+type Dictionary<T> = Readonly<Record<string, T | null>> | null
+
+export interface NetworkSettings {
+  readonly Ports?: Dictionary<readonly { readonly HostIp?: string; readonly HostPort?: string }[]>
+  readonly Networks?: Dictionary<
+    Partial<Readonly<Record<'IPAddress' | 'GlobalIPv6Address' | 'Gateway' | 'IPv6Gateway', string>>>
+  >
+}
+
+/** The answer to `GET /containers/ID/json`. */
+export interface Inspection {
+  readonly Id: string
+  readonly Name: string
+  readonly State: {
+    readonly Status: string
+    readonly StartedAt: string
+    readonly Health?: { readonly Status?: string } | null
+  }
+  readonly Config: {
+    readonly Env?: readonly string[] | null
+    readonly Labels?: Readonly<Record<string, string>> | null
+    readonly ExposedPorts?: Dictionary<object>
+    readonly StopSignal?: string | number
+    readonly StopTimeout?: number | null
+  }
+  readonly HostConfig?: { readonly NetworkMode?: string }
+  readonly NetworkSettings?: NetworkSettings | null
+}
+
+/**
+ * Returns undefined if the container names no service, or cannot answer because it is paused, restarting or stopped.
+ * `networkOwner` is the container whose network it uses.
+ */
+export function containerOf(inspection: Inspection, networkOwner = inspection): Container | undefined {
+  const { Id, Name, State, Config } = inspection
+  const labels = serviceEntries(Object.entries(Config.Labels ?? {}))
+  const variables = serviceEntries((Config.Env ?? []).map(splitVariable))
+  const isNamed = [...labels.keys(), ...variables.keys()].some((key) => /^(\d+_)?name$/.test(key))
+  if (State.Status !== 'running' || !isNamed) return undefined
+  const health = State.Health?.Status
+  return {
+    id: Id,
+    name: Name.replace(/^\//, ''),
+    startedAt: State.StartedAt,
+    labels,
+    variables,
+    health: health && health !== 'none' ? health : undefined,
+    usesHostNetwork: networkOwner.HostConfig?.NetworkMode === 'host',
+    networks: networksOf(networkOwner.NetworkSettings),
+    ports: portsOf(inspection, networkOwner),
+    stopSignal: signalNumber(String(Config.StopSignal || 'TERM')),
+    stopTimeoutMs: (Config.StopTimeout ?? 10) * 1_000,
+  }
+}
+
+function splitVariable(text: string): readonly [string, string] {
+  const at = text.indexOf('=')
+  return at < 0 ? [text, ''] : [text.slice(0, at), text.slice(at + 1)]
+}
+
+function serviceEntries(entries: readonly (readonly [string, string])[]): ReadonlyMap<string, string> {
+  const prefix = 'SERVICE_'
+  const own = entries.filter(([key]) => key.startsWith(prefix))
+  return new Map(own.map(([key, value]) => [key.slice(prefix.length).toLowerCase(), value]))
+}
+
+export function networksOf(settings: NetworkSettings | null | undefined): Network[] {
+  return Object.entries(settings?.Networks ?? {})
+    .map(([name, network]) => ({
+      name,
+      addresses: [network?.IPAddress, network?.GlobalIPv6Address].flatMap((address) => address || []),
+      gateway: network?.Gateway || network?.IPv6Gateway || '',
+    }))
+    .filter(({ addresses }) => addresses.length > 0)
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+function portsOf(inspection: Inspection, networkOwner: Inspection): Port[] {
+  const published = networkOwner.NetworkSettings?.Ports ?? {}
+  return Object.keys({ ...inspection.Config.ExposedPorts, ...published })
+    .map((key) => {
+      const [number, protocol = 'tcp'] = key.split('/')
+      const bindings = (published[key] ?? []).map(({ HostIp = '', HostPort }) => ({
+        host: HostIp,
+        port: Number(HostPort),
+      }))
+      return { number: Number(number), protocol, bindings: bindings.filter(({ port }) => port > 0) }
+    })
+    .toSorted((a, b) => a.number - b.number || (a.protocol < b.protocol ? -1 : 1))
+}
+
+/** The numbers of Linux, because the engine may run on another system than the agent. */
+const signals: Readonly<Record<string, number>> = {
+  HUP: 1,
+  INT: 2,
+  QUIT: 3,
+  KILL: 9,
+  USR1: 10,
+  USR2: 12,
+  TERM: 15,
+  WINCH: 28,
+  PWR: 30,
+  'RTMIN+3': 37,
+}
+
+/** Returns NaN for an unknown name. */
+export function signalNumber(text: string): number {
+  return signals[text.toUpperCase().replace(/^SIG/, '')] ?? Number(text)
+}

@@ -1,0 +1,47 @@
+/** Reads the engine's stream of events, which has one JSON object on each line. */
+
+export interface ContainerEvent {
+  readonly id: string
+  readonly action: string
+  /** For `kill`. */
+  readonly signal: string
+}
+
+interface EngineEvent {
+  readonly Type?: string
+  readonly Action?: string
+  readonly Actor?: { readonly ID?: string; readonly Attributes?: Readonly<Record<string, string>> | null }
+}
+
+const actions = 'start kill die destroy pause unpause rename health_status connect disconnect'.split(' ')
+const filters = JSON.stringify({ type: ['container', 'network'], event: actions })
+export const eventsPath = `/events?filters=${encodeURIComponent(filters)}`
+
+/** An event repeats all labels of its container. */
+const lineCharactersMax = 4 * 1_048_576
+
+export async function readEvents(
+  chunks: AsyncIterable<string>,
+  take: (event: ContainerEvent) => void,
+): Promise<void> {
+  let rest = ''
+  for await (const chunk of chunks) {
+    const lines = chunk.split('\n')
+    lines[0] = rest + lines[0]
+    rest = lines.pop() as string
+    if (rest.length > lineCharactersMax)
+      throw new Error(`an event has more than ${lineCharactersMax} characters`)
+    for (const event of lines.map(parseEvent)) if (event) take(event)
+  }
+}
+
+/** Skips what it cannot read: the next comparison finds the change. */
+function parseEvent(line: string): ContainerEvent | undefined {
+  try {
+    const { Type, Action = '', Actor } = JSON.parse(line) as EngineEvent
+    const id = Type === 'network' ? Actor?.Attributes?.['container'] : Actor?.ID
+    return id ? { id, action: Action, signal: String(Actor?.Attributes?.['signal']) } : undefined
+  } catch {
+    return undefined
+  }
+}

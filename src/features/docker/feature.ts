@@ -1,0 +1,30 @@
+/** Registers the containers of this host as services, from the labels that registrator introduced. */
+import { settingsOf } from '../../config/feature-settings.ts'
+import type { AgentBasics, Feature, FeatureOnAgent } from '../feature.ts'
+import { ownerOf } from './owner.ts'
+import { dockerSettings } from './settings.ts'
+
+export const docker: Feature = {
+  name: 'docker',
+  settings: dockerSettings,
+  open: (agent) =>
+    settingsOf(agent.config, dockerSettings).register
+      ? import('./on-agent.ts').then(({ openDocker }) => openDocker(agent))
+      : Promise.resolve(removeLeftovers(agent)),
+}
+
+/** Nothing else would remove the services that the agent saved while the feature was enabled. */
+function removeLeftovers({ config, tools }: AgentBasics): FeatureOnAgent {
+  return {
+    start({ local }) {
+      for (const service of local.services().values()) {
+        if (!ownerOf(service) || config.definitions.services.some((each) => each.service.id === service.id))
+          continue
+        local
+          .deregisterService(service.id)
+          .catch((error: unknown) => tools.log.error('could not save the removal of a container', { error }))
+      }
+      return () => {}
+    },
+  }
+}

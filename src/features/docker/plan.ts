@@ -1,0 +1,138 @@
+/** Turns a container into the services that it should have. Pure. */
+import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
+import { readServiceBody, serviceRegistration } from '../../consul-json/agent-service-body.ts'
+import type { ServiceData } from '../../state/records.ts'
+import { addressOf, type Site } from './addresses.ts'
+import { type ContainerCheck, healthCheck, labelCheck } from './checks.ts'
+import type { Container, Port } from './container.ts'
+import {
+  describe,
+  isKnownKey,
+  type Labels,
+  labelsFor,
+  namedPorts,
+  type Problems,
+  splitTags,
+} from './labels.ts'
+import { ownerKey } from './owner.ts'
+
+export interface PlannedService {
+  readonly service: ServiceData
+  readonly checks: readonly ContainerCheck[]
+  /** The ID consists of the node, the container and the port, as with registrator. */
+  readonly hasDefaultId: boolean
+}
+
+export interface Plan {
+  readonly services: readonly PlannedService[]
+  /** Each names the label, its value and the remedy. */
+  readonly problems: readonly string[]
+}
+
+export const servicesMax = 256
+const problemsMax = 20
+const labelCharactersMax = 16_384
+
+export function planOf(container: Container, site: Site): Plan {
+  const problems: Problems = new Set()
+  const services = new Map<string, PlannedService>()
+  for (const choice of choosePorts(container, problems)) {
+    const planned = planService(container, choice, site, problems)
+    if (!planned) continue
+    const { id } = planned.service
+    if (services.size === servicesMax) {
+      problems.add(`it has more than ${servicesMax} services; name single ports, as in SERVICE_80_NAME`)
+      break
+    }
+    if (!services.has(id)) services.set(id, planned)
+    else
+      problems.add(`several ports have the ID ${JSON.stringify(id)}; give each its own, as in SERVICE_80_ID`)
+  }
+  return { services: [...services.values()], problems: [...problems].slice(0, problemsMax) }
+}
+
+interface Choice {
+  readonly port: Port
+  /** `SERVICE_NAME` applies to several ports, so each name ends in the number of its port. */
+  readonly isOneOfSeveral: boolean
+}
+
+const isPortNumber = (number: number): boolean => Number.isInteger(number) && number > 0 && number < 65_536
+
+/** `SERVICE_NAME` applies to `SERVICE_PORT`, else to the published ports, else to the exposed ones. */
+function choosePorts(container: Container, problems: Problems): Choice[] {
+  const byNumber = Map.groupBy(container.ports, ({ number }) => number)
+  const withNumber = (number: number): Port[] =>
+    byNumber.get(number) ?? [{ number, protocol: 'tcp', bindings: [] }]
+  const labels = labelsFor(container, undefined)
+  const chosen = labels.get('port')
+  const published = container.ports.filter(({ bindings }) => bindings.length > 0)
+  let general = published.length > 0 ? published : container.ports
+  if (chosen)
+    general =
+      /^\d+$/.test(chosen.value) && isPortNumber(Number(chosen.value)) ? withNumber(Number(chosen.value)) : []
+  if (chosen && general.length === 0) problems.add(`${describe(chosen)}; use a port from 1 to 65535`)
+
+  const taken = new Set(general.map(({ number }) => number))
+  const named = namedPorts(container).filter((number) => !taken.has(number))
+  for (const number of named.filter((each) => !isPortNumber(each)))
+    problems.add(`SERVICE_${number}_NAME names no port; use one from 1 to 65535`)
+  const isOneOfSeveral = !chosen && general.length > 1
+  const ports = [...general, ...named.filter(isPortNumber).flatMap(withNumber)]
+  if (ports.length === 0 && !chosen && labels.has('name') && !labels.has('ignore'))
+    problems.add('it exposes no port; set SERVICE_PORT to the port on which it listens')
+  return ports.map((port) => ({ port, isOneOfSeveral }))
+}
+
+function planService(
+  container: Container,
+  { port, isOneOfSeveral }: Choice,
+  site: Site,
+  problems: Problems,
+): PlannedService | undefined {
+  const labels = labelsFor(container, port.number)
+  const name = labels.get('name')
+  if (!name || labels.has('ignore')) return undefined
+  const fault = faultOf(labels)
+  if (fault) problems.add(fault)
+  const address = fault ? undefined : addressOf(container, port, site, problems)
+  if (!address) return undefined
+  const suffix = port.protocol === 'tcp' ? [] : [port.protocol]
+  const id = labels.get('id')?.value ?? [site.nodeName, container.name, port.number, ...suffix].join(':')
+  const body = readServiceBody({
+    ID: id,
+    Name: isOneOfSeveral && !name.isForPort ? `${name.value}-${port.number}` : name.value,
+    Tags: [...splitTags(labels.get('tags')?.value ?? ''), ...suffix],
+    Address: address.host,
+    Port: address.port,
+    Meta: { ...metadataOf(labels, problems), [ownerKey]: container.id },
+  })
+  const checks = [labelCheck(id, labels, address, problems), healthCheck(id, container)]
+  return {
+    service: serviceRegistration(body).service,
+    checks: checks.flatMap((check) => check ?? []),
+    hasDefaultId: !labels.has('id'),
+  }
+}
+
+function faultOf(labels: Labels): string | undefined {
+  const id = labels.get('id')
+  if (id?.value === 'consul') return `${describe(id)}, which belongs to the servers; choose another ID`
+  const [, long] =
+    [...labels].find(([key, { value }]) => isKnownKey(key) && value.length > labelCharactersMax) ?? []
+  return long && `${long.name} has ${long.value.length} characters; shorten it to ${labelCharactersMax}`
+}
+
+function metadataOf(labels: Labels, problems: Problems): Record<string, string> {
+  const pairs: [string, string][] = []
+  for (const [key, label] of labels) {
+    if (isKnownKey(key)) continue
+    const fault = metadataFault(key, label.value)
+    if (key.startsWith('check_'))
+      problems.add(`${label.name} is unknown; use a label such as SERVICE_CHECK_HTTP or SERVICE_CHECK_TCP`)
+    else if (fault) problems.add(`${label.name} cannot be metadata: ${fault}; change or remove the label`)
+    else if (pairs.length < metadataPairsMax - 1) pairs.push([key, label.value])
+    else problems.add(`it has more than ${metadataPairsMax - 1} labels for metadata; remove some`)
+  }
+  return Object.fromEntries(pairs)
+}

@@ -1,0 +1,214 @@
+/** Makes the services of the agent match its containers, and leaves all other services alone. */
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { LocalAgent } from '../../ports/local-services.ts'
+import type { ServiceData } from '../../state/records.ts'
+import type { Site } from './addresses.ts'
+import { healthCheckId } from './checks.ts'
+import type { Container } from './container.ts'
+import { ownerOf } from './owner.ts'
+import { type Plan, type PlannedService, planOf } from './plan.ts'
+
+export interface ReconcilerParts {
+  readonly local: LocalAgent
+  readonly clock: Clock
+  readonly log: Logger
+  readonly token: () => string
+  /** Whether a configuration file defines the service with this ID. */
+  readonly isDefined: (id: string) => boolean
+}
+
+interface Entry {
+  readonly container: Container
+  readonly plan: Plan
+  /** The problems that the log has already named. */
+  problems: ReadonlySet<string>
+}
+
+/** What the agent last registered under an ID. */
+interface Applied {
+  readonly container: Container
+  readonly planned: PlannedService
+  readonly token: string
+}
+
+/** Changes within this time share one pass over all services. */
+export const batchMs = 20
+
+export class Reconciler {
+  readonly #parts: ReconcilerParts
+  readonly #entries = new Map<string, Entry>()
+  readonly #applied = new Map<string, Applied>()
+  /** The containers with services from before the start. These stay until the engine has described the container. */
+  readonly unconfirmed: Set<string>
+  readonly #stopListening: Stop
+  #site: Site
+  #cancelPass: Stop | undefined
+
+  constructor(parts: ReconcilerParts, site: Site) {
+    this.#parts = parts
+    this.#site = site
+    this.unconfirmed = new Set(
+      [...parts.local.services().values()].flatMap((service) => ownerOf(service) ?? []),
+    )
+    this.#stopListening = parts.local.onServicesChanged(() => this.#schedule())
+  }
+
+  stop(): void {
+    this.#stopListening()
+    this.#cancelPass?.()
+  }
+
+  containerCount(): number {
+    return this.#entries.size
+  }
+
+  problemCount(): number {
+    return [...this.#entries.values()].reduce((sum, { problems }) => sum + problems.size, 0)
+  }
+
+  setContainer(id: string, container: Container | undefined): void {
+    this.unconfirmed.delete(id)
+    const problems = this.#entries.get(id)?.problems ?? new Set()
+    if (container) this.#entries.set(id, { container, plan: planOf(container, this.#site), problems })
+    else this.#entries.delete(id)
+    this.#schedule()
+  }
+
+  /** Also picks up a changed token. */
+  setSite(site: Site): void {
+    const isNew = JSON.stringify(site) !== JSON.stringify(this.#site)
+    this.#site = site
+    if (isNew) for (const [id, { container }] of this.#entries) this.setContainer(id, container)
+    this.#schedule()
+  }
+
+  /** Call when the engine has answered. */
+  renewResults(): void {
+    for (const { planned } of this.#applied.values()) this.#reportResults(planned)
+  }
+
+  #schedule(): void {
+    this.#cancelPass ??= this.#parts.clock.after(batchMs, () => {
+      this.#removeUnwanted()
+      const strangers = this.#servicesOfRegistrator()
+      for (const entry of this.#entries.values()) this.#apply(entry, strangers)
+      this.#cancelPass = undefined
+    })
+  }
+
+  #removeUnwanted(): void {
+    const { local, isDefined } = this.#parts
+    const wanted = new Set<string>()
+    for (const [owner, { plan }] of this.#entries)
+      for (const { service } of plan.services) wanted.add(`${owner} ${service.id}`)
+    for (const service of local.services().values()) {
+      const applied = this.#applied.get(service.id)
+      const owner = ownerOf(service) ?? (applied?.planned.hasDefaultId ? applied.container.id : undefined)
+      if (!owner || this.unconfirmed.has(owner) || wanted.has(`${owner} ${service.id}`)) continue
+      if (!isDefined(service.id)) this.#inBackground(local.deregisterService(service.id))
+    }
+    for (const [id, { container }] of this.#applied)
+      if (!wanted.has(`${container.id} ${id}`)) this.#applied.delete(id)
+  }
+
+  /** Registrator's IDs are `host:container:port`. Returns them by the name of the container. */
+  #servicesOfRegistrator(): ReadonlyMap<string, string> {
+    const found = new Map<string, string>()
+    for (const service of this.#parts.local.services().values()) {
+      const [, name] = ownerOf(service) ? [] : (/^[^:]+:([^:]+):\d+(?::udp)?$/.exec(service.id) ?? [])
+      if (name && !this.#parts.isDefined(service.id)) found.set(name, service.id)
+    }
+    return found
+  }
+
+  #apply(entry: Entry, strangers: ReadonlyMap<string, string>): void {
+    const { local, log } = this.#parts
+    const { container, plan } = entry
+    const problems = new Set(plan.problems)
+    for (const planned of plan.services) {
+      const conflict = this.#applyService(container, planned)
+      if (conflict) problems.add(conflict)
+    }
+    const twin = local.services().get(strangers.get(container.name) ?? '')
+    if (twin && !ownerOf(twin)) {
+      problems.add(
+        `registrator seems to register it too; stop registrator, then run "proconsul services deregister -id=${twin.id}"`,
+      )
+    }
+    for (const problem of problems) {
+      if (!entry.problems.has(problem))
+        log.warn('a container has a problem with its service', { container: container.name, problem })
+    }
+    entry.problems = problems
+  }
+
+  /** Returns the conflict that prevents the registration, if there is one. */
+  #applyService(container: Container, planned: PlannedService): string | undefined {
+    const { local, token: currentToken } = this.#parts
+    const { id } = planned.service
+    const existing = local.services().get(id)
+    const owner = existing && ownerOf(existing)
+    if (owner && this.unconfirmed.has(owner)) return undefined
+    const holder = this.#holderOf(container, planned, existing)
+    if (holder) {
+      if (!owner) this.#release(id)
+      return `the ID ${JSON.stringify(id)} is taken by ${holder}; change or remove SERVICE_ID`
+    }
+    const applied = this.#applied.get(id)
+    const token = currentToken()
+    if (!existing && applied?.container.startedAt === container.startedAt && mayExpire(planned))
+      return undefined
+    if (existing && applied?.planned === planned && applied.token === token) return undefined
+    this.#applied.set(id, { container, planned, token })
+    const definitions = planned.checks.map(({ definition }) => definition)
+    this.#inBackground(local.registerService(planned.service, definitions, false, token))
+    this.#reportResults(planned)
+    return undefined
+  }
+
+  #holderOf(
+    container: Container,
+    planned: PlannedService,
+    existing: ServiceData | undefined,
+  ): string | undefined {
+    const { local, isDefined } = this.#parts
+    const { id } = planned.service
+    if (isDefined(id)) return 'a service in a configuration file'
+    const owner = existing && ownerOf(existing)
+    if (owner && owner !== container.id)
+      return `the container ${this.#entries.get(owner)?.container.name ?? owner}`
+    // Under the default ID, only registrator can have registered the same container.
+    if (existing && !owner && !planned.hasDefaultId) return 'a service that was registered over the API'
+    const check = planned.checks.find(
+      ({ definition }) => (local.checks().get(definition.id)?.serviceId ?? id) !== id,
+    )
+    return check && `the check ${JSON.stringify(check.definition.id)}`
+  }
+
+  /** Another service has replaced that of the container, and must not keep the container's health. */
+  #release(id: string): void {
+    const { local } = this.#parts
+    this.#applied.delete(id)
+    if (local.checks().get(healthCheckId(id))?.serviceId === id)
+      this.#inBackground(local.deregisterCheck(healthCheckId(id)))
+  }
+
+  #reportResults({ checks }: PlannedService): void {
+    for (const { definition, result } of checks)
+      if (result) this.#parts.local.updateCheck(definition.id, result.status, result.output, [definition.id])
+  }
+
+  /** The change applies to memory at once, and the agent repeats a failed write by itself. */
+  #inBackground(change: Promise<unknown>): void {
+    change.catch((error: unknown) =>
+      this.#parts.log.error('could not save the service of a container', { error }),
+    )
+  }
+}
+
+/** Such a service stays away until its container restarts. Any other returns at once if somebody removes it. */
+function mayExpire({ checks }: PlannedService): boolean {
+  return checks.some(({ definition }) => definition.deregisterCriticalAfterMs !== undefined)
+}

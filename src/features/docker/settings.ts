@@ -1,0 +1,42 @@
+import { isAnyAddress } from '../../base/net/address.ts'
+import { parseIp } from '../../base/net/ip.ts'
+import { secret } from '../../config/converters.ts'
+import { featureSettings } from '../../config/feature-settings.ts'
+import { setting } from '../../config/setting.ts'
+
+export const dockerSettings = featureSettings({
+  name: 'docker',
+  title: 'Services from containers',
+  fields: {
+    register: setting('docker.register', {
+      kind: 'boolean',
+      help: 'Register the containers of this host that have a label or variable `SERVICE_NAME`',
+    }),
+    hostAddress: setting('docker.host_address', {
+      kind: 'text',
+      defaultMeans: 'the address that the agent advertises',
+      help: 'The IP address at which callers reach published ports and the host network',
+      example: '"10.0.0.4"',
+      reloads: true,
+      convert(text, { problems }, key) {
+        if (text && (!parseIp(text) || isAnyAddress(text)))
+          problems.push(`${key}: "${text}": expected an IP address of the host, such as 10.0.0.4`)
+        return text || undefined
+      },
+    }),
+    network: setting('docker.network', {
+      kind: 'text',
+      help: 'Containers on this Docker network register their address there, even if they publish ports',
+      example: '"shop_default"',
+      reloads: true,
+    }),
+    token: setting('docker.token', {
+      kind: 'text',
+      defaultMeans: 'acl.tokens.config_file_service_registration',
+      help: 'Token to register the services of containers',
+      example: '"3b1f0c52-7d0e-4c57-9a41-6f2d8e5b7c90"',
+      reloads: true,
+      convert: secret,
+    }),
+  },
+})

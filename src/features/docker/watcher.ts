@@ -1,0 +1,223 @@
+/** Follows the containers of an engine. Events and lists only say which container to inspect. */
+import {
+  askEngine,
+  type EngineAddress,
+  EngineRefusal,
+  sendToEngine,
+} from '../../agent/local/docker-engine.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Stop } from '../../base/stop.ts'
+import {
+  type Container,
+  containerOf,
+  type Inspection,
+  type Network,
+  type NetworkSettings,
+  networksOf,
+  signalNumber,
+} from './container.ts'
+import { type ContainerEvent, eventsPath, readEvents } from './events.ts'
+
+export interface WatcherParts {
+  readonly engine: EngineAddress
+  readonly clock: Clock
+  /** Receives the networks of each running container, after each list and before the inspections that follow it. */
+  readonly onListed: (networks: readonly (readonly Network[])[]) => void
+  /** `container` is undefined if it should have no services. */
+  readonly onContainer: (id: string, container: Container | undefined) => void
+  /** The engine failed; the watcher tries again by itself. `id` names the container if only that one is affected. */
+  readonly onError: (error: Error, id?: string) => void
+}
+
+/** An entry of `GET /containers/json`. */
+interface Summary {
+  readonly Id: string
+  readonly Names?: readonly string[]
+  readonly State?: string
+  readonly Status?: string
+  readonly Ports?: readonly object[] | null
+  readonly NetworkSettings?: NetworkSettings | null
+}
+
+export const compareEveryMs = 30_000
+export const requestTimeoutMs = 10_000
+export const retryMs = 1_000
+/** `docker stop --time` may wait longer than the container's own timeout, and no event tells how long. */
+export const stoppingMsMin = 60_000
+const inspectionsMax = 8
+
+export class ContainerWatcher {
+  readonly #parts: WatcherParts
+  /** The containers that may have services. Undefined stands for one from before the agent started. */
+  readonly #known = new Map<string, Container | undefined>()
+  /** What the last list said about each container. */
+  #listed = new Map<string, string>()
+  readonly #queue = new Set<string>()
+  /** The inspections under way. An event makes their answer outdated. */
+  readonly #inspecting = new Map<string, { isOutdated: boolean }>()
+  /** The containers that received their stop signal. */
+  readonly #stopping = new Map<string, { readonly startedAt: string; readonly cancel: Stop }>()
+  #connection = new AbortController()
+  #hasListed = false
+  #cancelTimer: Stop = () => {}
+
+  constructor(parts: WatcherParts, knownIds: Iterable<string>) {
+    this.#parts = parts
+    for (const id of knownIds) this.#known.set(id, undefined)
+    void this.#connect()
+  }
+
+  stop(): void {
+    this.#disconnect()
+    for (const { cancel } of this.#stopping.values()) cancel()
+  }
+
+  #disconnect(): void {
+    this.#connection.abort()
+    this.#cancelTimer()
+    this.#hasListed = false
+    this.#listed.clear()
+  }
+
+  /** Subscribes before it lists, so that no change falls between the two. */
+  async #connect(): Promise<void> {
+    this.#connection = new AbortController()
+    const { signal } = this.#connection
+    try {
+      const events = await this.#request((limited) =>
+        sendToEngine(this.#parts.engine, { path: eventsPath, signal: limited }),
+      )
+      void this.#compare()
+      await readEvents(events.setEncoding('utf8'), (event) => signal.aborted || this.#onEvent(event))
+      throw new Error('the engine closed the connection')
+    } catch (error) {
+      if (!signal.aborted) this.#reconnect(error as Error)
+    }
+  }
+
+  #reconnect(error: Error): void {
+    this.#disconnect()
+    this.#parts.onError(error)
+    this.#cancelTimer = this.#parts.clock.after(retryMs, () => void this.#connect())
+  }
+
+  /** Aborts the request if it takes too long, or when the connection ends. */
+  async #request<T>(send: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const timeout = new AbortController()
+    const cancel = this.#parts.clock.after(requestTimeoutMs, () => timeout.abort())
+    try {
+      return await send(AbortSignal.any([this.#connection.signal, timeout.signal]))
+    } catch (error) {
+      throw timeout.signal.aborted ? new Error(`no answer within ${requestTimeoutMs / 1_000} s`) : error
+    } finally {
+      cancel()
+    }
+  }
+
+  #get<T>(path: string): Promise<T> {
+    return this.#request((signal) => askEngine<T>(this.#parts.engine, { path, signal }))
+  }
+
+  /** Finds the changes whose events were lost. A list may be older than an event, so it removes nothing itself. */
+  async #compare(): Promise<void> {
+    const { signal } = this.#connection
+    try {
+      const summaries = await this.#get<readonly Summary[]>('/containers/json')
+      if (signal.aborted) return
+      const before = this.#listed
+      this.#listed = new Map(summaries.map((summary) => [summary.Id, fingerprint(summary)]))
+      this.#parts.onListed(summaries.map((summary) => networksOf(summary.NetworkSettings)))
+      this.#hasListed = true
+      for (const id of this.#known.keys()) if (!this.#listed.has(id)) this.#queue.add(id)
+      for (const [id, print] of this.#listed) if (before.get(id) !== print) this.#queue.add(id)
+      this.#inspectQueued()
+      this.#cancelTimer = this.#parts.clock.after(compareEveryMs, () => void this.#compare())
+    } catch (error) {
+      if (!signal.aborted) this.#reconnect(error as Error)
+    }
+  }
+
+  #onEvent({ id, action, signal }: ContainerEvent): void {
+    if (action === 'kill') return this.#onSignal(id, signalNumber(signal))
+    const inspection = this.#inspecting.get(id)
+    if (inspection) inspection.isOutdated = true
+    this.#listed.delete(id)
+    if (action !== 'die' && action !== 'destroy') return this.#inspectSoon(id)
+    this.#queue.delete(id)
+    this.#report(id, undefined)
+  }
+
+  /** Callers should leave a container while it still answers. Other signals, such as the one for a reload, change nothing. */
+  #onSignal(id: string, signal: number): void {
+    const container = this.#known.get(id)
+    if (!container || signal !== container.stopSignal || this.#stopping.has(id)) return
+    const cancel = this.#parts.clock.after(Math.max(container.stopTimeoutMs + 5_000, stoppingMsMin), () => {
+      // The container ignored the signal.
+      this.#stopping.delete(id)
+      this.#inspectSoon(id)
+    })
+    this.#stopping.set(id, { startedAt: container.startedAt, cancel })
+    this.#report(id, container)
+  }
+
+  #inspectSoon(id: string): void {
+    this.#queue.add(id)
+    this.#inspectQueued()
+  }
+
+  #inspectQueued(): void {
+    for (const id of this.#queue) {
+      if (!this.#hasListed || this.#inspecting.size >= inspectionsMax) return
+      if (this.#inspecting.has(id)) continue
+      this.#queue.delete(id)
+      void this.#inspect(id)
+    }
+  }
+
+  async #inspect(id: string): Promise<void> {
+    const { signal } = this.#connection
+    const inspection = { isOutdated: false }
+    this.#inspecting.set(id, inspection)
+    try {
+      const container = await this.#read(id)
+      if (!inspection.isOutdated && !signal.aborted) this.#report(id, container)
+    } catch (error) {
+      // The services stay as they are, and the next comparison tries again.
+      this.#listed.delete(id)
+      if (!inspection.isOutdated && !signal.aborted) this.#parts.onError(error as Error, id)
+    }
+    this.#inspecting.delete(id)
+    this.#inspectQueued()
+  }
+
+  async #read(id: string): Promise<Container | undefined> {
+    const inspect = (name: string) => this.#get<Inspection>(`/containers/${encodeURIComponent(name)}/json`)
+    try {
+      const inspection = await inspect(id)
+      const container = containerOf(inspection)
+      const [, owner] = /^container:(.+)$/.exec(inspection.HostConfig?.NetworkMode ?? '') ?? []
+      return container && owner ? containerOf(inspection, await inspect(owner)) : container
+    } catch (error) {
+      if (error instanceof EngineRefusal && error.status === 404) return undefined
+      throw error
+    }
+  }
+
+  #report(id: string, container: Container | undefined): void {
+    if (container) this.#known.set(id, container)
+    else this.#known.delete(id)
+    const stopping = this.#stopping.get(id)
+    if (stopping && stopping.startedAt !== container?.startedAt) {
+      stopping.cancel()
+      this.#stopping.delete(id)
+    }
+    this.#parts.onContainer(id, this.#stopping.has(id) ? undefined : container)
+  }
+}
+
+/** Changes when the services of the container may have changed. The engine lists ports in any order. */
+function fingerprint({ Names, State, Status = '', Ports, NetworkSettings }: Summary): string {
+  const health = /\(.*\)/.exec(Status)?.[0]
+  const ports = (Ports ?? []).map((port) => JSON.stringify(port)).toSorted()
+  return JSON.stringify([Names, State, health, ports, networksOf(NetworkSettings)])
+}
