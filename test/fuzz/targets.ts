@@ -1,6 +1,7 @@
 /** Everything that reads bytes from outside. To have a new reader tried, add it here. */
 import { apiTargets } from './api-targets.ts'
 import { consulTargets } from './consul-targets.ts'
+import { consumerTargets } from './consumer-targets.ts'
 import { gossipTargets } from './gossip-targets.ts'
 
 export interface Target {
@@ -14,4 +15,9 @@ export interface Target {
   open(): (input: Buffer) => unknown
 }
 
-export const targets: readonly Target[] = [...gossipTargets, ...apiTargets, ...consulTargets]
+export const targets: readonly Target[] = [
+  ...gossipTargets,
+  ...apiTargets,
+  ...consulTargets,
+  ...consumerTargets,
+]
