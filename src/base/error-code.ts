@@ -1,10 +1,17 @@
 /** The error code in a reply, so that programs need not compare error texts. */
 import type { RegistryError } from './failure.ts'
+import { UnconfirmedError } from './unconfirmed-error.ts'
 
 const header = 'X-Proconsul-Error'
+const leaderHeader = 'X-Consul-Knownleader'
 
-export function codeHeader({ code }: Pick<RegistryError, 'code'>): Readonly<Record<string, string>> {
-  return { [header]: code }
+export function codeHeader(error: Pick<RegistryError, 'code'>): Readonly<Record<string, string>> {
+  return { [header]: error.code, ...(error instanceof UnconfirmedError && { [leaderHeader]: 'false' }) }
+}
+
+/** Whether a server gave this reply without a leader. */
+export function isUnconfirmed({ headers }: { readonly headers: Readonly<Record<string, string>> }): boolean {
+  return headers[leaderHeader] === 'false'
 }
 
 /**

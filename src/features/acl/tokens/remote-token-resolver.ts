@@ -1,9 +1,10 @@
 import { denied } from '../../../access/authorizers.ts'
 import type { GrantedPolicy } from '../../../access/token-policies.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { codeOf } from '../../../base/error-code.ts'
+import { codeOf, isUnconfirmed } from '../../../base/error-code.ts'
 import { failure, isFailure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { UnconfirmedError } from '../../../base/unconfirmed-error.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
 import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
 import type { AclConfig } from '../settings.ts'
@@ -92,14 +93,14 @@ export class RemoteCallers implements Callers {
       this.#isTold = false
       return this.#remember(key, resolved)
     } catch (error) {
-      if (isUnknownToken(error)) {
+      const isExtended = known !== undefined && this.#settings.acl.downPolicy.endsWith('-cache')
+      // A server without a leader may not have heard of the token yet.
+      if (isUnknownToken(error) && !(isExtended && error instanceof UnconfirmedError)) {
         this.#known.delete(key)
         throw error
       }
       // Expired tokens are also rejected while no server is reachable.
       if (known && this.#isExpired(known)) throw failure('access.unknown-token')
-      const { downPolicy } = this.#settings.acl
-      const isExtended = known !== undefined && downPolicy.endsWith('-cache')
       this.#tell(error)
       return isExtended ? this.#remember(key, known) : this.#unresolved
     }
@@ -133,7 +134,7 @@ export class RemoteCallers implements Callers {
     const headers = { 'x-consul-token': secret }
     const reply = await this.#parts.ask({ ...apiRequest('GET', target), headers })
     const code = unknownTokenCodes.find((each) => each === codeOf(reply))
-    if (code) throw failure(code)
+    if (code) throw isUnconfirmed(reply) ? new UnconfirmedError(failure(code)) : failure(code)
     if (reply.status !== 200) throw new Error(`${reply.status}: ${reply.body.toString()}`)
     const rights = JSON.parse(reply.body.toString()) as TokenRights
     const policies = rights.Policies.map(({ Name, Rules }) => ({

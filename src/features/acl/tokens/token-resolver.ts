@@ -1,6 +1,7 @@
 import { awaitsCopies, findToken, policiesOf } from '../../../access/token-policies.ts'
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { UnconfirmedError } from '../../../base/unconfirmed-error.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { Query, TokenRecord } from '../../../state/index.ts'
@@ -8,7 +9,7 @@ import type { AclConfig } from '../settings.ts'
 import { hashOf, PolicyCompiler } from './policy-compiler.ts'
 
 interface CallersParts {
-  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'readBarrier' | 'isCaughtUp'>
+  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'readBarrier' | 'isCaughtUp' | 'contact'>
   readonly log: Logger
   readonly wallNowMs: () => number
 }
@@ -22,8 +23,8 @@ export class StateCallers implements Callers {
   readonly #nobody: Caller
   /** Cached until a policy or role changes. A changed token has a new record. */
   #callers = new WeakMap<TokenRecord, Caller>()
-  /** Hashes of secrets that match no token. */
-  readonly #refused = new Set<string>()
+  /** Hashes of secrets that match no token, and whether a leader has confirmed that. */
+  readonly #refused = new Map<string, boolean>()
   #basis = { policies: 0, roles: 0, restores: 0 }
   readonly #policies: Query<unknown>
   readonly #roles: Query<unknown>
@@ -72,15 +73,21 @@ export class StateCallers implements Callers {
    * repeat an invalid secret do not wait.
    */
   async #findLate(secret: string): Promise<Caller> {
+    const { registry } = this.#parts
     const key = hashOf(secret)
-    // Without a leader, uses the local state as it is.
-    if (!this.#refused.has(key)) await this.#parts.registry.readBarrier('default')?.catch(() => {})
+    let isConfirmed = this.#refused.get(key)
+    if (isConfirmed === undefined || (!isConfirmed && registry.contact().knownLeader)) {
+      isConfirmed = true
+      // Without a leader, uses the local state as it is.
+      await registry.readBarrier('default')?.catch(() => (isConfirmed = false))
+    }
     const caller = this.find(secret)
     if (caller) return caller
-    if (!this.#parts.registry.isCaughtUp()) throw failure('raft.no-leader')
+    if (!registry.isCaughtUp()) throw failure('raft.no-leader')
     if (this.#refused.size >= refusedMax) this.#refused.clear()
-    this.#refused.add(key)
-    throw failure(this.#hasTokens() ? 'access.unknown-token' : 'access.not-bootstrapped')
+    this.#refused.set(key, isConfirmed)
+    const error = failure(this.#hasTokens() ? 'access.unknown-token' : 'access.not-bootstrapped')
+    throw isConfirmed ? error : new UnconfirmedError(error)
   }
 
   /** Whether any token except the anonymous one exists. */

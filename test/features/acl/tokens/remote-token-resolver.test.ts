@@ -4,6 +4,7 @@ import { hashOf } from '../../../../src/features/acl/tokens/policy-compiler.ts'
 import { RemoteCallers } from '../../../../src/features/acl/tokens/remote-token-resolver.ts'
 import { StateCallers } from '../../../../src/features/acl/tokens/token-resolver.ts'
 import type { AclConfig } from '../../../../src/features/acl/settings.ts'
+import { failure } from '../../../../src/base/failure.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import type { AclSettings } from '../../../../src/ports/acl.ts'
 import { apiRequest, type ApiRequest } from '../../../../src/ports/request.ts'
@@ -105,6 +106,23 @@ test('a server without a copy of a token forwards the request to the primary dat
       'shop/a',
     )
   expect([await mayReadIn('east'), await mayReadIn('west')]).toEqual([true, false])
+})
+
+test('only a server with a leader ends the extension of a token, but any server rejects one that is not extended', async () => {
+  const [extending, allowing] = [callers(), callers({ downPolicy: 'allow' })]
+  for (const client of [extending, allowing]) await client.of('SECRET')
+  const { registry } = server
+  const withLeader = { contact: registry.contact, readBarrier: registry.readBarrier }
+  registry.contact = () => ({ knownLeader: false, lastContactMs: 5_000 })
+  registry.readBarrier = (mode) => (mode === 'stale' ? undefined : Promise.reject(failure('raft.no-leader')))
+  create({ secretHash: hashOf('OTHER') })
+  clock.advance(30_000)
+  expect(await mayRead(extending, 'shop/a')).toBe(true)
+  await expect(allowing.of('SECRET')).rejects.toEqual(unknown)
+  await expect(callers({ defaultPolicy: 'allow' }).of('SECRET')).rejects.toEqual(unknown)
+  Object.assign(registry, withLeader)
+  clock.advance(30_000)
+  await expect(extending.of('SECRET')).rejects.toEqual(unknown)
 })
 
 test('a deleted token is rejected, and a new one works immediately', async () => {

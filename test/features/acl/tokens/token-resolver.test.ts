@@ -27,8 +27,9 @@ beforeEach(() => {
     arriving?.()
     return Promise.resolve()
   }
+  const contact = () => ({ knownLeader: true, lastContactMs: 0 })
   const parts = {
-    registry: { state, datacenter: 'east', readBarrier, isCaughtUp: () => isCaughtUp },
+    registry: { state, datacenter: 'east', readBarrier, contact, isCaughtUp: () => isCaughtUp },
     log,
     wallNowMs: () => nowMs,
   }
