@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { denied } from '../../../src/access/authorizers.ts'
 import { pending, type Directory, type Instance } from '../../../src/dns/directory/directory.ts'
 import { cachedDirectory, type DirectoryParts } from '../../../src/features/cache/client/directory.ts'
+import { newNamesMax } from '../../../src/features/cache/client/flood-guard.ts'
 import { Pins } from '../../../src/features/cache/client/pins.ts'
 import type { CheckData, ServiceData } from '../../../src/state/records.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
@@ -86,6 +87,70 @@ test('without servers, the instances of this agent are as it knows them', async 
   const hidden = dnsOf(host, { viewer: () => denied })
   hidden.services.set('new', aService({ name: 'new' }))
   expect(await hidden.find('new')).toBe(pending)
+})
+
+test('the instances of this agent do not wait until a frozen server counts as lost', async () => {
+  const host = new TestHost()
+  const { find, services } = dnsOf(host)
+  services.set('own', aService({ id: 'own', name: 'own' }))
+  host.isFrozen = true
+  expect(await find('own')).toBe(pending)
+  await host.pass(1_000)
+  expect([await find('own'), await find('other')]).toEqual([['here '], pending])
+})
+
+describe('in a flood of missing names', () => {
+  async function flooded() {
+    const host = new TestHost()
+    const dns = dnsOf(host)
+    host.reached.register('Web', 'N1')
+    let count = 0
+    /** Returns the different answers. */
+    const flood = async (): Promise<readonly unknown[]> => {
+      const values = Array.from({ length: 2 * newNamesMax }, () => [
+        dns.directory.instances(`x${count++}`).run().value,
+        dns.directory.node(`x${count++}`).run().value,
+      ])
+      await host.pass(500)
+      return [...new Map(values.flat().map((value) => [String(value), value])).values()]
+    }
+    await flood()
+    host.opened.length = 0
+    return { host, flood, ...dns }
+  }
+
+  test('they are answered at once, without entries and without a server', async () => {
+    const { host, flood } = await flooded()
+    for (let round = 0; round < 30; round++) expect(await flood()).toEqual([[], undefined])
+    expect([host.cache.size, host.opened.filter((body) => body.includes(':x'))]).toEqual([2, []])
+  })
+
+  test('names that exist are found, also those that were missing before', async () => {
+    const { host, directory, find } = await flooded()
+    directory.node('n1')
+    expect(await find('WEB')).toEqual(['N1 passing'])
+    expect(directory.node('n1').run().value).toMatchObject({ node: { name: 'N1' } })
+    let woken = 0
+    directory.watch(directory.instances('late').topics, () => woken++)
+    host.reached.register('late', 'N1')
+    await host.pass()
+    expect([woken, await find('late')]).toEqual([1, ['N1 passing']])
+  })
+
+  test('without servers they are unknown, and the instances of this agent are found', async () => {
+    const { host, flood, find, services } = await flooded()
+    host.connect(undefined)
+    await host.pass(1_000)
+    services.set('own', aService({ id: 'own', name: 'own' }))
+    expect([await flood(), await find('own'), host.cache.size]).toEqual([[pending], ['here '], 2])
+  })
+
+  test('a server is asked again when it is over', async () => {
+    const { host, find } = await flooded()
+    await host.pass(11_000)
+    await find('gone')
+    expect(host.opened.at(-1)).toContain('service:gone')
+  })
 })
 
 test('the services of the configuration are in the cache without a reader, also those that appear later', async () => {

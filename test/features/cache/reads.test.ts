@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { failure } from '../../../src/base/failure.ts'
+import { UnconfirmedError } from '../../../src/base/unconfirmed-error.ts'
 import { tokens } from '../../support/access-control.ts'
 import { nodesIn, TestHost, TestServer, wallStartMs, type Answered, type HostSettings } from './world.ts'
 
@@ -228,6 +230,20 @@ describe('keys', () => {
   })
 })
 
+test('a registration is read back although the stream has not returned yet, and delays no read after a failure', async () => {
+  const host = await hostWithWeb()
+  const server = await cutOff(host, 20_000)
+  host.connect(server)
+  host.clock.advance(1)
+  const body = JSON.stringify({ Node: 'n2', Address: '10.0.0.2', Service: { Service: 'web' } })
+  await host.send('PUT /v1/catalog/register', { body })
+  expect(nodesIn(await host.get(`${web}?stale`))).toEqual(['n1', 'n2'])
+  await cutOff(host, 5_000)
+  host.connect(server)
+  host.forwarded.length = 0
+  expect([nodesIn(await host.get(`${web}?stale`)), host.forwarded]).toEqual([['n1'], []])
+})
+
 describe('rights', () => {
   const rules = (node: string): string =>
     `service "web" { policy = "read" } node_prefix "${node}" { policy = "read" }`
@@ -240,6 +256,41 @@ describe('rights', () => {
     expect([(await host.get(`${web}?stale`, 'secret')).status, watcher.reply]).toEqual([200, undefined])
     await host.pass(4_000)
     expect([(await host.get(`${web}?stale`, 'secret')).status, watcher.reply?.status]).toEqual([500, 500])
+  })
+
+  test('a server without a leader that does not know the token revokes nothing, and one with a leader does', async () => {
+    const host = await hostWithWeb({ access: tokens({ secret: rules('') }).access }, 'secret')
+    await host.get(`${web}?cached&near=n1`, 'secret')
+    await host.pass()
+    const of = () => Promise.reject(new UnconfirmedError(failure('access.unknown-token')))
+    host.connect(new TestServer(host.clock, { ...tokens().access, callers: { of } }))
+    await host.pass(6_000)
+    const targets = [`${web}?max_stale=1s`, `${web}?stale`, `${web}?cached&near=n1`]
+    const statuses = async () =>
+      (await Promise.all(targets.map((each) => host.get(each, 'secret')))).map(({ status }) => status)
+    expect([await statuses(), await statuses()]).toEqual([
+      [403, 200, 200],
+      [403, 200, 200],
+    ])
+    host.connect(new TestServer(host.clock, tokens().access))
+    await host.pass(6_000)
+    expect([await statuses(), host.cache.size]).toEqual([[403, 403, 403], 0])
+  })
+
+  test('a server that lags does not bring back former rights, also not for a new name', async () => {
+    const { access, set } = tokens({ secret: rules('') })
+    const host = await hostWithWeb({ access }, 'secret')
+    const lagging = new TestServer(host.clock, tokens({ secret: rules('other') }).access)
+    lagging.register('web')
+    lagging.loseLeader()
+    // This stands for the log entry that changes the policy. The rows stay the same.
+    host.reached.setKey('policy', '')
+    set('secret', rules('n'))
+    await host.pass(2_000)
+    host.connect(lagging)
+    await host.get('/v1/health/service/new?stale', 'secret')
+    await host.pass(6_000)
+    expect(nodesIn(await host.get(`${web}?stale`, 'secret'))).toEqual(['n1'])
   })
 
   test('a token_ttl of 0 lets a server check every read', async () => {

@@ -42,6 +42,7 @@ export class Cache implements ViewOwner {
   evictions = 0
   /** Why the last attempt to reach a server failed. */
   lastFailure = ''
+  failedAtMs = Number.NEGATIVE_INFINITY
   /** Notified when something that belongs on disk has changed. */
   readonly changed = new Listeners()
   /** Notified when a token has lost its entries. */
@@ -88,6 +89,10 @@ export class Cache implements ViewOwner {
     return { view, entry }
   }
 
+  has(secret: string, subject: Subject): boolean {
+    return this.#bySecret.get(secret)?.entries.has(subject) ?? false
+  }
+
   /** Adds an entry from disk. Its view stays locked until a request shows the secret. */
   restore(tokenHash: string, head: View['head'], entry: Entry): void {
     const view = this.#byHash.get(tokenHash) ?? this.#addView(tokenHash)
@@ -97,7 +102,7 @@ export class Cache implements ViewOwner {
     this.#trim()
   }
 
-  /** A server does not know this token. */
+  /** This token does not exist. */
   revoke(secret: string): void {
     const view = this.#bySecret.get(secret) ?? this.#byHash.get(hashOf(secret))
     if (view) this.onRefusal(view, 'token')
@@ -127,6 +132,7 @@ export class Cache implements ViewOwner {
 
   onFailure(reason: string): void {
     this.lastFailure = reason
+    this.failedAtMs = this.#parts.clock.nowMs()
   }
 
   onRefusal(view: View, what: 'token' | 'protocol'): void {
@@ -139,7 +145,7 @@ export class Cache implements ViewOwner {
     }
     const hadRights = view.head !== undefined
     view.refusedUntilMs = clock.nowMs() + unknownTokenMs
-    view.head = undefined
+    view.head = view.rightsOrigin = undefined
     for (const entry of view.entries.values()) this.#drop({ view, entry })
     if (hadRights) this.revoked.notify()
   }

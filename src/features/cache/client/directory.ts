@@ -11,6 +11,7 @@ import { foldCase } from '../../../state/topics.ts'
 import type { Subject } from '../protocol.ts'
 import type { Cache, Held } from './cache.ts'
 import type { Contact } from './entry.ts'
+import { FloodGuard, isListed } from './flood-guard.ts'
 import { withOwnInstances, type OwnRecords } from './own-records.ts'
 
 export interface DirectoryParts {
@@ -28,11 +29,18 @@ export interface DirectoryParts {
 export function cachedDirectory(parts: DirectoryParts): Directory {
   const { cache, remote, viewer, own } = parts
 
-  /** Undefined if servers must answer. */
-  const find = (subject: Subject, datacenter: string | undefined): Held | undefined => {
-    if (datacenter !== undefined || !parts.settings().allowStale) return undefined
+  const floods = { service: new FloodGuard(parts.clock), node: new FloodGuard(parts.clock) }
+
+  const use = (subject: Subject): Held | undefined => {
     const held = cache.use(parts.secret(), subject)
     return held && held.view.standingOf(held.entry) !== 'refused' ? held : undefined
+  }
+  /** The entry of the name, or in a flood the list that lacks it. Undefined if servers must answer. */
+  const find = (kind: 'service' | 'node', name: string, datacenter: string | undefined): Held | undefined => {
+    if (datacenter !== undefined || !parts.settings().allowStale) return undefined
+    const subject: Subject = `${kind}:${name}`
+    const list = !cache.has(parts.secret(), subject) && floods[kind].note() ? use(`${kind}s:`) : undefined
+    return list && !isListed(list.entry, name) ? list : use(subject)
   }
   const seesOwn = (service?: string): boolean => {
     const rights = viewer?.()
@@ -46,9 +54,9 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
   return {
     instances(service, datacenter) {
       const name = foldCase(service)
-      const held = find(`service:${name}`, datacenter)
+      const held = find('service', name, datacenter)
       if (!held) return remote.instances(service, datacenter)
-      const listed = valueOf<readonly ServiceInstance[]>(held, parts)
+      const listed = valueOf<readonly ServiceInstance[]>(held, parts, [])
       if (!isCutOff(held) || !seesOwn(name)) return queryOf(held, listed)
       const all = withOwnInstances(listed === pending ? [] : listed, name, own())
       // Without the other instances, "none is healthy" would be a guess.
@@ -56,11 +64,11 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
       return queryOf(held, listed !== pending || isUsable ? all : pending)
     },
     node(name, datacenter) {
-      const held = find(`node:${foldCase(name)}`, datacenter)
+      const held = find('node', foldCase(name), datacenter)
       if (!held) return remote.node(name, datacenter)
       const { node } = own()
       const isOwn = isCutOff(held) && foldCase(name) === foldCase(node.name) && seesOwn()
-      return queryOf(held, isOwn ? { node } : valueOf<NodeWithServices | undefined>(held, parts))
+      return queryOf(held, isOwn ? { node } : valueOf<NodeWithServices | undefined>(held, parts, undefined))
     },
     datacenters: () => remote.datacenters(),
     declared: (declaration, name, scope) => remote.declared(declaration, name, scope),
@@ -69,13 +77,17 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
   }
 }
 
-function valueOf<T>({ view, entry }: Held, { clock, settings }: DirectoryParts): T | Pending {
+function valueOf<T>({ view, entry }: Held, { clock, settings }: DirectoryParts, missing: T): T | Pending {
   if (view.standingOf(entry) !== 'usable') return pending
+  const isList = entry.kind === 'services' || entry.kind === 'nodes'
+  // An old list cannot tell that a name does not exist.
+  if (isList && !view.isConfirmed(entry)) return pending
   const ageMs = clock.nowMs() - (entry.contact as Contact).currentAtMs
-  return ageMs < settings().maxStaleMs ? (entry.value as T) : pending
+  if (ageMs >= settings().maxStaleMs) return pending
+  return isList ? missing : (entry.value as T)
 }
 
-const isCutOff = ({ view, entry }: Held): boolean => view.isDown(entry)
+const isCutOff = ({ view, entry }: Held): boolean => view.isCutOff(entry)
 
 const queryOf = <T>({ entry }: Held, value: T): Query<T> => ({
   key: entry.topic,

@@ -4,7 +4,7 @@ import { parseCacheControl } from '../../../api/reading/cached-read.ts'
 import { readOptions, type ReadDefaults, type ReadOptions } from '../../../api/reading/read-options.ts'
 import { tokenOf } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { codeOf } from '../../../base/error-code.ts'
+import { codeOf, isUnconfirmed } from '../../../base/error-code.ts'
 import { ownBytes } from '../../../base/own-bytes.ts'
 import { pause } from '../../../base/pause.ts'
 import { withTimeout } from '../../../base/timeout.ts'
@@ -13,6 +13,7 @@ import type { ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
 import type { Cache, Held } from './cache.ts'
 import { LastReplies, type LastReply } from './last-replies.ts'
+import { isUnknownToken } from './stream.ts'
 
 /** If the cache has an answer, a server gets this long for a better one. */
 export const patienceMs = 1_000
@@ -37,6 +38,7 @@ export function optionsAt(contact: LeaderContact, call: Call, defaults: ReadDefa
 
 /** Whether the reply only says that nobody could answer. */
 export function isOutage(reply: ApiReply): boolean {
+  if (isUnknownToken(reply)) return isUnconfirmed(reply)
   return /^(agent\.no-servers|raft\.|link\.|dc\.unreachable|limits\.)/.test(codeOf(reply) ?? '')
 }
 

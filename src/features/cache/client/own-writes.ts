@@ -17,6 +17,11 @@ export class OwnWrites {
     if (this.areIn(position)) [this.#position, this.#untilMs] = [position, this.#clock.nowMs() + keptMs]
   }
 
+  /** When the latest one succeeded. */
+  get writtenAtMs(): number {
+    return this.#untilMs - keptMs
+  }
+
   /** Whether the log up to this position includes them. */
   areIn(position: number): boolean {
     return position >= this.#position || this.#clock.nowMs() >= this.#untilMs

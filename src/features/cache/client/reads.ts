@@ -30,7 +30,7 @@ import {
   type LeaderContact,
 } from './forwarded-reads.ts'
 import { OwnWrites } from './own-writes.ts'
-import { isUnknownToken } from './stream.ts'
+import { isRevocation } from './stream.ts'
 
 export interface ReadParts extends ForwardParts, Tools {
   readonly datacenter: string
@@ -102,7 +102,7 @@ export class CachedReads {
     const { cache, forward, datacenter } = this.#parts
     this.#misses.add(1)
     const reply = await forward(request)
-    if (isUnknownToken(reply) && elsewhere(request, datacenter) === undefined) cache.revoke(tokenOf(request))
+    if (isRevocation(reply) && elsewhere(request, datacenter) === undefined) cache.revoke(tokenOf(request))
     return asMiss(reply)
   }
 
@@ -178,7 +178,9 @@ export class CachedReads {
   /** Then a server has a better answer, as long as there is one. */
   #lacksOwnWrites({ view, entry }: Held): boolean {
     const writes = isKeyKind(entry.kind) ? this.#writes : this.#catalogWrites
-    return !writes.areIn((entry.contact as Contact).position) && view.isConfirmed(entry)
+    if (writes.areIn((entry.contact as Contact).position)) return false
+    // After an election or an outage, writes work again before the stream has returned.
+    return view.isDown(entry) ? writes.writtenAtMs > this.#parts.cache.failedAtMs : view.isConfirmed(entry)
   }
 
   #contactOf(entry: Entry, isConfirmed: boolean): LeaderContact {

@@ -1,7 +1,7 @@
 /** Keeps a set of entries current through one stream, which it opens again whenever that is necessary. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { codeOf } from '../../../base/error-code.ts'
+import { codeOf, isUnconfirmed } from '../../../base/error-code.ts'
 import type { Random } from '../../../base/random.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { ApiHandler, ApiReply } from '../../../ports/request.ts'
@@ -15,7 +15,7 @@ import {
   type StreamRequest,
   type Subject,
 } from '../protocol.ts'
-import type { Contact, Entry } from './entry.ts'
+import type { Contact, Entry, Origin } from './entry.ts'
 
 /** Readers wait this long for a stream that is being opened, before they take what the cache has. */
 const startMs = 1_000
@@ -39,10 +39,12 @@ export interface StreamParts {
 export interface StreamOwner {
   /** Undefined until a request has shown the secret of a token that was read from disk. */
   readonly secret: string | undefined
+  /** A state in which the token had its current rights. Undefined while access control is disabled. */
+  rightsOrigin?: Origin | undefined
   onHead(stream: Stream, head: Head): void
   onChange(entry: Entry, addedBytes: number): void
   onFailure(reason: string): void
-  /** No further attempt will help: the server does not know the token, or has no such endpoint. */
+  /** No further attempt will help: the token does not exist, or the server has no such endpoint. */
   onRefusal(what: 'token' | 'protocol'): void
 }
 
@@ -131,12 +133,12 @@ export class Stream {
   /** Closes the old stream first, so that the versions in the request stay those of the entries. */
   async #open(): Promise<void> {
     const { ask, clock, random } = this.#parts
-    const { secret } = this.#owner
+    const { secret, rightsOrigin } = this.#owner
     this.#isScheduled = this.#isIncomplete = false
     this.#close()
     const entries = [...this.entries].filter(this.#isWanted)
     if (secret === undefined || entries.length === 0) return
-    const request = streamRequest(requestFor(entries, this.#leaderAttempts-- > 0), secret)
+    const request = streamRequest(requestFor(entries, rightsOrigin, this.#leaderAttempts-- > 0), secret)
     const nowMs = clock.nowMs()
     const attempt: Attempt = (this.#attempt = {
       cancellation: request.cancellation,
@@ -206,10 +208,13 @@ export class Stream {
     this.isDown = false
     this.#failures = this.#leaderAttempts = 0
     const { epoch, rights } = attempt.head
+    // The rights may be newer than all rows.
+    const rightsOrigin = rights === undefined ? undefined : { epoch, rights, applied }
+    this.#owner.rightsOrigin = rightsOrigin
     for (const entry of entries) {
       entry.contact = attempt.contact
       entry.loadedAtMs = Math.min(entry.loadedAtMs, heardAtMs)
-      entry.origin = { epoch, rights, applied: Math.min(applied, entry.origin?.applied ?? 0) }
+      entry.origin = rightsOrigin ?? { epoch, rights, applied: Math.min(applied, entry.origin?.applied ?? 0) }
     }
     for (const entry of entries) entry.wake()
     if (this.#isIncomplete) this.reopen()
@@ -228,8 +233,14 @@ export class Stream {
 }
 
 /** Entries from different epochs have no index in common, so only the leader can confirm a server for them. */
-function requestFor(entries: readonly Entry[], needsLeader: boolean): StreamRequest {
-  const origins = entries.flatMap(({ origin }) => origin ?? [])
+function requestFor(
+  entries: readonly Entry[],
+  rightsOrigin: Origin | undefined,
+  needsLeader: boolean,
+): StreamRequest {
+  const origins = [...entries.map(({ origin }) => origin), rightsOrigin].filter(
+    (origin) => origin !== undefined,
+  )
   const epoch = origins[0]?.epoch
   return {
     subjects: entries.map(({ subject, content }) => [subject, content?.version ?? '']),
@@ -242,9 +253,12 @@ function requestFor(entries: readonly Entry[], needsLeader: boolean): StreamRequ
 }
 
 function refusalIn(reply: ApiReply): 'token' | 'protocol' | undefined {
-  if (isUnknownToken(reply)) return 'token'
+  if (isRevocation(reply)) return 'token'
   return reply.status === 404 ? 'protocol' : undefined
 }
+
+/** A server without a leader may only be too old to know the token. */
+export const isRevocation = (reply: ApiReply): boolean => isUnknownToken(reply) && !isUnconfirmed(reply)
 
 export function isUnknownToken(reply: ApiReply): boolean {
   const code = reply.status === 403 && codeOf(reply)

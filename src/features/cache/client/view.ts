@@ -1,7 +1,7 @@
 /** The part of the cache that belongs to one token: its entries, its streams, and what is known of its rights. */
 import type { Stop } from '../../../base/stop.ts'
 import { confirmMs, type Head, type Subject } from '../protocol.ts'
-import type { Contact, Entry } from './entry.ts'
+import type { Contact, Entry, Origin } from './entry.ts'
 import { Stream, type StreamOwner, type StreamParts } from './stream.ts'
 
 /** An entry counts as confirmed for this long after a confirmation. */
@@ -42,6 +42,7 @@ export class View implements StreamOwner {
   readonly entries = new Map<Subject, Entry>()
   secret: string | undefined
   head: Head | undefined
+  rightsOrigin: Origin | undefined
   /** Until then, requests with this token are forwarded, because a server did not know it. */
   refusedUntilMs = Number.NEGATIVE_INFINITY
   readonly #parts: ViewParts
@@ -70,6 +71,9 @@ export class View implements StreamOwner {
     // While servers are away, the main stream only returns after its random delay.
     const stream = entry.contact || entry.isPinned ? this.#main : this.#recent
     if (stream === this.#recent) this.#cancelSweep ??= this.#parts.clock.after(sweepMs, this.#sweep)
+    const { origin } = entry
+    if (origin?.rights !== undefined && origin.applied > (this.rightsOrigin?.applied ?? 0))
+      this.rightsOrigin = origin
     this.entries.set(entry.subject, entry)
     stream.entries.add(entry)
     if (this.secret !== undefined) stream.reopen()
@@ -106,6 +110,11 @@ export class View implements StreamOwner {
 
   isDown(entry: Entry): boolean {
     return this.#streamOf(entry).isDown
+  }
+
+  /** Whether no server confirms the entry, or will probably do so in a moment. A frozen one takes seconds to be down. */
+  isCutOff(entry: Entry): boolean {
+    return !this.isConfirmed(entry) && !this.#streamOf(entry).isStarting
   }
 
   /** Whether a server has checked the token since `acl.token_ttl` before now. */

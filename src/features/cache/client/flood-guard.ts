@@ -1,0 +1,45 @@
+/** During a flood of new names, the lists of all services and nodes tell DNS which exist, without a server. */
+import type { Clock } from '../../../base/clock.ts'
+import type { NodeRecord } from '../../../state/records.ts'
+import { foldCase } from '../../../state/topics.ts'
+import type { Entry } from './entry.ts'
+
+/** A flood begins with this many lookups of new names in a second, and ends when there were fewer for a while. */
+export const newNamesMax = 200
+const windowMs = 1_000
+const floodMs = 10_000
+
+export class FloodGuard {
+  readonly #clock: Clock
+  #count = 0
+  #windowUntilMs = Number.NEGATIVE_INFINITY
+  #floodUntilMs = Number.NEGATIVE_INFINITY
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Counts a lookup of a name that the cache lacks. Returns whether it is part of a flood. */
+  note(): boolean {
+    const nowMs = this.#clock.nowMs()
+    if (nowMs >= this.#windowUntilMs) [this.#count, this.#windowUntilMs] = [0, nowMs + windowMs]
+    if (++this.#count > newNamesMax) this.#floodUntilMs = nowMs + floodMs
+    return nowMs < this.#floodUntilMs
+  }
+}
+
+type List = ReadonlyMap<string, unknown> | readonly NodeRecord[]
+
+const namesByList = new WeakMap<List, ReadonlySet<string>>()
+
+/** Whether the entry of `services:` or `nodes:` has this name, which must be in lower case. */
+export function isListed(entry: Entry, name: string): boolean {
+  if (!entry.content) return false
+  const list = entry.value as List
+  let names = namesByList.get(list)
+  if (!names) {
+    const all = 'has' in list ? [...list.keys()] : list.map((node) => node.name)
+    namesByList.set(list, (names = new Set(all.map(foldCase))))
+  }
+  return names.has(name)
+}
