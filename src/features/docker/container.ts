@@ -11,6 +11,8 @@ export interface Container {
   /** Undefined without a `HEALTHCHECK`. */
   readonly health: string | undefined
   readonly usesHostNetwork: boolean
+  /** The ID of the container whose network it uses, usually its own. */
+  readonly networkOwnerId: string
   /** Sorted by name. */
   readonly networks: readonly Network[]
   /** Exposed and published ports. */
@@ -72,6 +74,10 @@ export function containerOf(inspection: Inspection, networkOwner = inspection): 
   const variables = serviceEntries((Config.Env ?? []).map(splitVariable))
   const isNamed = [...labels.keys(), ...variables.keys()].some((key) => /^(\d+_)?name$/.test(key))
   if (State.Status !== 'running' || !isNamed) return undefined
+  const usesHostNetwork = networkOwner.HostConfig?.NetworkMode === 'host'
+  // A restarted owner has a new network, and leaves this container in the old one.
+  if (!usesHostNetwork && Date.parse(networkOwner.State.StartedAt) > Date.parse(State.StartedAt))
+    return undefined
   const health = State.Health?.Status
   return {
     id: Id,
@@ -80,7 +86,8 @@ export function containerOf(inspection: Inspection, networkOwner = inspection): 
     labels,
     variables,
     health: health && health !== 'none' ? health : undefined,
-    usesHostNetwork: networkOwner.HostConfig?.NetworkMode === 'host',
+    usesHostNetwork,
+    networkOwnerId: networkOwner.Id,
     networks: networksOf(networkOwner.NetworkSettings),
     ports: portsOf(inspection, networkOwner),
     stopSignal: signalNumber(String(Config.StopSignal || 'TERM')),

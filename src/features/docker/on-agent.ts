@@ -48,7 +48,8 @@ export function openDocker(
     }
     const onError = (error: Error, id?: string): void => {
       if (id === undefined) trouble = unreachable(engine, error)
-      else log.warn('could not inspect a container; its services stay as they are', { container: id, error })
+      else if (!isShuttingDown(error))
+        log.warn('could not inspect a container; its services stay as they are', { container: id, error })
     }
     const watcher = new ContainerWatcher(
       {
@@ -78,6 +79,11 @@ export function openDocker(
   }
 
   return { start, reconfigure }
+}
+
+/** Such an engine accepts no new connection, but still sends the events of the containers that it stops. */
+function isShuttingDown({ code }: NodeJS.ErrnoException): boolean {
+  return code === 'ENOENT' || code === 'ECONNREFUSED'
 }
 
 function configuredEngine(): EngineAddress {

@@ -130,6 +130,7 @@ export class ContainerWatcher {
       this.#hasListed = true
       for (const id of this.#known.keys()) if (!this.#listed.has(id)) this.#queue.add(id)
       for (const [id, print] of this.#listed) if (before.get(id) !== print) this.#queue.add(id)
+      for (const { id } of this.#guests()) this.#queue.add(id)
       this.#inspectQueued()
       this.#cancelTimer = this.#parts.clock.after(compareEveryMs, () => void this.#compare())
     } catch (error) {
@@ -137,11 +138,19 @@ export class ContainerWatcher {
     }
   }
 
+  /** The containers in the network of another. Neither their events nor the list tell when their address changes. */
+  #guests(): Container[] {
+    return [...this.#known.values()]
+      .filter((each) => each !== undefined)
+      .filter(({ id, networkOwnerId }) => id !== networkOwnerId)
+  }
+
   #onEvent({ id, action, signal }: ContainerEvent): void {
     if (action === 'kill') return this.#onSignal(id, signalNumber(signal))
     const inspection = this.#inspecting.get(id)
     if (inspection) inspection.isOutdated = true
     this.#listed.delete(id)
+    for (const guest of this.#guests()) if (guest.networkOwnerId === id) this.#inspectSoon(guest.id)
     if (action !== 'die' && action !== 'destroy') return this.#inspectSoon(id)
     this.#queue.delete(id)
     this.#report(id, undefined)

@@ -60,11 +60,15 @@ describe('a service follows its container', () => {
     await agent.has('a', 'b', 'c')
   })
 
-  test('a container uses the address of the one whose network it shares', async () => {
+  test('a container follows the address of the one whose network it shares', async () => {
     const { engine, agent } = await running()
-    engine.set('b', { ...withId('b'), mode: 'container:id-a' }, 'start')
+    engine.set('b', { ...withId('b'), mode: 'container:id-a', startedAt: '2026-01-01T00:00:00Z' }, 'start')
     await agent.has('a', 'b')
     expect(agent.local.services().get('b')?.address).toBe('172.17.0.2')
+    engine.set('a', { ...withId('a'), networks: { other: '172.18.0.2' } }, 'connect')
+    await agent.until(() => agent.local.services().get('b')?.address === '172.18.0.2')
+    engine.set('a', { ...withId('a'), startedAt: '2026-01-02T00:00:00Z' }, 'start')
+    await agent.has('a')
   })
 
   test('an answer from before the end of a container does not bring it back', async () => {
