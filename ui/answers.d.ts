@@ -158,7 +158,80 @@ export interface KeyVersion {
   /** Of the current version, if a session holds the key. */
   LockedAt?: string
   /** The token that wrote it. Missing if there was none, or if the reader may not know. */
-  Author?: { AccessorID: string; Description: string }
+  Author?: Author
+}
+
+export interface Author {
+  AccessorID: string
+  Description: string
+}
+
+/** A row of `/v1/internal/ui/key-changes`. */
+export interface KeyEdit {
+  Index: number
+  Time: string
+  Key: string
+  Kind: 'created' | 'changed' | 'deleted'
+  Author?: Author
+}
+
+/** A row of `/v1/internal/ui/folder`. */
+export interface FolderEntry {
+  Key: string
+  Keys: number
+  Bytes: number
+  Locks: number
+  Time?: string
+}
+
+/** A row of `/v1/internal/ui/leaders`. */
+export interface Election {
+  Index: number
+  Time: string
+  Node: string
+}
+
+/** A row of `/v1/health/history`. */
+export interface HealthChange {
+  ID: number
+  Index: number
+  Time: string
+  Kind: 'check' | 'node' | 'maintenance' | 'registration' | 'deregistration'
+  Node: string
+  ServiceID: string
+  ServiceName: string
+  CheckName: string
+  From: Status | 'maintenance' | ''
+  To: Status | 'maintenance' | ''
+  Status: Status | 'maintenance' | ''
+  Output: string
+  Inherited: boolean
+}
+
+/** A row of `/v1/health/timelines`. A service has no `Node`, and a node has no `ServiceID`. */
+export interface Timeline {
+  Node: string
+  ServiceID: string
+  ServiceName: string
+  Status: Status | 'maintenance'
+  Since: string
+  SinceIsExact: boolean
+  Strip: string
+}
+
+/** A row of `/v1/catalog/consumers/:name`, `key-consumers/:key` or `missing-services`. */
+export interface Consumer {
+  Node: string
+  Address: string
+  AccessorID: string
+  Via: string
+  LastSeen: string
+  Watching: boolean
+  Query?: string
+  Prefix?: string
+  Index?: number
+  UpToDate?: boolean
+  Service?: string
 }
 
 /** A row of `/v1/coordinate/nodes`. All times are in seconds. */

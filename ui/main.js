@@ -9,6 +9,7 @@ import {
 } from './parts/addresses.js'
 import { fromConsul } from './parts/consul-urls.js'
 import { draw, h } from './parts/dom.js'
+import { failedView } from './parts/failed-view.js'
 import { placeOf, resumeFocus } from './parts/focus.js'
 import { language, languages, say, sentence, timeOf, useLanguage, verbatim } from './parts/language.js'
 import { Live, agent } from './parts/live.js'
@@ -17,6 +18,7 @@ import { overview } from './overview/overview.js'
 import { hasAccessControl, meetSelf, self } from './parts/self.js'
 import { secret } from './parts/session.js'
 import { loginAddress, loginLink } from './parts/visibility.js'
+import { Search } from './search/search.js'
 import { serviceList } from './catalog/services.js'
 
 /**
@@ -28,6 +30,7 @@ import { serviceList } from './catalog/services.js'
 
 const tabs = [
   { section: '', name: say('overview') },
+  { section: 'timeline', name: say('timeline') },
   { section: 'services', name: say('services') },
   { section: 'nodes', name: say('nodes') },
   { section: 'kv', name: say('keys') },
@@ -58,6 +61,8 @@ let page
 /** @type {View} */
 let view
 let section = ''
+/** The dialog of the search, while it is open. @type {Search | undefined} */
+let search
 
 /** @param {AbortSignal} signal @returns {Page} */
 function pageUntil(signal, changed = redraw) {
@@ -84,6 +89,8 @@ function viewHere() {
   switch (first) {
     case '':
       return overview(page, cluster)
+    case 'timeline':
+      return later(async (there) => (await import('./history/cluster-timeline.js')).clusterTimeline(there))
     case 'services':
       if (item === '') return serviceList(page)
       return later(async (there) => (await import('./catalog/service.js')).serviceDetail(there, item))
@@ -113,9 +120,18 @@ function viewHere() {
 function later(load) {
   const there = page
   load(there)
+    .catch((error) => failedView(error, redraw))
     .then((loaded) => !there.signal.aborted && show(loaded))
-    .catch(() => agent.lose())
   return { title: '', draw: () => [] }
+}
+
+/** Draws at once, so that the field gets the first letter. */
+function openSearch() {
+  search ??= new Search(page, () => {
+    search = undefined
+    redraw()
+  })
+  drawNow()
 }
 
 /** @param {View} opened */
@@ -132,6 +148,7 @@ function open() {
   if (known) history.replaceState(null, '', withParameters(`${root}${known.path}`, known.parameters))
   address = location.pathname + location.search
   opened++
+  search = undefined
   leaving.abort()
   leaving = new AbortController()
   followCluster()
@@ -184,6 +201,7 @@ function drawNow() {
     banner(),
     h('main', { id: 'main', key: opened }, absentDatacenter() ?? [denial(), view.draw()]),
     foot(),
+    search?.draw(),
   ])
   // An element that is removed, or moves within a list, loses the focus.
   if (focused !== document.activeElement) returnFocus()
@@ -247,8 +265,22 @@ function frame() {
         h('a', { href: viewLink(tab.section), 'aria-current': tab.section === section && 'page' }, tab.name),
       ),
     ),
+    searchButton(),
     leadership(),
     languageChoice(),
+  )
+}
+
+function searchButton() {
+  return h(
+    'button.find',
+    { title: say('searchAll'), 'aria-keyshortcuts': 'Control+K Meta+K', onclick: openSearch },
+    h('span', say('search')),
+    h(
+      'kbd',
+      { translate: 'no', 'aria-hidden': 'true' },
+      navigator.userAgent.includes('Mac') ? '⌘K' : 'Ctrl K',
+    ),
   )
 }
 
@@ -365,10 +397,15 @@ addEventListener('click', (event) => {
 })
 addEventListener('keydown', (event) => {
   const typing = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement
-  const search = /** @type {HTMLElement | null} */ (document.querySelector('.search'))
-  if (event.key !== '/' || typing || !search) return
+  const isGlobal = event.key === 'k' && (event.ctrlKey || event.metaKey)
+  if (!isGlobal && (event.key !== '/' || typing)) return
   event.preventDefault()
-  search.focus()
+  if (document.querySelector('dialog')) return
+  const field = /** @type {HTMLElement | null} */ (document.querySelector('.search'))
+  if (field && !isGlobal) field.focus()
+  else openSearch()
 })
+// Durations grow without any news.
+setInterval(redraw, 10_000)
 open()
 meetSelf(redraw)

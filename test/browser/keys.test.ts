@@ -130,7 +130,7 @@ test('a key with the name of a folder leads there, and lists mark keys with unsa
   await page.locator('.rows').getByRole('link', { name: 'app/' }).getByText('unsaved').waitFor()
 })
 
-test('an earlier version is one click away, also of a deleted key', async () => {
+test('an earlier version is restored after a look at the difference, also of a deleted key', async () => {
   await eventually('versions are kept', async () => {
     await agent.put('/v1/kv/shop/fees', 'apple: 3')
     await agent.put('/v1/kv/shop/fees', `apple: 300, ${Math.random()}`)
@@ -138,19 +138,20 @@ test('an earlier version is one click away, also of a deleted key', async () => 
   })
   await open('kv/shop/fees')
   const versions = page.locator('.history li')
-  /** All but the newest, so that none is added while one is pressed. */
-  const allShown = async () => {
+  const restorePrevious = async (added: string) => {
+    // All of them, so that none is added while one is pressed.
     const all = await agent.get<object[]>('/v1/kv/shop/fees?history')
-    await versions.nth(all.length - 2).waitFor()
+    await versions.nth(all.length - 1).waitFor()
+    await versions.nth(1).getByRole('button', { name: 'Restore' }).click()
+    await page.getByRole('dialog').locator('.added', { hasText: added }).waitFor()
+    await page.getByRole('dialog').getByRole('button', { name: 'Restore' }).click()
   }
-  await allShown()
-  await versions.filter({ hasText: 'apple: 3' }).first().getByRole('button', { name: 'Restore' }).click()
+  await restorePrevious('apple: 3')
   await eventually('it is restored', async () => (await stored('shop/fees')) === 'apple: 3')
   await agent.api.request('DELETE', '/v1/kv/shop/fees')
   await page.getByText('This key does not exist yet').waitFor()
-  await allShown()
-  await versions.filter({ hasText: 'apple: 300' }).first().getByRole('button', { name: 'Restore' }).click()
-  await eventually('it is back', async () => (await stored('shop/fees')).startsWith('apple: 300'))
+  await restorePrevious('apple: 3')
+  await eventually('it is back', async () => (await stored('shop/fees')) === 'apple: 3')
   await button('Edit').waitFor()
 })
 

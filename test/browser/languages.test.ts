@@ -51,6 +51,7 @@ const foreignWords = `(() => {
 /** With their titles. */
 const views = {
   '': '概览',
+  timeline: '时间线',
   services: '服务',
   [`services/${encodeURIComponent(name)}`]: name,
   'services/absent': 'absent',
@@ -98,9 +99,9 @@ test('names are isolated from the text around them, and not translated', async (
   await open()
   await row.waitFor()
   await agent.put(`/v1/agent/check/pass/service:${encodeURIComponent(name)}`)
-  const change = page.locator('.chronicle li', { hasText: name })
+  const change = page.locator('.events li', { hasText: name }).filter({ hasText: 'recovered' })
   await eventually('the change has a line', async () => (await change.count()) > 0)
-  expect(await change.locator('bdi').getAttribute('translate')).toBe('no')
+  expect(await change.locator('bdi', { hasText: name }).first().getAttribute('translate')).toBe('no')
 })
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')

@@ -66,8 +66,9 @@ test('the overview has one row and one line for each cause, and says why', async
   await rows().nth(1).getByText('health: connection refused').waitFor()
   await rows().nth(1).getByText('1 of 3 instances').waitFor()
   await repairDisk()
-  await page.locator('.chronicle').getByText('host-7: no failing checks any more').waitFor()
-  expect(await page.locator('.chronicle li').count()).toBe(1)
+  const recoveries = page.locator('.events li', { hasText: 'recovered' })
+  await recoveries.getByText('affects auth, search').waitFor()
+  expect(await recoveries.count()).toBe(1)
   await page.getByRole('heading', { name: 'cart needs attention' }).waitFor()
 })
 

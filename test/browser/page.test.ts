@@ -51,7 +51,7 @@ test('a service appears, fails and recovers without a reload', async () => {
   await row('shop').click()
   await page.getByText(`${second.host}:8080`).waitFor()
   await second.put('/v1/agent/check/fail/service:shop?note=no+goods+left')
-  await page.getByText('no goods left').waitFor()
+  await page.locator('.rows').getByText('no goods left').waitFor()
   await page.goBack()
   await row('shop').getByText('0 of 1 healthy').waitFor()
   await second.put('/v1/agent/check/pass/service:shop')

@@ -1,15 +1,17 @@
 /** Validation and layout of configuration in the web page. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { seededRandom } from '../../src/base/random.ts'
 
 const module = join(import.meta.dirname, '../../ui/keys/formats.js')
 const { faultIn, tidied } = (await import(module)) as {
   faultIn: (format: string, text: string) => Promise<{ line: number } | undefined>
   tidied: (format: string, text: string) => Promise<string>
 }
+type Piece = { kind: string; text: string }
 const differenceModule = join(import.meta.dirname, '../../ui/keys/difference.js')
 const { difference } = (await import(differenceModule)) as {
-  difference: (before: string, after: string) => { kind: string; text: string }[]
+  difference: (before: string, after: string) => (Piece & { pieces?: Piece[] })[]
 }
 
 const hcl = `service {
@@ -57,4 +59,31 @@ test('a difference shows changed lines with some around them', () => {
   const lines = difference(before, after).map(({ kind, text }) => `${kind} ${text}`.trim())
   expect(lines).toEqual(['gap', 'same d', 'same e', 'removed f', 'added X', 'same g', 'same h', 'added i'])
   expect(difference(before, before)).toEqual([])
+})
+
+test('a difference marks the changed words of a line, and finds two changes that are far apart', () => {
+  const lines = Array.from({ length: 20_000 }, (_, at) => `name${at}: old value`)
+  const after = lines.with(5, 'name5: new value').toSpliced(19_000, 1)
+  const changed = difference(lines.join('\n'), after.join('\n')).filter(({ kind }) =>
+    /removed|added/.test(kind),
+  )
+  expect(changed.map(({ text }) => text)).toEqual([lines[5], after[5], lines[19_000]])
+  expect(changed[1]?.pieces?.map(({ kind, text }) => `${kind}:${text}`)).toEqual([
+    'same:name5: ',
+    'added:new',
+    'same: value',
+  ])
+})
+
+test('a difference without gaps contains both texts', () => {
+  const random = seededRandom(7)
+  const some = () => Array.from({ length: 1 + random.below(9) }, () => 'abc'[random.below(3)]).join('\n')
+  for (let round = 0; round < 2_000; round++) {
+    const [before, after] = [some(), some()]
+    const lines = difference(before, after)
+    if (before === after || lines.some(({ kind }) => kind === 'gap')) continue
+    const without = (other: string) =>
+      lines.flatMap(({ kind, text }) => (kind === other ? [] : text)).join('\n')
+    expect([without('added'), without('removed')]).toEqual([before, after])
+  }
 })

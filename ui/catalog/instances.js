@@ -1,4 +1,5 @@
 /** Instances of services: a line each, with their checks and metadata on demand. */
+import { past } from '../history/timelines.js'
 import { countChecks, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
 import { checkList, inWords, mark, reason } from '../parts/health.js'
@@ -12,7 +13,7 @@ import { runButton } from './run-check.js'
 import { tagList } from './tags.js'
 
 /**
- * @import { Instance } from '../answers.d.ts'
+ * @import { Instance, Timeline } from '../answers.d.ts'
  * @import { Actions } from '../parts/actions.js'
  * @import { Child } from '../parts/dom.js'
  * @import { Overrides } from './overrides.js'
@@ -60,14 +61,15 @@ export class InstanceRows {
 
   /**
    * @param {Instance} instance
-   * @param {{ title: Child, tags: readonly string[], traffic?: Traffic }} about
+   * @param {{ title: Child, tags: readonly string[], timeline: Timeline | undefined, traffic?: Traffic }} about
    */
-  draw(instance, { title, tags, traffic }) {
+  draw(instance, { title, tags, timeline, traffic }) {
     const { Node: node, Service: service, Checks: checks } = instance
     const key = `${node.Node} ${service.ID}`
     const counts = countChecks(checks)
     const failing = worstChecksFirst(checks.filter(({ Status }) => Status !== 'passing'))
     const override = this.#overrides.of(targetOf(node.Node, service))
+    const isToldBySince = timeline?.Status === 'passing' && checks.length > 0 && failing.length === 0
     const isOpen = this.#open.has(key)
     const toggle = () => this.#toggle(key)
     return h(
@@ -83,7 +85,8 @@ export class InstanceRows {
         tagList(tags),
         traffic?.shareOf(instance),
         !!override && h('span.overridden', say('overridden')),
-        h('span.end', { class: worst(counts) }, inWords(counts)),
+        h('span.end', { class: worst(counts) }, !isToldBySince && inWords(counts)),
+        past(timeline),
         h('button.fold', {
           'aria-expanded': String(isOpen),
           'aria-label': say('detailsOf', { name: service.ID }),

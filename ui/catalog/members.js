@@ -9,6 +9,9 @@ import { alive, failed, left } from './causes.js'
  * @import { Resident } from './causes.js'
  */
 
+/** Most checks pass, so only the failing ones are fetched. */
+export const failingChecks = '/v1/health/state/any?filter=Status%20!=%20passing'
+
 /** Its checks are those of the whole catalog that fail. @typedef {{ known: boolean, value: readonly Resident[], failing: readonly Check[], sources: readonly Live<unknown>[] }} Residents */
 
 /**
@@ -21,9 +24,8 @@ import { alive, failed, left } from './causes.js'
 export function residentsOf(page) {
   /** @type {Live<Node[]>} */
   const nodes = new Live('/v1/catalog/nodes', page)
-  // Most checks pass, so only the failing ones are fetched.
   /** @type {Live<Check[]>} */
-  const failing = new Live('/v1/health/state/any?filter=Status%20!=%20passing', page)
+  const failing = new Live(failingChecks, page)
   /** @type {Live<Member[]> | undefined} */
   const gossip = otherDatacenter() === '' ? new Live('/v1/agent/members', page) : undefined
   return {

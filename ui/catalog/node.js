@@ -1,4 +1,6 @@
 /** One node with its checks and services. */
+import { ownHistory } from '../history/own-history.js'
+import { Timelines, lastDay } from '../history/timelines.js'
 import { serviceLink, viewLink } from '../parts/addresses.js'
 import { Actions } from '../parts/actions.js'
 import { h } from '../parts/dom.js'
@@ -18,6 +20,7 @@ import { sessionList } from './sessions.js'
 /**
  * @import { Check, Instance, NodeServices } from '../answers.d.ts'
  * @import { Session } from '../answers.d.ts'
+ * @import { Rows } from '../parts/listing.js'
  * @import { Page } from '../parts/live.js'
  */
 
@@ -34,6 +37,9 @@ export function nodeDetail(page, name) {
   /** @type {Live<Session[]>} */
   const sessions = new Live(`/v1/session/node/${encodeURIComponent(name)}`, page)
   const trips = new RoundTrips(name, page.redraw)
+  const ofNode = new Timelines(page, { of: 'nodes', node: name }, 2_000)
+  const ofInstances = new Timelines(page, { of: 'instances', node: name }, 2_000)
+  const drawHistory = ownHistory(page, { node: name })
   return {
     title: name,
     draw() {
@@ -41,12 +47,7 @@ export function nodeDetail(page, name) {
       const own = ofService.get('') ?? []
       // Its checks decide what can be done with it.
       const found = checks.known ? node.value : undefined
-      const instances = Object.values(found?.Services ?? {}).map((Service) => ({
-        Node: /** @type {NodeServices} */ (found).Node,
-        Service,
-        // Discovery skips all instances of a node that fails.
-        Checks: [...own, ...(ofService.get(Service.ID) ?? [])],
-      }))
+      const instances = found ? instancesOf(found, ofService) : []
       const present = found ? [undefined, ...Object.values(found.Services)] : []
       return [
         wayUp([say('nodes'), viewLink('nodes')]),
@@ -65,6 +66,7 @@ export function nodeDetail(page, name) {
           }),
         found && [
           labels(found.Node.Meta),
+          lastDay(ofNode.on(name)),
           overrides.draw(overrides.of(targetOf(name)), 'card'),
           h('h2', say('checksOfNode')),
           ownChecks(own, actions, page.redraw),
@@ -74,23 +76,39 @@ export function nodeDetail(page, name) {
                 absent: h('p.empty', say('noServicesOnNode')),
                 hidden: say('servicesHidden'),
               })
-            : listing.rows(instances, {
-                nameOf: ({ Service }) => `${Service.Service} ${Service.ID}`,
-                textOf: textOfInstance,
-                statusOf: statusOfInstance,
-                row: (instance) =>
-                  rows.draw(instance, {
-                    title: titleOf(instance),
-                    tags: instance.Service.Tags ?? [],
-                  }),
-              }),
+            : listing.rows(instances, instanceRows(rows, ofInstances)),
           sessionList(sessions.value ?? [], actions),
           trips.draw(),
         ],
+        drawHistory(),
         node.known && checks.known && overrides.drawAbsent(present.map((service) => targetOf(name, service))),
       ]
     },
   }
+}
+
+/** @param {InstanceRows} rows @param {Timelines} timelines @returns {Rows<Instance>} */
+function instanceRows(rows, timelines) {
+  return {
+    nameOf: ({ Service }) => `${Service.Service} ${Service.ID}`,
+    textOf: textOfInstance,
+    statusOf: statusOfInstance,
+    row(instance) {
+      const { Node: node, Service: service } = instance
+      const timeline = timelines.on(node.Node, service.ID)
+      return rows.draw(instance, { title: titleOf(instance), tags: service.Tags ?? [], timeline })
+    },
+  }
+}
+
+/** @param {NodeServices} node @param {ReadonlyMap<string, readonly Check[]>} checks by service ID */
+function instancesOf({ Node, Services }, checks) {
+  return Object.values(Services).map((Service) => ({
+    Node,
+    Service,
+    // Discovery skips all instances of a node that fails.
+    Checks: ['', Service.ID].flatMap((id) => checks.get(id) ?? []),
+  }))
 }
 
 /** @param {readonly Check[]} checks @param {Actions} actions @param {() => void} redraw */

@@ -1,4 +1,5 @@
 /** The list of all nodes. */
+import { Timelines, past } from '../history/timelines.js'
 import { nodeLink } from '../parts/addresses.js'
 import { countChecks } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
@@ -6,12 +7,13 @@ import { inWords, mark, reason } from '../parts/health.js'
 import { heading } from '../parts/heading.js'
 import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
+import { optional } from '../parts/live.js'
 import { newestRelease, releaseOf } from './releases.js'
 import { alive, statusOf, worstChecksFirst } from './causes.js'
 import { residentsOf } from './members.js'
 
 /**
- * @import { Cluster } from '../answers.d.ts'
+ * @import { Cluster, ServiceSummary, Timeline } from '../answers.d.ts'
  * @import { Live, Page } from '../parts/live.js'
  * @import { Resident } from './causes.js'
  */
@@ -20,6 +22,9 @@ import { residentsOf } from './members.js'
 export function nodeList(page, cluster) {
   const nodes = residentsOf(page)
   const listing = new Listing(say('searchNodes'), page.redraw)
+  const timelines = new Timelines(page, { of: 'nodes' })
+  /** @type {Live<ServiceSummary[]>} */
+  const services = optional('/v1/internal/ui/services?health', page, 10_000)
   return {
     title: say('nodes'),
     draw() {
@@ -28,6 +33,7 @@ export function nodeList(page, cluster) {
       )
       const all = nodes.value
       const newest = newestRelease(all.map(({ tags }) => tags))
+      const byNode = Map.groupBy(services.value?.flatMap(({ Nodes }) => Nodes ?? []) ?? [], (name) => name)
       return [
         heading([say('nodes'), ' ', h('small', nodes.known && written(all.length))], listing.field()),
         nodes.known &&
@@ -42,15 +48,21 @@ export function nodeList(page, cluster) {
                 ...Object.entries(meta).map((entry) => entry.join('=')),
               ].join(' '),
             statusOf,
-            row: (node) => nodeRow(node, { role: servers.get(node.name), newest }),
+            row: (node) =>
+              nodeRow(node, {
+                role: servers.get(node.name),
+                newest,
+                count: byNode.get(node.name)?.length ?? 0,
+                timeline: timelines.on(node.name),
+              }),
           }),
       ]
     },
   }
 }
 
-/** @param {Resident} node @param {{ role: string | undefined, newest: string }} about */
-function nodeRow(node, { role, newest }) {
+/** @param {Resident} node @param {{ role: string | undefined, newest: string, count: number, timeline: Timeline | undefined }} about */
+function nodeRow(node, { role, newest, count, timeline }) {
   const { name, address, state, checks, tags } = node
   const release = releaseOf(tags)
   const isOld = release !== newest
@@ -65,6 +77,7 @@ function nodeRow(node, { role, newest }) {
       h('b', verbatim(name)),
       role && h('span.role', role),
       h('span.mono', address),
+      count > 0 && h('span.count', say('countServices', { count })),
       release &&
         h(
           'span.release',
@@ -78,8 +91,9 @@ function nodeRow(node, { role, newest }) {
           ? say('notResponding')
           : checks.length > 0
             ? inWords(countChecks(checks))
-            : say('passing'),
+            : !timeline && say('passing'),
       ),
+      past(timeline),
       state === alive && checks.length > 0 && h('span.why', reason(worstChecksFirst(checks))),
     ),
   )

@@ -1,4 +1,6 @@
 /** One service with all its instances. */
+import { ownHistory } from '../history/own-history.js'
+import { Timelines, lastDay } from '../history/timelines.js'
 import { nodeLink, otherDatacenter, viewLink } from '../parts/addresses.js'
 import { Actions } from '../parts/actions.js'
 import { h } from '../parts/dom.js'
@@ -8,6 +10,7 @@ import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { dashboardOf } from '../parts/self.js'
 import { absence } from '../parts/visibility.js'
+import { Consumers } from './consumers.js'
 import { InstanceRows, addressOf, statusOfInstance, textOfInstance } from './instances.js'
 import { Overrides, targetOf } from './overrides.js'
 import { protectionNotice } from './protection.js'
@@ -39,6 +42,10 @@ export function serviceDetail(page, name) {
     instances: () => instances.value ?? [],
   })
   const rows = new InstanceRows(page.redraw, actions, overrides)
+  const ofService = new Timelines(page, { of: 'services', service: name }, 2_000)
+  const ofInstances = new Timelines(page, { of: 'instances', service: name })
+  const consumers = new Consumers(page, `consumers/${encodeURIComponent(name)}`)
+  const drawHistory = ownHistory(page, { service: name })
   return {
     title: name,
     draw() {
@@ -57,6 +64,7 @@ export function serviceDetail(page, name) {
           found.length > 1 && listing.field(),
         ),
         actions.draw(),
+        lastDay(ofService.ofService(name)),
         traffic.draw(),
         protectionNotice(found),
         instances.known &&
@@ -68,10 +76,17 @@ export function serviceDetail(page, name) {
             textOf: textOfInstance,
             statusOf: statusOfInstance,
             row: (instance) =>
-              rows.draw(instance, { title: titleOf(instance), tags: otherTags(instance, tags), traffic }),
+              rows.draw(instance, {
+                title: titleOf(instance),
+                tags: otherTags(instance, tags),
+                timeline: ofInstances.on(instance.Node.Node, instance.Service.ID),
+                traffic,
+              }),
           }),
         instances.known &&
           overrides.drawAbsent(found.map(({ Node, Service }) => targetOf(Node.Node, Service))),
+        consumers.draw(),
+        drawHistory(),
         !isShort && [h('h2', say('tags')), tagList(tags)],
       ]
     },

@@ -1,19 +1,21 @@
 /** The list of all services. */
+import { Timelines, past } from '../history/timelines.js'
 import { command, localCommand, otherDatacenter, serviceLink } from '../parts/addresses.js'
 import { countsOf, shareDown, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
-import { bar, inWords, mark } from '../parts/health.js'
+import { bar, inWords, mark, reason } from '../parts/health.js'
 import { heading } from '../parts/heading.js'
 import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
-import { Live } from '../parts/live.js'
+import { Live, optional } from '../parts/live.js'
 import { mayOmit } from '../parts/visibility.js'
+import { worstChecksFirst } from './causes.js'
+import { failingChecks } from './members.js'
 import { protectedMark } from './protection.js'
 import { tagList, tagsAtOnce } from './tags.js'
 
 /**
- * @import { ServiceSummary } from '../answers.d.ts'
- * @import { Drawing } from '../parts/dom.js'
+ * @import { Check, ServiceSummary, Timeline } from '../answers.d.ts'
  * @import { Page } from '../parts/live.js'
  */
 
@@ -26,6 +28,9 @@ export function serviceList(page) {
   const services = new Live('/v1/internal/ui/services?health', page)
   const listing = new Listing(say('searchServices'), page.redraw)
   const search = new InstanceSearch(page)
+  const timelines = new Timelines(page, { of: 'services' })
+  /** @type {Live<Check[]>} */
+  const failing = optional(failingChecks, page, 2_000)
   return {
     title: say('services'),
     draw() {
@@ -40,7 +45,11 @@ export function serviceList(page) {
             isFound: ({ Name }) => found.has(Name),
             statusOf: (service) => worst(countsOf(service)),
             severityOf: shareDown,
-            row: serviceRow,
+            row: (service) =>
+              serviceRow(service, {
+                timeline: timelines.ofService(service.Name),
+                checks: failing.value ?? [],
+              }),
           }),
         isNew(all) && !mayOmit(services) && howToRegister(),
       ]
@@ -92,32 +101,25 @@ function isNew(services) {
   return services.length > 0 && services.every(({ Name }) => Name === 'consul')
 }
 
-/** Rows do not change as long as their service does not, so typing is quick. @type {WeakMap<ServiceSummary, Drawing>} */
-const drawnRows = new WeakMap()
-
-/** @param {ServiceSummary} service */
-function serviceRow(service) {
-  const row = drawnRows.get(service) ?? drawRow(service)
-  drawnRows.set(service, row)
-  return row
-}
-
-/** @param {ServiceSummary} service */
-function drawRow(service) {
-  const { Name: name, Tags: tags, InstanceCount: count } = service
-  const counts = countsOf(service)
+/** @param {ServiceSummary} service @param {{ timeline: Timeline | undefined, checks: readonly Check[] }} about */
+function serviceRow(service, { timeline, checks }) {
+  const { Name: name, Tags: tags, Nodes: nodes } = service
+  const status = worst(countsOf(service))
+  const own = checks.filter(({ ServiceName }) => ServiceName === name)
+  const ofNodes = () => checks.filter(({ ServiceID, Node }) => ServiceID === '' && nodes?.includes(Node))
   return h(
     'li',
     { key: name },
     h(
       'a.row',
       { href: serviceLink(name) },
-      mark(worst(counts)),
+      mark(status),
       h('b', verbatim(name)),
       service.InstancesProtected !== undefined && protectedMark(),
       tagList(tags, tagsAtOnce),
-      h('span.count', say('countInstances', { count })),
       health(service),
+      past(timeline),
+      status !== 'passing' && h('span.why', reason(worstChecksFirst(own.length > 0 ? own : ofNodes()))),
     ),
   )
 }
@@ -127,7 +129,11 @@ function health(service) {
   const { InstanceHealth: instances, InstanceCount: count } = service
   const checks = countsOf(service)
   const status = worst(checks)
-  if (checks[status] === 0) return h('span.health', h('span.unknown', say('noChecks')))
+  if (checks[status] === 0)
+    return h(
+      'span.health',
+      h('span.unknown', say('countInstances', { count }), say('comma'), say('noChecks')),
+    )
   return h(
     'span.health',
     bar(instances ?? { passing: 0, warning: 0, critical: 0, [status]: count }),

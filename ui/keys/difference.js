@@ -1,9 +1,17 @@
-/** The difference between two texts, line by line. */
+/** The difference between two texts: by line, and by word within a changed line. */
 
-/** @typedef {{ kind: 'same' | 'removed' | 'added' | 'gap', text: string }} Line */
+/**
+ * @typedef {{ kind: 'same' | 'removed' | 'added', text: string }} Piece
+ *
+ * @typedef {object} Line
+ * @property {Piece['kind'] | 'gap'} kind
+ * @property {string} text
+ * @property {number} [number] in the new text; for a removed line, in the old one
+ * @property {readonly Piece[]} [pieces] of a line that resembles the one that it replaces, or that replaces it
+ */
 
-/** Comparing takes time and memory for each pair of lines. Larger changes are shown as a whole. */
-const pairsMax = 1_000_000
+/** Time and memory grow with the square of the changes. Beyond this many, everything between them counts as changed. */
+const changesMax = { lines: 2_000, words: 200 }
 /** Unchanged lines around each change. */
 const contextLines = 2
 
@@ -15,50 +23,113 @@ const contextLines = 2
  * @returns {readonly Line[]}
  */
 export function difference(before, after) {
-  const [old, current] = [before.split('\n'), after.split('\n')]
-  let start = 0
-  while (start < Math.min(old.length, current.length) && old[start] === current[start]) start++
-  let end = 0
-  while (end < Math.min(old.length, current.length) - start && old.at(-1 - end) === current.at(-1 - end))
-    end++
-  const same = (/** @type {readonly string[]} */ lines) => lines.map((text) => line('same', text))
-  const changed = compare(old.slice(start, old.length - end), current.slice(start, current.length - end))
-  return shorten([...same(old.slice(0, start)), ...changed, ...same(old.slice(old.length - end))])
+  // The end of the last line begins no further one.
+  const end = before.endsWith('\n') && after.endsWith('\n') ? -1 : undefined
+  let [old, current] = [0, 0]
+  /** @type {Line[]} */
+  const lines = compare(
+    before.slice(0, end).split('\n'),
+    after.slice(0, end).split('\n'),
+    changesMax.lines,
+  ).map((piece) => {
+    if (piece.kind !== 'added') old++
+    if (piece.kind !== 'removed') current++
+    return { ...piece, number: piece.kind === 'removed' ? old : current }
+  })
+  const kinds = lines.map(({ kind }) => kind[0]).join('')
+  for (const { 1: removed = '', 2: added = '', index } of kinds.matchAll(/(?<!r)(r+)(a+)/g))
+    for (let at = index; at < index + Math.min(removed.length, added.length, changesMax.words); at++)
+      markWords(/** @type {Line} */ (lines[at]), /** @type {Line} */ (lines[at + removed.length]))
+  return shorten(lines)
 }
 
-/** @param {Line['kind']} kind @param {string} text @returns {Line} */
-const line = (kind, text) => ({ kind, text })
+/** @param {Line} removed @param {Line} added */
+function markWords(removed, added) {
+  const wordsOf = (/** @type {Line} */ { text }) => text.match(/\p{Script=Han}|[\p{L}\p{N}_]+|\s+|./gsu) ?? []
+  const pieces = compare(wordsOf(removed), wordsOf(added), changesMax.words)
+  if (!pieces.some(({ kind, text }) => kind === 'same' && text.trim() !== '')) return
+  removed.pieces = joined(pieces.filter(({ kind }) => kind !== 'added'))
+  added.pieces = joined(pieces.filter(({ kind }) => kind !== 'removed'))
+}
 
-/** By the longest common subsequence. @param {readonly string[]} old @param {readonly string[]} current */
-function compare(old, current) {
-  const width = current.length + 1
-  if (old.length * width > pairsMax)
-    return [...old.map((text) => line('removed', text)), ...current.map((text) => line('added', text))]
-  // Length of the longest common subsequence of the lines from here on.
-  const common = new Uint32Array((old.length + 1) * width)
-  const at = (/** @type {number} */ i, /** @type {number} */ j) => common[i * width + j] ?? 0
-  for (let i = old.length - 1; i >= 0; i--)
-    for (let j = current.length - 1; j >= 0; j--)
-      common[i * width + j] =
-        old[i] === current[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1))
-  /** @type {Line[]} */
-  const lines = []
-  let [i, j] = [0, 0]
-  while (i < old.length || j < current.length) {
-    const [left, right] = [old[i], current[j]]
-    if (left === right && left !== undefined) {
-      lines.push(line('same', left))
-      i++
-      j++
-    } else if (right === undefined || (left !== undefined && at(i + 1, j) >= at(i, j + 1))) {
-      lines.push(line('removed', left ?? ''))
-      i++
-    } else {
-      lines.push(line('added', right))
-      j++
-    }
+/** Joins neighbours of the same kind. @param {readonly Piece[]} pieces */
+function joined(pieces) {
+  /** @type {Piece[]} */
+  const runs = []
+  for (const { kind, text } of pieces) {
+    const last = runs.at(-1)
+    if (last?.kind === kind) last.text += text
+    else runs.push({ kind, text })
   }
-  return lines
+  return runs
+}
+
+/** @param {Piece['kind']} kind @param {readonly string[]} texts @returns {Piece[]} */
+const piecesOf = (kind, texts) => texts.map((text) => ({ kind, text }))
+
+/** @param {readonly string[]} old @param {readonly string[]} current @param {number} most changes to look for */
+function compare(old, current, most) {
+  const shorter = Math.min(old.length, current.length)
+  let [start, end] = [0, 0]
+  while (start < shorter && old[start] === current[start]) start++
+  while (end < shorter - start && old.at(-1 - end) === current.at(-1 - end)) end++
+  const [left, right] = [old.slice(start, old.length - end), current.slice(start, current.length - end)]
+  return [
+    ...piecesOf('same', old.slice(0, start)),
+    ...(fewestChanges(left, right, most) ?? [...piecesOf('removed', left), ...piecesOf('added', right)]),
+    ...piecesOf('same', old.slice(old.length - end)),
+  ]
+}
+
+/**
+ * Myers' algorithm. Round `d` has, for each number of removals among `d` changes, the furthest position in `old`.
+ *
+ * @param {readonly string[]} old
+ * @param {readonly string[]} current
+ * @param {number} most
+ */
+function fewestChanges(old, current, most) {
+  /** @type {Int32Array[]} */
+  const rounds = []
+  for (let changes = 0; changes <= most; changes++) {
+    const round = new Int32Array(changes + 1)
+    for (let removals = 0; removals <= changes; removals++) {
+      const shift = changes - 2 * removals
+      let { at } = stepFrom(rounds.at(-1), removals)
+      while (at < old.length && old[at] === current[at + shift]) at++
+      round[removals] = at
+      if (at === old.length && at + shift === current.length)
+        return pathTo([...rounds, round], removals, { old, current })
+    }
+    rounds.push(round)
+  }
+  return undefined
+}
+
+/** The better of the two changes that lead here. @param {Int32Array | undefined} previous @param {number} removals */
+function stepFrom(previous, removals) {
+  if (!previous) return { at: 0, isRemoval: false }
+  const [byRemoval, byAddition] = [(previous[removals - 1] ?? -2) + 1, previous[removals] ?? -1]
+  return { at: Math.max(byRemoval, byAddition), isRemoval: byRemoval > byAddition }
+}
+
+/**
+ * @param {readonly Int32Array[]} rounds
+ * @param {number} removals in the last round
+ * @param {{ old: readonly string[], current: readonly string[] }} texts
+ */
+function pathTo(rounds, removals, { old, current }) {
+  /** @type {Piece[][]} */
+  const backwards = []
+  for (let changes = rounds.length - 1; changes >= 0; changes--) {
+    const { at, isRemoval } = stepFrom(rounds[changes - 1], removals)
+    backwards.push(piecesOf('same', old.slice(at, rounds[changes]?.[removals])))
+    if (changes === 0) break
+    const text = (isRemoval ? old[at - 1] : current[at + changes - 2 * removals - 1]) ?? ''
+    backwards.push([{ kind: isRemoval ? 'removed' : 'added', text }])
+    if (isRemoval) removals--
+  }
+  return backwards.reverse().flat()
 }
 
 /** Replaces what is far from any change. @param {readonly Line[]} lines @returns {readonly Line[]} */
@@ -68,6 +139,6 @@ function shorten(lines) {
     if (kind !== 'same') isNear.fill(1, Math.max(0, place - contextLines), place + contextLines + 1)
   if (!isNear.includes(1)) return []
   return lines.flatMap((each, place) =>
-    isNear[place] ? [each] : place === 0 || isNear[place - 1] ? [line('gap', '')] : [],
+    isNear[place] ? [each] : place === 0 || isNear[place - 1] ? [{ kind: 'gap', text: '' }] : [],
   )
 }

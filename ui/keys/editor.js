@@ -2,7 +2,7 @@
 import { h } from '../parts/dom.js'
 import { say, sentence } from '../parts/language.js'
 import { codeLines } from './code.js'
-import { difference } from './difference.js'
+import { differenceView } from './difference-view.js'
 import { faultIn, formats } from './formats.js'
 
 /**
@@ -110,17 +110,6 @@ export function faultNotice(format, { line, problem, found }) {
 
 /** @param {string} before @param {string} after */
 export function changes(before, after) {
-  const lines = difference(before, after)
-  if (lines.length === 0) return undefined
-  return h(
-    'section.changes',
-    h('h2', say('changes')),
-    h(
-      'pre',
-      { translate: 'no', tabindex: 0, 'aria-label': say('changes') },
-      lines.map(({ kind, text }) =>
-        h('span', { class: kind }, { same: '  ', removed: '- ', added: '+ ', gap: '⋯' }[kind], text, '\n'),
-      ),
-    ),
-  )
+  const lines = differenceView(before, after)
+  return lines && h('section.changes', h('h2', say('changes')), lines)
 }

@@ -1,16 +1,20 @@
 import { encodeKey, keyLink, kvCommand, viewLink } from '../parts/addresses.js'
 import { Actions } from '../parts/actions.js'
+import { clusterNow } from '../parts/clock.js'
 import { h } from '../parts/dom.js'
 import { heading, wayUp } from '../parts/heading.js'
 import { Listing } from '../parts/listing.js'
-import { say, sentence, verbatim } from '../parts/language.js'
-import { Live } from '../parts/live.js'
+import { lengthOf, say, sentence, verbatim } from '../parts/language.js'
+import { Live, optional } from '../parts/live.js'
 import { absence } from '../parts/visibility.js'
 import { hasDraft } from './drafts.js'
 import { askToImport } from './import.js'
 import { askToDeleteFolder, exportFolder } from './transfer.js'
 
-/** @import { Page } from '../parts/live.js' */
+/**
+ * @import { FolderEntry } from '../answers.d.ts'
+ * @import { Page } from '../parts/live.js'
+ */
 
 /** All parent folders of a key. @param {string} key */
 export function foldersAbove(key) {
@@ -29,6 +33,7 @@ export function kvFolder(page, folder) {
   /** @type {Live<string[]>} */
   const keys = new Live(`/v1/kv/${encodeKey(folder)}?keys&separator=/`, page)
   const listing = new Listing(say('searchFolder'), page.redraw)
+  const contents = new Contents(page, folder)
   const name = folder === '' ? undefined : folder.split('/').at(-2) || '/'
   const actions = new Actions(page.redraw)
   let creating = false
@@ -71,13 +76,56 @@ export function kvFolder(page, folder) {
             hidden: say('keysHidden'),
           }),
         entries.length > 0 &&
-          listing.rows(foldersFirst(entries), {
+          listing.rows((listing.words.trim() && contents.allKeys()) || foldersFirst(entries), {
             textOf: (key) => key.slice(folder.length),
-            row: (key) => entryRow(key, folder),
+            row: (key) => entryRow(key, folder, contents.of(key)),
           }),
       ]
     },
   }
+}
+
+/** What the names in a folder do not tell. */
+class Contents {
+  #page
+  #folder
+  /** @type {Live<FolderEntry[]>} */
+  #entries
+  /** @type {Live<string[]> | undefined} */
+  #allKeys
+  /** @type {{ rows?: readonly FolderEntry[] | undefined, byKey?: ReadonlyMap<string, FolderEntry> }} */
+  #index = {}
+
+  /** @param {Page} page @param {string} folder */
+  constructor(page, folder) {
+    this.#page = page
+    this.#folder = folder
+    this.#entries = optional(`/v1/internal/ui/folder?prefix=${encodeURIComponent(folder)}`, page, 5_000)
+  }
+
+  /** Also those in its folders. The first search loads them. */
+  allKeys() {
+    this.#allKeys ??= optional(`/v1/kv/${encodeKey(this.#folder)}?keys`, this.#page, 30_000)
+    return this.#allKeys.value
+  }
+
+  /** @param {string} key */
+  of(key) {
+    const rows = this.#entries.value
+    if (this.#index.rows !== rows) this.#index = { rows, byKey: new Map(rows?.map((row) => [row.Key, row])) }
+    return this.#index.byKey?.get(key)
+  }
+}
+
+/** @param {FolderEntry} entry */
+function factsOf({ Key, Keys, Bytes, Locks, Time }) {
+  const isFolder = kindOf(Key) === 'folder'
+  const facts = [
+    !isFolder && Locks > 0 && say('locked'),
+    isFolder ? say('countKeys', { count: Keys }) : say('countBytes', { count: Bytes }),
+    Time && say('changedAgo', { time: lengthOf(clusterNow() - Date.parse(Time)) }),
+  ]
+  return h('span.facts', facts.filter(Boolean).join(' · '))
 }
 
 /** @param {readonly string[]} entries */
@@ -89,8 +137,8 @@ function foldersFirst(entries) {
 /** @param {string} entry */
 const kindOf = (entry) => (entry.endsWith('/') ? 'folder' : 'key')
 
-/** @param {string} key @param {string} folder */
-function entryRow(key, folder) {
+/** @param {string} key @param {string} folder @param {FolderEntry | undefined} entry */
+function entryRow(key, folder, entry) {
   const name = key.slice(folder.length)
   const kind = kindOf(key)
   const shown = [
@@ -99,7 +147,7 @@ function entryRow(key, folder) {
     hasDraft(key) && h('span.role', say('unsaved')),
   ]
   const row = hasAddress(key)
-    ? h('a.row', { href: keyLink(key) }, shown)
+    ? h('a.row', { href: keyLink(key) }, shown, entry && factsOf(entry))
     : h('span.row', shown, h('span.end', sentence('cannotOpen', { command: 'proconsul kv' })))
   return h('li', { key }, row)
 }

@@ -1,28 +1,35 @@
-/** Earlier versions of a key, which one click brings back. */
+/** The versions of a key: who changed what, and a way back. */
+import { tokenOf } from '../history/event-list.js'
 import { h } from '../parts/dom.js'
-import { dateOf, say } from '../parts/language.js'
+import { dateOf, say, sentence } from '../parts/language.js'
 import { Live, change } from '../parts/live.js'
+import { differenceView } from './difference-view.js'
 import { bytesOf, contentsOf } from './value.js'
 
 /**
  * @import { KeyValue, KeyVersion } from '../answers.d.ts'
  * @import { Actions } from '../parts/actions.js'
+ * @import { Child } from '../parts/dom.js'
  * @import { Page } from '../parts/live.js'
  */
 
-/** Long values are only shown in part, because there may be many. */
-const shownMax = 10_000
+/** Comparing takes a while, and views render often. @type {WeakMap<KeyVersion, Child>} */
+const compared = new WeakMap()
 
 export class History {
   #path
   #actions
+  #redraw
   /** Newest first, beginning with the current value or the deletion of the key. @type {Live<KeyVersion[]>} */
   #versions
+  /** Indexes of the versions that show their whole value. @type {Set<number>} */
+  #whole = new Set()
 
   /** @param {Page} page @param {string} path @param {Actions} actions */
   constructor(page, path, actions) {
     this.#path = path
     this.#actions = actions
+    this.#redraw = page.redraw
     this.#versions = new Live(`${path}?history`, page)
   }
 
@@ -30,79 +37,103 @@ export class History {
   draw(current) {
     // Servers of older releases ignore the question and return the key.
     const versions = (this.#versions.value ?? []).filter(({ Deleted }) => Deleted !== undefined)
-    const earlier = versions.map((version, place) => ({ version, next: versions[place - 1] })).slice(1)
-    const [newest] = versions
-    const latest = newest?.Author && author(newest, period(newest.Time, null))
-    if (earlier.length === 0) return latest && h('section.history', latest)
+    if (versions.length < 2 && !versions[0]?.Time) return undefined
     return h(
       'section.history',
-      latest,
-      h('h2', say('earlierVersions')),
+      h('h2', say('versions')),
       h(
         'ol',
-        earlier.map(({ version, next }) =>
+        versions.map((version, place) =>
           h(
             'li',
             // So that a click restores what the reader saw when a version is added above.
             { key: version.ModifyIndex },
             h(
-              'span.actions',
-              h('b.period', period(version.Time, next?.Time ?? null)),
-              !version.Deleted &&
-                h(
-                  'button',
-                  { type: 'button', onclick: () => this.#restore(version, current) },
-                  say('restore'),
-                ),
+              'header',
+              origin(version),
+              place === 0
+                ? !version.Deleted && h('span.role', say('currentVersion'))
+                : this.#buttons(version, current),
             ),
-            author(version),
-            version.Deleted ? h('p.empty', say('didNotExist')) : shownValue(version, next),
+            versions.length > 1 && this.#content(version, versions[place + 1]),
           ),
         ),
       ),
     )
   }
 
+  /** @param {KeyVersion} version @param {KeyValue | undefined} current */
+  #buttons(version, current) {
+    const index = version.ModifyIndex
+    const toggle = () => {
+      if (!this.#whole.delete(index)) this.#whole.add(index)
+      this.#redraw()
+    }
+    return (
+      !version.Deleted &&
+      h(
+        'span.actions',
+        h(
+          'button',
+          { type: 'button', 'aria-pressed': String(this.#whole.has(index)), onclick: toggle },
+          say('wholeValue'),
+        ),
+        h('button', { type: 'button', onclick: () => this.#askToRestore(version, current) }, say('restore')),
+      )
+    )
+  }
+
+  /** @param {KeyVersion} version @param {KeyVersion | undefined} previous */
+  #content(version, previous) {
+    if (version.Deleted) return undefined
+    if (this.#whole.has(version.ModifyIndex)) return wholeValue(version)
+    if (!compared.has(version))
+      compared.set(
+        version,
+        previous ? changesOf(previous.Deleted ? undefined : previous, version) : wholeValue(version),
+      )
+    return compared.get(version)
+  }
+
   /** Only over the value that the reader sees. @param {KeyVersion} version @param {KeyValue | undefined} current */
-  #restore(version, current) {
-    const query = `cas=${current?.ModifyIndex ?? 0}&flags=${version.Flags}`
-    void this.#actions.run(async () => {
-      if (!(await change('PUT', `${this.#path}?${query}`, bytesOf(version))))
-        throw new Error(say('notRestored'))
+  #askToRestore(version, current) {
+    const expiry = current?.Expire ? `&expire=${current.Expire}` : ''
+    const query = `cas=${current?.ModifyIndex ?? 0}&flags=${version.Flags}${expiry}`
+    this.#actions.ask({
+      title: say('restoreVersion'),
+      about: [h('p', say('restoreChanges')), changesOf(current, version)],
+      name: say('restore'),
+      isHarmless: true,
+      run: async () => {
+        if (!(await change('PUT', `${this.#path}?${query}`, bytesOf(version))))
+          throw new Error(say('notRestored'))
+      },
     })
   }
 }
 
-/** @param {KeyVersion} version @param {string} [when] */
-function author({ Author, Deleted }, when) {
-  if (!Author) return undefined
-  const { AccessorID, Description } = Author
-  const token = Description ? `${Description} (${AccessorID.slice(0, 8)})` : AccessorID
-  return h(
-    'p.author',
-    { title: AccessorID },
-    say(Deleted ? 'deletedBy' : 'writtenBy', { token }),
-    when && ` · ${when}`,
-  )
+/** @param {KeyVersion} version */
+function origin({ Time, Author, Deleted }) {
+  const who = Author
+    ? sentence(Deleted ? 'deletedBy' : 'writtenBy', { token: tokenOf(Author) })
+    : Deleted && say('deleted')
+  return [h('b.period', Time ? dateOf(new Date(Time)) : say('unknownTime')), who && h('span.author', who)]
 }
 
-/** @param {string | null} from @param {string | null} to */
-function period(from, to) {
-  const [begin, end] = [from, to].map((time) => (time === null ? '' : dateOf(new Date(time))))
-  if (!begin) return end ? say('until', { time: end }) : say('unknownTime')
-  return end ? say('fromTo', { from: begin, to: end }) : say('since', { time: begin })
+/** @param {Pick<KeyValue, 'Value' | 'Flags'> | undefined} before @param {KeyVersion} after */
+function changesOf(before, after) {
+  const [old, { text }] = [before && contentsOf(before).text, contentsOf(after)]
+  const flags =
+    before && before.Flags !== after.Flags && say('flagsChanged', { from: before.Flags, to: after.Flags })
+  const isComparable = text !== undefined && (text !== '' || old)
+  const lines = isComparable ? differenceView(old || undefined, text) : wholeValue(after)
+  return [lines ?? h('p.empty', say('sameValue')), flags && h('p.empty', flags)]
 }
 
-/** @param {KeyVersion} version @param {KeyVersion | undefined} next */
-function shownValue(version, next) {
+/** @param {KeyVersion} version */
+function wholeValue(version) {
   const { text, size } = contentsOf(version)
   if (text === '') return h('p.empty', say('emptyValue'))
   if (text === undefined) return h('p.empty', say('valueIsNotText'), ' ', say('countBytes', { count: size }))
-  const shown = text.length > shownMax ? `${text.slice(0, shownMax)}…` : text.replace(/\n$/, '')
-  const kept = new Set(next && !next.Deleted ? contentsOf(next).text?.split('\n') : undefined)
-  return h(
-    'pre',
-    { tabindex: 0, 'aria-label': say('value'), translate: 'no' },
-    shown.split('\n').map((line) => [kept.size === 0 || kept.has(line) ? line : h('b', line), '\n']),
-  )
+  return h('pre', { tabindex: 0, 'aria-label': say('value'), translate: 'no' }, text.replace(/\n$/, ''))
 }

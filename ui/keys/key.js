@@ -1,4 +1,5 @@
-import { inDatacenter, keyLink } from '../parts/addresses.js'
+import { Consumers } from '../catalog/consumers.js'
+import { encodeKey, inDatacenter, keyLink } from '../parts/addresses.js'
 import { Actions } from '../parts/actions.js'
 import { h } from '../parts/dom.js'
 import { copyButton, saveFile } from '../parts/files.js'
@@ -40,6 +41,7 @@ class KeyView {
   #actions
   #lock
   #history
+  #consumers
   #syntax
   /** What the reader chose instead of the likely one. @type {{ format: Format | undefined } | undefined} */
   #chosen
@@ -60,6 +62,7 @@ class KeyView {
     this.#actions = new Actions(page.redraw)
     this.#lock = new Lock(page, this.#actions)
     this.#history = new History(page, this.#path, this.#actions)
+    this.#consumers = new Consumers(page, `key-consumers/${encodeKey(key)}`)
     this.#syntax = new SyntaxCheck(page.redraw)
     if (this.#draft && !isUnsaved(this.#draft)) this.#draft = undefined
   }
@@ -87,6 +90,7 @@ class KeyView {
       record?.Expire && h('p.notice.warning', say('keyExpires', { time: duration(record.Expire) })),
       this.#stored.known && !record && this.#folderNotice(),
       this.#stored.known && (isShown ? this.#value(record) : this.#editor(record)),
+      record && this.#consumers.draw(index),
       // Restoring an earlier version replaces the current one, so it must be known.
       this.#stored.known && this.#history.draw(record),
     ]

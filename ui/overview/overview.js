@@ -1,4 +1,5 @@
 import { causesOf, failingOnlyByNode, statusOf } from '../catalog/causes.js'
+import { Consumers } from '../catalog/consumers.js'
 import { residentsOf } from '../catalog/members.js'
 import { otherDatacenter, viewLink } from '../parts/addresses.js'
 import { countsOf, tally, worst } from '../parts/counts.js'
@@ -8,8 +9,9 @@ import { bar, inWords, mark } from '../parts/health.js'
 import { list, say, sentence, verbatim, written } from '../parts/language.js'
 import { Live, agent } from '../parts/live.js'
 import { loginAddress, mayOmit } from '../parts/visibility.js'
-import { Chronicle } from './chronicle.js'
 import { conditionsOf } from './conditions.js'
+import { Failures } from './last-day.js'
+import { RecentChanges } from './recent-changes.js'
 import { outlook, serverCards, serversOf } from './servers.js'
 import { timeline } from './timeline.js'
 import { troubles } from './troubles.js'
@@ -43,7 +45,9 @@ export function overview(page, cluster) {
   const history = new Live('/v1/internal/raft/timeline', page, 2_000)
   /** @type {Live<ServerCondition[]>} */
   const ofServers = new Live('/v1/internal/conditions', page, 2_000)
-  const chronicle = new Chronicle(page.redraw)
+  const changes = new RecentChanges(page)
+  const failures = new Failures(page)
+  const missing = new Consumers(page, 'missing-services', 60_000)
   const steady = new SteadyRows(page.redraw)
   return {
     title: say('overview'),
@@ -61,7 +65,6 @@ export function overview(page, cluster) {
       const services = summaries.value ?? []
       const causes = causesOf(nodes, services, everyone.failing)
       const servers = serversOf(cluster.value, leadersView.value, nodes)
-      chronicle.observe(conditionsOf(servers, nodes, causes))
       const term = otherDatacenter() === '' && self.value?.Stats.raft?.['term']
       const troubled = new Set(ofServers.value?.map(({ Node }) => Node)).size
       const isPartial = mayOmit(summaries, ...everyone.sources)
@@ -75,10 +78,12 @@ export function overview(page, cluster) {
           h(
             'section',
             h('h2', say('needsAttention')),
-            troubles(steady.of(causes), services) ?? h('p.empty', say(calm)),
+            troubles(steady.of(causes), services, failures.of) ?? h('p.empty', say(calm)),
+            failures.draw(),
           ),
-          h('section', h('h2', say('recentChanges')), chronicle.draw()),
+          changes.draw(() => conditionsOf(servers, nodes, causes)),
         ),
+        missing.drawMissing(),
         servers.length > 0 && [
           h('h2', say('servers'), ' ', h('small', term && say('term', { term }))),
           serverCards(servers),

@@ -1,18 +1,19 @@
 /** The causes of all failures, with what they affect. */
+import { since } from '../history/timelines.js'
 import { nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { mark, reason } from '../parts/health.js'
 import { say, verbatim } from '../parts/language.js'
 
 /**
- * @import { ServiceSummary } from '../answers.d.ts'
+ * @import { ServiceSummary, Timeline } from '../answers.d.ts'
  * @import { Cause } from '../catalog/causes.js'
  */
 
 const rowsMax = 12
 
-/** Undefined if there are none. @param {readonly Cause[]} causes worst first @param {readonly ServiceSummary[]} services */
-export function troubles(causes, services) {
+/** Undefined if there are none. @param {readonly Cause[]} causes worst first @param {readonly ServiceSummary[]} services @param {(cause: Cause) => Timeline | undefined} timelineOf */
+export function troubles(causes, services, timelineOf) {
   if (causes.length === 0) return undefined
   const instances = new Map(services.map(({ Name, InstanceCount }) => [Name, InstanceCount]))
   const hidden = causes.slice(rowsMax)
@@ -20,7 +21,9 @@ export function troubles(causes, services) {
   return [
     h(
       'ul.rows',
-      causes.slice(0, rowsMax).map((cause) => row(cause, instances.get(cause.name) ?? cause.affected)),
+      causes
+        .slice(0, rowsMax)
+        .map((cause) => row(cause, instances.get(cause.name) ?? cause.affected, timelineOf(cause))),
     ),
     h(
       'p.empty.more',
@@ -34,8 +37,8 @@ export function troubles(causes, services) {
 const failing = (view, title) =>
   h('a', { href: withParameters(viewLink(view), { status: 'critical,warning' }) }, title)
 
-/** @param {Cause} cause @param {number} all number of instances, if it is a service */
-function row(cause, all) {
+/** @param {Cause} cause @param {number} all number of instances, if it is a service @param {Timeline | undefined} timeline */
+function row(cause, all, timeline) {
   const { kind, name, status, affected } = cause
   const isNode = kind === 'node'
   return h(
@@ -47,6 +50,7 @@ function row(cause, all) {
       mark(status),
       h('b', verbatim(name)),
       isNode && h('span.role', say('node')),
+      timeline && since(timeline),
       h(
         'span.end',
         { class: status },

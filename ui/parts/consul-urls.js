@@ -12,7 +12,7 @@ const views = {
   intentions: () => ['services'],
   peers: () => [],
 }
-const own = new Set(['', 'services', 'nodes', 'kv', 'access'])
+const own = new Set(['', 'timeline', 'services', 'nodes', 'kv', 'access'])
 
 /** @param {readonly string[]} parts */
 function keyOf(parts) {

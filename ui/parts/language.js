@@ -99,16 +99,35 @@ const units = { h: 'hours', m: 'minutes', s: 'seconds', ms: 'milliseconds' }
 export const duration = (text) =>
   text.replaceAll(/([\d.]+)(ms|[hms])/g, (_, amount, unit) => say(units[unit] ?? 'seconds', { amount }))
 
-/** @param {Date} date */
-export const timeOf = (date) => date.toLocaleTimeString(locale)
+/** Rounds down to the units that matter: “12 min”, “3 h 5 min”, “4 days”. @param {number} ms */
+export function lengthOf(ms) {
+  const minutes = Math.floor(ms / 60_000)
+  const hours = Math.floor(minutes / 60)
+  if (minutes < 1) return say('underAMinute')
+  if (hours < 1) return say('countMinutes', { count: minutes })
+  if (hours >= 48) return say('countDays', { count: Math.floor(hours / 24) })
+  if (hours >= 6 || minutes % 60 === 0) return say('countHours', { count: hours })
+  return say('hoursAndMinutes', { hours, minutes: minutes % 60 })
+}
 
+const seconds = new Intl.DateTimeFormat(locale, { timeStyle: 'medium' })
+const minutes = new Intl.DateTimeFormat(locale, { timeStyle: 'short' })
+const dates = new Intl.DateTimeFormat(locale, { dateStyle: 'medium' })
 const days = new Intl.RelativeTimeFormat(locale, { numeric: 'auto' })
 const dayMs = 86_400_000
 
-/** Recent days have names: “yesterday, 1:38 PM”. @param {Date} date */
-export function dateOf(date) {
+/** @param {Date} date */
+export const timeOf = (date) => seconds.format(date)
+
+/** @param {Date} date */
+export const minuteOf = (date) => minutes.format(date)
+
+/** Recent days have names, such as “yesterday”. @param {Date} date */
+export function dayOf(date) {
   const [day, today] = [date, new Date()].map((each) => new Date(each).setHours(0, 0, 0, 0))
   const difference = Math.round((Number(day) - Number(today)) / dayMs)
-  if (Math.abs(difference) > 1) return date.toLocaleString(locale)
-  return say('dayAndTime', { day: days.format(difference, 'day'), time: timeOf(date) })
+  return Math.abs(difference) > 1 ? dates.format(date) : days.format(difference, 'day')
 }
+
+/** @param {Date} date */
+export const dateOf = (date) => say('dayAndTime', { day: dayOf(date), time: timeOf(date) })

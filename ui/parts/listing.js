@@ -79,7 +79,7 @@ export class Listing {
   rows(items, rows) {
     if (items.length === 0)
       return h('div.empty.unseen', h('p', say('nothingVisible')), hasAccessControl() && loginLink('a.button'))
-    const matching = this.#matching(this.#sorted(items, rows), rows)
+    const matching = this.matching(this.#sorted(items, rows), rows)
     const { statusOf, nameOf } = rows
     const found =
       statusOf && this.#statuses.size > 0
@@ -104,8 +104,8 @@ export class Listing {
     return words === '' ? say('noneWithStatus', { count }) : sentence('noMatch', { words, count })
   }
 
-  /** @template T @param {readonly T[]} items @param {Rows<T>} rows */
-  #matching(items, { textOf, isFound }) {
+  /** @template T @param {readonly T[]} items @param {Pick<Rows<T>, 'textOf' | 'isFound'>} rows */
+  matching(items, { textOf, isFound }) {
     const words = this.#words.toLowerCase().split(/\s+/).filter(Boolean)
     if (words.length === 0) return items
     return items.filter((item) => {

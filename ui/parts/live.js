@@ -3,6 +3,7 @@
  * A browser has six connections to an agent, shared by all its tabs, so a hidden tab closes its own.
  */
 import { inDatacenter } from './addresses.js'
+import { setClock } from './clock.js'
 import { parseWithFlags } from './exact-flags.js'
 import { say } from './language.js'
 import { Pace } from './pace.js'
@@ -11,6 +12,7 @@ import { ask } from './session.js'
 /** Shorter than the timeout. If many windows share six connections, each gets its turn before it times out. */
 const waitSeconds = 8
 const retryMs = 500
+const optionalRetryMs = 3_000
 /** The agent counts as unreachable after this time. It may itself take 7 s to find a server. */
 const patienceMs = 10_000
 /** Additional time for responses of the leader, in case of an election. */
@@ -32,7 +34,7 @@ export const agent = {
 
 /** The last responses, so that a view that was open before appears immediately. @type {Map<string, { value: unknown, isFiltered: boolean }>} */
 const remembered = new Map()
-const rememberedMax = 20
+const rememberedMax = 40
 
 /**
  * @typedef {object} Page the environment of an open view
@@ -40,6 +42,7 @@ const rememberedMax = 20
  * @property {() => void} redraw
  * @property {(path: string) => void} go opens another view
  * @property {boolean} [isPolled] no blocking query, which would keep a connection
+ * @property {boolean} [isOptional] the view works without the answer, so a failure says nothing about the agent
  * @property {Live<unknown>[]} questions all requests of the view, to report rejected ones
  */
 
@@ -55,6 +58,8 @@ export class Live {
   isDenied = false
   /** The agent says that it omitted records that the reader may not see. */
   isFiltered
+  /** The agent says that it could not ask all other agents. */
+  isIncomplete = false
   #question
   #isForLeader
   #index = 0
@@ -83,7 +88,7 @@ export class Live {
    * @param {Page} page
    * @param {number} everyMs
    */
-  async #follow({ signal, redraw, isPolled }, everyMs) {
+  async #follow({ signal, redraw, isPolled, isOptional }, everyMs) {
     while (!signal.aborted) {
       if (document.hidden) {
         await new Promise((resume) => document.addEventListener('visibilitychange', resume, { once: true }))
@@ -92,21 +97,20 @@ export class Live {
       const waitMs = this.#index > 0 ? waitSeconds * 1_100 : this.#isForLeader ? electionMs : 0
       const news = this.#index > 0 ? `&index=${this.#index}&wait=${waitSeconds}s` : ''
       const ending = AbortSignal.any([signal, hiding.signal])
-      let pauseMs = retryMs
+      let pauseMs = isOptional ? Math.max(everyMs, optionalRetryMs) : retryMs
       try {
         const response = await ask(this.#question + news, {
           signal: AbortSignal.any([ending, AbortSignal.timeout(patienceMs + waitMs)]),
         })
-        agent.foreignStatus = isForeign(response) ? response.status : 0
-        if (agent.foreignStatus > 0) throw new Error('the response is not from the agent')
+        if (!isOptional) requireAgent(response)
         if (await this.#take(response)) redraw()
         if (isPolled) this.#index = 0
-        setLost(undefined)
-        if (this.refusal === '') pauseMs = this.#pause(everyMs)
+        if (!isOptional) setLost(undefined)
+        if (isOptional ? response.ok : this.refusal === '') pauseMs = this.#pause(everyMs)
       } catch {
         // Indexes of one agent are not valid for another.
         this.#index = 0
-        if (!ending.aborted) agent.lose()
+        if (!ending.aborted && !isOptional) agent.lose()
       }
       await new Promise((resume) => setTimeout(resume, pauseMs))
     }
@@ -131,7 +135,8 @@ export class Live {
 
   /** @param {Response} response @param {string} body */
   #read(response, body) {
-    const answer = `${response.status} ${isFiltered(response)} ${body}`
+    this.isIncomplete = response.headers.get('X-Proconsul-Incomplete') === 'true'
+    const answer = `${response.status} ${isFiltered(response)} ${this.isIncomplete} ${body}`
     if (answer === this.#answer) return false
     const missing = response.status === 404
     const value = response.ok ? this.#parse(body) : undefined
@@ -148,8 +153,34 @@ export class Live {
 
   /** @param {string} body */
   #parse(body) {
-    return this.#question.startsWith('/v1/kv/') ? parseWithFlags(body) : JSON.parse(body)
+    return this.#question.startsWith('/v1/kv/') && body.startsWith('[{')
+      ? parseWithFlags(body)
+      : JSON.parse(body)
   }
+}
+
+/**
+ * Data that older servers lack, or that the reader may not see. The view omits it then, without a message.
+ *
+ * @template T
+ * @param {string} path
+ * @param {Page} page
+ * @param {number} [everyMs] polls instead of keeping a connection
+ * @returns {Live<T>}
+ */
+export function optional(path, page, everyMs) {
+  return new Live(
+    path,
+    { ...page, questions: [], isOptional: true, isPolled: everyMs !== undefined },
+    everyMs,
+  )
+}
+
+/** @param {Response} response */
+function requireAgent(response) {
+  agent.foreignStatus = isForeign(response) ? response.status : 0
+  if (agent.foreignStatus > 0) throw new Error('the response is not from the agent')
+  setClock(response)
 }
 
 /** @param {Response} response */

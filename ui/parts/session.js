@@ -44,6 +44,7 @@ tabs.addEventListener('message', ({ data }) => {
 
 /** Calls `fetch` with this token or another one. @param {string} address @param {RequestInit} [options] */
 export function ask(address, options = {}, token = secret()) {
-  if (token === '') return fetch(address, options)
-  return fetch(address, { ...options, headers: { 'X-Consul-Token': token } })
+  // Agents do not list an observer as a consumer of what it reads.
+  const headers = { 'X-Proconsul-Observer': 'true', ...(token === '' ? {} : { 'X-Consul-Token': token }) }
+  return fetch(address, { ...options, headers })
 }

@@ -1,0 +1,53 @@
+/** How the timeline merges and groups events. */
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+
+interface Event {
+  readonly kind: string
+  readonly index: number
+  readonly affected?: readonly string[]
+}
+const { eventsOf, grouped } = (await import(join(import.meta.dirname, '../../ui/history/events.js'))) as {
+  eventsOf: (sources: object, limit: number) => { events: Event[]; completeFrom: number }
+  grouped: (events: readonly Event[]) => Event[][]
+}
+
+/** The index is also the time in seconds. */
+const at = (Index: number) => ({ Index, Time: new Date(Index * 1_000).toISOString() })
+const edit = (index: number) => ({ ...at(index), Key: `key-${index}`, Kind: 'changed' })
+const change = (index: number, ServiceName: string, more = {}) => ({
+  ...at(index),
+  ID: `${index} ${ServiceName}`,
+  Kind: 'check',
+  Node: 'n1',
+  ServiceID: ServiceName,
+  ServiceName,
+  From: 'passing',
+  To: 'critical',
+  ...more,
+})
+const rowsOf = (sources: object) =>
+  grouped(eventsOf(sources, 100).events).map((row) => row.map(({ index }) => index))
+
+test('a failed node is one event that names its services', () => {
+  const health = [change(5, 'web', { Inherited: true }), change(5, 'db', { Inherited: true }), change(5, '')]
+  expect(eventsOf({ health }, 100).events).toMatchObject([{ affected: ['db', 'web'] }])
+})
+
+test('all lists end where a full one ends, so that no period looks quiet by mistake', () => {
+  const { events, completeFrom } = eventsOf(
+    { keys: [edit(9), edit(7)], health: [change(3, 'web')], leaders: [at(8)] },
+    2,
+  )
+  expect([events.map(({ kind }) => kind), completeFrom]).toEqual([['keys', 'leaders', 'keys'], 7_000])
+})
+
+test('failures of a service within a minute share a row, and so do many keys', () => {
+  const health = [change(100, 'web'), change(99, 'db'), change(98, 'web'), change(10, 'web')]
+  expect(rowsOf({ health })).toEqual([[100, 98], [99], [10]])
+  expect(rowsOf({ keys: [305, 304, 303, 302, 301, 2, 1].map(edit) })).toEqual([
+    [305, 304, 303, 302, 301],
+    [2],
+    [1],
+  ])
+})

@@ -1,0 +1,80 @@
+/** Health, keys and leaders on one axis of time. The list below it has the same facts as text. */
+import { h } from '../parts/dom.js'
+import { dayOf, minuteOf, say, verbatim } from '../parts/language.js'
+
+/**
+ * @import { Election } from '../answers.d.ts'
+ * @import { Event } from './events.js'
+ * @typedef {{ from: number, to: number }} Period in milliseconds since 1970
+ */
+
+const columns = 60
+const dayMs = 86_400_000
+
+/** @param {Event} event */
+function lookOf(event) {
+  if (event.kind !== 'health') return 'is-k'
+  const { Kind, To } = event.change
+  return (Kind === 'check' || Kind === 'node') && To !== '' ? `is-${To[0]}` : 'is-m'
+}
+
+/**
+ * @param {readonly Event[]} events within the period
+ * @param {{ leaders: readonly Election[], period: Period, completeFrom: number }} about
+ */
+export function chart(events, { leaders, period, completeFrom }) {
+  const { health = [], keys = [] } = Object.groupBy(events, ({ kind }) => kind)
+  const { from, to } = period
+  const label = (/** @type {number} */ at) =>
+    to - from > dayMs ? dayOf(new Date(at)) : minuteOf(new Date(at))
+  const ticks = [0, 1, 2, 3].map((part) => h('span', label(from + ((to - from) * part) / 4)))
+  return h(
+    'div.card.chart',
+    { 'aria-hidden': 'true', '--unread': Math.max(0, (completeFrom - from) / (to - from)) },
+    h('small', say('health')),
+    bars(health, period),
+    h('small', say('keyChanges')),
+    bars(keys, period),
+    h('small', say('leaders')),
+    reigns(leaders, period),
+    h('small.axis', ticks, h('span', say('now'))),
+  )
+}
+
+/** @param {readonly Event[]} events @param {Period} period */
+function bars(events, { from, to }) {
+  const widthMs = (to - from) / columns
+  const byColumn = Map.groupBy(events, ({ at }) => Math.min(columns - 1, Math.floor((at - from) / widthMs)))
+  const most = Math.max(...[...byColumn.values()].map(({ length }) => length))
+  return h(
+    'div.bars',
+    [...byColumn].map(([column, inside]) => {
+      const began = new Date(from + column * widthMs)
+      const time = say('dayAndTime', { day: dayOf(began), time: minuteOf(began) })
+      const title = say('isNow', { name: time, state: say('countEvents', { count: inside.length }) })
+      const parts = [...Map.groupBy(inside, lookOf)].sort(([a], [b]) => a.localeCompare(b))
+      return h(
+        'span',
+        // One event stays visible beside thousands.
+        { key: column, title, '--column': column + 1, '--share': Math.sqrt(inside.length / most) },
+        parts.map(([look, { length }]) => h('i', { class: look, '--share': length })),
+      )
+    }),
+  )
+}
+
+/** @param {readonly Election[]} leaders newest first @param {Period} period */
+function reigns(leaders, { from, to }) {
+  return h(
+    'div.reigns',
+    leaders.map(({ Index, Node, Time }, place) => {
+      const next = leaders[place - 1]
+      const [begin, end] = [Math.max(from, Date.parse(Time)), next ? Date.parse(next.Time) : to]
+      const shares = { '--from': (begin - from) / (to - from), '--share': (end - begin) / (to - from) }
+      return (
+        end >= from &&
+        h('span', { key: Index, class: next ? '' : 'now', title: Node, ...shares }, verbatim(Node))
+      )
+    }),
+  )
+}

@@ -1,0 +1,162 @@
+/** Events as rows below the names of their days. */
+import { keyLink, nodeLink, serviceLink } from '../parts/addresses.js'
+import { h } from '../parts/dom.js'
+import { SteadyRows } from '../parts/focus.js'
+import { dayOf, list, say, sentence, timeOf, verbatim } from '../parts/language.js'
+import { grouped } from './events.js'
+
+/**
+ * @import { Author, HealthChange } from '../answers.d.ts'
+ * @import { Child } from '../parts/dom.js'
+ * @import { Event, HealthEvent } from './events.js'
+ * @typedef {{ look: string, title: Child, detail?: Child }} Line
+ */
+
+const namesMax = 6
+/** Of an open group. A search finds the others. */
+const similarMax = 200
+const keyTexts = /** @type {const} */ ({
+  created: 'wasCreated',
+  changed: 'wasChanged',
+  deleted: 'wasDeleted',
+})
+
+export class EventList {
+  /** IDs of the oldest events of open groups. @type {Set<string>} */
+  #open = new Set()
+  #redraw
+  #steady
+  #rowsMax
+  /** @type {{ events?: readonly Event[], rows: readonly Event[][] }} */
+  #last = { rows: [] }
+
+  /** @param {() => void} redraw @param {number} rowsMax */
+  constructor(redraw, rowsMax) {
+    this.#redraw = redraw
+    this.#steady = new SteadyRows(redraw)
+    this.#rowsMax = rowsMax
+  }
+
+  /** @param {readonly Event[]} events */
+  draw(events) {
+    if (this.#last.events !== events) this.#last = { events, rows: grouped(events) }
+    const rows = this.#steady.of(this.#last.rows).slice(0, this.#rowsMax)
+    const days = Map.groupBy(rows, ([first]) => dayOf(new Date(first?.at ?? 0)))
+    return h(
+      'div.events',
+      [...days].map(([day, groups]) =>
+        h(
+          'div',
+          { key: day },
+          h('p.day', day),
+          h(
+            'ol',
+            groups.map((group) => this.#row(group)),
+          ),
+        ),
+      ),
+    )
+  }
+
+  /** Undefined if the last call of `draw` has shown all rows. */
+  moreButton() {
+    const count = this.#last.rows.length - this.#rowsMax
+    const onclick = () => {
+      this.#rowsMax += 100
+      this.#redraw()
+    }
+    return count > 0 ? h('button.further', { onclick }, say('showMore', { count })) : undefined
+  }
+
+  /** @param {readonly Event[]} group */
+  #row([first, ...similar]) {
+    if (!first) return undefined
+    const key = (similar.at(-1) ?? first).id
+    const isOpen = this.#open.has(key)
+    const onclick = () => {
+      if (!this.#open.delete(key)) this.#open.add(key)
+      this.#redraw()
+    }
+    const count = similar.length
+    const button =
+      count > 0 &&
+      h('button.similar', { 'aria-expanded': String(isOpen), onclick }, say('similar', { count }))
+    return [
+      row(first, key, button),
+      isOpen && similar.slice(0, similarMax).map((event) => row(event, `similar ${event.id}`)),
+    ]
+  }
+}
+
+/** @param {Event} event @param {string} key @param {Child} [button] */
+function row(event, key, button) {
+  const { look, title, detail } = lineOf(event)
+  const at = new Date(event.at)
+  return h(
+    'li',
+    { key },
+    h('time', { datetime: at.toISOString() }, timeOf(at)),
+    h('i', { class: look }),
+    h('div', h('p', title, button && ' ', button), detail && h('p.why', detail)),
+  )
+}
+
+/** @param {string} href @param {string} name */
+const link = (href, name) => h('a', { href }, verbatim(name))
+
+/** The description of a token, or its accessor ID. @param {Author} author */
+export const tokenOf = ({ AccessorID, Description }) =>
+  h('bdi.token', { translate: 'no', title: AccessorID }, Description || AccessorID)
+
+/** @param {Event} event @returns {Line} */
+function lineOf(event) {
+  if (event.kind === 'health') return healthLine(event)
+  if (event.kind === 'leaders')
+    return {
+      look: 'elected',
+      title: sentence('becameLeader', { name: link(nodeLink(event.node), event.node) }),
+    }
+  const { Key, Kind, Author } = event.edit
+  return {
+    look: 'edited',
+    title: sentence(keyTexts[Kind], { name: link(keyLink(Key), Key) }),
+    detail: Author && sentence('byToken', { token: tokenOf(Author) }),
+  }
+}
+
+/** @param {HealthEvent} event @returns {Line} */
+function healthLine({ change, affected }) {
+  const { Kind, Node, ServiceID, ServiceName, To, CheckName, Output } = change
+  const node = link(nodeLink(Node), Node)
+  const name = ServiceID
+    ? sentence('serviceOnNode', { name: link(serviceLink(ServiceName), ServiceName), node })
+    : node
+  const [output = ''] = Output.trim().split('\n')
+  const services = affected.slice(0, namesMax).map((each) => link(serviceLink(each), each))
+  const others = affected.length - services.length
+  const facts = [
+    ServiceID !== ServiceName && verbatim(ServiceID),
+    Kind === 'check' && output
+      ? sentence('isNow', { name: CheckName, state: output })
+      : verbatim(Kind === 'check' ? CheckName : output),
+    services.length > 0 && [sentence('affects', { names: list(services) }), others > 0 && ` +${others}`],
+  ].filter(Boolean)
+  const isNeutral = Kind.endsWith('registration') || Kind === 'maintenance' || To === ''
+  return {
+    look: isNeutral ? 'noted' : `mark ${To}`,
+    title: sentence(textOfChange(change), { name }),
+    detail: facts.length > 0 && facts.map((fact, place) => [place > 0 && ' · ', fact]),
+  }
+}
+
+/** @param {HealthChange} change */
+function textOfChange({ Kind, From, To, Status }) {
+  if (Kind === 'registration') return 'wasRegistered'
+  if (Kind === 'deregistration') return 'wasDeregistered'
+  if (Kind === 'maintenance') return To === 'maintenance' ? 'maintenanceBegan' : 'maintenanceEnded'
+  if (To === '') return 'checkRemoved'
+  if (Kind === 'node')
+    return To !== 'passing' ? 'stoppedResponding' : From === '' ? 'hasJoined' : 'respondsAgain'
+  if (To !== 'passing') return To === 'warning' ? 'gotWarning' : 'becameCritical'
+  return Status === 'passing' && From !== '' ? 'hasRecovered' : 'checkPasses'
+}

@@ -1,0 +1,27 @@
+/** Finds the best matches among many names in one pass. */
+
+/**
+ * All words must occur in the text. Equal names come first, then those whose last part begins with the search, then those
+ * that contain it. Otherwise the order stays.
+ *
+ * @template {{ name: string, text: string }} Item `name` and `text` are in lower case
+ * @param {readonly Item[]} items
+ * @param {string} search
+ * @param {number} most
+ */
+export function bestMatches(items, search, most) {
+  const phrase = search.trim().toLowerCase()
+  const words = phrase.split(/\s+/)
+  /** @type {Item[][]} */
+  const ranks = [[], [], [], []]
+  let count = 0
+  for (const item of items) {
+    const { name, text } = item
+    if (!words.every((word) => text.includes(word))) continue
+    count++
+    const isStart = name.startsWith(phrase, name.lastIndexOf('/') + 1)
+    const rank = ranks[name === phrase ? 0 : isStart ? 1 : name.includes(phrase) ? 2 : 3]
+    if (rank && rank.length < most) rank.push(item)
+  }
+  return { best: ranks.flat().slice(0, most), count }
+}
