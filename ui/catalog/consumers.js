@@ -5,7 +5,7 @@ import { h } from '../parts/dom.js'
 import { dateOf, lengthOf, say, sentence, verbatim, written } from '../parts/language.js'
 import { optional } from '../parts/live.js'
 import { hasAccessControl } from '../parts/self.js'
-import { ask, secret } from '../parts/session.js'
+import { ask } from '../parts/session.js'
 
 /**
  * @import { Consumer } from '../answers.d.ts'
@@ -116,7 +116,7 @@ export class Consumers {
 
   /** @param {string} id */
   #describe(id) {
-    if (!descriptions.has(id) && hasAccessControl() && secret() !== '') {
+    if (!descriptions.has(id) && hasAccessControl()) {
       descriptions.set(id, '')
       void ask(inDatacenter(`/v1/acl/token/${encodeURIComponent(id)}?stale`))
         .then(
