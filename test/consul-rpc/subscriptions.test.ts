@@ -151,7 +151,7 @@ test('events have the named ports of a service', async () => {
   registry.apply({ ...register('a'), service } as Command)
   const agent = (await serve(api)).subscribe(web)
   await eventually('the instance', () => agent.known.size === 1)
-  expect(JSON.stringify(agent.events)).toContain('"Ports":[{"Name":"http","Port":80,"Default":true}]')
+  expect(JSON.stringify(agent.events)).toContain('"Ports":[{"Port":80,"Name":"http","Default":true}]')
 })
 
 test('names of services are followed too, and instances in the mesh are none', async () => {
