@@ -14,4 +14,6 @@ export interface ArchiveMeta {
   }
   /** Size of `state.bin` in bytes. */
   readonly Size: number
+  /** Only in Proconsul, for the format of Consul: how many records of each kind the archive leaves out. */
+  readonly Omitted?: Readonly<Record<string, number>>
 }

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { Conversion, isConsulSnapshot, type Omission } from './consul/index.ts'
 import type { Table } from '../state/index.ts'
 
+export { formatLosses } from '../state/index.ts'
 export { isConsulSnapshot, type Omission }
 
 /** Passes on our own `state.bin` as it is, and converts that of Consul. `omit` receives what is left out. */

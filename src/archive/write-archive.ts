@@ -10,6 +10,8 @@ export interface ArchiveParts {
   /** Read twice, because a tar file contains the size of a file before its content. */
   readonly state: Iterable<Buffer>
   readonly nowMs: number
+  /** Is called once, after the first reading of `state`. */
+  readonly omitted?: () => ArchiveMeta['Omitted']
 }
 
 /** Streams the archive without ever holding all of it in memory or on disk. */
@@ -21,14 +23,15 @@ export async function* writeArchive(parts: ArchiveParts): AsyncGenerator<Buffer>
   yield* gzip as AsyncIterable<Buffer>
 }
 
-async function* tar({ meta, state, nowMs }: ArchiveParts): AsyncGenerator<Buffer> {
+async function* tar({ meta, state, nowMs, omitted }: ArchiveParts): AsyncGenerator<Buffer> {
   const slice = new TimeSlice()
   let Size = 0
   for (const chunk of state) {
     Size += chunk.length
     if (slice.isUsedUp) await slice.renew()
   }
-  const metaBytes = Buffer.from(JSON.stringify({ ...meta, Size } satisfies ArchiveMeta))
+  const Omitted = omitted?.()
+  const metaBytes = Buffer.from(JSON.stringify({ ...meta, Size, ...(Omitted && { Omitted }) } satisfies ArchiveMeta))
   yield* file(files.meta, metaBytes, nowMs)
   yield tarHeader({ name: files.state, size: Size }, nowMs)
   const hash = createHash('sha256')

@@ -3,6 +3,7 @@ import type { Author } from '../state/author.ts'
 import type { Cancellation } from '../base/cancellation.ts'
 import type { KeyReport, KeyTask } from '../base/rules/gossip-key.ts'
 import type { Command, CommandResult } from '../state/commands/command.ts'
+import type { Losses } from '../state/snapshot/losses.ts'
 import type { StateReader } from '../state/reader.ts'
 import type { NodeCoordinate, SessionRecord } from '../state/records.ts'
 import type { NodeCondition } from './conditions.ts'
@@ -90,9 +91,15 @@ export interface RegistryOperator {
   snapshot(): StateSnapshot
   /**
    * Leader only: replaces the state on all servers at once with the content of a snapshot, which may come
-   * from any cluster, or changes nothing. Resolves with the log index of the change.
+   * from any cluster, or changes nothing. Resolves with the log index of the change, and with what the cluster's
+   * format level could not keep.
    */
-  restore(content: AsyncIterable<Buffer>): Promise<number>
+  restore(content: AsyncIterable<Buffer>): Promise<Restored>
+}
+
+export interface Restored {
+  readonly index: number
+  readonly losses: Readonly<Losses>
 }
 
 /** A gossip pool, for `/v1/operator/keyring`. */

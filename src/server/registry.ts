@@ -19,7 +19,7 @@ import type { Pools } from '../agent/membership/pools.ts'
 import type { NodeCondition } from '../ports/conditions.ts'
 import type { UserEvent } from '../ports/events.ts'
 import type { GroupOperator, RaftView, TimelineEntry } from '../ports/operator.ts'
-import type { Consistency, KeyedPool, Registry, StateSnapshot } from '../ports/registry.ts'
+import type { Consistency, KeyedPool, Registry, Restored, StateSnapshot } from '../ports/registry.ts'
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
 import type { ClassifiedRequest } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
@@ -238,7 +238,7 @@ export class ServerRegistry implements Registry {
    * An agent that loses the server it used sends its restore again, while the first one may still run here. Raft would
    * refuse the second.
    */
-  async restore(content: AsyncIterable<Buffer>): Promise<number> {
+  async restore(content: AsyncIterable<Buffer>): Promise<Restored> {
     const raft = this.#raft
     await new Promise<void>((resolve) => {
       const stopWaiting = this.#clock.after(restoreMsMax, resolve)
@@ -250,7 +250,7 @@ export class ServerRegistry implements Registry {
     const adoption = this.state.adoption(raft.status().applied)
     const restored = raft.restoreSnapshot(adopt(content, adoption, this.quota))
     this.#restored = restored.catch(() => {})
-    return restored
+    return { index: await restored, losses: adoption.losses }
   }
 
   conditions(): readonly NodeCondition[] {

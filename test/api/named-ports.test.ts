@@ -129,6 +129,7 @@ test.each([
   restore.finish(101)
   const { port, ports: restored } = target.catalog.service('n1', 'api')!
   expect([port, restored]).toEqual([8080, ports])
+  expect(adoption.losses['named ports of instances']).toBe(ports ? undefined : 1)
 })
 
 test('snapshots for Consul have both fields, and no Ports for other services', () => {

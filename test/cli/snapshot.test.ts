@@ -11,7 +11,7 @@ import { errorReply } from '../../src/api/replies.ts'
 import { failure } from '../../src/base/failure.ts'
 import type { ApiReply } from '../../src/ports/request.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'
-import { registryWorld } from '../support/api-world.ts'
+import { ask, registryWorld } from '../support/api-world.ts'
 import { runWith, type Outcome } from './fake-world.ts'
 import { routes } from '../support/routes.ts'
 
@@ -103,6 +103,17 @@ test('with -format=consul, the archive has the format of Consul, which we read t
   })
 })
 
+test('a restore says what the format level of the cluster has left out', async () => {
+  await snapshot('save', file('new.snap'))
+  const headers = { 'X-Proconsul-Omitted': 'named ports of instances: 2' }
+  interruptions.push({ status: 200, headers, body: Buffer.alloc(0) })
+  expect(await snapshot('restore', file('new.snap'))).toEqual({
+    code: 0,
+    stdout: 'Restored snapshot\n',
+    stderr: expect.stringContaining('too low for some records (named ports of instances: 2)'),
+  })
+})
+
 test('inspect counts records and bytes, and keys by the first parts of their names', async () => {
   await snapshot('save', file('i.snap'))
   const { stdout } = await snapshot('inspect', '-kvdetails', file('i.snap'))
@@ -175,4 +186,15 @@ test('a truncated file is rejected, and nothing changes', async () => {
   expect((await snapshot('inspect', file('cut.snap'))).stderr).toContain(
     'Error verifying snapshot: failed to read',
   )
+})
+
+test('with -format=consul, the command says what Consul cannot store', async () => {
+  registry.apply({ type: 'raise-format-level', level: 4 })
+  const body = { Node: aNode().name, Maintenance: 'disks' }
+  expect(await ask(api, 'PUT /v1/catalog/override', { body })).toMatchObject({ status: 200 })
+  await ask(api, 'PUT /v1/kv/worker?expire=1m', { body: 'busy' })
+  expect((await snapshot('save', '-format=consul', file('less.snap'))).stderr).toContain(
+    'leaves out what Consul cannot store (keys that expire: 1, overrides: 1).',
+  )
+  expect((await snapshot('save', file('all.snap'))).stderr).not.toContain('leaves out')
 })

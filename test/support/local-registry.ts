@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import type { NodeCondition } from '../../src/ports/conditions.ts'
 import type { UserEvent } from '../../src/ports/events.ts'
 import type { GroupHealth, GroupOperator, RaftView, TimelineEntry } from '../../src/ports/operator.ts'
-import type { Consistency, KeyedPool, Registry, StateSnapshot } from '../../src/ports/registry.ts'
+import type { Consistency, KeyedPool, Registry, Restored, StateSnapshot } from '../../src/ports/registry.ts'
 import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../src/ports/request.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { failure } from '../../src/base/failure.ts'
@@ -146,11 +146,11 @@ export class LocalRegistry implements Registry {
     return { index: this.index, term: 1, content: this.state.snapshot() }
   }
 
-  async restore(content: AsyncIterable<Buffer>): Promise<number> {
+  async restore(content: AsyncIterable<Buffer>): Promise<Restored> {
     const restoring = this.state.restore()
     for await (const chunk of content) restoring.add(chunk)
     restoring.finish((this.index += 1))
-    return this.index
+    return { index: this.index, losses: {} }
   }
 
   raft(): RaftView {

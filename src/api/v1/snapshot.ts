@@ -3,6 +3,7 @@ import { failure } from '../../base/failure.ts'
 import type { Omission } from '../../archive/consul/index.ts'
 import { openArchive } from '../../archive/read-archive.ts'
 import { writeArchive } from '../../archive/write-archive.ts'
+import { formatLosses, type Losses } from '../../state/snapshot/losses.ts'
 import type { Call } from '../call.ts'
 import { readOptions, refuseForeign } from '../reading/read-options.ts'
 import { freshness, type RegistryContext } from '../reading/registry-context.ts'
@@ -10,7 +11,7 @@ import { emptyReply } from '../replies.ts'
 
 /** Returns the state of the cluster as an archive. Any server can handle this. */
 export async function saveSnapshot(context: RegistryContext, call: Call): Promise<ApiReply> {
-  const { registry } = context
+  const { registry, log } = context
   const { mode } = readOptions(call, context)
   refuseForeign(call.query, registry.datacenter)
   const forConsul = isForConsul(call.query.first('format'))
@@ -25,15 +26,17 @@ export async function saveSnapshot(context: RegistryContext, call: Call): Promis
   const id = `${term}-${index}-${nowMs}`
   const meta = { Version: 1, ID: id, Index: index, Term: term, Configuration: { Servers } }
   const headers = { ...freshness(registry, index), 'Content-Type': 'application/x-gzip' }
+  if (!forConsul) return { ...emptyReply, headers, stream: writeArchive({ meta, state: content, nowMs }) }
   // Imported when needed, here and below, because client agents load this file but handle no snapshots.
-  const state = forConsul
-    ? (await import('../../archive/consul/index.ts')).inConsulFormat(
-        registry.state.schema.tables,
-        content,
-        registry.datacenter,
-      )
-    : content
-  return { ...emptyReply, headers, stream: writeArchive({ meta, state, nowMs }) }
+  const { inConsulFormat } = await import('../../archive/consul/index.ts')
+  const state = inConsulFormat(registry.state.schema.tables, content, registry.datacenter)
+  const omitted = (): Readonly<Losses> => {
+    const words = formatLosses(state.losses())
+    // Consul's agents always get this format, and cannot tell their user.
+    if (words) log.warn('a snapshot for Consul leaves out what Consul cannot store', { omitted: words })
+    return state.losses()
+  }
+  return { ...emptyReply, headers, stream: writeArchive({ meta, state, nowMs, omitted }) }
 }
 
 function isForConsul(format = 'proconsul'): boolean {
@@ -52,11 +55,14 @@ export async function restoreSnapshot({ registry, log }: RegistryContext, call: 
   const content = inOurFormat(registry.state.schema.tables, state, (omission) => {
     if (omission.data !== undefined) omissions.push({ ...omission, data: undefined })
   })
-  const appliedIndex = await registry.restore(content)
+  const { index: appliedIndex, losses } = await registry.restore(content)
   if (omissions.length > 0) {
     log.warn('restored a snapshot of Consul without the records that are not supported', {
       omitted: countsInWords(omissions),
     })
   }
-  return { ...emptyReply, appliedIndex }
+  const omitted = formatLosses(losses)
+  if (omitted === '') return { ...emptyReply, appliedIndex }
+  log.warn('restored a snapshot without what needs a higher format level', { omitted })
+  return { ...emptyReply, headers: { 'X-Proconsul-Omitted': omitted }, appliedIndex }
 }

@@ -17,6 +17,7 @@ import {
   type KeyRow,
   type MarkRow,
 } from '../../state/snapshot/snapshot-format.ts'
+import { countLoss, lossOf, lostVersions, type Losses } from '../../state/snapshot/losses.ts'
 import { SnapshotReader } from '../../state/snapshot/snapshot-reader.ts'
 import { recordOf } from '../../state/snapshot/snapshot-restore.ts'
 import { autopilot, check, coordinate, key, node, service, session } from './catalog-records.ts'
@@ -31,6 +32,11 @@ const chunkBytes = 128 * 1024
 /** The leader registers it on the node of each server. */
 const serverService = 'consul'
 
+export interface ConsulState extends Iterable<Buffer> {
+  /** What Consul cannot store. It is known after the first complete iteration. */
+  losses(): Readonly<Losses>
+}
+
 /**
  * The result can be iterated more than once if `snapshot` can. Chunks are empty where Consul has no such records, so that
  * each takes little time. Throws `snapshot.damaged`.
@@ -39,20 +45,28 @@ export function inConsulFormat(
   tables: readonly Table[],
   snapshot: Iterable<Buffer>,
   datacenter: string,
-): Iterable<Buffer> {
-  return { [Symbol.iterator]: () => convert(new Schema(tables), snapshot, datacenter) }
+): ConsulState {
+  let losses: Losses = {}
+  return {
+    *[Symbol.iterator]() {
+      losses = yield* convert(new Schema(tables), snapshot, datacenter)
+    },
+    losses: () => losses,
+  }
 }
 
-function* convert(schema: Schema, snapshot: Iterable<Buffer>, datacenter: string): Generator<Buffer> {
+function* convert(schema: Schema, snapshot: Iterable<Buffer>, datacenter: string): Generator<Buffer, Losses> {
+  const losses: Losses = {}
+  const lose: Lose = (what) => countLoss(losses, what)
   let writer = new Writer(chunkBytes)
   const write: Write = (type, value) => {
     if (type !== undefined) writer.byte(type)
     writeValue(writer, value)
   }
-  const writers = byKind(recordWriter(datacenter, write))
+  const writers = byKind(recordWriter(datacenter, write, lose))
   const reader = new SnapshotReader(schema, (kind, body) => {
     const declared = schema.kind(kind)
-    if (declared) writeDeclared(declared, body, write)
+    if (declared) writeDeclared(declared, body, write, lose)
     else writers.get(kind)?.(body as never)
   })
   for (const chunk of snapshot) {
@@ -61,18 +75,21 @@ function* convert(schema: Schema, snapshot: Iterable<Buffer>, datacenter: string
     writer = new Writer(chunkBytes)
   }
   reader.end()
+  return losses
 }
 
 /** Receives the header without a type, then records. */
 type Write = (type: number | undefined, value: Value) => void
+type Lose = (what: string) => void
 
-function writeDeclared({ table: { consul, record }, mark }: TableKind, body: unknown, write: Write): void {
+function writeDeclared({ table, mark }: TableKind, body: unknown, write: Write, lose: Lose): void {
   if (mark) write(types.index, { Key: mark.consulKey, Value: (body as MarkRow).index })
-  else if (consul !== 'none') write(consul.type, record.write(body as Stamped))
+  else if (table.consul === 'none') lose(lossOf(table))
+  else write(table.consul.type, table.record.write(body as Stamped))
 }
 
 /** Undefined for what Consul does not store. */
-function recordWriter(datacenter: string, write: Write): EveryKind<((body: never) => void) | undefined> {
+function recordWriter(datacenter: string, write: Write, lose: Lose): EveryKind<((body: never) => void) | undefined> {
   /** Everything on a node follows it, and repeats its fields in Consul. */
   let host: Fields = {}
   const tombstone = ([name, index]: IndexRow): void => {
@@ -82,6 +99,7 @@ function recordWriter(datacenter: string, write: Write): EveryKind<((body: never
     head: ({ applied }: Head) => write(undefined, { LastIndex: applied }),
     key(row: KeyRow) {
       const record = recordOf(row)
+      if (record.expireMs !== undefined) lose('keys that expire')
       // Consul would keep a key that expires forever, so it counts as deleted.
       if (record.createIndex === 0 || record.expireMs !== undefined)
         tombstone([record.key, record.modifyIndex])
@@ -99,16 +117,20 @@ function recordWriter(datacenter: string, write: Write): EveryKind<((body: never
       if (record.id === serverService) host = { ...host, ID: '' }
       write(types.registration, { ...host, Service: service.write(record) })
     },
-    check: (record: CheckRecord) =>
-      write(types.registration, { ...host, Check: { ...fieldsOf(check.write(record)), Node: host['Node'] } }),
+    check(record: CheckRecord) {
+      const { PassingStatuses, BodyContains } = record.definition
+      // They are written, but Consul ignores them.
+      if (PassingStatuses || BodyContains) lose('PassingStatuses and BodyContains of external checks')
+      write(types.registration, { ...host, Check: { ...fieldsOf(check.write(record)), Node: host['Node'] } })
+    },
     coordinate: (record: Coordinate) =>
       write(types.coordinates, [{ Node: host['Node'], Coord: coordinate.write(record) }]),
     autopilot: (record: AutopilotRecord) => write(types.autopilot, autopilot.write(record)),
     session: (record: SessionRecord) => write(types.session, session.write(record)),
     // Consul has no versions of keys, forgets lock delays with the process, and takes the indexes of lists from the records.
-    lockDelay: undefined,
+    lockDelay: () => lose('lock delays'),
     versionLimits: undefined,
-    keyVersion: undefined,
+    keyVersion: () => lose(lostVersions),
     scope: undefined,
     endedScope: undefined,
     indexOffset: undefined,

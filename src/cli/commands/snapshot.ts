@@ -3,7 +3,7 @@ import { open, rename, rm, writeFile } from 'node:fs/promises'
 import { format, parse } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { countsInWords, inOurFormat, isConsulSnapshot } from '../../archive/consul-state.ts'
+import { countsInWords, formatLosses, inOurFormat, isConsulSnapshot } from '../../archive/consul-state.ts'
 import type { Omission } from '../../archive/consul-state.ts'
 import { openArchive, type ArchiveMeta } from '../../archive/read-archive.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
@@ -49,9 +49,11 @@ export const save = agentCommand({
       } catch (error) {
         throw new Refusal(`Error writing unverified snapshot file: ${(error as Error).message}`)
       }
-      const { Index } = await verify(unverified, format)
+      const { Index, Omitted = {} } = await verify(unverified, format)
       await system.files.retryWhileOpen(() => rename(unverified, file))
       world.print(`Saved and verified snapshot to index ${Index}\n`)
+      const omitted = formatLosses(Omitted)
+      if (omitted) world.complain(`${file} leaves out what Consul cannot store (${omitted}).`)
       world.complain(
         `${file} contains secrets: all keys, and all tokens. Allow only administrators to read it.`,
       )
@@ -78,18 +80,24 @@ export const restore = agentCommand({
       decrypted(input ? Readable.from([input]) : await openFile(file), flags)
     // The agent says what is wrong with an invalid archive.
     const omissions = await omissionsIn(await archive()).catch(() => [])
-    await send(archive, api)
+    const omitted = await send(archive, api)
     world.print('Restored snapshot\n')
+    if (omitted) {
+      world.complain(
+        `The format level of this cluster is too low for some records (${omitted}). To get them back, upgrade all servers and restore again.`,
+      )
+    }
     if (omissions.length > 0) await saveOmissions(omissions, input ? 'snapshot' : file, world)
   },
 })
 
-/** An agent cannot send a long archive to the next leader by itself. */
-async function send(archive: () => Promise<Readable>, api: AgentApi): Promise<void> {
+/** Resolves with what the cluster has left out. It retries, because an agent cannot send a long archive to the next leader. */
+async function send(archive: () => Promise<Readable>, api: AgentApi): Promise<string | undefined> {
   for (let attemptsLeft = attemptsMax - 1; ; attemptsLeft--) {
     try {
-      const { body } = await api.transfer('PUT', '/v1/snapshot', { body: await archive() })
-      return void body.resume()
+      const { body, headers } = await api.transfer('PUT', '/v1/snapshot', { body: await archive() })
+      body.resume()
+      return headers['x-proconsul-omitted']?.toString()
     } catch (error) {
       const isInterrupted = error instanceof Refusal && error.errorCode === 'raft.restore-interrupted'
       if (!isInterrupted || attemptsLeft === 0) throw error

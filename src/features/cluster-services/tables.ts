@@ -141,6 +141,7 @@ export const instanceTable: Table<InstanceRow, never, never> = table({
   snapshotKind: 76,
   level,
   consul: 'none',
+  lostAs: 'owners of cluster services',
   decodedAs: 'ClusterService',
 })
 
@@ -157,6 +158,7 @@ export const checkTable: Table<CheckRow, never, 'service' | 'askedId'> = table({
   snapshotKind: 77,
   level,
   consul: 'none',
+  lostAs: 'check definitions of cluster services',
   decodedAs: 'ClusterCheck',
 })
 

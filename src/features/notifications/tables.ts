@@ -72,6 +72,7 @@ const common = {
   groups: { watch: ({ watch }: { readonly watch: string }) => watch },
   level,
   consul: 'none',
+  lostAs: 'records of notifications',
   isHistory: true,
 } as const
 

@@ -130,8 +130,10 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly snapshotKind: number
   /** The format level that introduced the table. */
   readonly level: number
-  /** With `none`, snapshots for Consul leave the records out. */
+  /** With `none`, snapshots for Consul leave the records out, and count them for the user. */
   readonly consul: ConsulForm<Row> | 'none'
+  /** What users lose with the records, in the plural, if the name of the table does not say it. */
+  readonly lostAs?: string
   /** The type of the records in `snapshot inspect` and `snapshot decode`. */
   readonly decodedAs: string
   /** Replaces `record.toJson` in `snapshot decode`. */

@@ -9,6 +9,7 @@ import { withoutNamedPorts } from '../../records/service.ts'
 import { levelOf, namedPortsLevel } from '../commands/core-commands.ts'
 import { authorsLevel } from '../author.ts'
 import { encodeFrames, type Frame } from './frames.ts'
+import { countLoss, lossOf, lostVersions, type Losses } from './losses.ts'
 import type { AutopilotRecord, LockDelay, ServiceRecord, Stamped } from '../records.ts'
 import {
   byKind,
@@ -44,6 +45,8 @@ export interface Adoption {
   end(): void
   /** The memory that the records read so far will take. */
   recordBytes(): number
+  /** What the records read so far have lost, because the cluster has a lower format level. */
+  readonly losses: Readonly<Losses>
 }
 
 export function adoption(schema: Schema, owner: Owner): Adoption {
@@ -51,6 +54,8 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
   let offset = owner.indexOffset
   let count = 0
   const footprint = new SnapshotFootprint()
+  const losses: Losses = {}
+  const lose = (what: string): void => countLoss(losses, what)
   const lower: Lower = (index) => Math.min(index, owner.position + offset)
   const add = (kind: number, body: unknown): void => {
     frames.push([kind, body])
@@ -62,18 +67,21 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     if (kind === kinds.indexOffset) return
     if (kind === kinds.end) return add(kind, { records: count } satisfies End)
     const needed = schema.levelOfKind(kind) ?? Infinity
+    const declared = schema.kind(kind)
     if (needed > owner.formatLevel) {
-      if (isDispensable(kind) || schema.kind(kind)?.table.isHistory) return
+      // Without history, a backup can still be restored in a cluster with an older level.
+      if (kind === kinds.versionLimits) return
+      if (kind === kinds.keyVersion) return lose(lostVersions)
+      if (declared?.table.isHistory) return lose(lossOf(declared.table))
       throw tooNew(needed, owner.formatLevel)
     }
     if (kind === kinds.head && owner.formatLevel >= levels.indexOffset) {
       offset = Math.max(offset, (body as Head).applied - owner.position)
     }
-    const declared = schema.kind(kind)
     if (declared && !declared.mark && !declared.table.isHistory)
       footprint.bytes += recordBytes(body as Stamped)
     const adopt: Adopt = adopters.get(kind) ?? (declared?.mark ? markRow : stamped)
-    add(kind, adopt(body as never, lower, owner))
+    add(kind, adopt(body as never, lower, owner, lose))
     if (kind === kinds.head && offset > 0) add(kinds.indexOffset, { offset } satisfies IndexOffset)
   })
   return {
@@ -84,15 +92,13 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     },
     end: () => reader.end(),
     recordBytes: () => footprint.bytes,
+    losses,
   }
 }
 
-/** Without earlier versions of keys, a backup can still be restored in a cluster with an older level. */
-const isDispensable = (kind: number): boolean => kind === kinds.versionLimits || kind === kinds.keyVersion
-
 /** Limits an index to the highest one that the result may have. */
 type Lower = (index: number) => number
-type Adopt = (body: never, lower: Lower, owner: Owner) => unknown
+type Adopt = (body: never, lower: Lower, owner: Owner, lose: (what: string) => void) => unknown
 
 const unchanged: Adopt = (body) => body
 const indexRow = ([name, index]: IndexRow, lower: Lower): IndexRow => [name, lower(index)]
@@ -122,10 +128,13 @@ const adopters = byKind<Adopt>({
     [key, value, flags, index, writtenAt, isDeletion, before, ...author]: VersionRow,
     lower,
     owner,
+    lose,
   ): VersionRow {
     const row = [key, value, flags, lower(index), writtenAt, isDeletion, before] as const
     // Older servers would drop the author, and then count other sizes than we do.
-    return owner.formatLevel < authorsLevel ? [...row] : [...row, ...author]
+    if (owner.formatLevel >= authorsLevel) return [...row, ...author]
+    if (author[0] !== undefined) lose('authors of keys')
+    return [...row]
   },
   autopilot(record: AutopilotRecord, lower): AutopilotRecord {
     // Servers of older releases can only read whole numbers here.
@@ -134,8 +143,11 @@ const adopters = byKind<Adopt>({
   },
   lockDelay: (delay: LockDelay, lower): LockDelay => ({ ...delay, since: lower(delay.since) }),
   node: stamped,
-  service: (record: ServiceRecord, lower, { formatLevel }) =>
-    stamped(formatLevel < namedPortsLevel ? withoutNamedPorts(record) : record, lower),
+  service(record: ServiceRecord, lower, { formatLevel }, lose) {
+    if (formatLevel >= namedPortsLevel) return stamped(record, lower)
+    if (record.ports) lose('named ports of instances')
+    return stamped(withoutNamedPorts(record), lower)
+  },
   check: stamped,
   session: stamped,
   endedKey: indexRow,

@@ -251,6 +251,21 @@ test('`snapshot decode` shows the records, and `migrate` compares them', async (
   expect(content.missingIn(new Content(tables, 0))).toEqual(['team web'])
 })
 
+test('records that Consul or a lower level cannot keep are counted', () => {
+  const { store, write } = cluster()
+  write(put('web'))
+  write(put('db'))
+  const lossesWith = (declared: Table): object => {
+    const state = inConsulFormat([...allTables, declared], store.snapshot(), 'dc1')
+    // An archive reads the state twice.
+    expect(Buffer.concat([...state])).toEqual(Buffer.concat([...state]))
+    return state.losses()
+  }
+  expect(lossesWith(teams)).toEqual({})
+  expect(lossesWith({ ...teams, consul: 'none' })).toEqual({ teams: 2 })
+  expect(lossesWith({ ...teams, consul: 'none', isHistory: true })).toEqual({ 'records of history': 2 })
+})
+
 test('snapshots for Consul contain the records, unless the table has no type there', () => {
   const { store, write } = cluster()
   write(put('web', { mail: 'w@x' }))
