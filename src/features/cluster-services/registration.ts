@@ -93,8 +93,9 @@ function nodeFor({ catalog }: View, address: string, before: ServiceRecord | und
   const isThere = before && catalog.nodeRecord(before.node)?.address === address
   // Resolvers reject a colon in the target of an SRV record.
   const label = address.replaceAll(':', '-')
-  const names = isThere ? [before.node] : [label, `${label}-services`]
+  const names = [label, `${label}-services`]
   const name =
+    (isThere ? before.node : undefined) ??
     names.find((each) => isClusterNode(catalog.nodeRecord(each))) ??
     names.find((each) => !catalog.nodeRecord(each))
   if (name === undefined) {

@@ -37,10 +37,15 @@ export const nodeMarker = 'cluster-services'
 
 export const isClusterNode = (node: NodeData | undefined): boolean => node?.meta?.[nodeMarker] === 'true'
 
+/** A direct registration in the catalog may remove the marker of a node. Its instances stay ours unless an agent owns it now. */
+function keepsInstances({ catalog }: View, node: string): boolean {
+  return isClusterNode(catalog.nodeRecord(node)) || !catalog.check(node, 'serfHealth')
+}
+
 /** The catalog decides whether an instance exists: an operator may have removed it there, or an agent taken its node. */
 export function instanceOf(state: View, id: string): ServiceRecord | undefined {
   const node = state.rows(instanceTable).get(id)?.node
-  if (node === undefined || !isClusterNode(state.catalog.nodeRecord(node))) return undefined
+  if (node === undefined || !keepsInstances(state, node)) return undefined
   return state.catalog.service(node, id)
 }
 
@@ -171,8 +176,9 @@ function isOvertaken(state: View, { holders, deletedChecks, registration }: Chan
     return check !== undefined && !ids.has(check.serviceId)
   }
   const node = registration && state.catalog.nodeRecord(registration.node.name)
+  const isThere = registration && instanceOf(state, registration.serviceId)?.node === registration.node.name
   return (
-    (node !== undefined && !isClusterNode(node)) ||
+    (node !== undefined && !isClusterNode(node) && !isThere) ||
     holders.some(({ id, node: at, name }) => {
       const now = holderOf(state, id)
       return now.node !== at || now.name !== name

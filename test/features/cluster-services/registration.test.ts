@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { failure } from '../../../src/base/failure.ts'
-import { aNode, aService } from '../../state/builders.ts'
+import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { ask } from '../../support/api-world.ts'
 import { clusterWorld } from './world.ts'
 
@@ -121,6 +121,21 @@ test.each([
     text: expect.stringContaining(reason),
   })
   expect([world.nodes(), world.local.services().size]).toEqual([[], 0])
+})
+
+test('instances outlast a direct registration of their node, until an agent owns it', async () => {
+  const world = await clusterWorld()
+  const node = aNode({ id: '', name: here, address: here, meta: undefined })
+  const base = { type: 'register', node, skipNodeUpdate: false } as const
+  await world.register('a', here, ttl('passing'))
+  world.registry.apply({ ...base, service: aService({ id: 'manual' }), checks: [] })
+  await world.pass(11_000)
+  expect(world.checks()).toEqual([`${here}/service:a=critical`])
+  expect(await world.register('a', here, { ...ttl('critical'), Port: 81 })).toMatchObject({ status: 200 })
+  await world.send('PUT check/pass/service:a')
+  expect([world.nodes(), world.checks()]).toEqual([[here], [`${here}/service:a=passing`]])
+  world.registry.apply({ ...base, service: undefined, checks: [aCheck({ id: 'serfHealth', serviceId: '' })] })
+  expect(await world.send('PUT service/deregister/a')).toMatchObject({ status: 404 })
 })
 
 test('the node of an agent is left alone, even if it has the address as its name', async () => {
