@@ -31,7 +31,9 @@ async function* tar({ meta, state, nowMs, omitted }: ArchiveParts): AsyncGenerat
     if (slice.isUsedUp) await slice.renew()
   }
   const Omitted = omitted?.()
-  const metaBytes = Buffer.from(JSON.stringify({ ...meta, Size, ...(Omitted && { Omitted }) } satisfies ArchiveMeta))
+  const metaBytes = Buffer.from(
+    JSON.stringify({ ...meta, Size, ...(Omitted && { Omitted }) } satisfies ArchiveMeta),
+  )
   yield* file(files.meta, metaBytes, nowMs)
   yield tarHeader({ name: files.state, size: Size }, nowMs)
   const hash = createHash('sha256')

@@ -1,6 +1,7 @@
 /** The definition of a check that an agent runs. */
 import type { CheckAction, CheckDefinition } from '../ports/local-services.ts'
 import { failure } from '../base/failure.ts'
+import { expectationFault } from './check-expectation.ts'
 import { parseStatus } from './check.ts'
 import {
   dictionary,
@@ -78,27 +79,6 @@ function faultOf(body: CheckBody): string | undefined {
   if (body.OutputMaxSize < 0) return 'MaxOutputMaxSize must be positive'
   if (body.FailuresBeforeWarning > body.FailuresBeforeCritical)
     return `FailuresBeforeWarning can't be higher than FailuresBeforeCritical`
-  return undefined
-}
-
-const passingStatusesMax = 100
-const bodyContainsBytesMax = 1_024
-
-/** Validates what an HTTP check expects of the response. */
-function expectationFault(body: CheckBody): string | undefined {
-  const { PassingStatuses: statuses, BodyContains: wanted } = body
-  if (statuses.length === 0 && wanted === '') return undefined
-  if (body.HTTP === '')
-    return 'PassingStatuses and BodyContains only apply to HTTP checks; set HTTP, or remove them'
-  if (statuses.length > passingStatusesMax)
-    return `PassingStatuses has ${statuses.length} entries; list at most ${passingStatusesMax}`
-  const invalid = statuses.find((status) => status < 200 || status > 599)
-  if (invalid !== undefined) return `PassingStatuses contains ${invalid}; use HTTP statuses from 200 to 599`
-  const sizeBytes = Buffer.byteLength(wanted)
-  if (sizeBytes > bodyContainsBytesMax)
-    return `BodyContains has ${sizeBytes} bytes; shorten it to ${bodyContainsBytesMax}`
-  if (wanted !== '' && body.Method.toUpperCase() === 'HEAD')
-    return 'BodyContains can never match, because responses to HEAD have no body; use the Method GET'
   return undefined
 }
 

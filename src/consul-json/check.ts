@@ -1,8 +1,10 @@
 /** A check in requests and answers. The writers are hand-written for speed, and a test compares them with the record. */
+import { failure } from '../base/failure.ts'
 import { checkFields, status, type CheckData, type CheckRecord, type CheckStatus } from '../records/check.ts'
 import { each, ignored, object, onlyDefault, text, unsupported, type WholeJson } from '../records/decode.ts'
 import { bodyFields, fromBody, type BodyOf } from '../records/record.ts'
 import type { ServiceData } from '../records/service.ts'
+import { expectationFault, type Expectation } from './check-expectation.ts'
 
 /** Each endpoint has its own message for an unknown status. */
 const ownFields = { ...bodyFields(checkFields), Status: text }
@@ -20,9 +22,13 @@ export const checkBodyFields = {
 const readBody = object(ownFields)
 const dataOf = fromBody(checkFields)
 
-/** Fills in the id and the type if the body has none. */
+const noExpectation: Expectation = { HTTP: '', Method: '', PassingStatuses: [], BodyContains: '' }
+
+/** Fills in the id and the type if the body has none. Throws `api.bad-request` for a definition that cannot pass. */
 export function checkOf(body: ReturnType<typeof readBody>): CheckData {
   const check = dataOf({ ...body, Status: readStatus(body.Status) })
+  const fault = expectationFault({ ...noExpectation, ...check.definition })
+  if (fault) throw failure('api.bad-request', { reason: `Invalid Definition of a check: ${fault}` })
   return { ...check, id: check.id || check.name, type: check.type || typeOf(check.definition) }
 }
 

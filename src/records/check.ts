@@ -8,9 +8,11 @@ import { field, internal, optional, record, stamps, type ObjectOf } from './reco
 import {
   anything,
   choice,
+  count,
   dictionary,
   flag,
   isObject,
+  list,
   milliseconds,
   orNil,
   text,
@@ -40,6 +42,8 @@ const requested: Readonly<Record<string, Type<unknown>>> = {
   TCPUseTLS: flag,
   GRPCUseTLS: flag,
   H2PingUseTLS: flag,
+  PassingStatuses: list(count),
+  BodyContains: text,
 }
 
 const readRequested = object(
@@ -67,7 +71,9 @@ const definition: typeof anything = {
   fromJson(value, at) {
     // Checks of agents have none, and there are many.
     if (value === undefined || (isObject(value) && !Array.isArray(value) && isEmpty(value))) return {}
-    const given = Object.entries(readRequested(value, at)).filter(([, each]) => each)
+    const given = Object.entries(readRequested(value, at)).filter(([, each]) =>
+      Array.isArray(each) ? each.length > 0 : each,
+    )
     return Object.fromEntries(given.map(([name, each]) => [name, requested[name]?.toJson(each)]))
   },
 }

@@ -168,5 +168,10 @@ test("the events for Consul's agents have every field", () => {
     ...missing(check.shape, 'Check'),
   ]
   // Indexes travel in `RaftIndex`. `TTL` only arrives with a snapshot of Consul, and events leave it out.
-  expect(lacking.filter((name) => !/\.(Create|Modify)Index$/.test(name))).toEqual(['Definition.TTL'])
+  // Consul's contract has no field for what an external check expects.
+  expect(lacking.filter((name) => !/\.(Create|Modify)Index$/.test(name))).toEqual([
+    'Definition.PassingStatuses',
+    'Definition.BodyContains',
+    'Definition.TTL',
+  ])
 })

@@ -89,7 +89,11 @@ function writeDeclared({ table, mark }: TableKind, body: unknown, write: Write, 
 }
 
 /** Undefined for what Consul does not store. */
-function recordWriter(datacenter: string, write: Write, lose: Lose): EveryKind<((body: never) => void) | undefined> {
+function recordWriter(
+  datacenter: string,
+  write: Write,
+  lose: Lose,
+): EveryKind<((body: never) => void) | undefined> {
   /** Everything on a node follows it, and repeats its fields in Consul. */
   let host: Fields = {}
   const tombstone = ([name, index]: IndexRow): void => {

@@ -4,7 +4,12 @@ import { advanceProtection, level, setProtection } from './commands.ts'
 import { keyOf, protectionRecord, protections, recentInstances, recentRecord } from './records.ts'
 import { onInstanceChange, showInstance } from './rules.ts'
 
-const shared = { command: [setProtection, advanceProtection], level, consul: 'none', lostAs: 'records of protection' } as const
+const shared = {
+  command: [setProtection, advanceProtection],
+  level,
+  consul: 'none',
+  lostAs: 'records of protection',
+} as const
 
 export const tables: readonly Table[] = [
   table({

@@ -13,7 +13,7 @@ import { shareAmong } from '../../../src/features/cluster-services/checks/sharin
 import { guardOf, type NetworkAction } from '../../../src/features/cluster-services/guard.ts'
 import { chooseHost } from '../../../src/features/cluster-services/placement.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
-import { registryWorld } from '../../support/api-world.ts'
+import { ask, registryWorld } from '../../support/api-world.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
 test.each([
@@ -153,6 +153,25 @@ test('an external check runs every 30 s by default, and never a script', () => {
   expect(termsOf({ TCP: 'db:1' })?.action).toMatchObject({ kind: 'tcp', intervalMs: 30_000 })
   for (const definition of [{}, { ScriptArgs: ['true'] }, { OSService: 'db' }, { TTL: '1s' }, { TCP: 5 }])
     expect(termsOf(definition)).toBeUndefined()
+})
+
+test('an external check expects the statuses and the text of its definition', async () => {
+  const { registry, api } = registryWorld()
+  const register = (more: object) => {
+    const Check = { Name: 'c', Definition: { HTTP: 'http://db/', ...more } }
+    return ask(api, 'PUT /v1/catalog/register', { body: { Node: 'db', Address: '10.1.4.2', Check } })
+  }
+  await register({ PassingStatuses: [] })
+  expect(registry.state.catalog.check('db', 'c')?.definition).toEqual({ HTTP: 'http://db/' })
+  await register({ PassingStatuses: [401], BodyContains: 'Sign in' })
+  expect(await register({ PassingStatuses: [99] })).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('PassingStatuses contains 99'),
+  })
+  expect(externalTerms(registry.state.catalog.check('db', 'c')!)?.action).toMatchObject({
+    passingStatuses: [401],
+    bodyContains: 'Sign in',
+  })
 })
 
 test('servers check only external nodes, and only while no consul-esm is passing', async () => {

@@ -19,7 +19,7 @@ export function isEsmRunning(state: StateReader): boolean {
 /** A definition from a snapshot of Consul may have others, such as a script. */
 const usedFields = (
   'HTTP Method Header Body DisableRedirects TCP TCPUseTLS UDP GRPC GRPCUseTLS H2PING H2PingUseTLS TLSServerName ' +
-  'TLSSkipVerify Interval Timeout DeregisterCriticalServiceAfter'
+  'TLSSkipVerify Interval Timeout DeregisterCriticalServiceAfter PassingStatuses BodyContains'
 ).split(' ')
 
 /** Undefined if the definition has nothing that servers can probe. */
