@@ -34,7 +34,7 @@ const access: AccessControl = {
   },
 }
 
-export async function clusterWorld({ level = 4 } = {}) {
+export async function clusterWorld({ level = 4, networks = ['10.1.0.0/16', 'fd00::/8'] } = {}) {
   const { registry, clock, api: catalog } = registryWorld()
   registry.apply({ type: 'raise-format-level', level })
   const tools = { clock, random: seededRandom(1), log, metrics }
@@ -50,7 +50,7 @@ export async function clusterWorld({ level = 4 } = {}) {
   } as unknown as AgentConfig
   const feature = open(
     { config, tools, conditions: { add() {} }, registry, tokens: undefined, callerOf: async () => undefined },
-    ['10.1.0.0/16', 'fd00::/8'],
+    networks,
   )
   const parts = { routes, log, access }
   const leader = dispatcher(feature.handlers?.({} as RegistryContext) ?? [], parts)

@@ -7,7 +7,7 @@ import type { Registry } from '../../../ports/registry.ts'
 import { parseDurationMs } from '../../../base/duration.ts'
 import type { CheckRecord } from '../../../state/index.ts'
 import { keyOf, type JobBoard } from './job-board.ts'
-import type { Report, Result, Roster } from './messages.ts'
+import type { Presence, Report, Result, Roster } from './messages.ts'
 import type { StatusWriter } from './status-writer.ts'
 
 interface CoordinatorParts {
@@ -29,7 +29,7 @@ interface RequestedRun {
 export class Coordinator {
   readonly #parts: CoordinatorParts
   readonly #beganMs: number
-  readonly #seenAtMs = new Map<string, number>()
+  readonly #present = new Map<string, { readonly seenMs: number; readonly isFailing: boolean }>()
   readonly #runs = new Map<string, RequestedRun>()
 
   constructor(parts: CoordinatorParts) {
@@ -47,14 +47,18 @@ export class Coordinator {
   }
 
   /** An answer proves that the server is in contact with a majority. */
-  async notePresence(server: string): Promise<Roster> {
+  async notePresence({ Server: server, IsFailing: isFailing }: Presence): Promise<Roster> {
     const { registry, clock } = this.#parts
     await registry.readBarrier('consistent')
     const nowMs = clock.nowMs()
-    this.#seenAtMs.set(server, nowMs)
-    for (const [name, seenMs] of this.#seenAtMs) if (nowMs - seenMs > presenceMs) this.#seenAtMs.delete(name)
+    this.#present.set(server, { seenMs: nowMs, isFailing })
+    for (const [name, { seenMs }] of this.#present)
+      if (nowMs - seenMs > presenceMs) this.#present.delete(name)
+    const all = [...this.#present.keys()].toSorted()
+    const working = all.filter((name) => !this.#present.get(name)?.isFailing)
     return {
-      Servers: [...this.#seenAtMs.keys()].toSorted(),
+      // If the probes of all servers fail, the targets are at fault.
+      Servers: working.length > 0 ? working : all,
       IsComplete: nowMs - this.#beganMs >= presenceMs / 2,
       Runs: Array.from(this.#runs, ([id, { key }]) => ({ ID: id, Key: key })),
     }

@@ -8,7 +8,14 @@ import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
 import { decodeTrusted } from '../../../records/decode.ts'
 import { presencePath, resultsPath } from '../routes.ts'
 import type { Contact } from './contact.ts'
-import { readRoster, secretHeader, type FinishedRun, type Result, type Roster } from './messages.ts'
+import {
+  readRoster,
+  secretHeader,
+  type FinishedRun,
+  type Presence,
+  type Result,
+  type Roster,
+} from './messages.ts'
 
 interface LineParts {
   readonly registry: Pick<RegistryReader, 'state' | 'isCaughtUp' | 'contact'>
@@ -18,6 +25,7 @@ interface LineParts {
   readonly clock: Clock
   /** False while the cluster has nothing to probe. */
   readonly isNeeded: () => boolean
+  readonly isFailing: () => boolean
   readonly onRoster: (roster: Roster) => void
   /** The leader may not have received the results of these checks. */
   readonly onLost: (keys: readonly string[]) => void
@@ -62,12 +70,12 @@ export class LeaderLine {
   }
 
   async #keepPresent(): Promise<void> {
-    const { registry, contact, nodeName, clock, isNeeded, onRoster } = this.#parts
+    const { registry, contact, nodeName, clock, isNeeded, isFailing, onRoster } = this.#parts
     while (!this.#stopping.cancelled) {
       const askedMs = clock.nowMs()
       const isCurrent = registry.isCaughtUp() && registry.contact().lastContactMs <= stateAgeMsMax
-      const body =
-        isCurrent && isNeeded() && (await this.#put(presencePath, { Server: nodeName }, presenceTimeoutMs))
+      const presence: Presence = { Server: nodeName, IsFailing: isFailing() }
+      const body = isCurrent && isNeeded() && (await this.#put(presencePath, presence, presenceTimeoutMs))
       if (body && !this.#stopping.cancelled) {
         contact.noteAnswer(askedMs)
         onRoster(decodeTrusted(body, readRoster, 'the answer of the leader is invalid'))

@@ -8,7 +8,15 @@ export const secretHeader = 'x-proconsul-server-secret'
 const lenient = { unknown: 'ignored' } as const
 const status = oneOf(['critical', 'warning', 'passing'])
 
-export const readPresence = object({ Server: text }, lenient)
+export const readPresence = object(
+  {
+    Server: text,
+    /** All probes of this server fail, which may be its own fault. */
+    IsFailing: flag,
+  },
+  lenient,
+)
+export type Presence = ReturnType<typeof readPresence>
 
 export const readRoster = object(
   {

@@ -8,7 +8,7 @@ import { readPresence, readReport, secretHeader } from './messages.ts'
 
 export async function notePresence(coordinator: Coordinator, { request }: Call): Promise<ApiReply> {
   coordinator.requireSecret(request.headers[secretHeader])
-  return jsonReply(await coordinator.notePresence(decodeBody(request.body, readPresence).Server))
+  return jsonReply(await coordinator.notePresence(decodeBody(request.body, readPresence)))
 }
 
 export async function acceptResults(coordinator: Coordinator, { request }: Call): Promise<ApiReply> {

@@ -42,6 +42,8 @@ interface Running {
 
 /** Checks that start together get this much time each for their first runs. */
 const firstRunMsEach = 1
+/** A server doubts its own network if all its probes fail, on at least so many hosts. */
+const failingHostsMin = 3
 
 export class Prober {
   readonly #parts: ProberParts
@@ -52,6 +54,10 @@ export class Prober {
   #servers: readonly string[] = []
   #requestedRuns = new Set<string>()
   #isNeeded = false
+  /** All probes of this server have failed, and none has succeeded since. */
+  #isFailing = false
+  /** The others have taken over. This server keeps probing its old share to notice its recovery, and reports nothing. */
+  #isExcluded = false
   #assigning: 'idle' | 'busy' | 'due again' | 'stopped' = 'idle'
 
   constructor(parts: ProberParts) {
@@ -61,6 +67,7 @@ export class Prober {
       ...parts,
       contact: this.#contact,
       isNeeded: () => this.#isNeeded,
+      isFailing: () => this.#isFailing,
       onRoster: (roster) => this.#follow(roster),
       onLost: (keys) => keys.forEach((key) => void this.#running.get(key)?.live.runNow()),
     })
@@ -79,6 +86,23 @@ export class Prober {
   }
 
   conditions(): readonly Condition[] {
+    return [...this.#refusedConditions(), ...this.#unreachableConditions()]
+  }
+
+  /** The server is only at fault if another one reaches a target. */
+  #unreachableConditions(): readonly Condition[] {
+    const disputed = this.#isExcluded
+      ? [...this.#running.values()].find(({ job, last }) => last && job.check.status !== 'critical')
+      : undefined
+    if (!disputed) return []
+    const { id, node } = disputed.job.check
+    const message =
+      `all probes of this server fail, so the other servers run its checks; they reach ${JSON.stringify(id)} of ${JSON.stringify(node)}. ` +
+      `Check the routes, the firewall and cluster_services.allowed_cidrs of this server`
+    return [{ code: 'probes-failing', message }]
+  }
+
+  #refusedConditions(): readonly Condition[] {
     const refused = [...this.#running.values()].filter(({ job, isRefused }) => isRefused && job.isExternal)
     const check = refused[0]?.job.check
     if (!check) return []
@@ -89,6 +113,19 @@ export class Prober {
   }
 
   #follow({ Servers, IsComplete, Runs }: Roster): void {
+    const wasExcluded = this.#isExcluded
+    // A new leader may not have heard from the servers that work.
+    if (wasExcluded && !IsComplete) return
+    this.#isExcluded = this.#isFailing && !Servers.includes(this.#parts.nodeName)
+    // Without probes, it could never notice its recovery.
+    if (this.#isExcluded && this.#running.size === 0) this.#isFailing = false
+    if (this.#isExcluded) return
+    if (wasExcluded) {
+      // Results from before the recovery must not reach the catalog.
+      for (const key of this.#running.keys()) this.#stop(key)
+      this.#assign()
+    }
+    this.#isFailing ||= this.#haveAllFailed()
     // Until a new leader has heard from all, the old shares hold.
     if ((IsComplete || this.#servers.length === 0) && Servers.join() !== this.#servers.join()) {
       this.#servers = Servers
@@ -97,6 +134,17 @@ export class Prober {
     const own = Runs.filter(({ Key }) => this.#running.has(Key))
     for (const { ID, Key } of own) if (!this.#requestedRuns.has(ID)) void this.#runOnRequest(ID, Key)
     this.#requestedRuns = new Set(own.map(({ ID }) => ID))
+  }
+
+  /** It waits until the catalog has the failures, so that a change of servers never delays them. */
+  #haveAllFailed(): boolean {
+    const hosts = new Set<string>()
+    for (const { job, last, isRefused } of this.#running.values()) {
+      if (isRefused && job.isExternal) continue
+      if (last?.status !== 'critical' || job.check.status !== 'critical') return false
+      hosts.add(job.check.node)
+    }
+    return hosts.size >= failingHostsMin
   }
 
   async #runOnRequest(id: string, key: string): Promise<void> {
@@ -167,6 +215,7 @@ export class Prober {
     })
     const onResult = (result: ProbeResult): void => {
       running.last = result
+      if (result.status !== 'critical') this.#isFailing = false
       this.#report(running, { isFresh: true })
     }
     const live = new LiveCheck({ clock, random, probe, onResult, onExpired() {}, onGivenUp() {} }, held)
@@ -185,7 +234,7 @@ export class Prober {
   }
 
   #report({ job, last }: Running, { isFresh }: { readonly isFresh: boolean }): void {
-    if (!last) return
+    if (!last || this.#isExcluded) return
     const { key, check } = job
     const result = { status: last.status, output: this.#outputOf(last) }
     const IsOverdue = isFresh && last.status === 'critical' && isOverdue(job, this.#parts.clock.nowMs())
