@@ -6,6 +6,7 @@ import { ApiClient, type ApiResponse, type OpenResponse } from '../api/client/cl
 import type { FlagTable, FlagValues } from '../config/flags.ts'
 import { exactText, parseExact } from '../base/syntax/exact-json.ts'
 import { RegistryError, isFailure } from '../base/failure.ts'
+import { expiryGuard } from '../base/rules/key-expiry.ts'
 import { PassingRefusal, Refusal } from './refusal.ts'
 import { explainTls, tlsFlags, tlsOf } from './tls.ts'
 
@@ -164,7 +165,7 @@ export class AgentApi {
   #expectDone({ status, headers }: Pick<ApiResponse, 'status' | 'headers'>, body: Buffer): void {
     if (status === 200) return
     const said = body.toString().trim()
-    const sentence = `${this.#trouble}: Unexpected response code: ${status}${said && ` (${said})`}`
+    const sentence = `${this.#trouble}: Unexpected response code: ${status}${said && ` (${said})`}${remedyForOlder(said)}`
     const Kind = status >= 500 || status === 429 ? PassingRefusal : Refusal
     throw new Kind(sentence, 1, headers['x-proconsul-error']?.toString())
   }
@@ -213,4 +214,10 @@ function readToken(file: string): string {
   } catch (error) {
     throw new Refusal(`Error loading token file: ${(error as Error).message}`)
   }
+}
+
+/** Consul and older releases refuse newer requests with texts that do not name the cause. */
+function remedyForOlder(said: string): string {
+  if (!said.includes(expiryGuard) && !said.includes('not a recognized HTTP API endpoint')) return ''
+  return '\nThe agent or its servers may run Consul or an older Proconsul. Upgrade them, or choose another agent with -http-addr.'
 }

@@ -1,5 +1,5 @@
 import { agentCommand } from '../command.ts'
-import type { AgentApi } from '../agent-api.ts'
+import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import { Refusal } from '../refusal.ts'
@@ -25,6 +25,10 @@ export const maint = agentCommand({
       help: 'Any node, by an override in the catalog, instead of this agent',
     },
     ttl: { kind: 'text', value: 'DURATION', help: 'With -node: end the maintenance after so long, e.g. 2h' },
+    datacenter: {
+      ...clusterFlags.datacenter,
+      help: 'With -node: its datacenter (default: that of the agent)',
+    },
   },
   trouble: 'Error changing maintenance mode',
   async run({ flags, api, world }) {
@@ -32,6 +36,7 @@ export const maint = agentCommand({
     if (node === '') throw new Refusal('-node needs the name of a node')
     if (ttl !== undefined && !(node && enable))
       throw new Refusal('-ttl may only be provided with -node and -enable')
+    if (flags.datacenter && !node) throw new Refusal('-datacenter may only be provided with -node')
     if (enable && disable) throw new Refusal('Only one of -enable or -disable may be provided')
     if (reason && !enable) throw new Refusal('Reason may only be provided with -enable')
     if (!enable && !disable) {
@@ -75,12 +80,17 @@ async function endOverride(api: AgentApi, node: string, service: string | undefi
   const id = maintenanceCheckId(service || undefined)
   const checks = await api.get<readonly Check[]>(checksPath(node), { registered: true })
   if (checks.some(({ CheckID }) => CheckID === id)) {
-    const flag = service ? ` -service=${service}` : ''
+    const command = `'proconsul maint -disable${service ? ` -service=${service}` : ''}'`
     throw new Refusal(
-      `The agent of "${node}" has enabled maintenance itself; run 'proconsul maint -disable${flag}' on that host`,
+      checks.some(({ CheckID }) => CheckID === 'serfHealth')
+        ? `The agent of "${node}" has enabled maintenance itself; run ${command} on that host`
+        : `"${node}" has no agent, and its maintenance is no override; for a service of the cluster, run ${command} on a server`,
     )
   }
-  if (isRemoved) return
+  if (!isRemoved) await requireKnown(api, node, service)
+}
+
+async function requireKnown(api: AgentApi, node: string, service?: string): Promise<void> {
   const found = await api.get<{ readonly Services: object } | null>(
     `/v1/catalog/node/${encodeURIComponent(node)}`,
   )
@@ -98,6 +108,8 @@ async function list(api: AgentApi, node: string | undefined): Promise<string> {
   const checks = node
     ? (await api.get<readonly Check[]>(checksPath(node), { consistent: true })).map(remote)
     : Object.entries(await api.get<Record<string, Check>>('/v1/agent/checks'))
+  // An empty list would say that a misspelled node is not in maintenance.
+  if (node && checks.length === 0) await requireKnown(api, node)
   const blocks = checks.map(([id, { Node, ServiceID, Notes }]) => {
     if (id === '_node_maintenance') return `Node:\n  Name:   ${Node}\n  Reason: ${Notes}\n\n`
     if (!id.startsWith('_service_maintenance:')) return ''

@@ -94,7 +94,7 @@ async function targetsOf(api: AgentApi, flags: Flags): Promise<readonly Target[]
   )
   if (found.length > 0) return found.map(({ Node, ServiceID }) => ({ Node, ServiceID }))
   throw new Refusal(
-    `No instance of "${name}" matches; 'proconsul catalog services -tags' lists what there is`,
+    `No instance of "${name}" matches, or the token lacks node:read or service:read; 'proconsul catalog services -tags' lists what there is`,
   )
 }
 
