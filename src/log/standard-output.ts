@@ -10,6 +10,14 @@ export function openOutput(
   stream: NodeJS.WriteStream & { readonly fd: number },
   name: string,
 ): (data: string | Uint8Array) => void {
-  if (!fstatSync(stream.fd).isFile()) return (data) => writeWhileRead(stream, data)
+  if (!isFile(stream.fd)) return (data) => writeWhileRead(stream, data)
   return new LineWriter({ name, descriptor: () => stream.fd, onFailure: () => {} }).write
+}
+
+function isFile(descriptor: number): boolean {
+  try {
+    return fstatSync(descriptor).isFile()
+  } catch {
+    return false // Windows cannot describe every kind of output.
+  }
 }

@@ -185,6 +185,15 @@ await step('watch and exec run their lines in cmd.exe', async () => {
 })
 
 await step('commands write their files', async () => {
+  // Like a virus scanner, this holds the old file open until the new one has waited for a second.
+  wine.write('C:\\scan.js', [
+    "const fs = require('fs')",
+    "fs.openSync('C:/backup.snap', 'w')",
+    "const isWritten = () => fs.statSync('C:/backup.snap.unverified', { throwIfNoEntry: false })?.size",
+    'setInterval(() => isWritten() && setTimeout(process.exit, 1000), 20)',
+  ])
+  wine.start([node, 'C:\\scan.js'])
+  await eventually('the file is open', () => existsSync(wine.fileOf('C:\\backup.snap')))
   await command('snapshot', 'save', 'C:\\backup.snap')
   assert.match(await command('snapshot', 'inspect', 'C:\\backup.snap'), /Index/)
   await wine.run(['cmd', '/c', 'start', '/wait', '/b', '/d', 'C:\\node', exe, 'tls', 'ca', 'create'])

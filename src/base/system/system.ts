@@ -35,8 +35,8 @@ export interface Files {
 }
 
 export interface Network {
-  /** The options with which our UDP sockets for the wildcard and for single addresses share a port. */
-  readonly udpSharing: { readonly reusePort?: true; readonly reuseAddr?: true }
+  /** The options with which our UDP sockets for the wildcard and for single addresses share a port, if any are safe. */
+  readonly udpSharing: { readonly reusePort?: true; readonly reuseAddr?: true } | undefined
   /** Returns the interface with the default route, or undefined if that is unknown. */
   defaultRoute(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]>): string | undefined
   flagsOf(name: string, address: NetworkInterfaceInfo): string[]

@@ -86,7 +86,8 @@ function programsOf(machine: Machine): Programs {
     },
     signal(child) {
       if (!running.has(child)) return
-      const options = { stdio: 'ignore', windowsHide: true } as const
+      // Detached, it finishes even if we end as soon as the program has.
+      const options = { stdio: 'ignore', detached: true, windowsHide: true } as const
       // If taskkill fails, at least the program itself ends.
       const killAlone = (): void => void child.kill()
       const killer = machine.spawn(tool(machine, 'taskkill'), taskkill([child]), options)
@@ -192,7 +193,7 @@ function filesOf(machine: Machine): Files {
 function networkOf(machine: Machine): Network {
   return {
     // Windows lets one user bind both without an option. With `reuseAddr`, any program could take the port.
-    udpSharing: {},
+    udpSharing: undefined,
     defaultRoute(interfaces) {
       const { output } = machine.run([tool(machine, 'route'), 'print', '-4'])
       // Destination, mask, gateway (an address or some words), address of the interface, and metric.

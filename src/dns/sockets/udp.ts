@@ -1,7 +1,7 @@
 /** DNS over UDP. */
 import { createSocket, type RemoteInfo } from 'node:dgram'
 import { isIPv6 } from 'node:net'
-import { formatAddress, type Address } from '../../base/net/address.ts'
+import { formatAddress, isAnyAddress, type Address } from '../../base/net/address.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Batch, Exchange, Sender } from './batch.ts'
@@ -77,6 +77,9 @@ export async function serveUdp(
   isOpen = await new Promise<boolean>((resolve, reject) => {
     socket.once('error', (error: NodeJS.ErrnoException) => {
       if (isShared && error.code === 'EADDRNOTAVAIL') return resolve(false)
+      // Where sockets cannot share a port, the wildcard socket answers for this address too.
+      const isCovered = isShared && !system.network.udpSharing && !isAnyAddress(host)
+      if (isCovered && error.code === 'EADDRINUSE') return resolve(false)
       const reason = `cannot answer DNS on ${formatAddress({ host, port })} (UDP): ${error.message}; see -dns-port`
       reject(failure('agent.cannot-start', { reason }))
     })
