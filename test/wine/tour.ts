@@ -68,6 +68,7 @@ async function startClient(variables = {}): Promise<void> {
     [exe, ...line.split(' '), '-enable-script-checks', '-hcl=disable_remote_exec=false'],
     variables,
   )
+  await eventually('the agent has joined', () => agent?.output().includes('joined the cluster'))
   await hasStatus(1)
 }
 
