@@ -181,7 +181,7 @@ test('what the reader may not see is not called absent, and the login returns th
   }
   expect(await first.evaluate('document.documentElement.scrollWidth')).toBe(360)
   await logInThere(limited)
-  await first.getByText('pay on app-17').waitFor()
+  await first.locator('.rows').getByText('pay on app-17').waitFor()
   await second.goto(address('access'), { waitUntil: 'commit' })
   await second.locator('dl', { hasText: 'Service identity' }).getByText('till').waitFor()
   await first.goto(address('kv/bank/'))

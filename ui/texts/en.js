@@ -386,7 +386,7 @@ export const texts = {
   whoUsesIt: 'Who uses it',
   missingServices: 'Asked for, but missing',
   noConsumers: 'No agent knows of a reader in the last 24 hours.',
-  noConsumersVisible: 'You see no readers. There may be some that you lack the permission to see.',
+  noConsumersVisible: 'No readers on the nodes that you may see.',
   consumersIncomplete: 'Readers may be missing, because not every agent could report all of its own.',
   service: 'Service',
   address: 'Address',

@@ -352,7 +352,7 @@ export const texts = {
   whoUsesIt: '谁在使用',
   missingServices: '被查询但不存在的服务',
   noConsumers: '最近 24 小时内，各 Agent 没有记录到读取方。',
-  noConsumersVisible: '您看不到任何读取方。可能存在您无权查看的读取方。',
+  noConsumersVisible: '在您有权查看的节点上没有读取方。',
   consumersIncomplete: '并非所有 Agent 都提供了完整记录，列表可能不全。',
   service: '服务',
   address: '地址',
