@@ -74,7 +74,7 @@ function post(
       response.on('error', reject)
       response.on('end', () => {
         if (statusCode >= 200 && statusCode < 300) resolve(output)
-        else reject(new Error(`${target.origin} returned status ${statusCode}: ${output}`))
+        else reject(new Error(`${target.origin} returned status ${statusCode}${output ? `: ${output}` : ''}`))
       })
     }
     const agent = agentThrough(proxyOf(target, process.env), target.protocol, trusting(undefined))
