@@ -186,6 +186,8 @@ export interface HistoryOptions extends Omit<TimelineOptions, 'failing'> {
   readonly until?: Date | string | undefined
   /** Only entries with a higher `ID`, and the oldest of them if they exceed `limit`. */
   readonly after?: number | undefined
+  /** The `Index` of the entry in `after`. With it, no entry is missed after a backup was restored. */
+  readonly afterIndex?: number | undefined
   readonly before?: number | undefined
   /** Default: 1,000. */
   readonly limit?: number | undefined
@@ -218,7 +220,17 @@ export class Health extends Endpoints {
   history(options: HistoryOptions = {}): Read<readonly HealthChange[]> {
     const { service, node, instance, after, before, limit } = options
     const period = { since: timeText(options.since), until: timeText(options.until) }
-    const query = { service, node, instance, after, before, limit, ...period, ...options.query }
+    const query = {
+      service,
+      node,
+      instance,
+      after,
+      'after-index': options.afterIndex,
+      before,
+      limit,
+      ...period,
+      ...options.query,
+    }
     return this.read(path`/v1/health/history`, { ...options, query })
   }
 

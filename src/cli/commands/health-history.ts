@@ -17,10 +17,11 @@ export const healthHistory = agentCommand({
   flags: {
     service: { kind: 'list', value: 'NAME', help: 'Only this service; repeat for more' },
     node: { kind: 'list', value: 'NAME', help: 'Only this node and its instances; repeat for more' },
+    instance: { kind: 'list', value: 'ID', help: 'Only the instances with this ID; repeat for more' },
     since: {
       kind: 'text',
       value: 'TIME',
-      help: 'Begin this long ago (12h), or at a time (2026-05-01T22:00:00Z)',
+      help: 'Begin this long ago (12h, 7d), or at a time (2026-05-01T22:00:00Z)',
     },
     until: { kind: 'text', value: 'TIME', help: 'End this long ago, or at a time' },
     filter: { kind: 'text', value: 'EXPRESSION', help: "Only entries that match, e.g. 'Kind == node'" },
@@ -36,10 +37,11 @@ export const healthHistory = agentCommand({
   async run({ flags, args, api, world }) {
     if (args.length > 0)
       throw new Refusal(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
-    const { service, node, since, until, filter, limit = limitDefault } = flags
+    const { service, node, instance, since, until, filter, limit = limitDefault } = flags
     const entries = await api.get<EntryJson[]>('/v1/health/history', {
       service,
       node,
+      instance,
       since,
       until,
       filter,

@@ -22,14 +22,33 @@ export class EntryLog implements CustomStore {
 
   /** Returns the entries with a higher ID, oldest first. IDs are missing where entries were evicted. */
   after(id: number): readonly Entry[] {
-    return this.#entries.slice(this.#positionAfter(id))
+    return this.#entries.slice(this.#positionOf((entry) => entry.id > id))
   }
 
-  #positionAfter(id: number): number {
+  /** Like `after`, for an entry that a restore may have undone: IDs repeat then, but indexes do not. */
+  afterEntry(id: number, index: number): readonly Entry[] {
+    return this.#entries.slice(
+      this.#positionOf((entry) => (entry.createIndex === index ? entry.id > id : entry.createIndex > index)),
+    )
+  }
+
+  /**
+   * Returns the entries of the writes after the one with this index. Undefined if some may be missing, because of
+   * eviction or a restore.
+   */
+  allSince(index: number): readonly Entry[] | undefined {
+    const start = this.#positionOf((entry) => entry.createIndex > index)
+    const known = this.#entries[start - 1]
+    const isWhole = known?.createIndex === index && this.lastId - known.id === this.#entries.length - start
+    return isWhole ? this.#entries.slice(start) : undefined
+  }
+
+  /** Finds the first entry that `isLater` accepts. It must accept all that follow. */
+  #positionOf(isLater: (entry: Entry) => boolean): number {
     let [low, high] = [0, this.#entries.length]
     while (low < high) {
       const middle = (low + high) >>> 1
-      if ((this.#entries[middle] as Entry).id > id) high = middle
+      if (isLater(this.#entries[middle] as Entry)) high = middle
       else low = middle + 1
     }
     return low

@@ -2,6 +2,7 @@
 import { noteInstances } from '../../access/read-scopes.ts'
 import type { Call } from '../../api/call.ts'
 import { filterOf } from '../../api/filter/filter.ts'
+import { readOptions } from '../../api/reading/read-options.ts'
 import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
 import {
   seesNode,
@@ -17,11 +18,12 @@ import type { Authorizer } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Query, StateReader } from '../../state/index.ts'
 import { entryFields, entryJson, timelineFields, timelineJson } from './json.ts'
-import { invalid, pointInTime, selectionOf, wholeNumber, type Selection } from './parameters.ts'
+import { invalid, isSwitchedOn, pointInTime, selectionOf, wholeNumber, type Selection } from './parameters.ts'
 import type { Entry, Timeline } from './records.ts'
 import { slotOf } from './strip.ts'
 import { historyEntries, historyLimit, historyTimelines, limitKey } from './tables.ts'
 import type { Timelines } from './timelines.ts'
+import { waitingFor } from './waiting.ts'
 
 const pageSize = { default: 1_000, min: 1, max: 10_000 }
 
@@ -33,14 +35,22 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
   const now = nowSeconds()
   const [since = 0, until = Infinity] = ['since', 'until'].map((name) => pointInTime(query, name, now))
   const [after, before = Infinity] = ['after', 'before'].map((name) => wholeNumber(query, name, { min: 0 }))
+  const afterIndex = wholeNumber(query, 'after-index', { min: 0 })
+  if (afterIndex !== undefined && after === undefined)
+    throw invalid('after-index', String(afterIndex), 'it together with after, the ID of the same entry')
   const limit = wholeNumber(query, 'limit', pageSize) ?? pageSize.default
   noteRights(call, selection)
   const isWanted = (entry: Entry): boolean =>
     entry.id < before && entry.time >= since && entry.time <= until && selection.has(entry)
   const matches = (entry: Entry): boolean => filter.form === '' || filter.keep(entryJson(entry))
+  const candidates = state
+    .store(historyEntries)
+    .query((log) =>
+      afterIndex === undefined ? log.after(after ?? 0) : log.afterEntry(after ?? 0, afterIndex),
+    )
   const reply = await read(context, call, {
-    query: batched(state.store(historyEntries).query((log) => log.after(after ?? 0))),
-    form: JSON.stringify([selection.form, since, until, after, before, limit, filter.form]),
+    query: narrowed(context, call, candidates, (entry) => isWanted(entry) && matches(entry)),
+    form: JSON.stringify([selection.form, since, until, after, afterIndex, before, limit, filter.form]),
     visible: visibleAmong(isWanted),
     async encode(entries) {
       // A reader that continues after an ID needs the oldest entries, or a full page would leave a gap.
@@ -73,13 +83,16 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
   if (!list) throw invalid('of', of, 'services, instances or nodes')
   const selection = selectionOf(query)
   const filter = filterOf(query, timelineFields)
-  const onlyFailing = query.has('failing')
+  const onlyFailing = isSwitchedOn(query, 'failing')
   noteRights(call, selection)
   const isWanted = (timeline: Timeline): boolean =>
     !(onlyFailing && timeline.status === 'passing') && selection.has(timeline)
   const form = JSON.stringify([of, selection.form, onlyFailing, filter.form])
+  const candidates = state.store(historyTimelines).query((timelines) => list(timelines, selection))
+  const concerns = (entry: Entry): boolean =>
+    (entry.serviceId === '') === (of === 'nodes') && selection.has(entry)
   const reply = await read(context, call, {
-    query: batched(state.store(historyTimelines).query((timelines) => list(timelines, selection))),
+    query: narrowed(context, call, candidates, concerns),
     // Strips move with the time, also while a request waits.
     get form() {
       return form + slotOf(nowSeconds())
@@ -99,8 +112,20 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
 
 const nowSeconds = (): number => Math.floor(Date.now() / 1_000)
 
-/** The index moves with every change in the cluster, so a waiting client is woken once for several. */
-const batched = <T>(query: Query<T>): Query<T> => ({ ...query, topics: [], busyTopics: query.topics })
+/** Only entries that the caller selects and may see end its wait. */
+function narrowed<T>(
+  context: RegistryContext,
+  call: Call,
+  query: Query<T>,
+  selects: (entry: Entry) => boolean,
+): Query<T> {
+  const { rights } = call
+  return waitingFor(query, {
+    known: readOptions(call, context).index,
+    log: context.registry.state.store(historyEntries).current,
+    concerns: (entry) => selects(entry) && (!rights.authorizer || isShown(entry, rights.authorizer)),
+  })
+}
 
 function* first<Row>(limit: number, rows: readonly Row[], isWanted: (row: Row) => boolean): Steps<Row[]> {
   const found: Row[] = []

@@ -21,17 +21,25 @@ export function wholeNumber(
   throw invalid(name, text, `a whole number from ${min}${max === undefined ? '' : ` to ${max}`}`)
 }
 
+/** The bare name means true. */
+export function isSwitchedOn(query: QueryString, name: string): boolean {
+  const text = query.first(name) || String(query.has(name))
+  if (/^(true|1)$/i.test(text)) return true
+  if (/^(false|0)$/i.test(text)) return false
+  throw invalid(name, text, 'true or false')
+}
+
 /** Reads a time, or a duration before `now`. Both `now` and the result are in seconds since 1970. */
 export function pointInTime(query: QueryString, name: string, now: number): number | undefined {
   const text = query.first(name)
   if (!text) return undefined
-  const agoMs = parseDurationMs(text)
+  const agoMs = parseDurationMs(text.replace(/^(\d{1,5})d/, (_, days: string) => `${Number(days) * 24}h`))
   if (agoMs !== undefined && agoMs >= 0) return Math.floor(now - agoMs / 1_000)
   // The plus of a time zone arrives as a space unless the client has escaped it.
   const time = text.replace(/ (?=\d\d:\d\d$)/, '+')
   const ms = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(time) ? Date.parse(time) : Number.NaN
   if (Number.isNaN(ms))
-    throw invalid(name, text, 'a duration such as 12h, or a time such as 2026-05-01T22:00:00Z')
+    throw invalid(name, text, 'a duration such as 12h or 7d, or a time such as 2026-05-01T22:00:00Z')
   return Math.floor(ms / 1_000)
 }
 

@@ -57,6 +57,10 @@ test.each([
   ['since=2023-11-14T22:13:35Z', [7, 6, 5]],
   ['until=2023-11-14T23:13:33+01:00', [2, 1]],
   ['since=1h', []],
+  ['since=36500d12h', [7, 6, 5, 4, 3, 2, 1]],
+  ['after=6&after-index=17', [7]],
+  // A restore has undone this entry, and used its ID again.
+  ['after=6&after-index=15', [7, 6, 5]],
   ['filter=Kind==node&limit=1', [7]],
   ['before=5&limit=2', [4, 3]],
   ['after=2&limit=2', [4, 3]],
@@ -69,6 +73,8 @@ test.each([
   ['history?since=yesterday', 'invalid since "yesterday"; use a duration'],
   ['history?limit=0', 'invalid limit "0"; use a whole number from 1 to 10000'],
   ['history?after=-1', 'invalid after "-1"'],
+  ['history?after-index=3', 'together with after'],
+  ['timelines?failing=maybe', 'use true or false'],
   ['timelines?of=constructor', 'use services, instances or nodes'],
 ])('%s is refused with the remedy', async (target, text) => {
   expect(await historyApi().get(target)).toMatchObject({ status: 400, text: expect.stringContaining(text) })
@@ -81,6 +87,38 @@ test('a waiting reader gets the next entry', async () => {
   write(instance('web-1', 'passing'))
   clock.advance(1_000)
   expect((await waiting).json).toMatchObject([{ ID: 8, To: 'passing' }])
+})
+
+test.each([
+  ['history?service=db', undefined],
+  ['history?filter=Node==n2', undefined],
+  ['history?', 'node "n2" { policy = "read" } service_prefix "" { policy = "read" }'],
+  ['timelines?service=db', undefined],
+  ['timelines?of=instances&node=n2', undefined],
+])('%s waits through changes that it would not show (%s)', async (target, rules) => {
+  const { get, write, clock } = historyApi(rules)
+  const indexOf = async (reply: ReturnType<typeof get>) => Number((await reply).headers['X-Consul-Index'])
+  const waiting = get(`${target}&index=${await indexOf(get(target))}`)
+  for (const change of [
+    instance('web-1', 'passing'),
+    instance('web-2', 'warning'),
+    instance('db-2', 'passing', { node: 'n2' }),
+  ]) {
+    await get('history')
+    write(change)
+    clock.advance(1_000)
+    await new Promise(setImmediate)
+  }
+  expect(await indexOf(waiting)).toBe(await indexOf(get(target)))
+})
+
+test('a reader does not wait if entries that it may have selected are evicted', async () => {
+  const { get, write } = historyApi()
+  const index = Number((await get('history')).headers['X-Consul-Index'])
+  write(instance('db-1', 'warning', { node: 'n2' }), limitTo(10_000))
+  for (let at = 0; at < 300; at++) write(instance(`s${at}-1`, 'passing'))
+  const reply = await get(`timelines?of=instances&service=db&index=${index}`)
+  expect(Number(reply.headers['X-Consul-Index'])).toBeGreaterThan(index)
 })
 
 test('without a history the answer is an error, not an empty list', async () => {
@@ -108,6 +146,7 @@ test('timelines tell since when each status holds', async () => {
       Checks: [{ CheckID: 'web-1:http', ...since }],
     },
   ])
+  expect((await get('timelines?of=nodes&failing=false')).json).toHaveLength(2)
   expect((await get('timelines?of=nodes&failing')).json).toMatchObject([{ Node: 'n2' }])
   expect((await get('timelines?filter=ServiceName==db')).json).toMatchObject([
     { Node: '', Status: 'critical' },
