@@ -2,6 +2,7 @@
 import { keyLink, nodeLink, serviceLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { SteadyRows } from '../parts/focus.js'
+import { withoutColours } from '../parts/health.js'
 import { dayOf, list, say, sentence, timeOf, verbatim } from '../parts/language.js'
 import { grouped } from './events.js'
 
@@ -80,17 +81,21 @@ export class EventList {
     const count = similar.length
     const button =
       count > 0 &&
-      h('button.similar', { 'aria-expanded': String(isOpen), onclick }, say('similar', { count }))
+      h(
+        'button.similar',
+        { 'aria-expanded': String(isOpen), onclick },
+        say('countEvents', { count: count + 1 }),
+      )
     return [
-      row(first, key, button),
+      row(first, key, button, isOpen ? [] : similar),
       isOpen && similar.slice(0, similarMax).map((event) => row(event, `similar ${event.id}`)),
     ]
   }
 }
 
-/** @param {Event} event @param {string} key @param {Child} [button] */
-function row(event, key, button) {
-  const { look, title, detail } = lineOf(event)
+/** @param {Event} event @param {string} key @param {Child} [button] @param {readonly Event[]} [similar] that it stands for */
+function row(event, key, button, similar = []) {
+  const { look, title, detail } = lineOf(event, similar)
   const at = new Date(event.at)
   return h(
     'li',
@@ -108,9 +113,16 @@ const link = (href, name) => h('a', { href }, verbatim(name))
 export const tokenOf = ({ AccessorID, Description }) =>
   h('bdi.token', { translate: 'no', title: AccessorID }, Description || AccessorID)
 
-/** @param {Event} event @returns {Line} */
-function lineOf(event) {
-  if (event.kind === 'health') return healthLine(event)
+/** Links to the first few. @param {readonly string[]} names @param {(name: string) => string} hrefOf */
+function links(names, hrefOf) {
+  const all = [...new Set(names)]
+  const shown = all.slice(0, namesMax).map((name) => link(hrefOf(name), name))
+  return [list(shown), all.length > shown.length && ` +${all.length - shown.length}`]
+}
+
+/** @param {Event} event @param {readonly Event[]} similar @returns {Line} */
+function lineOf(event, similar) {
+  if (event.kind === 'health') return healthLine(event, similar)
   if (event.kind === 'leaders')
     return {
       look: 'elected',
@@ -124,22 +136,30 @@ function lineOf(event) {
   }
 }
 
-/** @param {HealthEvent} event @returns {Line} */
-function healthLine({ change, affected }) {
-  const { Kind, Node, ServiceID, ServiceName, To, CheckName, Output } = change
-  const node = link(nodeLink(Node), Node)
+/** @param {HealthEvent} event @param {readonly Event[]} similar @returns {Line} */
+function healthLine({ change, affected }, similar) {
+  const { Kind, ServiceID, ServiceName, To, CheckName, Output } = change
+  const all = [change, ...similar.flatMap((each) => (each.kind === 'health' ? each.change : []))]
+  const node = links(
+    all.map((each) => each.Node),
+    nodeLink,
+  )
   const name = ServiceID
-    ? sentence('serviceOnNode', { name: link(serviceLink(ServiceName), ServiceName), node })
+    ? sentence('serviceOnNode', {
+        name: links(
+          all.map((each) => each.ServiceName),
+          serviceLink,
+        ),
+        node,
+      })
     : node
-  const [output = ''] = Output.trim().split('\n')
-  const services = affected.slice(0, namesMax).map((each) => link(serviceLink(each), each))
-  const others = affected.length - services.length
+  const [output = ''] = withoutColours(Output).trim().split('\n')
   const facts = [
-    ServiceID !== ServiceName && verbatim(ServiceID),
+    ServiceID !== ServiceName && similar.length === 0 && verbatim(ServiceID),
     Kind === 'check' && output
       ? sentence('isNow', { name: CheckName, state: output })
       : verbatim(Kind === 'check' ? CheckName : output),
-    services.length > 0 && [sentence('affects', { names: list(services) }), others > 0 && ` +${others}`],
+    affected.length > 0 && sentence('affects', { names: links(affected, serviceLink) }),
   ].filter(Boolean)
   const isNeutral = Kind.endsWith('registration') || Kind === 'maintenance' || To === ''
   return {

@@ -9,6 +9,7 @@ const views = {
   kv: (rest) => ['kv', ...keyOf(rest)],
   acls: ([kind = '', id = '']) => ['access', kind, id === 'create' ? 'new' : id],
   // What only the service mesh has belongs to its services.
+  timeline: () => ['timeline'],
   intentions: () => ['services'],
   peers: () => [],
 }

@@ -67,10 +67,13 @@ export function checkList(checks, buttonsOf) {
   )
 }
 
+/** Scripts write codes for the colours of a terminal. @param {string} text */
+export const withoutColours = (text) => text.replaceAll(/\p{Cc}\[[\d;]*m/gu, '')
+
 /** Long output can be scrolled with the keyboard. @param {string} given */
 function output(given) {
   return given
-    ? h('pre', { tabindex: 0, translate: 'no', dir: 'auto' }, given)
+    ? h('pre', { tabindex: 0, translate: 'no', dir: 'auto' }, withoutColours(given))
     : h('p.empty', say('noOutput'))
 }
 
@@ -78,7 +81,9 @@ function output(given) {
 export function reason(checks) {
   const [first, ...others] = checks
   if (!first) return []
-  const [line = ''] = (first.Output || first.Notes).trim().split('\n')
+  const [line = ''] = withoutColours(first.Output || first.Notes)
+    .trim()
+    .split('\n')
   return [
     line === '' ? verbatim(first.Name) : sentence('isNow', { name: first.Name, state: verbatim(line) }),
     others.length > 0 && ` +${others.length}`,

@@ -99,7 +99,10 @@ export const texts = {
 
   onlyByNode: { one: '{count} only because of its node', other: '{count} only because of their nodes' },
   affectsServices: { one: '{count} service', other: '{count} services' },
-  ofInstances: { one: '{affected} of {count} instance', other: '{affected} of {count} instances' },
+  ofInstances: {
+    one: '{affected} of {count} instance failing',
+    other: '{affected} of {count} instances failing',
+  },
   moreNodes: { one: '{count} more node', other: '{count} more nodes' },
   moreServices: { one: '{count} more service', other: '{count} more services' },
   hasJoined: '{name} has joined',
@@ -356,7 +359,6 @@ export const texts = {
   lastPeriod: 'Last {time}',
   searchEvents: 'Search events',
   countEvents: { one: '{count} event', other: '{count} events' },
-  similar: '+{count} similar',
   noEvents: 'No events to show.',
   eventsHidden: 'There may be events that you lack the permission to see.',
   eventsFrom: 'Events before {time} are not loaded.',

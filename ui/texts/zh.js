@@ -322,7 +322,6 @@ export const texts = {
   lastPeriod: '最近 {time}',
   searchEvents: '搜索事件',
   countEvents: '{count} 个事件',
-  similar: '另有 {count} 条类似',
   noEvents: '没有可显示的事件。',
   eventsHidden: '可能还有您无权查看的事件。',
   eventsFrom: '{time} 之前的事件尚未加载。',

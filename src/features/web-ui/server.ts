@@ -18,13 +18,21 @@ export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
   whileLeader: () => recordElection(server),
 })
 
-/** Writes once, as soon as the format level permits it. */
+/** Writes as soon as the format level permits it, and again after a restore, which brings the list of the backup. */
 function recordElection({ registry, config, tools: { clock, log } }: ServerPorts): Stop {
-  let isRecorded = false
+  const { state } = registry
+  let restoresSeen: number | undefined
   let cancelTimer: Stop = () => {}
   const write = (): void => {
-    if (isRecorded || registry.state.formatLevel < elections.level) return
-    isRecorded = true
+    if (restoresSeen === state.restores || state.formatLevel < elections.level) return
+    const [newest] = state
+      .table(elections)
+      .rows()
+      .all()
+      .toSorted((a, b) => b.id - a.id)
+    const isListed = restoresSeen !== undefined && newest?.node === config.nodeName
+    restoresSeen = state.restores
+    if (isListed) return
     registry.write({ type: 'record-leader', node: config.nodeName }).catch((error: unknown) => {
       if (!leaderMoved(error))
         log.warn('could not add this election to the timeline', { error: String(error) })
@@ -34,7 +42,7 @@ function recordElection({ registry, config, tools: { clock, log } }: ServerPorts
     cancelTimer()
     cancelTimer = clock.after(0, write)
   }
-  const stopWatching = onChange(registry.state, [formatLevelTopic], schedule)
+  const stopWatching = onChange(state, [formatLevelTopic], schedule)
   schedule()
   return () => {
     stopWatching()
