@@ -28,6 +28,9 @@ const knownKeys = new Set([
 
 export const isKnownKey = (key: string): boolean => knownKeys.has(key)
 
+const withPort = /^(\d+)_(.*)$/
+const nameOf = (fullKey: string): string => `SERVICE_${fullKey.toUpperCase()}`
+
 /**
  * The labels that apply to one port. Those for the port override general ones, and labels override variables. Only variables
  * with a known meaning count, because others such as `SERVICE_PASSWORD` hold secrets.
@@ -37,9 +40,9 @@ export function labelsFor({ labels, variables }: Container, port: number | undef
   const forPort = new Map<string, Label>()
   for (const source of [variables, labels]) {
     for (const [fullKey, value] of source) {
-      const [, number, key = fullKey] = /^(\d+)_(.*)$/.exec(fullKey) ?? []
+      const [, number, key = fullKey] = withPort.exec(fullKey) ?? []
       if (source === variables && !isKnownKey(key)) continue
-      const label = { name: `SERVICE_${fullKey.toUpperCase()}`, value, isForPort: number !== undefined }
+      const label = { name: nameOf(fullKey), value, isForPort: number !== undefined }
       if (number === undefined) general.set(key, label)
       else if (Number(number) === port) forPort.set(key, label)
     }
@@ -53,6 +56,15 @@ export function namedPorts({ labels, variables }: Container): number[] {
     ([key, value]) => /^\d+_name$/.test(key) && value,
   )
   return named.map(([key]) => Number.parseInt(key, 10))
+}
+
+/** The labels that add something to the service of one port, such as `SERVICE_80_TAGS`. */
+export function portDetails({ labels, variables }: Container): { name: string; port: number }[] {
+  return [...new Map([...variables, ...labels])].flatMap(([fullKey, value]) => {
+    const [, number, key] = withPort.exec(fullKey) ?? []
+    if (!key || !value || key === 'name' || key === 'ignore') return []
+    return labels.has(fullKey) || isKnownKey(key) ? { name: nameOf(fullKey), port: Number(number) } : []
+  })
 }
 
 /** Commas separate tags, and `\,` is a comma within one. */

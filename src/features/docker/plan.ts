@@ -11,6 +11,7 @@ import {
   type Labels,
   labelsFor,
   namedPorts,
+  portDetails,
   type Problems,
   splitTags,
 } from './labels.ts'
@@ -36,7 +37,8 @@ const labelCharactersMax = 16_384
 export function planOf(container: Container, site: Site): Plan {
   const problems: Problems = new Set()
   const services = new Map<string, PlannedService>()
-  for (const choice of choosePorts(container, problems)) {
+  const choices = choosePorts(container, problems)
+  for (const choice of choices) {
     const planned = planService(container, choice, site, problems)
     if (!planned) continue
     const { id } = planned.service
@@ -48,6 +50,7 @@ export function planOf(container: Container, site: Site): Plan {
     else
       problems.add(`several ports have the ID ${JSON.stringify(id)}; give each its own, as in SERVICE_80_ID`)
   }
+  if (services.size > 0) reportUnusedLabels(container, choices, problems)
   return { services: [...services.values()], problems: [...problems].slice(0, problemsMax) }
 }
 
@@ -84,6 +87,23 @@ function choosePorts(container: Container, problems: Problems): Choice[] {
   return ports.map((port) => ({ port, isOneOfSeveral }))
 }
 
+/** Otherwise a check for the wrong port would be missing without a word, and the service would count as healthy. */
+function reportUnusedLabels(container: Container, choices: readonly Choice[], problems: Problems): void {
+  const general = labelsFor(container, undefined).has('name')
+  const used = new Set([...namedPorts(container), ...(general ? choices.map(({ port }) => port.number) : [])])
+  for (const { name, port } of portDetails(container).filter((each) => !used.has(each.port))) {
+    const remedy = hostPortRemedy(container, port) ?? `correct the port, or set SERVICE_${port}_NAME`
+    problems.add(`${name} has no effect, because port ${port} has no service; ${remedy}`)
+  }
+}
+
+/** Recognizes the 8080 of `-p 8080:80`, on which nothing listens in the container. */
+function hostPortRemedy({ ports }: Container, number: number): string | undefined {
+  if (ports.some((port) => port.number === number)) return undefined
+  const meant = ports.find(({ bindings }) => bindings.some(({ port }) => port === number))
+  return meant && `${number} is the port of the host, so use the container's port ${meant.number} instead`
+}
+
 function planService(
   container: Container,
   { port, isOneOfSeveral }: Choice,
@@ -93,7 +113,10 @@ function planService(
   const labels = labelsFor(container, port.number)
   const name = labels.get('name')
   if (!name || labels.has('ignore')) return undefined
-  const fault = faultOf(labels)
+  const remedy = hostPortRemedy(container, port.number)
+  const fault = remedy
+    ? `${name.isForPort ? name.name : 'SERVICE_PORT'} is wrong; ${remedy}`
+    : faultOf(labels)
   if (fault) problems.add(fault)
   const address = fault ? undefined : addressOf(container, port, site, problems)
   if (!address) return undefined

@@ -61,6 +61,11 @@ describe('names, IDs and tags', () => {
       { ports: { '53/udp': ['0.0.0.0:53'] } },
       ['n1:c:53:udp web 10.0.0.4 53 udp'],
     ],
+    [
+      'a port of the container may have the number of a published one',
+      { ...named({ SERVICE_PORT: '8080', SERVICE_8080_TAGS: 'a' }), ports: { ...two, '8080/tcp': [] } },
+      ['n1:c:8080 web 172.17.0.2 8080 a'],
+    ],
     ['SERVICE_IGNORE wins', named({ SERVICE_IGNORE: 'true' }), []],
     [
       'commas separate tags unless escaped',
@@ -221,6 +226,22 @@ describe('a wrong label is named with its remedy', () => {
     ['SERVICE_PORT is "tcp://x"; use a port from 1 to 65535', named({ SERVICE_PORT: 'tcp://x' }), 0],
     ['SERVICE_70000_NAME names no port', named({ SERVICE_70000_NAME: 'x' }), 1],
     ['it exposes no port; set SERVICE_PORT', { ports: {}, mode: 'host' }, 0],
+    [
+      "SERVICE_PORT is wrong; 8080 is the port of the host, so use the container's port 80",
+      { ...named({ SERVICE_PORT: '8080' }), ports: two },
+      0,
+    ],
+    ['SERVICE_8443_NAME is wrong; 8443 is the port', { labels: { SERVICE_8443_NAME: 'a' }, ports: two }, 0],
+    [
+      'SERVICE_8080_CHECK_TCP has no effect, because port 8080 has no service; 8080 is the port of the host',
+      { ...named({ SERVICE_8080_CHECK_TCP: '1' }), ports: two },
+      2,
+    ],
+    [
+      'SERVICE_443_TAGS has no effect, because port 443 has no service; correct the port, or set SERVICE_443_NAME',
+      { labels: { SERVICE_80_NAME: 'a' }, env: ['SERVICE_443_TAGS=b', 'SERVICE_443_SECRET=c'], ports: two },
+      1,
+    ],
     ['it has no address', { mode: 'none' }, 0],
     ['port 80 is only published on 127.0.0.1', { ports: { '80/tcp': ['127.0.0.1:80'] } }, 1],
     ['several ports have the ID "w"', { ...named({ SERVICE_ID: 'w' }), ports: two }, 1],
