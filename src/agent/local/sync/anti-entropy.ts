@@ -236,7 +236,11 @@ export class AntiEntropy {
     const { clock, log } = this.#parts
     this.#silences = answered ? 0 : this.#silences + 1
     if (refusal === undefined) {
-      if (this.#failures >= quietFailures) log.info('this node is up to date in the catalog again')
+      if (this.#failures >= quietFailures) {
+        const refused = this.#denials.reasons().size
+        if (refused === 0) log.info('this node is up to date in the catalog again')
+        else log.info('the catalog answers again, but refuses some changes of this node', { refused })
+      }
       this.#failures = 0
       return
     }

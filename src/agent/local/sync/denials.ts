@@ -85,6 +85,6 @@ function remedyFor(change: CatalogChange): string {
   const isOfService =
     change.kind === 'register' && (change.service ?? change.checks.find(({ serviceId }) => serviceId !== ''))
   return isOfService
-    ? "register the service with a token that has 'service:write' ('token' in a file)"
+    ? "register the service with a token that has 'service:write' ('token' in a file, 'docker.token' for a container)"
     : "give this agent a token with 'node:write' ('proconsul acl set-agent-token')"
 }

@@ -244,3 +244,22 @@ test('services that the quota refuses wait for the next full comparison, and hol
   await clock.advanceUntil(() => catalog.services.size === 101 && agent.denials().size === 0, 0)
   await agent.stop()
 })
+
+test.each([
+  [false, 'this node is up to date in the catalog again'],
+  [true, 'the catalog answers again, but refuses some changes of this node'],
+])('after an outage, the log says whether changes are still refused: %s', async (isOverQuota, expected) => {
+  const lines: string[] = []
+  const note = (sentence: string): void => void lines.push(sentence)
+  const log: Logger = { ...silentLogger, info: note, warn: note, child: () => log }
+  const { agent, catalog, clock } = await aWorld(undefined, { log })
+  catalog.refusal = 'No known Consul servers'
+  catalog.isOverQuota = isOverQuota
+  await agent.registerService(aService('web'), [], false)
+  agent.start()
+  await clock.advanceUntil(() => lines.some((line) => line.endsWith('retrying')), 1_000)
+  catalog.refusal = undefined
+  await clock.advanceUntil(() => lines.some((line) => / again(,|$)/.test(line)), 1_000)
+  expect(lines.filter((line) => / again(,|$)/.test(line))).toEqual([expected])
+  await agent.stop()
+})
