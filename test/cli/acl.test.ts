@@ -303,6 +303,27 @@ describe('requests of the commands', () => {
     })
   })
 
+  test.each([
+    ['policy create -name=a -rules=@', 'acl = "read"\r\n', { Rules: 'acl = "read"\r\n' }],
+    [`policy update -id=${policyId} -rules=@`, 'acl = "read"', { Rules: 'acl = "read"' }],
+    ['auth-method create -name=a -type=jwt -config=@', '{"A": 1}', { Config: { A: 1 } }],
+    ['set-agent-token recovery @', 'secret\r\n', { Token: 'secret' }],
+    ['bootstrap ', `${accessor}\r\n`, { BootstrapSecret: accessor }],
+    [
+      'token create -templated-policy-file=',
+      'TemplatedPolicy "builtin/dns" {}',
+      { TemplatedPolicies: [{ TemplateName: 'builtin/dns' }] },
+    ],
+  ])('%sFILE skips a byte-order mark, and refuses UTF-16', async (words, text, body) => {
+    const file = join(folder, 'from-windows')
+    const args = ['acl', ...`${words}${file}`.split(' ')]
+    writeFileSync(file, `\uFEFF${text}`)
+    await run(...args)
+    expect(sent()).toMatchObject(body)
+    writeFileSync(file, `\uFEFF${text}`, 'utf16le')
+    expect(JSON.stringify(await run(...args))).toContain('this is UTF-16 text; save it as UTF-8')
+  })
+
   test('a policy keeps properties without a flag, or loses them with -no-merge', async () => {
     const change = ['acl', 'policy', 'update', `-id=${policyId}`, '-name=new']
     await run(...change)

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expiryGuard } from '../../base/rules/key-expiry.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
+import { decodeText } from '../../base/text.ts'
 import { clusterFlags, type Query } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
@@ -93,6 +94,16 @@ export async function readValue(data: string | undefined, world: World): Promise
     return readFileSync(data.slice(1))
   } catch (error) {
     throw new Refusal(`Error! Failed to read file: ${(error as Error).message}`)
+  }
+}
+
+/** Like `readValue`, but for text. Editors on Windows add a byte-order mark, and PowerShell writes UTF-16. */
+export async function readText(data: string | undefined, world: World): Promise<string> {
+  const bytes = await readValue(data, world)
+  try {
+    return decodeText(bytes)
+  } catch (error) {
+    throw new Refusal(`cannot use ${data === '-' ? 'the input' : data}: ${(error as Error).message}`)
   }
 }
 

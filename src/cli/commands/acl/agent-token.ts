@@ -1,7 +1,7 @@
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { Refusal } from '../../refusal.ts'
-import { readValue } from '../kv-put.ts'
+import { readText } from '../kv-put.ts'
 
 const types = ['default', 'agent', 'recovery', 'replication', 'config_file_service_registration', 'dns']
 
@@ -21,7 +21,7 @@ export const setAgentToken = agentCommand({
     if (!types.includes(type)) throw new Refusal(`Unknown token type: ${type}; choose ${types.join(', ')}`)
     if (token === undefined) throw new Refusal('Error! Missing TOKEN argument')
     if (more.length > 0) throw new Refusal(`Error! Too many arguments: expected 2 got ${args.length}`)
-    const secret = String(await readValue(token, world)).trim()
+    const secret = (await readText(token, world)).trim()
     await api.send('PUT', `/v1/agent/token/${type === 'recovery' ? 'agent_recovery' : type}`, {
       body: JSON.stringify({ Token: secret }),
     })

@@ -3,7 +3,7 @@ import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { Refusal } from '../../refusal.ts'
 import type { World } from '../../world.ts'
-import { readValue } from '../kv-put.ts'
+import { readText } from '../kv-put.ts'
 import { recordCommand } from './record-command.ts'
 import type { AuthMethod } from './records.ts'
 import { authMethodsText, authMethodText } from './text.ts'
@@ -120,7 +120,7 @@ async function configOf(
   const { config, 'kubernetes-ca-cert': certificate } = flags
   const kubernetes = {
     ...(flags['kubernetes-host'] && { Host: flags['kubernetes-host'] }),
-    ...(certificate && { CACert: String(await readValue(certificate, world)) }),
+    ...(certificate && { CACert: await readText(certificate, world) }),
     ...(flags['kubernetes-service-account-jwt'] && {
       ServiceAccountJWT: flags['kubernetes-service-account-jwt'],
     }),
@@ -131,7 +131,7 @@ async function configOf(
     throw new Refusal(
       '-config is the complete configuration; include the values of the -kubernetes-… flags in it',
     )
-  const text = String(await readValue(config, world))
+  const text = await readText(config, world)
   try {
     return parseMerging(text) as AuthMethod['Config']
   } catch (error) {

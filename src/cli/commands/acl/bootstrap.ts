@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { decodeText } from '../../../base/text.ts'
 import { Refusal } from '../../refusal.ts'
 import type { World } from '../../world.ts'
 import { recordCommand } from './record-command.ts'
@@ -29,7 +30,7 @@ export const bootstrap = recordCommand({
 async function readSecret(file: string, world: World): Promise<string> {
   try {
     const bytes = file === '-' ? await world.readInput() : readFileSync(file)
-    return bytes.toString().trim()
+    return decodeText(bytes).trim()
   } catch (error) {
     throw new Refusal(`Error reading provided token: ${(error as Error).message}`)
   }

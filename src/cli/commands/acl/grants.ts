@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { buildHcl } from '../../../base/syntax/hcl.ts'
 import { buildJson, keepMembers, Members } from '../../../base/syntax/members.ts'
-import { parseJson } from '../../../base/text.ts'
+import { decodeText, parseJson } from '../../../base/text.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { Refusal } from '../../refusal.ts'
 import { wholeId } from './ids.ts'
@@ -158,7 +158,7 @@ function templatedPolicy(name: string, variables: Readonly<Record<string, unknow
 /** `TemplatedPolicy "builtin/service" { Name = "web" }`, several times. */
 function readTemplates(file: string): readonly TemplatedPolicy[] {
   try {
-    const text = readFileSync(file, 'utf8')
+    const text = decodeText(readFileSync(file))
     const isJson = text.trimStart().startsWith('{')
     if (isJson) parseJson(text)
     const content = (isJson ? buildJson : buildHcl)(text, keepMembers) as Members

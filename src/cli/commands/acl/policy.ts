@@ -1,6 +1,6 @@
 import type { FlagTable } from '../../../config/flags.ts'
 import { Refusal } from '../../refusal.ts'
-import { readValue } from '../kv-put.ts'
+import { readText } from '../kv-put.ts'
 import { recordCommand } from './record-command.ts'
 import type { Policy } from './records.ts'
 import { policiesText, policyText } from './text.ts'
@@ -49,7 +49,7 @@ export const policyCreate = recordCommand({
       Name: flags.name,
       Description: flags.description ?? '',
       Datacenters: flags['valid-datacenter'],
-      Rules: String(await readValue(flags.rules, world)),
+      Rules: await readText(flags.rules, world),
     }
     return api.put<Policy>(path, body)
   },
@@ -78,7 +78,7 @@ export const policyUpdate = recordCommand({
       Name: flags.name ?? Name,
       Description: flags.description ?? Description,
       Datacenters: flags['valid-datacenter'] ?? Datacenters,
-      Rules: flags.rules === undefined ? Rules : String(await readValue(flags.rules, world)),
+      Rules: flags.rules === undefined ? Rules : await readText(flags.rules, world),
     }
     return api.put<Policy>(`${path}/${before.ID}`, body)
   },
