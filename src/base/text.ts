@@ -42,17 +42,29 @@ export function parseJson(text: string): unknown {
     return JSON.parse(text) as unknown
   } catch {
     const at = mistakeIn(text)
+    const escape = unknownEscapeIn(text, at)
+    if (escape !== undefined)
+      throw new SyntaxError(
+        `${placeAt(text, escape)}: unknown escape in JSON; a backslash itself is written \\\\`,
+      )
     const found = text[at] === undefined ? 'end of text' : JSON.stringify(text[at])
     throw new SyntaxError(`${placeAt(text, at)}: unexpected ${found} in JSON`)
   }
 }
 
 const blank = /[ \t\r\n]*/y
-const string = /"(?:[^"\\\p{Cc}]|\\(?:["\\/bfnrt]|u[\da-fA-F]{4}))*"/uy
+const stringStart = /"(?:[^"\\\p{Cc}]|\\(?:["\\/bfnrt]|u[\da-fA-F]{4}))*/uy
+const string = new RegExp(`${stringStart.source}"`, 'uy')
 const scalar = new RegExp(
   `${string.source}|true|false|null|-?(?:0|[1-9]\\d*)(?:\\.\\d+)?(?:[eE][+-]?\\d+)?`,
   'uy',
 )
+
+/** Returns the position of a backslash that spoils the string at `at`, as in a path on Windows. */
+function unknownEscapeIn(text: string, at: number): number | undefined {
+  stringStart.lastIndex = at
+  return stringStart.test(text) && text[stringStart.lastIndex] === '\\' ? stringStart.lastIndex : undefined
+}
 
 /** Returns the position at which the text stops being valid JSON. */
 function mistakeIn(text: string): number {

@@ -96,6 +96,13 @@ describe('files', () => {
     ])
   })
 
+  test('with a path of Windows in JSON point at the backslash', () => {
+    const broken = write('broken.json', String.raw`{"data_dir": "C:\\Consul\data"}`)
+    expect(problemsOf(`${client} -config-file=${broken}`)).toEqual([
+      String.raw`failed to parse broken.json: At 1:25: unknown escape in JSON; a backslash itself is written \\`,
+    ])
+  })
+
   test('with a JSON syntax error do not reveal a secret next to it', () => {
     const broken = write('broken.json', '{"server": true,\n "encrypt": s3cret\n}')
     expect(problemsOf(`${client} -config-file=${broken}`)).toEqual([
