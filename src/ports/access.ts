@@ -88,4 +88,6 @@ export interface Callers {
    * Throws or rejects with `access.unknown-token`.
    */
   of(secret: string): Caller | Promise<Caller>
+  /** The present rights of another token, where this server stores it and enforces them. */
+  authorizerOf?(accessorId: string): Authorizer | undefined
 }

@@ -194,6 +194,8 @@ export interface StateReader {
   tryTransaction(operations: readonly Operation[]): TransactionOutcome
   /** How often a snapshot replaced the whole state. Indexes can only decrease then. */
   readonly restores: number
+  /** Whether the latest restore of a backup that this process applied has undone the write with this index. */
+  isUndone(index: number): boolean
   /** Determines what the log and snapshots of this cluster may contain. See "Format levels" in DESIGN.md. */
   readonly formatLevel: number
   /** Index of the newest applied log entry. */

@@ -21,6 +21,7 @@ import { Watchers } from './watchers.ts'
 export class StateStore extends StateQueries implements StateReader {
   #restores = 0
   #settled = 0
+  #undone = { after: 0, before: 0 }
 
   /** `declared` are the tables of all features. Throws if their numbers clash. */
   constructor(declared: readonly Table[]) {
@@ -87,6 +88,7 @@ export class StateStore extends StateQueries implements StateReader {
         tables.raiseFormatLevel(this.formatLevel)
         this.tables = tables
         this.#restores += 1
+        if (origin === 'log') this.#undone = { after: tables.applied, before: index }
         this.origin = index
         changes.beginAt(index)
         watchers.touchAll()
@@ -139,6 +141,10 @@ export class StateStore extends StateQueries implements StateReader {
 
   get restores(): number {
     return this.#restores
+  }
+
+  isUndone(index: number): boolean {
+    return index > this.#undone.after && index < this.#undone.before
   }
 
   get applied(): number {

@@ -133,6 +133,25 @@ test('readers of a key show whether they have its current version', async () => 
   )
 })
 
+test('a reader of a prefix is no consumer of the keys that its token may not read', async () => {
+  const { SecretID, AccessorID } = await newToken('key "mixed/open" { policy = "read" }')
+  for (const key of ['mixed/open', 'mixed/secret']) await operator.kv.set(key, 'x')
+  await send(host, '/v1/kv/mixed/?recurse', SecretID)
+  expect((await catalog.keyConsumers('mixed/open')).consumers).toMatchObject([{ AccessorID }])
+  expect((await catalog.keyConsumers('mixed/secret')).consumers).toEqual([])
+})
+
+test('a reader whose version a restore has undone is outdated until it reads again', async () => {
+  await operator.kv.set('undone', 'old')
+  const body = await (await send(server, '/v1/snapshot', management)).arrayBuffer()
+  await operator.kv.set('undone', 'new')
+  await send(server, '/v1/kv/undone', management)
+  expect((await send(server, '/v1/snapshot', management, { method: 'PUT', body })).status).toBe(200)
+  expect((await catalog.keyConsumers('undone')).consumers).toMatchObject([{ UpToDate: false }])
+  await send(server, '/v1/kv/undone', management)
+  expect((await catalog.keyConsumers('undone')).consumers).toMatchObject([{ UpToDate: true }])
+})
+
 test('names without instances are listed until they are registered', async () => {
   await send(host, '/v1/catalog/service/tpyo', management)
   await dns.resolve4('v1.late.service.consul').catch(() => {})

@@ -14,7 +14,7 @@ import { forEachInSteps } from '../../base/steps.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import { apiRequest, type ApiReply } from '../../ports/request.ts'
 import type { Inbox } from './inbox.ts'
-import { absentDetails, consumerFields, describer, merge, type Consumer } from './listing.ts'
+import { absentDetails, consumerFields, describer, merge, type Consumer, type View } from './listing.ts'
 import { decodeReport, isTopic, nameLengthMax, type Row, type Subject } from './protocol.ts'
 import type { Recorder } from './recorder.ts'
 import { recordsReaders, type Rounds } from './rounds.ts'
@@ -22,6 +22,7 @@ import { reportsPath } from './routes.ts'
 
 export interface ConsumersContext extends RegistryContext {
   readonly inbox: Inbox
+  readonly authorizerOf: View['authorizerOf']
   /** Has the agents that cannot report their readers. Undefined if this server records nothing. */
   readonly recorder: Recorder | undefined
   /** Throws `link.busy` until the gossip pool is open. */
@@ -112,7 +113,7 @@ export async function readPart(context: ConsumersContext, call: Call): Promise<A
 }
 
 async function partOf(context: ConsumersContext, call: Call, { id, asked }: Wanted): Promise<Part> {
-  const { registry, inbox, recorder, cluster } = context
+  const { registry, inbox, recorder, cluster, authorizerOf } = context
   const { rights, query } = call
   // The state says which version of a key is current, and which services exist.
   await registry.readBarrier(readOptions(call, context).mode)
@@ -123,7 +124,13 @@ async function partOf(context: ConsumersContext, call: Call, { id, asked }: Want
   const own = await recorder?.select(subject, consumersMax)
   const legacy = pool.members().filter((member) => member.status !== 'left' && !recordsReaders(member))
   const membersAt = Map.groupBy(legacy, ({ host }) => host)
-  const describe = describer({ subject, state: registry.state, rights, wallNowMs: registry.nowMs() })
+  const describe = describer({
+    subject,
+    state: registry.state,
+    rights,
+    authorizerOf,
+    wallNowMs: registry.nowMs(),
+  })
   const consumers: Consumer[] = []
   let hasHidden = false
   const add = (node: string, row: Row): void => {

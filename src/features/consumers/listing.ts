@@ -1,6 +1,7 @@
 /** Turns reported readers into the entries that a caller may see. */
 import type { Fields } from '../../api/filter/fields.ts'
 import type { Rights } from '../../api/rights.ts'
+import type { Authorizer } from '../../ports/access.ts'
 import { foldCase } from '../../state/topics.ts'
 import type { StateReader } from '../../state/index.ts'
 import { preparedQueryFor } from '../queries/table.ts'
@@ -49,10 +50,12 @@ export const absentDetails: Required<Details> = {
   UpToDate: false,
 }
 
-interface View {
+export interface View {
   readonly subject: Subject
   readonly state: StateReader
   readonly rights: Rights
+  /** The rights of a reader, if they are known. */
+  readonly authorizerOf: (accessorId: string) => Authorizer | undefined
   readonly wallNowMs: number
 }
 
@@ -72,13 +75,19 @@ export function describer(view: View): (node: string, row: Row) => Consumer | 'h
   }
 }
 
-function keyDetails({ subject: { name: key }, state }: View): (row: Row) => Details | undefined {
+function keyDetails({
+  subject: { name: key },
+  state,
+  authorizerOf,
+}: View): (row: Row) => Details | undefined {
   const { value, index: absentSince } = state.kv(key).run()
   const current = value?.modifyIndex ?? absentSince
-  return ({ kind, name, index }) => {
-    const version = { Index: index, UpToDate: index >= current }
-    if (kind === 'prefix') return key.startsWith(name) ? { ...version, Prefix: name } : undefined
-    return kind === 'key' && name === key ? version : undefined
+  return ({ kind, name, index, accessorId }) => {
+    const version = { Index: index, UpToDate: index >= current && !state.isUndone(index) }
+    if (kind !== 'prefix') return kind === 'key' && name === key ? version : undefined
+    // The answer for a prefix omits the keys that the reader may not read.
+    const hasGot = key.startsWith(name) && (authorizerOf(accessorId)?.allows('key', 'read', key) ?? true)
+    return hasGot ? { ...version, Prefix: name } : undefined
   }
 }
 

@@ -26,8 +26,10 @@ export async function open({ config, registry, tools: { clock } }: ServerPorts):
     if (!joined) throw failure('link.busy', { reason: 'this server is still starting' })
     return joined
   }
+  const authorizerOf = (accessorId: string) => callers?.authorizerOf?.(accessorId)
   return {
-    handlers: (core) => bindFeatureRoutes(consumerRoutes, handlers, { ...core, inbox, recorder, cluster }),
+    handlers: (core) =>
+      bindFeatureRoutes(consumerRoutes, handlers, { ...core, inbox, recorder, cluster, authorizerOf }),
     fromAgents(next, given) {
       callers = given
       return recorder ? recording(recorder)(next) : next

@@ -29,7 +29,8 @@ export function accessControl(
 /** Adds trial mode and the recovery token. */
 export function forAgent(callers: Callers, { config, usage, tokens, log }: AgentCallersParts): Callers {
   const used = usage ? inTrial(callers, usage) : callers
-  return withRecoveryToken(used, { tokens, nodeName: config.nodeName, log })
+  const { of } = withRecoveryToken(used, { tokens, nodeName: config.nodeName, log })
+  return { of, authorizerOf: (accessorId) => used.authorizerOf?.(accessorId) }
 }
 
 /** For trial mode, because programs may still send old tokens that were never checked before. */

@@ -2,7 +2,7 @@ import { awaitsCopies, findToken, policiesOf } from '../../../access/token-polic
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { UnconfirmedError } from '../../../base/unconfirmed-error.ts'
-import type { Caller, Callers } from '../../../ports/access.ts'
+import type { Authorizer, Caller, Callers } from '../../../ports/access.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { Query, TokenRecord } from '../../../state/index.ts'
 import type { AclConfig } from '../settings.ts'
@@ -49,7 +49,16 @@ export class StateCallers implements Callers {
   find(secret: string): Caller | undefined {
     const { access } = this.#parts.registry.state
     const token = findToken(access, secret, { hashOf, nowMs: this.#parts.wallNowMs() })
-    if (!token) return undefined
+    return token && this.#callerOf(token)
+  }
+
+  authorizerOf(accessorId: string): Authorizer | undefined {
+    const token = this.#parts.registry.state.access.one('tokens', accessorId).run().value
+    return token && this.#callerOf(token).authorizer
+  }
+
+  #callerOf(token: TokenRecord): Caller {
+    const { access } = this.#parts.registry.state
     this.#forgetOutdated()
     const known = this.#callers.get(token)
     if (known) return known
