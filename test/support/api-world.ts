@@ -1,5 +1,11 @@
 import type { ApiHandler, ApiReply, ApiRequest } from '../../src/ports/request.ts'
 import { type ClassifiedHandler, needsLeader } from '../../src/ports/route.ts'
+import type { RegistryContext } from '../../src/api/reading/registry-context.ts'
+import { bindFeatureRoutes, type Handlers } from '../../src/api/routing/route.ts'
+import { failure } from '../../src/base/failure.ts'
+import * as consumerHandlers from '../../src/features/consumers/handlers.ts'
+import { Inbox } from '../../src/features/consumers/inbox.ts'
+import { consumerRoutes } from '../../src/features/consumers/routes.ts'
 import { createRegistryApi } from '../../src/api/index.ts'
 import type { AclSettings } from '../../src/ports/acl.ts'
 import type { AccessControl } from '../../src/api/rights.ts'
@@ -57,6 +63,15 @@ export function isForLeader(request: ApiRequest): boolean {
   return needsLeader(classify(request))
 }
 
+/** The routes check permissions, and then answer as a server does before its gossip pool is open. */
+function consumersWithoutPool(clock: ManualClock): Handlers<RegistryContext> {
+  const cluster = (): never => {
+    throw failure('link.busy', { reason: 'this server is still starting' })
+  }
+  const parts = { inbox: new Inbox(clock), recorder: undefined, cluster }
+  return (core) => bindFeatureRoutes(consumerRoutes, consumerHandlers, { ...core, ...parts })
+}
+
 export interface RegistryWorld {
   readonly registry: LocalRegistry
   /** Stands still. */
@@ -88,6 +103,7 @@ export function registryWorld(
       historyHandlers,
       notificationHandlers(() => []),
       webUiHandlers,
+      consumersWithoutPool(clock),
       ...(acl ? [aclHandlers(acl)] : []),
     ],
     defaultPolicy: acl?.defaultPolicy ?? 'allow',
