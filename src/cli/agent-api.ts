@@ -7,6 +7,7 @@ import type { FlagTable, FlagValues } from '../config/flags.ts'
 import { exactText, parseExact } from '../base/syntax/exact-json.ts'
 import { RegistryError, isFailure } from '../base/failure.ts'
 import { expiryGuard } from '../base/rules/key-expiry.ts'
+import { decodeText } from '../base/text.ts'
 import { PassingRefusal, Refusal } from './refusal.ts'
 import { explainTls, tlsFlags, tlsOf } from './tls.ts'
 
@@ -210,7 +211,7 @@ function tokenOf({ token, 'token-file': file }: Reach['flags'], environment: Rea
 
 function readToken(file: string): string {
   try {
-    return readFileSync(file, 'utf8').trim()
+    return decodeText(readFileSync(file)).trim()
   } catch (error) {
     throw new Refusal(`Error loading token file: ${(error as Error).message}`)
   }

@@ -324,6 +324,17 @@ describe('requests of the commands', () => {
     expect(JSON.stringify(await run(...args))).toContain('this is UTF-16 text; save it as UTF-8')
   })
 
+  test.each(['acl token list -token-file=', 'login -method=k8s -token-sink-file=unused -bearer-token-file='])(
+    '%sFILE refuses UTF-16',
+    async (words) => {
+      const file = join(folder, 'from-powershell')
+      writeFileSync(file, '\uFEFFsecret\r\n', 'utf16le')
+      const { stderr } = await run(...`${words}${file}`.split(' '))
+      expect(stderr).toContain('this is UTF-16 text; save it as UTF-8')
+      expect(agent.asked).toEqual([])
+    },
+  )
+
   test('a policy keeps properties without a flag, or loses them with -no-merge', async () => {
     const change = ['acl', 'policy', 'update', `-id=${policyId}`, '-name=new']
     await run(...change)

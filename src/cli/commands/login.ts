@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { replacePrivateFile } from '../../base/files/replace-file.ts'
+import { decodeText } from '../../base/text.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
@@ -57,7 +58,7 @@ export const login = agentCommand({
 function readBearerToken(file: string): string {
   let text: string
   try {
-    text = readFileSync(file, 'utf8').trim()
+    text = decodeText(readFileSync(file)).trim()
   } catch (error) {
     throw new Refusal(`Error reading bearer token: ${(error as Error).message}`)
   }
