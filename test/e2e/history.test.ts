@@ -60,6 +60,8 @@ test('the history, authors and metrics survive the loss of the leader, and are t
   )
   expect(rest).toEqual([first, first])
   const { stdout } = await command(leader, 'health', 'history', '-service=shop', '-since=1h')
+  const narrow = ['-instance=shop-1', '-since=7d']
+  expect((await command(leader, 'health', 'history', ...narrow)).stdout).toBe(stdout)
   expect(stdout.split('\n').map((line) => line.split(/ {2,}/).slice(1))).toEqual([
     ['Node', 'Instance', 'Change', 'Output'],
     ['db', 'shop-1', 'node maintenance began', 'new disk'],

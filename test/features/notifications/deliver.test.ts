@@ -128,6 +128,11 @@ test('an error has no secret of the request, even if the receiver repeats it', a
   )
 })
 
+test('the error of a refusal without a text ends with its status', async () => {
+  receiver.answer = () => [500, '']
+  await expect(send({ http_handler_config: { path: receiver.origin } })).rejects.toThrow(/status 500$/)
+})
+
 test('a receiver that does not answer runs into the timeout', async () => {
   receiver.answer = () => undefined
   await expect(send({ http_handler_config: { path: receiver.origin, timeout: '50ms' } })).rejects.toThrow(
