@@ -119,7 +119,7 @@ function viewHere() {
 /** A view whose modules are loaded when it is first opened. @param {(page: Page) => Promise<View>} load @returns {View} */
 function later(load) {
   const there = page
-  load(there)
+  void load(there)
     .catch((error) => failedView(error, redraw))
     .then((loaded) => !there.signal.aborted && show(loaded))
   return { title: '', draw: () => [] }

@@ -181,7 +181,7 @@ const hasConstantDefault = ({ entry }: Setting): boolean =>
 /** The default as `-help` and the manual show it: `30s`, `0: no limit`, `same as -bind`. Empty if there is none. */
 export function describeDefault(declared: Setting): string {
   const { default: value, defaultMeans } = declared.entry
-  const constant = typeof value === 'object' ? JSON.stringify(value) : String(value)
+  const constant = typeof value === 'string' ? value : JSON.stringify(value)
   return [hasConstantDefault(declared) && constant, defaultMeans].filter(Boolean).join(': ')
 }
 

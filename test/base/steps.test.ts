@@ -39,7 +39,7 @@ test('long work waits for its first turn, and then takes many steps in each', as
 
 test('only one piece of work continues in each turn, and they alternate', async () => {
   const order: string[] = []
-  const all = ['a', 'b'].map((name) => runSteps(slowSteps(3, () => order.push(name))))
+  const all = ['a', 'b'].map(async (name) => runSteps(slowSteps(3, () => order.push(name))))
   await new Promise((resolve) => setImmediate(resolve))
   expect(order.join('')).toBe('aba')
   await Promise.all(all)

@@ -68,7 +68,7 @@ function consumersWithoutPool(clock: ManualClock): Handlers<RegistryContext> {
   const cluster = (): never => {
     throw failure('link.busy', { reason: 'this server is still starting' })
   }
-  const parts = { inbox: new Inbox(clock), recorder: undefined, cluster }
+  const parts = { inbox: new Inbox(clock), recorder: undefined, cluster, authorizerOf: () => undefined }
   return (core) => bindFeatureRoutes(consumerRoutes, consumerHandlers, { ...core, ...parts })
 }
 

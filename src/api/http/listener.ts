@@ -314,7 +314,7 @@ class HttpListener implements Listener {
   async #handleFile(asked: Asked, route: RouteFacts): Promise<ApiReply> {
     const file = incomingFile(asked.incoming, this.#timeLimits.stalledMs)
     const answer = await this.#parts.handler({ ...requestOf(asked, route, emptyReply.body), stream: file })
-    const reply = await repliedTo(file, answer)
+    const reply = repliedTo(file, answer)
     // The rest is read and discarded, so that the client receives the reason. An unfinished iterator would prevent that.
     asked.incoming.removeAllListeners('readable').resume()
     return reply

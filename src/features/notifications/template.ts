@@ -99,7 +99,7 @@ export function render(template: Template, view: View, escape: (text: string) =>
     if (part.kind === 'value')
       return typeof value === 'string'
         ? JSON.stringify(escape(value.toWellFormed())).slice(1, -1)
-        : String(value)
+        : JSON.stringify(value)
     const rows = typeof value === 'object' ? value : value ? [{}] : []
     if (part.kind === '^') return rows.length === 0 ? render(part.parts, view, escape) : ''
     return rows.map((row) => render(part.parts, { ...view, ...row }, escape)).join('')

@@ -124,7 +124,7 @@ test('the cache stays within its limit, and keeps what is in use', async () => {
 
 test('an answer larger than all the memory is given and not kept', async () => {
   const answers = new Answers({ bytesMax: 5_000 }, { restores: 0 })
-  expect((await answers.get(question('huge', 6_000))).body?.toString().length).toBe(6_000)
+  expect((await answers.get(question('huge', 6_000))).body).toHaveLength(6_000)
   expect(answers.counters.bytes).toBe(0)
 })
 

@@ -112,7 +112,7 @@ describe('in a flood of missing names', () => {
         dns.directory.node(`x${count++}`).run().value,
       ])
       await host.pass(500)
-      return [...new Map(values.flat().map((value) => [String(value), value])).values()]
+      return [...new Map(values.flat().map((value) => [JSON.stringify(value), value])).values()]
     }
     await flood()
     host.opened.length = 0

@@ -73,7 +73,7 @@ test('prepared queries prefer healthy instances elsewhere, then their own protec
     const { json, headers } = await ask(api, 'GET /v1/query/q/execute')
     const { Nodes, Datacenter } = json as { Nodes: Row[]; Datacenter: string }
     expect(Nodes.flatMap(({ Checks }) => Checks).filter(({ Status }) => Status !== 'passing')).toEqual([])
-    return [[...nodesOf(Nodes)].toSorted().join(''), Datacenter, headers[header]]
+    return [nodesOf(Nodes).split('').toSorted().join(''), Datacenter, headers[header]]
   }
   expect(await execute()).toEqual(['x', 'dc3', undefined])
   third.deregister('x')

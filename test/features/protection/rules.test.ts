@@ -213,8 +213,8 @@ test('after any changes, the counts are right, a restore shows the same, and str
   const followed = new Map<string, unknown>()
   const phases = new Set<string>()
   for (let round = 0; round < 400; round++) {
-    const [node, index] = [pick([...'abcde']), state.applied]
-    await pick([
+    const [node, index] = [pick(['a', 'b', 'c', 'd', 'e']), state.applied]
+    await pick<() => unknown>([
       () => world.set(node, 'passing'),
       () => world.set(node, 'passing'),
       () => world.set(node, 'critical'),

@@ -107,9 +107,10 @@ function watch({ cache, remote, clock }: DirectoryParts, topics: readonly Topic[
   const stop = stopAll([
     () => (isWaiting = false),
     others.length > 0 ? remote.watch(others, once) : undefined,
-    // An entry may have left while the same lookup added another.
-    ...own.map((topic) => cache.entryAt(topic)?.watch(once) ?? void clock.soon(once)),
+    ...own.map((topic) => cache.entryAt(topic)?.watch(once)),
   ])
+  // An entry may have left while the same lookup added another.
+  if (own.some((topic) => !cache.entryAt(topic))) clock.soon(once)
   return stop
 }
 

@@ -50,7 +50,7 @@ export class HostStream {
   /** Resolves when every subject can be sent. Call `close` if it rejects. */
   async subscribe(subjects: StreamRequest['subjects']): Promise<void> {
     for (const [subject, version] of new Map(subjects)) this.#follow(subject, version)
-    await Promise.all(this.#followed.map(({ subscription }) => subscription.ready))
+    await Promise.all(this.#followed.flatMap(({ subscription }) => subscription.ready ?? []))
   }
 
   /** Sends the changes so far, and a confirmation. */

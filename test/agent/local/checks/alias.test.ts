@@ -135,11 +135,7 @@ test('an alias of a service on another node follows the catalog, and tolerates a
   await shows('warning')
   await clock.advanceUntil(() => questions.length === 5)
   expect(agent.checks().get('copy')?.status).toBe('warning')
-  expect(questions.slice(0, 3)).toEqual([
-    'stale',
-    'stale&index=8&wait=60000ms',
-    'stale&index=9&wait=60000ms',
-  ])
+  expect(questions.slice(0, 3)).toEqual(['stale', 'stale&index=8&wait=60000ms', 'stale&index=9&wait=60000ms'])
   await agent.stop()
 })
 

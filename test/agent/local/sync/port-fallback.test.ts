@@ -19,7 +19,9 @@ test.each(['cluster.too-old', 'api.bad-request'] as const)(
       return { status: 400, headers: codeHeader({ code }), body: Buffer.from('no ports') }
     }
     const lines: string[] = []
-    const note = (line: string): void => void (line.includes('catalog') && lines.push(line))
+    const note = (line: string): void => {
+      if (line.includes('catalog')) lines.push(line)
+    }
     const log: Logger = { ...silentLogger, info: note, warn: note, child: () => log }
     const node = {
       nodeName: 'n1',
