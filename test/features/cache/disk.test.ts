@@ -21,6 +21,7 @@ async function start(file: string, { laterMs = 0, scope = 'dc1' } = {}) {
   const wallNowMs = (): number => host.wallNowMs() + laterMs
   const saver = new Saver({ cache: host.cache, file, scope, clock: host.clock, wallNowMs, log })
   await saver.start()
+  onTestFinished(() => saver.stop())
   return { host, saver, warnings }
 }
 
