@@ -90,9 +90,9 @@ test('the numbers of snapshot record kinds never change', () => {
     ['health change', 86, 4],
     ['health timeline', 87, 4],
     ['health history limit', 88, 4],
+    ['election', 89, 4],
     ['announced failure', 90, 4],
     ['queued notification', 91, 4],
-    ['election', 89, 4],
   ])
 })
 
