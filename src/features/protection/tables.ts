@@ -8,6 +8,7 @@ const shared = {
   command: [setProtection, advanceProtection],
   level,
   consul: 'none',
+  isDerived: true,
   lostAs: 'records of protection',
 } as const
 
@@ -21,7 +22,6 @@ export const tables: readonly Table[] = [
     groups: { health: ({ phase, failed }) => (phase === 'ready' && failed === 0 ? undefined : 'troubled') },
     snapshotKind: 70,
     decodedAs: 'Protection',
-    migrate: { isIgnored: () => true },
     showInstance,
     onInstanceChange,
   }),
@@ -36,6 +36,5 @@ export const tables: readonly Table[] = [
     },
     snapshotKind: 71,
     decodedAs: 'RecentInstance',
-    migrate: { isIgnored: () => true },
   }),
 ]

@@ -164,6 +164,8 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly onNodeChange?: (node: string, state: StateWriter, index: number) => void
   /** The quota counts the records as history. `migrate` ignores them, and so does a restore below their format level. */
   readonly isHistory?: true
+  /** The leader derives the records from others. `migrate` ignores them, and so does a restore below their format level. */
+  readonly isDerived?: true
   /** See `customTable`. */
   readonly store?: StoreRef<CustomStore>['store']
   /** How `migrate` compares the records of two clusters. */

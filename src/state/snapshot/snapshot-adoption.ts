@@ -72,7 +72,7 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
       // Without history, a backup can still be restored in a cluster with an older level.
       if (kind === kinds.versionLimits) return
       if (kind === kinds.keyVersion) return lose(lostVersions)
-      if (declared?.table.isHistory) return lose(lossOf(declared.table))
+      if (declared?.table.isHistory || declared?.table.isDerived) return lose(lossOf(declared.table))
       throw tooNew(needed, owner.formatLevel)
     }
     if (kind === kinds.head && owner.formatLevel >= levels.indexOffset) {

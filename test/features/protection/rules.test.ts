@@ -204,6 +204,17 @@ test('nothing is written for other services, or below format level 4', async () 
   expect(await world.passing()).toBe('ab')
 })
 
+test('a cluster with a lower format level restores a backup without the protection', async () => {
+  const world = await new World().begin('ab')
+  const old = newStore()
+  old.apply(2, { type: 'raise-format-level', level: 3 })
+  const [adoption, restoring] = [old.adoption(2), old.restore('log')]
+  for (const chunk of world.server.registry.state.snapshot())
+    for (const adopted of adoption.add(chunk)) restoring.add(adopted)
+  restoring.finish(3)
+  expect([old.sizes().instances, adoption.losses]).toEqual([2, { 'records of protection': 3 }])
+})
+
 test('after any changes, the counts are right, a restore shows the same, and streams miss nothing', async () => {
   const random = seededRandom(7)
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random.next() * items.length)] as T
