@@ -40,8 +40,8 @@ const clientGauges = ['client.rpc.kept_bytes', ...cacheGauges.map((name) => `cac
 
 test('a server reports every documented metric when it becomes the leader', async () => {
   onTestFailed(() => console.log(agent.output))
-  // A dev agent keeps its log in memory.
-  const absent = ['raft.disk_free_bytes', ...clientGauges]
+  // A dev agent keeps its log in memory, and this one has no container engine.
+  const absent = ['raft.disk_free_bytes', 'docker.containers', 'docker.problems', ...clientGauges]
   const expected = Object.keys(metricTable).filter((name) => !absent.includes(name))
   const manual = readFileSync(join(import.meta.dirname, '../../docs/metrics.md'), 'utf8')
   const ofCatalog = Array.from(manual.matchAll(/^\| `(consul_\w+)`/gm), ([, name]) => name)
