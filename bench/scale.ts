@@ -89,13 +89,22 @@ const seconds = (sinceMs: number): string => `${((performance.now() - sinceMs) /
 
 /** Starts a stopped server, and waits until it has the latest write. */
 async function startAgain(server: BenchAgent, what: string): Promise<void> {
-  const value = `${what} ${performance.now()}`
-  await product.put((await cluster.leader()).api, 'mark', value)
+  const leader = await cluster.leader()
+  await product.put(leader.api, 'mark', what)
+  const index = await appliedIndexOf(leader)
   const beganAtMs = performance.now()
   cluster.startAgent(server)
-  while ((await product.get(server.api, 'mark').catch(() => '')) !== value) await sleep(20)
+  // A read would not tell, because a server forwards reads until it has caught up.
+  while ((await appliedIndexOf(server).catch(() => 0)) < index) await sleep(100)
   const worked = workedOf(server).toFixed(0)
   print(what, `${seconds(beganAtMs)}, with ${worked} s of processor time`)
+}
+
+async function appliedIndexOf({ url }: BenchAgent): Promise<number> {
+  const self = (await (await fetch(`${url}/v1/agent/self`)).json()) as {
+    Stats: { raft: { applied_index: string } }
+  }
+  return Number(self.Stats.raft.applied_index)
 }
 
 try {
