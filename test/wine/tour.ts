@@ -35,7 +35,7 @@ const command = (...args: string[]): Promise<string> => wine.run([exe, ...args],
 const first = '127.0.80.100:18301'
 const servers = [100, 101, 102].map((number) => {
   const flags = ['-server', '-bootstrap-expect=3', '-serf-lan-port=18301', `-retry-join=${first}`]
-  const dataDir = join(wineRoot, 'work', `server-${number}`)
+  const dataDir = join(wineRoot, 'scratch', `server-${number}`)
   return new AgentProcess(`127.0.80.${number}`, `server-${number}`, [...flags, `-data-dir=${dataDir}`])
 })
 const client = new AgentProcess(here, 'dev.WebServer', [])

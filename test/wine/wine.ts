@@ -14,9 +14,9 @@ export interface WindowsProcess {
 
 const variables = {
   PATH: '/usr/sbin:/usr/bin',
-  HOME: '/work',
-  XDG_RUNTIME_DIR: '/work',
-  WINEPREFIX: '/work/prefix',
+  HOME: '/scratch',
+  XDG_RUNTIME_DIR: '/scratch',
+  WINEPREFIX: '/scratch/prefix',
   WINEDEBUG: '-all',
   // Wine would offer to download .NET and a browser.
   WINEDLLOVERRIDES: 'mscoree,mshtml=',
@@ -35,7 +35,7 @@ export class Wine {
   async boot(): Promise<void> {
     execFileSync('mount', ['-t', 'proc', 'proc', join(this.#root, 'proc')])
     execFileSync('mount', ['--rbind', '/dev', join(this.#root, 'dev')])
-    for (const folder of ['work', 'tmp'])
+    for (const folder of ['scratch', 'tmp'])
       execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', join(this.#root, folder)])
     mkdirSync(join(this.#root, variables.WINEPREFIX))
     // Otherwise it stops and starts again between two programs.
@@ -57,7 +57,7 @@ export class Wine {
 
   start(argv: readonly string[], environment: Readonly<Record<string, string>> = {}): WindowsProcess {
     // Node.js cannot write to a pipe of Linux there.
-    const file = join(this.#root, 'work', `${++this.#started}.log`)
+    const file = join(this.#root, 'scratch', `${++this.#started}.log`)
     const output = openSync(file, 'a')
     const child = spawn('chroot', [this.#root, '/usr/lib/wine/wine64', ...argv], {
       env: { ...variables, ...environment },
