@@ -23,7 +23,7 @@ mkdir -p "$(dirname "$root")"
 work=$(mktemp -d "$root.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 new=$work/root
-mkdir -p "$work/lists/partial" "$work/cache/archives/partial" "$new"/{dev,proc,work,usr/{bin,lib,lib64,sbin}}
+mkdir -p "$work/lists/partial" "$work/cache/archives/partial" "$new"/{dev,proc,scratch,usr/{bin,lib,lib64,sbin}}
 for folder in bin lib lib64 sbin; do ln -s "usr/$folder" "$new/$folder"; done
 
 echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive trixie main" >"$work/sources.list"
