@@ -8,6 +8,7 @@ import { consumers } from './consumers/feature.ts'
 import { docker } from './docker/feature.ts'
 import type { Feature } from './feature.ts'
 import { history } from './history/feature.ts'
+import { mesh } from './mesh/feature.ts'
 import { notifications } from './notifications/feature.ts'
 import { overrides } from './overrides/feature.ts'
 import { protection } from './protection/feature.ts'
@@ -27,6 +28,7 @@ export const features: readonly Feature[] = [
   webUi,
   consumers,
   docker,
+  ...mesh,
 ]
 
 /** The settings of the core and of all features. */

@@ -1,0 +1,4 @@
+/** The certificate authority, and the leaf certificates of services. */
+import type { Feature } from '../../feature.ts'
+
+export const certificateAuthority: Feature = { name: 'mesh/ca' }
