@@ -44,7 +44,10 @@ beforeAll(async () => {
   copyFileSync(authority.file, inUse.ca)
   install(authority.issue('first', { names }))
   await agent.start()
-  await eventually('there is a leader', async () => (await agent.get<string>('/v1/status/leader')) !== '')
+  await eventually(
+    'the node is listed',
+    async () => (await agent.get<unknown[]>('/v1/catalog/nodes')).length > 0,
+  )
 })
 afterAll(async () => {
   await agent.kill()
