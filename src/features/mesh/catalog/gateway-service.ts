@@ -1,0 +1,33 @@
+/** A link between a gateway and a service, as `/v1/catalog/gateway-services/NAME` lists it. */
+import { field, record, stamps, within } from '../../../records/record.ts'
+import { flag, list, number, text, texts, type TypeOf } from '../../../records/types.ts'
+
+const name = within('Name', text)
+const omitted = { empty: 'omitted' } as const
+
+export const gatewayService = record({
+  gateway: field('Gateway', name),
+  service: field('Service', name),
+  /** `ingress-gateway` or `terminating-gateway`. */
+  gatewayKind: field('GatewayKind', text),
+  /** Port, protocol and hosts are those of an ingress listener. A service has one link for each of its listeners. */
+  port: field('Port', number, omitted),
+  protocol: field('Protocol', text, omitted),
+  hosts: field('Hosts', texts, omitted),
+  /** The files and the server name with which a terminating gateway connects to the service. */
+  caFile: field('CAFile', text, omitted),
+  certFile: field('CertFile', text, omitted),
+  keyFile: field('KeyFile', text, omitted),
+  sni: field('SNI', text, omitted),
+  /** The entry of the gateway names `*`, and not this service. */
+  fromWildcard: field('FromWildcard', flag, omitted),
+  /** `service` if it has instances, `destination` if its defaults have a `Destination`, else empty. */
+  serviceKind: field('ServiceKind', text, omitted),
+  autoHostRewrite: field('AutoHostRewrite', flag, omitted),
+  ...stamps,
+})
+
+export type GatewayService = TypeOf<typeof gatewayService>
+
+/** The whole answer. */
+export const gatewayServices = list(gatewayService)
