@@ -1,0 +1,166 @@
+/**
+ * All that a proxy needs, as immutable data. A part that did not change between two states is the same object, so
+ * consumers can memoise by identity. Proxies with the same token also share chains, targets and endpoints.
+ */
+import type { Cancellation } from '../../../base/cancellation.ts'
+import type { ServiceProxy, Upstream } from '../../../records/proxy.ts'
+import type { ServiceAddress } from '../../../records/service.ts'
+import type { Leaf, Roots } from '../ca/records.ts'
+import type { GatewayService } from '../catalog/gateway-service.ts'
+import type { Chain } from '../chain/chain.ts'
+import type { ConfigEntry } from '../entries/entry.ts'
+import type { Intention } from '../intentions/intention.ts'
+
+export type EntryOf<Kind extends ConfigEntry['kind']> = Extract<ConfigEntry, { readonly kind: Kind }>
+
+export type ProxyState = SidecarState | IngressState | TerminatingState
+
+interface CommonState {
+  readonly registration: Registration
+  readonly roots: Roots
+  readonly mesh: EntryOf<'mesh'> | undefined
+  readonly proxyDefaults: EntryOf<'proxy-defaults'> | undefined
+  /** One sentence for each upstream or service that is left out or lacks endpoints, because it could not be read. */
+  readonly problems: readonly string[]
+}
+
+export interface SidecarState extends CommonState {
+  readonly kind: 'connect-proxy'
+  /** Of `registration.proxy.destinationServiceName`, like the intentions. */
+  readonly leaf: Leaf
+  readonly intentions: Intentions
+  /** In the order of the registration. */
+  readonly upstreams: readonly SidecarUpstream[]
+}
+
+export interface SidecarUpstream {
+  /** With the merged defaults in `config`. */
+  readonly definition: Upstream
+  readonly state: UpstreamState
+}
+
+export interface IngressState extends CommonState {
+  readonly kind: 'ingress-gateway'
+  /** If a listener has TLS, it also has the DNS names of the listeners' hosts. */
+  readonly leaf: Leaf
+  readonly entry: EntryOf<'ingress-gateway'> | undefined
+  /** One for each listener and service, with wildcards expanded. Each has its upstream. */
+  readonly services: readonly GatewayService[]
+  /** By the name of the service. */
+  readonly upstreams: ReadonlyMap<string, UpstreamState>
+}
+
+export interface TerminatingState extends CommonState {
+  readonly kind: 'terminating-gateway'
+  readonly entry: EntryOf<'terminating-gateway'> | undefined
+  readonly services: readonly LinkedService[]
+}
+
+/** A service outside the mesh that a terminating gateway stands in for. */
+export interface LinkedService {
+  readonly name: string
+  readonly link: GatewayService
+  readonly leaf: Leaf
+  readonly intentions: Intentions
+  readonly defaults: EntryOf<'service-defaults'> | undefined
+  readonly resolver: EntryOf<'service-resolver'> | undefined
+  /** From `/health/service`, by the resolver's subsets. The empty name has all instances. */
+  readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>
+}
+
+/** The proxy's own service, with the merged defaults. */
+export interface Registration {
+  readonly kind: ProxyState['kind']
+  readonly id: string
+  readonly name: string
+  readonly datacenter: string
+  /** Empty if the service has no address of its own. */
+  readonly address: string
+  readonly port: number
+  readonly taggedAddresses: Readonly<Record<string, ServiceAddress>>
+  readonly proxy: ServiceProxy
+}
+
+export interface Intentions {
+  /** Those that match the service as destination, by precedence. */
+  readonly list: readonly Intention[]
+  readonly defaultAllow: boolean
+}
+
+export interface UpstreamState {
+  /** Of the service or the prepared query. */
+  readonly name: string
+  /** Undefined for a prepared query, which has exactly one target. */
+  readonly chain: Chain | undefined
+  /** Every target of the chain, by its ID. */
+  readonly targets: ReadonlyMap<string, TargetState>
+}
+
+export interface TargetState {
+  readonly id: string
+  /** As in the chain; `querySni` for a prepared query. */
+  readonly sni: string
+  /** The URIs that an endpoint may present: one for a service, and those of its results for a prepared query. */
+  readonly identities: readonly string[]
+  /** Healthy or not, sorted by node and ID. */
+  readonly endpoints: readonly Endpoint[]
+}
+
+export interface Endpoint {
+  readonly node: string
+  /** Of the instance on its node. */
+  readonly id: string
+  /** An IP address or a host name: that of the service, else of its node. Across datacenters, the WAN address. */
+  readonly address: string
+  readonly port: number
+  /** False if it is critical, has the weight 0, or is not passing in a subset with `OnlyPassing`. */
+  readonly isHealthy: boolean
+  /** The weight for its status. At least 1. */
+  readonly weight: number
+}
+
+export interface Identity {
+  readonly roots: Roots
+  readonly leaf: Leaf
+}
+
+export interface WatchRequest {
+  /** Undefined for the handler's default token. */
+  readonly token: string | undefined
+  /** Ends the loop without an error. */
+  readonly cancellation: Cancellation
+}
+
+export interface ProxyRequest extends WatchRequest {
+  /** The ID of a service of the agent, whose registration is awaited; or a proxy that is not registered. */
+  readonly proxy: string | Registration
+}
+
+export interface UpstreamRequest extends WatchRequest {
+  readonly name: string
+  /** The agent's own by default. */
+  readonly datacenter?: string
+  /** `connect` finds proxies and native instances, `service` the instances themselves. */
+  readonly instances: 'connect' | 'service'
+}
+
+/**
+ * Create one for each process, with `createMeshWatch` of `mesh-watch.ts`. Each loop yields a first complete value and
+ * then each different one; a slow consumer gets only the newest. While the agent or the servers fail, the last value
+ * stays. A loop throws `WatchEnded` if it cannot go on.
+ */
+export interface MeshWatch {
+  watchProxy(request: ProxyRequest): AsyncIterable<ProxyState>
+  watchUpstream(request: UpstreamRequest): AsyncIterable<UpstreamState>
+  watchIdentity(request: WatchRequest & { readonly service: string }): AsyncIterable<Identity>
+}
+
+export class WatchEnded extends Error {
+  /** `denied`: the token is unknown or lacks a right. `unsupported`: the service is no proxy that we can configure. */
+  readonly reason: 'denied' | 'deregistered' | 'unsupported'
+
+  constructor(reason: WatchEnded['reason'], message: string) {
+    super(message)
+    this.reason = reason
+  }
+}
