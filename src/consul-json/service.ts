@@ -13,6 +13,7 @@ import {
   unsupported,
   type WholeJson,
 } from '../records/decode.ts'
+import { serviceConnect, serviceProxy } from '../records/proxy.ts'
 import { bodyFields, fromBody, type BodyOf, type ReadBody } from '../records/record.ts'
 import {
   serviceFields,
@@ -24,10 +25,11 @@ import {
   type ServiceRecord,
 } from '../records/service.ts'
 
-const connect = object(
+const readConnect = object(
   { Native: unsupported, SidecarService: meshOnly },
   { snakeCase: true, unknown: 'ignored' },
 )
+const connect = (value: unknown, at?: string): undefined => void readConnect(value, at)
 
 /** The fields of a service in a request or a file. */
 export const serviceBodyFields = {
@@ -76,6 +78,8 @@ export function serviceJson(service: ServiceData): WholeJson<keyof BodyOf<typeof
     Locality: locality && { Region: locality.region, Zone: locality.zone },
     Weights: { Passing: weights.passing, Warning: weights.warning },
     EnableTagOverride: service.enableTagOverride,
+    Proxy: service.proxy && serviceProxy.toJson(service.proxy),
+    Connect: service.connect && serviceConnect.toJson(service.connect),
   }
 }
 
@@ -92,16 +96,17 @@ export function addressesJson(addresses: Readonly<Record<string, ServiceAddress>
   return json
 }
 
-/** Every service has these, even without a service mesh. */
+/** The catalog shows these for a service outside the mesh. */
 export const noProxy = { Mode: '', MeshGateway: {}, Expose: {} }
 export const noConnect = {}
 
 /** A service in the catalog's list for its node. */
 export function nodeServiceJson(service: ServiceRecord): object {
+  const json = serviceJson(service)
   return {
-    ...serviceJson(service),
-    Proxy: noProxy,
-    Connect: noConnect,
+    ...json,
+    Proxy: json.Proxy ?? noProxy,
+    Connect: json.Connect ?? noConnect,
     PeerName: '',
     CreateIndex: service.createIndex,
     ModifyIndex: service.modifyIndex,

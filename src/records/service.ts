@@ -1,6 +1,7 @@
 /** An instance of a service in the catalog. */
 import { asSent } from './as-sent.ts'
 import { small } from './decode.ts'
+import { serviceConnect, serviceProxy, unlessZero } from './proxy.ts'
 import { field, optional, record, stamps, type ObjectOf, type Stamped } from './record.ts'
 import {
   count,
@@ -61,6 +62,9 @@ export const serviceFields = {
   meta: field('Meta', labels),
   weights: field('Weights', weights),
   enableTagOverride: field('EnableTagOverride', flag),
+  /** These two need format level 4. `proxy` is absent for a gateway without settings, and `connect` unless it is native. */
+  proxy: optional(field('Proxy', unlessZero(serviceProxy))),
+  connect: optional(field('Connect', unlessZero(serviceConnect))),
   asSent,
 }
 
@@ -76,8 +80,7 @@ const { socketPath, locality: place, ...others } = serviceFields
 
 export const service = record(
   { ...others, socketPath, locality: place, ...stamps },
-  // Only proxies and gateways have these, and `migrate` reports them by their kind.
-  { ignored: ['Proxy', 'LocallyRegisteredAsSidecar'] },
+  { ignored: ['LocallyRegisteredAsSidecar'] },
 )
 
 /** Consul leaves `Port` at 0 beside named ports. We fill it in, so that readers who only know that field find the service. */
