@@ -1,0 +1,67 @@
+/** The answers of the authority. `roots.fromJson(json)` reads one, and `roots.toJson(value)` writes it. */
+import { field, record, stamps, type TypeOf } from '../../../records/record.ts'
+import { count, flag, list, number, text, texts, time, type Type } from '../../../records/types.ts'
+
+/** Milliseconds since 1970. Certificates always have both of their times. */
+const moment: Type<number> = {
+  ...time,
+  read: (value) => time.read(value) ?? 0,
+  fromJson: (value, at) => time.fromJson(value, at) ?? 0,
+}
+
+export const rootFields = {
+  /** SHA-1 of the certificate, as `aa:bb:…`. */
+  id: field('ID', text),
+  name: field('Name', text),
+  serialNumber: field('SerialNumber', count),
+  /** The key that signs leaves in this datacenter. Each leaf names it as its authority key. */
+  signingKeyId: field('SigningKeyID', text),
+  /** The trust domain without `.consul`. */
+  externalTrustDomain: field('ExternalTrustDomain', text),
+  notBeforeMs: field('NotBefore', moment),
+  notAfterMs: field('NotAfter', moment),
+  /** PEM. */
+  rootCert: field('RootCert', text),
+  /** PEM. Leaves already contain those that they need. */
+  intermediateCerts: field('IntermediateCerts', texts, { empty: 'null' }),
+  active: field('Active', flag),
+  privateKeyType: field('PrivateKeyType', text),
+  privateKeyBits: field('PrivateKeyBits', number),
+}
+
+export const root = record({ ...rootFields, ...stamps })
+export interface Root extends TypeOf<typeof root> {}
+
+/** `GET /v1/agent/connect/ca/roots`. Trust all of `roots`, not only the active one. */
+export const roots = record({
+  activeRootId: field('ActiveRootID', text),
+  /** Such as `11111111-2222-3333-4444-555555555555.consul`. */
+  trustDomain: field('TrustDomain', text),
+  roots: field('Roots', list(root)),
+})
+export interface Roots extends TypeOf<typeof roots> {}
+
+/** `GET /v1/agent/connect/ca/leaf/NAME`. An ingress gateway adds `?dns-san=NAME` for each of its hosts. */
+export const leaf = record({
+  /** As `0a:1b`. */
+  serialNumber: field('SerialNumber', text),
+  /** The leaf, followed by the certificates between it and the roots. */
+  certPem: field('CertPEM', text),
+  /** Empty in the answers of servers, which never see the key. */
+  privateKeyPem: field('PrivateKeyPEM', text, { empty: 'omitted' }),
+  service: field('Service', text),
+  serviceUri: field('ServiceURI', text),
+  validAfterMs: field('ValidAfter', moment),
+  validBeforeMs: field('ValidBefore', moment),
+  ...stamps,
+})
+export interface Leaf extends TypeOf<typeof leaf> {}
+
+/** All roots in one PEM text, as TLS libraries and Envoy take them. */
+export function trustedPem({ roots }: Pick<Roots, 'roots'>): string {
+  return joinPem(roots.map(({ rootCert }) => rootCert))
+}
+
+export function joinPem(certificates: readonly string[]): string {
+  return certificates.map((pem) => `${pem.trimEnd()}\n`).join('')
+}

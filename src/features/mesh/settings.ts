@@ -1,0 +1,59 @@
+/** The block `connect`. Release 0.3.0 started with any value in it, so a bad value is a warning and not an error. */
+import { Secret } from '../../base/secret.ts'
+import { parseFlag } from '../../base/syntax/parse-flag.ts'
+import type { AgentConfig } from '../../config/config.ts'
+import { featureSettings, settingsOf } from '../../config/feature-settings.ts'
+import { setting } from '../../config/setting.ts'
+import { blocksOf } from '../../config/values.ts'
+
+export const meshSettings = featureSettings({
+  name: 'connect',
+  title: 'Service mesh',
+  fields: {
+    enabled: setting('connect.enabled', {
+      kind: 'any',
+      default: true,
+      help: 'Whether the service mesh is on: `true` or `false`. If not, certificates and intentions answer with an error',
+      example: 'false',
+      debug: 'ConnectEnabled',
+      convert(value, { warnings }, key): boolean {
+        const isOn = typeof value === 'object' ? undefined : parseFlag(String(value as string))
+        if (isOn === undefined)
+          warnings.push(`${key} = ${JSON.stringify(value)}: expected true or false; the service mesh is on`)
+        return isOn ?? true
+      },
+    }),
+    caProvider: setting('connect.ca_provider', {
+      kind: 'any',
+      default: 'consul',
+      help: 'Who signs the certificates of services. Only `consul`, the built-in authority, is supported',
+      example: '"consul"',
+      debug: 'ConnectCAProvider',
+      convert(value, { warnings }, key): string {
+        const provider = typeof value === 'string' ? value : JSON.stringify(value)
+        if (provider !== 'consul')
+          warnings.push(
+            `${key} = ${JSON.stringify(value)} is not supported: this server will NOT create an authority, and ` +
+              'services get NO certificates until there is one. To use the built-in authority, remove the setting',
+          )
+        return provider
+      },
+    }),
+    /** JSON, in a `Secret` because it may contain a private key. */
+    caConfig: setting('connect.ca_config', {
+      kind: 'any',
+      help: 'The first configuration of the authority, such as `leaf_cert_ttl`. Change it later with `connect ca set-config`',
+      example: '{ leaf_cert_ttl = "24h" }',
+      convert: (value): Secret =>
+        new Secret(
+          JSON.stringify(blocksOf(value ?? [])?.reduce((all, one) => ({ ...all, ...one }), {}) ?? value),
+        ),
+    }),
+  },
+})
+
+export const isMeshEnabled = (config: AgentConfig): boolean => settingsOf(config, meshSettings).enabled
+
+/** The error of all endpoints that need the mesh. Programs look for its first words, which are Consul's. */
+export const meshDisabled =
+  'Connect must be enabled in order to use this endpoint; set connect.enabled = true'
