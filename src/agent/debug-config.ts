@@ -52,7 +52,6 @@ const off = -1
 
 /** Features that we do not have, reported as Consul does when they are disabled. */
 const absent: DebugFields = {
-  ConnectEnabled: false,
   PeeringEnabled: false,
   // Profiles are a feature of Go programs.
   EnableDebug: false,

@@ -1,5 +1,6 @@
 import type { Command } from './command.ts'
 import { aclCommands } from './commands/acl/table.ts'
+import { connectCommands } from './commands/connect/table.ts'
 import { kvCommands } from './commands/kv-table.ts'
 import { operatorCommands } from './commands/operator-table.ts'
 import { snapshotCommands } from './commands/snapshot-table.ts'
@@ -121,6 +122,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
   ...operatorCommands,
   ...aclCommands,
   ...snapshotCommands,
+  ...connectCommands,
   migrate: {
     purpose: 'Move a Consul cluster to this one',
     load: async () => (await import('./commands/migrate.ts')).migrate,

@@ -35,7 +35,6 @@ test('disabled and missing features are reported as such', () => {
   const file = write('off.json', { ports: { http: -1, dns: -1 } })
   expect(shown(`-data-dir=/data -config-file=${file}`)).toMatchObject({
     ACLsEnabled: false,
-    ConnectEnabled: false,
     DNSAddrs: [],
     DNSPort: -1,
     GRPCPort: -1,

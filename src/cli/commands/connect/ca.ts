@@ -1,0 +1,63 @@
+import { readFileSync } from 'node:fs'
+import { exactText } from '../../../base/syntax/exact-json.ts'
+import { decodeText } from '../../../base/text.ts'
+import { isObject, type Block } from '../../../config/values.ts'
+import { clusterFlags } from '../../agent-api.ts'
+import { agentCommand } from '../../command.ts'
+import { Refusal } from '../../refusal.ts'
+
+const path = '/v1/connect/ca/configuration'
+
+export const getConfig = agentCommand({
+  purpose: 'Prints the configuration of the certificate authority as JSON, without its private key.',
+  usage: '[flags]',
+  examples: [['Save it, to change it', '> ca.json']],
+  flags: clusterFlags,
+  trouble: 'Error querying CA configuration',
+  async run({ api, world }) {
+    world.print(`${JSON.stringify(await api.get(path), undefined, '\t')}\n`)
+  },
+})
+
+export const setConfig = agentCommand({
+  purpose:
+    'Replaces the configuration of the certificate authority. Another key or type of key rotates the root.',
+  usage: '[flags] -config-file=FILE',
+  examples: [['Apply a changed file of get-config', '-config-file=ca.json']],
+  flags: {
+    'config-file': { kind: 'text', value: 'FILE', help: 'JSON with Provider and Config; required' },
+    'force-without-cross-signing': {
+      kind: 'boolean',
+      help: 'Rotate even if the old root cannot sign the new one; calls may fail until all proxies know the new root',
+    },
+    datacenter: clusterFlags.datacenter,
+  },
+  trouble: 'Error setting CA configuration',
+  async run({ flags, api, world }) {
+    if (!flags['config-file']) throw new Refusal('The -config-file flag is required')
+    // A file of get-config may contain it from an earlier rotation, so only the flag counts.
+    const fields = Object.entries(readConfiguration(flags['config-file'])).filter(
+      ([name]) => !/^force_?without_?cross_?signing$/i.test(name),
+    )
+    const ForceWithoutCrossSigning = flags['force-without-cross-signing'] ?? false
+    await api.send('PUT', path, {
+      body: exactText({ ...Object.fromEntries(fields), ForceWithoutCrossSigning }),
+    })
+    world.print('Configuration updated!\n')
+  },
+})
+
+function readConfiguration(file: string): Block {
+  let json: unknown
+  try {
+    json = JSON.parse(decodeText(readFileSync(file)))
+  } catch (error) {
+    if (!(error instanceof SyntaxError))
+      throw new Refusal(`Error reading config file: ${(error as Error).message}`)
+    // The rest of the message may quote a private key.
+    const place = /line \d+ column \d+/.exec(error.message)?.[0]
+    throw new Refusal(`Error parsing config file: ${file} is not valid JSON${place ? ` at ${place}` : ''}`)
+  }
+  if (isObject(json)) return json
+  throw new Refusal(`Error parsing config file: ${file} must contain an object with Provider and Config`)
+}

@@ -1,0 +1,13 @@
+import type { Entry } from '../../command-table.ts'
+
+/** The commands below `connect`. */
+export const connectCommands: Readonly<Record<string, Entry>> = {
+  'connect ca get-config': {
+    purpose: 'Print the configuration of the certificate authority',
+    load: async () => (await import('./ca.ts')).getConfig,
+  },
+  'connect ca set-config': {
+    purpose: 'Configure the certificate authority, or rotate its root',
+    load: async () => (await import('./ca.ts')).setConfig,
+  },
+}
