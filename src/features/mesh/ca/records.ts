@@ -1,6 +1,6 @@
 /** The answers of the authority. `roots.fromJson(json)` reads one, and `roots.toJson(value)` writes it. */
-import { field, record, stamps, type TypeOf } from '../../../records/record.ts'
-import { count, flag, list, number, text, texts, time, type Type } from '../../../records/types.ts'
+import { field, record, stamps } from '../../../records/record.ts'
+import { count, flag, list, number, text, texts, time, type Type, type TypeOf } from '../../../records/types.ts'
 
 /** Milliseconds since 1970. Certificates always have both of their times. */
 const moment: Type<number> = {
