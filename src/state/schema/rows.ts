@@ -34,6 +34,7 @@ interface Parts {
 }
 
 type ValueOf = (data: object) => string | undefined
+type ValuesOf = (data: object) => readonly string[]
 
 export class Rows<
   Row extends Stamped = Stamped,
@@ -46,7 +47,7 @@ export class Rows<
   readonly #byKey = new OrderedMap<Row>()
   readonly #unique = new Map<string, { valueOf: ValueOf; rows: Map<string, Row> }>()
   /** Each tree is sorted by `prefixOf` the value, then by key. */
-  readonly #groups = new Map<string, { valueOf: ValueOf; rows: OrderedMap<Row> }>()
+  readonly #groups = new Map<string, { valuesOf: ValuesOf; rows: OrderedMap<Row> }>()
   #bytes = 0
 
   constructor(table: Table, parts: Parts) {
@@ -56,7 +57,7 @@ export class Rows<
       this.#unique.set(name, { valueOf, rows: new Map() })
     }
     for (const [name, valueOf] of Object.entries(table.groups ?? {})) {
-      this.#groups.set(name, { valueOf, rows: new OrderedMap() })
+      this.#groups.set(name, { valuesOf: (data) => asList(valueOf(data)), rows: new OrderedMap() })
     }
   }
 
@@ -131,9 +132,8 @@ export class Rows<
       const value = valueOf(record)
       if (value !== undefined) rows.set(value, record)
     }
-    for (const { valueOf, rows } of this.#groups.values()) {
-      const value = valueOf(record)
-      if (value !== undefined) rows.set(prefixOf(value) + key, record)
+    for (const { valuesOf, rows } of this.#groups.values()) {
+      for (const value of valuesOf(record)) rows.set(prefixOf(value) + key, record)
     }
   }
 
@@ -149,9 +149,8 @@ export class Rows<
       // Another record may have taken over the value in the same command.
       if (value !== undefined && rows.get(value) === record) rows.delete(value)
     }
-    for (const { valueOf, rows } of this.#groups.values()) {
-      const value = valueOf(record)
-      if (value !== undefined) rows.delete(prefixOf(value) + key)
+    for (const { valuesOf, rows } of this.#groups.values()) {
+      for (const value of valuesOf(record)) rows.delete(prefixOf(value) + key)
     }
     return record
   }
@@ -173,9 +172,8 @@ export class Rows<
     }
     touch(tableTopic(table), false)
     touch(recordTopic(table, storedKey(table, key)), !after)
-    for (const [group, { valueOf, rows }] of this.#groups) {
-      for (const value of new Set([before && valueOf(before), after && valueOf(after)])) {
-        if (value === undefined) continue
+    for (const [group, { valuesOf, rows }] of this.#groups) {
+      for (const value of new Set([...(before ? valuesOf(before) : []), ...(after ? valuesOf(after) : [])])) {
         const first = rows.getPairOrNextHigher(prefixOf(value))?.[0]
         touch(groupTopic(table, group, value), !first?.startsWith(prefixOf(value)))
       }
@@ -185,6 +183,10 @@ export class Rows<
 
 export function storedKey({ keysIgnoreCase }: Table, key: string): string {
   return keysIgnoreCase ? foldCase(key) : key
+}
+
+function asList(values: string | readonly string[] | undefined): readonly string[] {
+  return typeof values === 'string' ? [values] : (values ?? [])
 }
 
 /** Begins with the length, so that no value is the prefix of another. With `;`, it sorts after all keys of the value. */

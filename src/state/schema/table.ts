@@ -119,8 +119,8 @@ interface Released<Row> {
 }
 
 /** The value under which an index lists a record, or undefined to leave it out. */
-type Indexes<Row, Name extends string> = {
-  readonly [N in Name]: (data: Unstamped<Row>) => string | undefined
+type Indexes<Row, Name extends string, Value = string> = {
+  readonly [N in Name]: (data: Unstamped<Row>) => Value | undefined
 }
 
 type Declaration<Row, Unique extends string, Group extends string> = Writes<Row> & {
@@ -143,8 +143,8 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly keysIgnoreCase?: true
   /** Secondary indexes with one record for each value. `changeTable` refuses a second one. */
   readonly unique?: Indexes<Row, Unique>
-  /** Secondary indexes with any number of records for each value. */
-  readonly groups?: Indexes<Row, Group>
+  /** Secondary indexes with any number of records for each value. A record may have several values. */
+  readonly groups?: Indexes<Row, Group, string | readonly string[]>
   readonly mark?: Mark
   /** Runs in the log entry that ends a session, whatever ends it. */
   readonly onSessionEnd?: (id: string, state: StateWriter, index: number) => void

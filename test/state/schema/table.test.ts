@@ -105,6 +105,19 @@ test('records are stamped, sorted by key, and found by their indexes', () => {
   expect(queries.removedAfter(4)).toEqual(['Api'])
 })
 
+test('a record may be in several groups of one index', () => {
+  const groups = { word: (data: object) => (data as Team).mail.split(' ') }
+  const store = newStore({ ...teams, groups } as Table)
+  store.apply(2, { type: 'raise-format-level', level: newestLevel })
+  store.apply(3, changeTable(teams, [put('web', { mail: 'a b b' }), put('db', { mail: 'b' })]))
+  store.apply(4, changeTable(teams, [put('web', { mail: 'b c' })]))
+  const found = (word: string) => {
+    const { index, value } = store.table<Team, never, 'word'>({ name: 'team' }).where('word', word).run()
+    return [index, ...value.map(({ name }) => name)]
+  }
+  expect(['a', 'b', 'c', 'd'].map(found)).toEqual([[4], [4, 'db', 'web'], [4, 'web'], [1]])
+})
+
 test.each<[string, RowChange<Team>[], CommandResult]>([
   ['a cas of 0 on an existing record', [put('web', {}, 0)], { done: false }],
   ['an old cas', [{ delete: 'api', cas: 2 }], { done: false }],
