@@ -1,0 +1,56 @@
+/** The building blocks of all kinds of entries. */
+import * as decode from '../../../../records/decode.ts'
+import { field, optional, record, stamps } from '../../../../records/record.ts'
+import type { Field, Fields, ObjectOf, RecordType } from '../../../../records/record.ts'
+import { anything, choice, dictionary, orNil, text, type Type } from '../../../../records/types.ts'
+
+/** An object in an entry. Only the default namespace and partition exist. */
+export function block<F extends Fields>(fields: F): RecordType<ObjectOf<F>, F> {
+  const scopes = ['Namespace', 'Partition'].filter((scope) => !(scope.toLowerCase() in fields))
+  return record(fields, {
+    snakeCase: true,
+    ignored: ['Hash', 'Protocol'],
+    alsoAccepted: { ...decode.each(decode.onlyDefault, ...scopes), Hash: decode.ignored },
+  })
+}
+
+/** JSON leaves the field out while it has its zero value. */
+export function omitted<T>(name: string, type: Type<T>): Field<T, string> {
+  return field(name, type, { empty: 'omitted' })
+}
+
+type Optional<T> = ReturnType<typeof optional<T, string>>
+
+/** An object that may be absent, which differs from an empty one. */
+export function pointer<T>(name: string, type: Type<T>): Optional<T | undefined> {
+  return optional(field(name, orNil(type)))
+}
+
+/** A number that may be absent, which differs from 0. */
+export function numberOrNone(name: string, type: Type<number>): Field<number | undefined, string> {
+  return field(name, {
+    ...orNil(type),
+    toJson: (value) => (value === undefined ? undefined : type.toJson(value)),
+  })
+}
+
+/** Belongs to a feature that we lack. It is read only so that `unsupportedIn` can name it. */
+export function foreign<T>(name: string, type: Type<T>): Optional<T> {
+  return optional(field(name, type))
+}
+
+export const foreignObject = (name: string): Optional<Readonly<Record<string, unknown>>> =>
+  foreign(name, anything)
+
+/** Consul keeps these in references to other services, also if they are `default`. */
+export const scope = { namespace: foreign('Namespace', text), partition: foreign('Partition', text) }
+
+export const textMap = dictionary(text)
+
+export function head<Kind extends string>(
+  kind: Kind,
+): { readonly kind: Field<Kind, string>; readonly name: Field<string, string> } {
+  return { kind: field('Kind', choice(kind)), name: field('Name', text) }
+}
+
+export const tail = { meta: omitted('Meta', textMap), ...stamps }

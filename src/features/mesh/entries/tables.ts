@@ -1,0 +1,29 @@
+/** Declares the table of entries, with the commands that change it. */
+import { table, type CommandDeclaration, type Table } from '../../../state/schema/table.ts'
+import { applyEntryChanges, entryGrowth, type ChangeEntriesCommand } from './apply.ts'
+import { configEntry, entryLabel } from './entry.ts'
+import { entryTable } from './table.ts'
+
+const changeEntries: CommandDeclaration<ChangeEntriesCommand> = {
+  type: 'change-entries',
+  number: 100,
+  level: 4,
+  apply: applyEntryChanges,
+  growth: ({ changes }, state) => entryGrowth(changes, state),
+}
+
+export const tables: readonly Table[] = [
+  table({
+    name: entryTable.name,
+    record: configEntry,
+    key: entryLabel,
+    keysIgnoreCase: true,
+    groups: { kind: ({ kind }) => kind },
+    command: [changeEntries],
+    snapshotKind: 100,
+    level: 4,
+    consul: 'none',
+    lostAs: 'config entries',
+    decodedAs: 'ConfigEntry',
+  }),
+]
