@@ -31,6 +31,7 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'set-coordinates': [40, 1],
   'set-prepared-query': [41, 1],
   'change-overrides': [73, 4],
+  'change-entries': [100, 4],
   'change-cluster-services': [76, 4],
   'tidy-cluster-services': [77, 4],
   'change-access': [60, 2],
@@ -93,6 +94,7 @@ test('the numbers of snapshot record kinds never change', () => {
     ['election', 89, 4],
     ['announced failure', 90, 4],
     ['queued notification', 91, 4],
+    ['config entry', 100, 4],
   ])
 })
 
