@@ -67,6 +67,11 @@ export interface RouteFacts {
    * client agent may give one answer to several equal reads. Writes ignore this.
    */
   readonly isShareable?: boolean
+  /**
+   * A client agent answers `?stale` and `?cached` from its copy, also to its own parts and without servers. The handler
+   * must answer through one call of `read`. The copy is kept on disk, so the answer must not contain secrets.
+   */
+  readonly isCopied?: boolean
   /** Its caller uses what the path names, and so counts as a consumer. */
   readonly consumes?: Consumption
   /** `discovery_max_stale` applies to it. */

@@ -16,6 +16,7 @@ import type {
   NodeWithServices,
   Query,
   ServiceChange,
+  ServiceNames,
   Topic,
 } from './reader.ts'
 import type {
@@ -134,6 +135,14 @@ export class StateQueries {
   instances(service: string): Query<readonly ServiceInstance[]> {
     const all = this.#inCatalog(topics.instancesTopic(service), (catalog) => catalog.instances(service))
     return inSteps(all, () => this.tables.catalog.prepareService(service, 'instances'))
+  }
+
+  connectInstances(service: string): Query<readonly ServiceInstance[]> {
+    return this.#inCatalog(topics.connectTopic(service), ({ mesh }) => mesh.instances(service))
+  }
+
+  serviceNames(): Query<ServiceNames> {
+    return this.#inCatalog(topics.serviceNamesTopic, ({ mesh }) => mesh.names())
   }
 
   node(name: string): Query<NodeWithServices | undefined> {

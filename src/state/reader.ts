@@ -43,6 +43,14 @@ export interface NodeWithChecks extends NodeWithServices {
   readonly checks: readonly CheckRecord[]
 }
 
+/** The names of services, sorted. One name may be in both lists. */
+export interface ServiceNames {
+  /** Those with a proxy or a native instance. */
+  readonly inMesh: readonly string[]
+  /** Those with an instance that is neither a proxy, nor a gateway, nor native. */
+  readonly plain: readonly string[]
+}
+
 /** A read that can be repeated when one of its topics changes. */
 export interface Query<T> {
   /** Identifies the query with its arguments, for caches. */
@@ -156,6 +164,10 @@ export interface StateReader {
   services(): Query<ReadonlyMap<string, readonly string[]>>
   /** The name ignores case. Sorted by node, then by service id. */
   instances(service: string): Query<readonly ServiceInstance[]>
+  /** The proxies of a service and its native instances, in the same order. */
+  connectInstances(service: string): Query<readonly ServiceInstance[]>
+  /** Its index only moves from format level 4. */
+  serviceNames(): Query<ServiceNames>
   /** Returns a node with its services. The name ignores case. */
   node(name: string): Query<NodeWithServices | undefined>
   /** All nodes, sorted by name. */

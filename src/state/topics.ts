@@ -5,6 +5,7 @@ import type { CheckStatus } from './records.ts'
 export const nodesTopic: Topic = 'nodes'
 export const nodesWithServicesTopic: Topic = 'nodes-with-services'
 export const servicesTopic: Topic = 'services'
+export const serviceNamesTopic: Topic = 'service-names'
 export const coordinatesTopic: Topic = 'coordinates'
 
 export const kvTopic = (key: string): Topic => `${kvMark}${key}`
@@ -12,6 +13,7 @@ export const kvPrefixTopic = (prefix: string): Topic => `${kvPrefixMark}${prefix
 export const nodeTopic = (node: string): Topic => `node:${foldCase(node)}`
 export const nodeChecksTopic = (node: string): Topic => `node-checks:${foldCase(node)}`
 export const instancesTopic = (service: string): Topic => `instances:${foldCase(service)}`
+export const connectTopic = (service: string): Topic => `connect:${foldCase(service)}`
 export const serviceChecksTopic = (service: string): Topic => `service-checks:${foldCase(service)}`
 export const checksTopic = (status: CheckStatus | 'any'): Topic => `checks:${status}`
 /** Metadata has no index. It changes only once, because the first value is permanent. */

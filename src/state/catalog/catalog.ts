@@ -1,4 +1,5 @@
 import type { Coordinate } from '../../base/coordinate.ts'
+import { reservedFor } from '../../base/rules/check-ids.ts'
 import type { Changes, InstanceMark } from '../changes.ts'
 import type {
   CommandResult,
@@ -7,6 +8,7 @@ import type {
   SetCoordinatesCommand,
 } from '../commands/command.ts'
 import { Host, type Instance, type HostCopy, type ShowInstance } from './host.ts'
+import type { MeshIndex } from './mesh-index.ts'
 import type { Progress } from './kept-list.ts'
 import { OrderedMap } from '../tables/ordered-map.ts'
 import { differing, Overlays, type Overlay, type OverlayTarget } from './overlay.ts'
@@ -46,11 +48,13 @@ interface CatalogParts {
   readonly sessions: SessionTable
   readonly changes: Changes
   readonly show: ShowInstance
+  readonly mesh: MeshIndex
 }
 
 /** Nodes, services and checks. Every change updates the index of the scopes that show it, and no others. */
 export class Catalog {
   readonly usage: ByteCount = { bytes: 0 }
+  readonly mesh: MeshIndex
   /** By case-folded name, like the groups. */
   readonly #hosts = new OrderedMap<Host>()
   readonly #hostsById = new Map<string, Host>()
@@ -73,7 +77,8 @@ export class Catalog {
   /** Index of the log entry being applied. */
   #index = 0
 
-  constructor({ scopes, hash, sessions, changes, show }: CatalogParts) {
+  constructor({ scopes, hash, sessions, changes, show, mesh }: CatalogParts) {
+    this.mesh = mesh
     this.#show = show
     this.#scopes = scopes
     this.#hash = hash
@@ -105,7 +110,9 @@ export class Catalog {
   }
 
   restoreService(host: Host, record: ServiceRecord): void {
-    this.#joinGroup(host.setService(record))
+    const instance = host.setService(record)
+    this.#joinGroup(instance)
+    this.mesh.restore(instance)
   }
 
   /** Sets or removes an overlay. A restore gives no index, and then no scope moves. */
@@ -119,6 +126,7 @@ export class Catalog {
     if (hasNewTags) this.#joinGroup(instance, old)
     if (!host || index === undefined) return
     this.#index = index
+    this.mesh.destinationChanged({ node: target.node, id })
     if (hasNewTags) this.#moveNames(instance.service.name)
     if (instance && !sameContent(old, instance.overlaid)) {
       this.#moveNode(host)
@@ -332,6 +340,7 @@ export class Catalog {
     if (record === old) return
     const oldAdded = host.shownAddedCheck(data.id)
     const instance = host.setService(record)
+    this.mesh.replace(instance, old, record)
     this.#moveAdded(host, data.id, oldAdded)
     this.#moveNode(host)
     this.#moveInstance(record)
@@ -373,11 +382,13 @@ export class Catalog {
   }
 
   #removeService(host: Host, id: string): void {
-    const service = host.instance(id)?.overlaid
-    if (!service) return
+    const instance = host.instance(id)
+    if (!instance) return
+    const service = instance.overlaid
     for (const check of host.checksOf(id)) this.#removeCheck(host, check.id)
     const oldAdded = host.shownAddedCheck(id)
     host.deleteService(id)
+    this.mesh.replace(instance, service, undefined)
     this.#moveAdded(host, id, oldAdded)
     this.#removed(service)
     this.#moveNode(host)
@@ -417,6 +428,8 @@ export class Catalog {
   #moveCheck(host: Host, check: CheckRecord): void {
     this.#move(topics.checksTopic('any'), topics.checksTopic(check.status))
     this.#move(host.checksTopic)
+    const maintained = reservedFor(check.id)
+    if (maintained) this.mesh.destinationChanged({ node: check.node, id: maintained })
     if (check.serviceId !== '') {
       this.#move(topics.serviceChecksTopic(check.serviceName))
       this.#moveInstance({ name: check.serviceName, node: check.node, id: check.serviceId })
@@ -444,6 +457,7 @@ export class Catalog {
 
   #moveInstance({ name, node, id }: Pick<ServiceRecord, 'name' | 'node' | 'id'>): void {
     this.#move(topics.instancesTopic(name))
+    this.mesh.instanceChanged({ node, id })
     const index = this.#index
     const last = this.#lastMark
     // Most registrations change a service and its checks.

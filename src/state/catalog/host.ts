@@ -206,21 +206,21 @@ export class Host {
 
   #overlay(instance: Instance): Instance {
     const { service } = instance
-    const overlay = this.#overlayOf(service.id)
+    const overlay = this.overlayOf(service.id)
     instance.overlaid = overlay ? { ...service, ...overlay.fields(service) } : service
     if (this.#overlays) this.checksVersion++
     return instance
   }
 
   /** The overlay that applies to an instance now, or to the node if the id is empty. */
-  #overlayOf(serviceId: string): Overlay | undefined {
+  overlayOf(serviceId: string): Overlay | undefined {
     if (!this.#overlays) return undefined
     const name = serviceId === '' ? '' : this.#instances.get(serviceId)?.service.name
     return name === undefined ? undefined : this.#overlays.get(overlayKey(serviceId, name))
   }
 
   shownChecksOf(serviceId: string): readonly CheckRecord[] {
-    const overlay = this.#overlayOf(serviceId)
+    const overlay = this.overlayOf(serviceId)
     if (!overlay) return this.checksOf(serviceId)
     const service = this.#instances.get(serviceId)?.overlaid
     const owner = {
@@ -233,7 +233,7 @@ export class Host {
 
   /** The check that an overlay adds to an instance or to the node. */
   shownAddedCheck(serviceId: string): CheckRecord | undefined {
-    const added = this.#overlayOf(serviceId)?.check
+    const added = this.overlayOf(serviceId)?.check
     return added && this.shownChecksOf(serviceId).find(({ id }) => id === added.id)
   }
 

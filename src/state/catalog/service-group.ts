@@ -120,7 +120,7 @@ function nodeSlotOf({ node }: Pick<ServiceRecord, 'node'>): string {
   return `${foldCase(node)}\0`
 }
 
-function slotOf(instance: Pick<ServiceRecord, 'node' | 'id'>): string {
+export function slotOf(instance: Pick<ServiceRecord, 'node' | 'id'>): string {
   return nodeSlotOf(instance) + instance.id
 }
 

@@ -8,7 +8,7 @@ import { OrderedMap } from '../tables/ordered-map.ts'
 import type { Scopes } from '../tables/scopes.ts'
 import { foldCase } from '../topics.ts'
 import { recordBytes } from '../usage/footprint.ts'
-import type { Table, Unstamped } from './table.ts'
+import type { RecordChange, Table, Unstamped } from './table.ts'
 import { groupTopic, recordTopic, tableTopic } from './table-topics.ts'
 
 export interface RowReader<Row extends Stamped, Unique extends string, Group extends string> {
@@ -31,6 +31,7 @@ interface Parts {
   readonly hash: StateHash
   readonly removals: History<Removal>
   readonly catalog: Pick<Catalog, 'setOverlay'>
+  readonly report: (change: RecordChange) => void
 }
 
 type ValueOf = (data: object) => string | undefined
@@ -71,6 +72,11 @@ export class Rows<
 
   all(): readonly Row[] {
     return this.#byKey.valuesArray()
+  }
+
+  /** The record with the lowest key. */
+  first(): Row | undefined {
+    return this.#byKey.nextHigherPair(undefined)?.[1]
   }
 
   get(key: string): Row | undefined {
@@ -155,9 +161,10 @@ export class Rows<
     return record
   }
 
-  #changed(key: string, change: { before: Row | undefined; after: Row | undefined; index: number }): void {
-    const [table, { scopes, hash, catalog }] = [this.#table, this.#parts]
+  #changed(key: string, change: RecordChange<Row>): void {
+    const [table, { scopes, hash, catalog, report }] = [this.#table, this.#parts]
     const { before, after, index } = change
+    report(change)
     if (table.released?.hash) table.released.hash(hash, change)
     else {
       hash.number(index)

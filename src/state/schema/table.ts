@@ -32,7 +32,7 @@ export interface StateView {
   rows<Row extends Stamped, Unique extends string, Group extends string>(
     table: TableRef<Row, Unique, Group>,
   ): RowReader<Row, Unique, Group>
-  readonly catalog: CatalogLookup & Pick<Catalog, 'host' | 'hasService'>
+  readonly catalog: CatalogLookup & Pick<Catalog, 'host' | 'hasService' | 'mesh'>
   readonly sessions: { get(id: string): SessionRecord | undefined }
 }
 
@@ -46,6 +46,13 @@ export interface StateWriter extends StateView {
   readonly writtenAt: number | undefined
   readonly catalog: StateView['catalog'] &
     Pick<Catalog, 'nodes' | 'instance' | 'instances' | 'refreshInstance' | 'register' | 'deregister'>
+}
+
+/** `before` is undefined for a new record, and `after` for a deleted one. */
+export interface RecordChange<Row = Stamped> {
+  readonly before: Row | undefined
+  readonly after: Row | undefined
+  readonly index: number
 }
 
 /** A log command with effects of its own. Several tables may list the same one. */
@@ -112,10 +119,7 @@ interface Released<Row> {
   readonly topicOf?: (key: string) => Topic
   /** Snapshots contain the topic of the table before its first record. */
   readonly hasTopicWhileEmpty?: true
-  readonly hash?: (
-    hash: StateHash,
-    change: { readonly before: Row | undefined; readonly after: Row | undefined; readonly index: number },
-  ) => void
+  readonly hash?: (hash: StateHash, change: RecordChange<Row>) => void
 }
 
 /** The value under which an index lists a record, or undefined to leave it out. */
@@ -162,6 +166,12 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly overlay?: (record: Row) => Overlay
   /** Runs before `onInstanceChange` for each node that a log entry added, changed or removed, or whose own checks it changed. */
   readonly onNodeChange?: (node: string, state: StateWriter, index: number) => void
+  /** Runs at the end of a log entry for each name that may have joined or left a list of `serviceNames`. */
+  readonly onNameChange?: (service: string, state: StateWriter, index: number) => void
+  /** By the name of another table. Runs at the end of a log entry for each record that it changed there. */
+  readonly onRecordChange?: Readonly<
+    Record<string, (change: RecordChange<never>, state: StateWriter) => void>
+  >
   /** The quota counts the records as history. `migrate` ignores them, and so does a restore below their format level. */
   readonly isHistory?: true
   /** The leader derives the records from others. `migrate` ignores them, and so does a restore below their format level. */

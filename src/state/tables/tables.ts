@@ -1,5 +1,6 @@
 import { firstLevel, newestLevel } from '../../base/format-level.ts'
 import { Catalog } from '../catalog/catalog.ts'
+import { MeshIndex } from '../catalog/mesh-index.ts'
 import type { Changes } from '../changes.ts'
 import type { SetMetadataCommand } from '../commands/command.ts'
 import { KvTable } from './kv-table.ts'
@@ -8,13 +9,17 @@ import type { CustomStore, ReportChange, StoreRef } from '../schema/custom-store
 import { tableTopic } from '../schema/table-topics.ts'
 import { Rows } from '../schema/rows.ts'
 import { undeclared, type Schema } from '../schema/schema.ts'
-import type { StateWriter, Table, TableRef } from '../schema/table.ts'
+import type { RecordChange, StateWriter, Table, TableRef } from '../schema/table.ts'
 import type { AutopilotRecord, ServiceInstance, Stamped } from '../records.ts'
 import { Scopes } from './scopes.ts'
 import { SessionTable } from './session-table.ts'
 import { StateHash } from '../state-hash.ts'
 import type { Head } from '../snapshot/snapshot-format.ts'
+import { serviceNamesTopic } from '../topics.ts'
 import type { Watchers } from '../watchers.ts'
+
+/** Snapshots contain every topic that has changed, and those of older levels must not contain new ones. */
+const serviceNamesLevel = 4
 
 type MetadataKey = SetMetadataCommand['key']
 
@@ -34,6 +39,8 @@ export class Tables implements StateWriter {
   readonly #declared = new Map<string, Rows>()
   readonly #stores = new Map<string, CustomStore>()
   readonly #instanceHooks: readonly NonNullable<Table['onInstanceChange']>[]
+  /** Calls of hooks that wait for the end of the entry. */
+  readonly #due: (() => void)[] = []
   /** Index of the newest applied entry. */
   applied = 0
   /**
@@ -55,11 +62,39 @@ export class Tables implements StateWriter {
     const show = (registered: ServiceInstance): ServiceInstance =>
       views.reduce((instance, view) => view(instance, this), registered)
     this.#instanceHooks = schema.tables.flatMap(({ onInstanceChange }) => onInstanceChange ?? [])
-    this.catalog = new Catalog({ scopes, hash, sessions: this.sessions, changes, show })
+    const mesh = this.#meshIndex()
+    this.catalog = new Catalog({ scopes, hash, sessions: this.sessions, changes, show, mesh })
     for (const table of schema.tables) {
       if (table.store) this.#stores.set(table.name, table.store(this.#reporter(table)))
       const removals = changes.removalsFrom(table.name)
-      this.#declared.set(table.name, new Rows(table, { scopes, hash, removals, catalog: this.catalog }))
+      const report = this.#recordReporter(table)
+      this.#declared.set(
+        table.name,
+        new Rows(table, { scopes, hash, removals, catalog: this.catalog, report }),
+      )
+    }
+  }
+
+  #meshIndex(): MeshIndex {
+    return new MeshIndex({
+      move: (topic, isEnded) => {
+        this.scopes.move(topic, this.applied)
+        if (isEnded) this.scopes.end(topic, this.applied)
+      },
+      nameChanged: (name) => {
+        if (this.formatLevel < serviceNamesLevel) return
+        this.scopes.move(serviceNamesTopic, this.applied)
+        for (const { onNameChange } of this.schema.tables) {
+          if (onNameChange) this.#due.push(() => onNameChange(name, this, this.applied))
+        }
+      },
+    })
+  }
+
+  #recordReporter({ name }: Table): (change: RecordChange) => void {
+    const hooks = this.schema.tables.flatMap(({ onRecordChange }) => onRecordChange?.[name] ?? [])
+    return (change) => {
+      for (const hook of hooks) this.#due.push(() => hook(change as RecordChange<never>, this))
     }
   }
 
@@ -92,6 +127,7 @@ export class Tables implements StateWriter {
   /** Runs at the end of each entry. The list grows while hooks refresh further instances. */
   reportInstanceChanges(): void {
     const { changed, changedNodes } = this.catalog
+    if (this.#due.length > 0) this.#runDue()
     if (changedNodes.length > 0) this.#reportNodeChanges()
     if (changed.length === 0) return
     for (const mark of changed) {
@@ -99,6 +135,13 @@ export class Tables implements StateWriter {
       if (changedNodes.length > 0) this.#reportNodeChanges()
     }
     changed.length = 0
+    // These hooks may have changed the catalog.
+    if (this.#due.length > 0) this.reportInstanceChanges()
+  }
+
+  #runDue(): void {
+    for (const run of this.#due) run()
+    this.#due.length = 0
   }
 
   #reportNodeChanges(): void {

@@ -1,0 +1,154 @@
+/** Finds the instances through which the mesh reaches a service: its proxies, and its native instances. */
+import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import type { ServiceNames } from '../reader.ts'
+import type { ServiceData, ServiceInstance, ServiceRecord } from '../records.ts'
+import { OrderedMap } from '../tables/ordered-map.ts'
+import { connectTopic, foldCase } from '../topics.ts'
+import type { Instance } from './host.ts'
+import { slotOf } from './service-group.ts'
+
+/** The service that the mesh reaches through this instance. Undefined if there is none. */
+export function meshNameOf({ kind, name, proxy, connect }: ServiceData): string | undefined {
+  if (kind === 'connect-proxy') return proxy?.destinationServiceName || undefined
+  return connect?.native ? name : undefined
+}
+
+/** Whether it is neither a proxy, nor a gateway, nor native. */
+export const isPlain = ({ kind, connect }: ServiceData): boolean => kind === '' && !connect?.native
+
+type Place = Pick<ServiceRecord, 'node' | 'id'>
+
+export interface MeshIndexEvents {
+  /** `isEnded`: nothing is left of what the topic is about. */
+  move(topic: string, isEnded: boolean): void
+  /** The name got its first instance of one sort, or lost the last. */
+  nameChanged(name: string): void
+}
+
+export class MeshIndex {
+  readonly #events: MeshIndexEvents
+  /** By case-folded name of the service, then by slot. */
+  readonly #byName = new Map<string, OrderedMap<Instance>>()
+  /** The case-folded name under which the instance in a slot is listed. */
+  readonly #nameAt = new Map<string, string>()
+  /** By the slot of the instance that they stand before, which need not exist. */
+  readonly #sidecars = new Map<string, Set<Instance>>()
+  /** Numbers of instances, by exact name. */
+  readonly #counts = { inMesh: new Map<string, number>(), plain: new Map<string, number>() }
+
+  constructor(events: MeshIndexEvents) {
+    this.#events = events
+  }
+
+  has(service: string): boolean {
+    return this.#byName.has(foldCase(service))
+  }
+
+  /** Sorted by node, then by id. */
+  instances(service: string): readonly ServiceInstance[] {
+    return this.#byName.get(foldCase(service))?.valuesArray().map(withDestination) ?? []
+  }
+
+  names(): ServiceNames {
+    const { inMesh, plain } = this.#counts
+    return { inMesh: [...inMesh.keys()].toSorted(), plain: [...plain.keys()].toSorted() }
+  }
+
+  /** Adds an instance, and tells nobody. */
+  restore(instance: Instance): void {
+    this.#replace(instance, undefined, instance.service, undefined)
+  }
+
+  /** Follows a registration, a change or a removal. */
+  replace(instance: Instance, old: ServiceRecord | undefined, now: ServiceRecord | undefined): void {
+    this.#replace(instance, old, now, this.#events)
+    if (old?.name !== now?.name) this.destinationChanged(instance.service)
+  }
+
+  #replace(instance: Instance, old?: ServiceRecord, now?: ServiceRecord, tell?: MeshIndexEvents): void {
+    const [before, after] = [old && meshNameOf(old), now && meshNameOf(now)]
+    if (old && before !== undefined) this.#remove(instance, old, foldCase(before), tell)
+    if (now && after !== undefined) this.#add(instance, now, foldCase(after), tell)
+    recount(this.#counts.inMesh, before, after, tell)
+    recount(this.#counts.plain, plainNameOf(old), plainNameOf(now), tell)
+  }
+
+  /** Called when readers see an instance differently. */
+  instanceChanged(place: Place): void {
+    const name = this.#nameAt.size === 0 ? undefined : this.#nameAt.get(slotOf(place))
+    if (name !== undefined) this.#events.move(connectTopic(name), false)
+  }
+
+  /** Called when the overlay or the maintenance of an instance changed, which its sidecars show too. */
+  destinationChanged(place: Place): void {
+    if (this.#sidecars.size === 0) return
+    for (const { service } of this.#sidecars.get(slotOf(place)) ?? []) this.instanceChanged(service)
+  }
+
+  #add(instance: Instance, service: ServiceRecord, name: string, tell?: MeshIndexEvents): void {
+    const [slot, behind] = [slotOf(service), destinationSlotOf(service)]
+    const listed = this.#byName.get(name) ?? new OrderedMap()
+    listed.set(slot, instance)
+    this.#byName.set(name, listed)
+    this.#nameAt.set(slot, name)
+    if (behind) this.#sidecars.set(behind, (this.#sidecars.get(behind) ?? new Set()).add(instance))
+    tell?.move(connectTopic(name), false)
+  }
+
+  #remove(instance: Instance, service: ServiceRecord, name: string, tell?: MeshIndexEvents): void {
+    const [slot, behind] = [slotOf(service), destinationSlotOf(service)]
+    const [listed, sidecars] = [this.#byName.get(name), this.#sidecars.get(behind)]
+    listed?.delete(slot)
+    if (listed?.size === 0) this.#byName.delete(name)
+    this.#nameAt.delete(slot)
+    if (sidecars?.delete(instance) && sidecars.size === 0) this.#sidecars.delete(behind)
+    tell?.move(connectTopic(name), !this.#byName.has(name))
+  }
+}
+
+function plainNameOf(service: ServiceRecord | undefined): string | undefined {
+  return service && isPlain(service) ? service.name : undefined
+}
+
+/** Empty if it stands before no particular instance. */
+function destinationSlotOf({ node, proxy }: ServiceRecord): string {
+  return proxy?.destinationServiceId ? slotOf({ node, id: proxy.destinationServiceId }) : ''
+}
+
+function recount(counts: Map<string, number>, before?: string, after?: string, tell?: MeshIndexEvents): void {
+  if (before === after) return
+  if (before !== undefined) count(counts, before, -1, tell)
+  if (after !== undefined) count(counts, after, 1, tell)
+}
+
+function count(counts: Map<string, number>, name: string, step: number, tell?: MeshIndexEvents): void {
+  const before = counts.get(name) ?? 0
+  if (before + step === 0) counts.delete(name)
+  else counts.set(name, before + step)
+  if (before > 0 && before + step > 0) return
+  tell?.nameChanged(name)
+}
+
+/** A row that has not changed stays the same object. */
+const combined = new WeakMap<ServiceInstance, { readonly from: readonly unknown[]; row: ServiceInstance }>()
+
+/** A sidecar takes on the overlay and the maintenance of the instance behind it. Its own overlay goes first. */
+function withDestination({ host, shown }: Instance): ServiceInstance {
+  const { id, name, proxy } = shown.service
+  const behind = proxy && host.instance(proxy.destinationServiceId)?.service
+  if (!behind || foldCase(behind.name) !== foldCase(proxy.destinationServiceName)) return shown
+  const overlay = host.overlayOf(behind.id)
+  const maintenance = overlay?.check ?? host.check(maintenanceCheckId(behind.id))
+  if (!overlay && !maintenance) return shown
+  const known = combined.get(shown)
+  if (known && known.from[0] === overlay && known.from[1] === maintenance) return known.row
+  const inherited = { ...shown.service, ...overlay?.fields(shown.service) }
+  const service = { ...inherited, ...host.overlayOf(id)?.fields(inherited) }
+  const owner = { node: service.node, serviceId: id, serviceName: name, serviceTags: service.tags }
+  // Maintenance also ends protection.
+  const row = maintenance
+    ? { node: shown.node, service, checks: [...shown.checks, { ...maintenance, ...owner }] }
+    : { ...shown, service }
+  combined.set(shown, { from: [overlay, maintenance], row })
+  return row
+}
