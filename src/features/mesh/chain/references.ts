@@ -1,0 +1,30 @@
+/** What an entry names, for the index that finds the entries concerned by a change or a question. Pure. */
+import { foldCase } from '../../../state/topics.ts'
+import type { EntryData } from '../entries/entry.ts'
+
+/** Routers, splitters, resolvers and ingress gateways that lead to the service. */
+export const toService = (name: string): string => `service:${foldCase(name)}`
+/** Intentions with this source. */
+export const fromSource = (name: string): string => `source:${name}`
+/** The entry with this intention of the old API. */
+export const withLegacyId = (id: string): string => `id:${id.toLowerCase()}`
+
+export function referencesOf(entry: EntryData): readonly string[] {
+  if (entry.kind !== 'service-intentions')
+    return [...new Set(servicesIn(entry).filter(Boolean).map(toService))]
+  return entry.sources.flatMap(({ name, legacyId }) =>
+    legacyId ? [fromSource(name), withLegacyId(legacyId)] : fromSource(name),
+  )
+}
+
+function servicesIn(entry: EntryData): readonly string[] {
+  if (entry.kind === 'service-router')
+    return entry.routes.map(({ destination }) => destination?.service ?? '')
+  if (entry.kind === 'service-splitter') return entry.splits.map(({ service }) => service)
+  if (entry.kind === 'ingress-gateway') {
+    return entry.listeners.flatMap(({ services }) => services.map(({ name }) => name))
+  }
+  if (entry.kind !== 'service-resolver') return []
+  const failovers = Object.values(entry.failover).flatMap((rule) => [rule, ...rule.targets])
+  return [entry.redirect?.service ?? '', ...failovers.map(({ service }) => service)]
+}

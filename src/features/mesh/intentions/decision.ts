@@ -1,0 +1,105 @@
+/** Whether one service may call another. Pure. Every proxy must decide like this. */
+import { compilePattern } from '../../../base/pattern.ts'
+import { foldCase } from '../../../state/topics.ts'
+import type {
+  HttpPermission,
+  IntentionPermission,
+  PermissionHeader,
+} from '../entries/kinds/service-intentions.ts'
+import { wildcard, type DefaultPolicy, type Intention } from './intention.ts'
+
+export interface Connection {
+  readonly source: string
+  readonly destination: string
+}
+
+export interface HttpRequest extends Connection {
+  readonly method: string
+  /** Normalised, without the query. */
+  readonly path: string
+  /** By their names in lower case. */
+  readonly headers: Readonly<Record<string, string>>
+}
+
+export interface Decision {
+  readonly isAllowed: boolean
+  /** The one that counts. Undefined if none matches. */
+  readonly intention: Intention | undefined
+  /** The first of its permissions that matches the request. */
+  readonly permission?: IntentionPermission | undefined
+}
+
+/**
+ * Only the matching intention of the highest precedence counts. The list may have any order. A source is an identity and must
+ * match exactly. A destination is the name of an entry, which matches in any case.
+ */
+export function decidingIntention(
+  { source, destination }: Connection,
+  intentions: readonly Intention[],
+): Intention | undefined {
+  let best: Intention | undefined
+  for (const each of intentions) {
+    const isMatch =
+      each.sourcePeer === '' &&
+      (each.sourceName === source || each.sourceName === wildcard) &&
+      (foldCase(each.destinationName) === foldCase(destination) || each.destinationName === wildcard)
+    if (isMatch && (!best || each.precedence > best.precedence)) best = each
+  }
+  return best
+}
+
+/** For those who do not see requests. To them, an intention with permissions means deny. */
+export function decideConnection(
+  connection: Connection,
+  intentions: readonly Intention[],
+  defaultPolicy: DefaultPolicy,
+): Decision {
+  const intention = decidingIntention(connection, intentions)
+  if (!intention) return { isAllowed: defaultPolicy === 'allow', intention }
+  return { isAllowed: intention.action === 'allow' && intention.permissions.length === 0, intention }
+}
+
+/** If no permission matches, the default decides, and not the next intention. */
+export function decideRequest(
+  request: HttpRequest,
+  intentions: readonly Intention[],
+  defaultPolicy: DefaultPolicy,
+): Decision {
+  const decision = decideConnection(request, intentions, defaultPolicy)
+  const { intention } = decision
+  if (!intention?.permissions.length) return decision
+  const permission = intention.permissions.find(({ http }) => !http || matchesRequest(http, request))
+  return { isAllowed: (permission?.action ?? defaultPolicy) === 'allow', intention, permission }
+}
+
+function matchesRequest(match: HttpPermission, { method, path, headers }: HttpRequest): boolean {
+  const valueOf = (name: string): string | undefined =>
+    Object.hasOwn(headers, name) ? headers[name] : undefined
+  return (
+    (match.pathExact === '' || path === match.pathExact) &&
+    path.startsWith(match.pathPrefix) &&
+    (match.pathRegex === '' || matchesWhole(match.pathRegex, path)) &&
+    (match.methods.length === 0 || match.methods.includes(method)) &&
+    match.header.every((header) => matchesHeader(header, valueOf(header.name.toLowerCase())))
+  )
+}
+
+/** As in Envoy, an absent header matches only an inverted `Present`, and no other inverted condition. */
+function matchesHeader(match: PermissionHeader, value: string | undefined): boolean {
+  if (match.present) return (value !== undefined) !== match.invert
+  if (value === undefined) return false
+  if (match.regex !== '') return matchesWhole(match.regex, value) !== match.invert
+  const fold = (text: string): string =>
+    match.ignoreCase ? text.replace(/[A-Z]/g, (letter) => letter.toLowerCase()) : text
+  const given = fold(value)
+  const isMatch =
+    (match.exact === '' || given === fold(match.exact)) &&
+    given.startsWith(fold(match.prefix)) &&
+    given.endsWith(fold(match.suffix)) &&
+    given.includes(fold(match.contains))
+  return isMatch !== match.invert
+}
+
+function matchesWhole(regex: string, text: string): boolean {
+  return compilePattern(`^(?:${regex})$`).foundIn(text)
+}

@@ -1,0 +1,69 @@
+/** An intention: one source of a `service-intentions` entry, together with its destination. */
+import { membersOf } from '../../../records/decode.ts'
+import { field, record, stamps } from '../../../records/record.ts'
+import { base64, dictionary, list, number, text, time, type TypeOf } from '../../../records/types.ts'
+import { intentionPermission } from '../entries/kinds/service-intentions.ts'
+
+const omitted = { empty: 'omitted' } as const
+const assigned = { ...omitted, isAssigned: true } as const
+
+export const intentionFields = {
+  createdAt: field('CreatedAt', time, assigned),
+  updatedAt: field('UpdatedAt', time, assigned),
+  /** Only intentions of the old API have an ID, times and a hash. */
+  id: field('ID', text, omitted),
+  description: field('Description', text, omitted),
+  sourceNs: field('SourceNS', text),
+  /** A service, or `*`. */
+  sourceName: field('SourceName', text),
+  destinationNs: field('DestinationNS', text),
+  /** A service, or `*`. */
+  destinationName: field('DestinationName', text),
+  /** An intention for a peer matches no service of this cluster. */
+  sourcePeer: field('SourcePeer', text, omitted),
+  sourceType: field('SourceType', text),
+  /** `allow` or `deny`. Empty if there are permissions. */
+  action: field('Action', text, omitted),
+  permissions: field('Permissions', list(intentionPermission), omitted),
+  meta: field('Meta', dictionary(text), omitted),
+  precedence: field('Precedence', number, { isAssigned: true }),
+  hash: field('Hash', base64, assigned),
+  ...stamps,
+}
+
+export const intention = record(intentionFields)
+export type Intention = TypeOf<typeof intention>
+
+export const wildcard = '*'
+
+/** What holds where no intention does. */
+export type DefaultPolicy = 'allow' | 'deny'
+
+/** On replies of `/v1/connect/intentions/match`, so that a proxy learns the default with the intentions. */
+export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
+
+/** The path and query with which `GET` reads the intentions that guard a service. */
+export function matchPath(destination: string): string {
+  return `/v1/connect/intentions/match?by=destination&name=${encodeURIComponent(matchName(destination))}`
+}
+
+/** Reads the reply of that request. */
+export function readMatches(json: unknown, destination: string): readonly Intention[] {
+  return list(intention).fromJson(membersOf(json)[matchName(destination)])
+}
+
+/** What precedes a slash would count as a namespace. */
+function matchName(service: string): string {
+  return (/\/|^peer:/.test(service) ? `default/default/${service}` : service).toWellFormed()
+}
+
+/** The order in which intentions count, and in which lists have them. */
+export function byPrecedence(a: Intention, b: Intention): number {
+  const compare = (x: string, y: string): number => (x < y ? -1 : x > y ? 1 : 0)
+  return (
+    b.precedence - a.precedence ||
+    compare(a.sourcePeer, b.sourcePeer) ||
+    compare(a.sourceName, b.sourceName) ||
+    compare(a.destinationName, b.destinationName)
+  )
+}
