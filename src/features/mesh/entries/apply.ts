@@ -3,8 +3,9 @@ import type { CommandResult } from '../../../state/commands/command.ts'
 import type { StateView, StateWriter } from '../../../state/schema/table.ts'
 import { sameContent } from '../../../state/tables/same-content.ts'
 import { foldCase } from '../../../state/topics.ts'
+import { checkEntries } from '../chain/check.ts'
 import { configEntry, entryLabel } from './entry.ts'
-import type { ChangedEntry, ConfigEntry, Entries, EntryData, EntryId } from './entry.ts'
+import type { ChangedEntry, ConfigEntry, EntryData, EntryId } from './entry.ts'
 import { entriesOf, entryTable } from './table.ts'
 
 /** With `cas`, the entry must have this ModifyIndex; 0 means that it must not exist. */
@@ -33,9 +34,6 @@ export const entriesMax = 100_000
 export function changeEntries(changes: readonly EntryChange[]): ChangeEntriesCommand {
   return { type: 'change-entries', changes, countMax: entriesMax }
 }
-
-/** Why the entries do not fit together, or undefined. `entries` already has all changes. */
-const checkEntries = (_entries: Entries, _changed: readonly ChangedEntry[]): string | undefined => undefined
 
 /** Runs when the table has all changes of a command. */
 const onEntriesChange = (_changed: readonly ChangedEntry[], _state: StateWriter, _index: number): void => {}

@@ -3,6 +3,7 @@ import { fieldsOf, textOf } from '../../../base/msgpack/value.ts'
 import { membersOf } from '../../../records/decode.ts'
 import type { RecordType, Stamped } from '../../../records/record.ts'
 import type { TypeOf } from '../../../records/types.ts'
+import { referencesOf } from '../chain/references.ts'
 import { exportedServices } from './kinds/exported-services.ts'
 import { ingressGateway } from './kinds/ingress-gateway.ts'
 import { meshEntry } from './kinds/mesh.ts'
@@ -46,6 +47,8 @@ export interface Entries {
   get<Kind extends EntryKind>(kind: Kind, name: string): EntryOf<Kind> | undefined
   /** Sorted by name. */
   list<Kind extends EntryKind>(kind: Kind): readonly EntryOf<Kind>[]
+  /** Those that name a service, a source or an ID. `chain/references.ts` makes the argument. */
+  referring(reference: string): readonly ConfigEntry[]
 }
 
 /** One effective change. `before` is undefined for a new entry, and `after` for a deleted one. */
@@ -90,6 +93,7 @@ export function entriesFrom(all: readonly ConfigEntry[]): Entries {
       byKey.get(keyOf({ kind, name })) as EntryOf<Kind> | undefined,
     list: <Kind extends EntryKind>(kind: Kind) =>
       sorted.filter((entry) => entry.kind === kind) as EntryOf<Kind>[],
+    referring: (reference) => sorted.filter((entry) => referencesOf(entry).includes(reference)),
   }
 }
 

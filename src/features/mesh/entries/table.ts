@@ -5,7 +5,7 @@ import type { StateView, TableRef } from '../../../state/schema/table.ts'
 import { entryLabel, type ConfigEntry, type Entries, type EntryKind, type EntryOf } from './entry.ts'
 
 /** The key of an entry is its `entryLabel`, in any case. */
-export const entryTable: TableRef<ConfigEntry, never, 'kind'> = { name: 'config entry' }
+export const entryTable: TableRef<ConfigEntry, never, 'kind' | 'reference'> = { name: 'config entry' }
 
 type State = Pick<StateReader, 'table'>
 
@@ -14,11 +14,12 @@ export function entriesOf(view: Pick<StateView, 'rows'> | State): Entries {
   return entriesIn('rows' in view ? view.rows(entryTable) : view.table(entryTable).rows())
 }
 
-function entriesIn(rows: RowReader<ConfigEntry, never, 'kind'>): Entries {
+function entriesIn(rows: RowReader<ConfigEntry, never, 'kind' | 'reference'>): Entries {
   return {
     get: <Kind extends EntryKind>(kind: Kind, name: string) =>
       rows.get(entryLabel({ kind, name })) as EntryOf<Kind> | undefined,
     list: <Kind extends EntryKind>(kind: Kind) => rows.where('kind', kind) as readonly EntryOf<Kind>[],
+    referring: (reference) => rows.where('reference', reference),
   }
 }
 
@@ -57,6 +58,7 @@ export function selectEntries<T>(state: State, id: string, read: (entries: Entri
       const value = read({
         get: (kind, name) => noting(entryQuery(state, kind, name)),
         list: (kind) => noting(entryListQuery(state, kind)),
+        referring: (reference) => noting(state.table(entryTable).where('reference', reference)),
       })
       return { index, value }
     },

@@ -1,7 +1,8 @@
 /** Declares the table of entries, with the commands that change it. */
 import { table, type CommandDeclaration, type Table } from '../../../state/schema/table.ts'
+import { referencesOf } from '../chain/references.ts'
 import { applyEntryChanges, entryGrowth, type ChangeEntriesCommand } from './apply.ts'
-import { configEntry, entryLabel } from './entry.ts'
+import { configEntry, entryLabel, type EntryData } from './entry.ts'
 import { entryTable } from './table.ts'
 
 const changeEntries: CommandDeclaration<ChangeEntriesCommand> = {
@@ -18,7 +19,7 @@ export const tables: readonly Table[] = [
     record: configEntry,
     key: entryLabel,
     keysIgnoreCase: true,
-    groups: { kind: ({ kind }) => kind },
+    groups: { kind: ({ kind }) => kind, reference: (entry) => referencesOf(entry as EntryData) },
     command: [changeEntries],
     snapshotKind: 100,
     level: 4,
