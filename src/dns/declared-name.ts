@@ -15,12 +15,16 @@ export interface DeclaredName {
 }
 
 export interface DeclaredResult {
-  /** A JSON list as in `/v1/health/service/:name`. DNS returns all rows, whatever their health. */
+  /** A JSON list as in `/v1/health/service/:name`. DNS returns all rows, unless `isLikeService`. */
   readonly rows: unknown
   /** In seconds. If undefined, the TTL of the service applies. */
   readonly ttl: number | undefined
-  /** The datacenter of the instances. */
-  readonly datacenter: string
+  /** The datacenter of the instances, if it may differ from the one in the name. */
+  readonly datacenter?: string | undefined
+  /** DNS returns only the healthy rows, with the TTL of the service `NAME`. */
+  readonly isLikeService?: boolean
+  /** Replaces the rows: one IP address, which is only valid in its own datacenter. Empty if the name has none. */
+  readonly localAddress?: string
   /** Whether the server took the instances from another datacenter, so that their WAN addresses apply. */
   readonly isForeign: boolean
   /** Whether DNS keeps the order of the rows. */

@@ -95,6 +95,8 @@ test('the numbers of snapshot record kinds never change', () => {
     ['announced failure', 90, 4],
     ['queued notification', 91, 4],
     ['config entry', 100, 4],
+    ['virtual IP', 120, 4],
+    ['free virtual IP', 121, 4],
   ])
 })
 

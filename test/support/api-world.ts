@@ -16,6 +16,7 @@ import { silentMetrics } from '../../src/base/metrics.ts'
 import { StateDirectory } from '../../src/dns/index.ts'
 import { aclHandlers } from '../../src/features/acl/handlers.ts'
 import { historyHandlers } from '../../src/features/history/server.ts'
+import { meshCatalogHandlers } from '../../src/features/mesh/catalog/server.ts'
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
@@ -103,6 +104,7 @@ export function registryWorld(
       historyHandlers,
       notificationHandlers(() => []),
       webUiHandlers,
+      meshCatalogHandlers,
       consumersWithoutPool(clock),
       ...(acl ? [aclHandlers(acl)] : []),
     ],

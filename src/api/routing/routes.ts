@@ -16,7 +16,6 @@ import {
   operatorWrite,
   peeringRead,
   peeringWrite,
-  serviceRead,
 } from './permissions.ts'
 import { del, get, post, put, sharing, type Route } from './route.ts'
 import * as catalog from '../v1/catalog.ts'
@@ -70,8 +69,6 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/health/node/', health.readNodeChecks),
     get('/v1/health/checks/', health.readServiceChecks),
     get('/v1/health/state/', health.readChecksInState),
-    get('/v1/health/connect/', noMesh.listNothingOf('service name')),
-    get('/v1/health/ingress/', noMesh.listNothingOf('service name')),
     put('/v1/catalog/register', registration.register, { hasDatacenterInBody: true }),
     put('/v1/catalog/deregister', registration.deregister, { hasDatacenterInBody: true }),
     get('/v1/catalog/datacenters', catalog.listDatacenters, {
@@ -85,8 +82,6 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/catalog/service/', catalog.readService, { consumes: { kind: 'service' } }),
     get('/v1/catalog/node/', catalog.readNode),
     get('/v1/catalog/node-services/', catalog.readNodeServices),
-    get('/v1/catalog/connect/', noMesh.listNothingOf('service name')),
-    get('/v1/catalog/gateway-services/', noMesh.listNothingOf('gateway name'), { permission: serviceRead }),
   ]),
 
   ...sharing({ isShareable: true, scope: 'partition' }, [

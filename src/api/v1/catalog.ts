@@ -2,7 +2,7 @@ import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { NodeWithServices, Query, StateReader } from '../../state/reader.ts'
-import type { NodeRecord, ServiceRecord } from '../../state/records.ts'
+import type { NodeRecord, ServiceInstance, ServiceRecord } from '../../state/records.ts'
 import { cachedRead, parseCacheControl } from '../reading/cached-read.ts'
 import type { Call } from '../call.ts'
 import { nodeFields, serviceFields, serviceNodeFields } from '../filter/fields.ts'
@@ -21,6 +21,7 @@ import {
   visibleOnNode,
   visibleOnNodes,
   visibleTags,
+  type Visibility,
 } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
 
@@ -78,15 +79,25 @@ function encodeTags(tags: ReadonlyMap<string, readonly string[]>): Buffer {
 }
 
 export function readService(context: RegistryContext, call: Call): Promise<ApiReply> {
-  noteInstances(call.rights.authorizer, nameOf(call, 'service name'))
-  const { state, datacenter } = context.registry
+  return readInstances(context, call, context.registry.state.instances(nameOf(call, 'service name')))
+}
+
+/** Answers with these instances, and takes all parameters of `readService`. */
+export function readInstances(
+  context: RegistryContext,
+  call: Call,
+  query: Query<readonly ServiceInstance[]>,
+  visible: Visibility<readonly ServiceInstance[]> = visibleInstances,
+): Promise<ApiReply> {
+  noteInstances(call.rights.authorizer, call.rest)
+  const { datacenter } = context.registry
   const { form, keep } = instancesWanted(call.query)
   const filter = filterOf(call.query, serviceNodeFields)
   return read(context, call, {
     cacheable: true,
-    query: state.instances(nameOf(call, 'service name')),
+    query,
     form: `catalog ${form}${filter.form} `,
-    visible: visibleInstances,
+    visible,
     nodeOf: ({ node }) => node.name,
     encode: (instances) =>
       encodeKept(

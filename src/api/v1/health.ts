@@ -1,7 +1,7 @@
 import { noteInstances, noteName } from '../../access/read-scopes.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Query } from '../../state/reader.ts'
-import type { CheckRecord } from '../../state/records.ts'
+import type { CheckRecord, ServiceInstance } from '../../state/records.ts'
 import type { Call } from '../call.ts'
 import { checkFields, instanceFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
@@ -12,19 +12,29 @@ import { checksWanted, healthyInstancesWanted, type NarrowedChecks } from '../re
 import { recordJson, wantsRegistered } from '../reading/exact-records.ts'
 import { protectionHeaders } from '../reading/protected-instances.ts'
 import { read, type RegistryContext } from '../reading/registry-context.ts'
-import { visibleChecks, visibleInstances } from '../reading/visibility.ts'
+import { visibleChecks, visibleInstances, type Visibility } from '../reading/visibility.ts'
 import { nameOf } from './catalog.ts'
 
 export function readService(context: RegistryContext, call: Call): Promise<ApiReply> {
-  noteInstances(call.rights.authorizer, nameOf(call, 'service name'))
-  const { state, datacenter } = context.registry
+  return readInstances(context, call, context.registry.state.instances(nameOf(call, 'service name')))
+}
+
+/** Answers with these instances, and takes all parameters of `readService`. */
+export function readInstances(
+  context: RegistryContext,
+  call: Call,
+  query: Query<readonly ServiceInstance[]>,
+  visible: Visibility<readonly ServiceInstance[]> = visibleInstances,
+): Promise<ApiReply> {
+  noteInstances(call.rights.authorizer, call.rest)
+  const { datacenter } = context.registry
   const { form, keep, protectedAs } = healthyInstancesWanted(call.query)
   const filter = filterOf(call.query, instanceFields)
   return read(context, call, {
     cacheable: true,
-    query: state.instances(nameOf(call, 'service name')),
+    query,
     form: form + filter.form,
-    visible: visibleInstances,
+    visible,
     headers: protectionHeaders,
     nodeOf: ({ node }) => node.name,
     encode: (instances) =>

@@ -10,7 +10,6 @@ import { checkOptions, read, type RegistryContext } from '../reading/registry-co
 import { visibleToAll } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
 import type { Run } from '../routing/route.ts'
-import { nameOf } from './catalog.ts'
 
 type Handler = Run<RegistryContext>
 
@@ -21,13 +20,6 @@ const nothing = { key: 'no-mesh', topics: [metadataTopic], run: () => ({ index: 
 
 export const listNothing = (context: RegistryContext, call: Call): Promise<ApiReply> =>
   read(context, call, { query: nothing, form: '', visible: visibleToAll, encode: () => emptyList })
-
-export const listNothingOf =
-  (subject: string): Handler =>
-  (context, call) => {
-    nameOf(call, subject)
-    return listNothing(context, call)
-  }
 
 const entryKinds = new Set(
   `service-defaults proxy-defaults service-router service-splitter service-resolver ingress-gateway terminating-gateway

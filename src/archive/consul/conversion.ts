@@ -41,8 +41,6 @@ const internalTypes: Readonly<Record<number, string>> = {
   29: 'unfinished write',
   30: 'federation state',
   31: 'system metadata',
-  32: 'virtual address',
-  33: 'free virtual address',
   38: 'trust bundle',
   40: 'peering secret',
 }

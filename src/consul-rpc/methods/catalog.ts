@@ -57,8 +57,11 @@ export const catalogMethods: Methods = {
     (json, args) => ({ ServiceNodes: hasAddress(args) ? serviceAt(json, args) : json }),
     tagsOf,
   ),
-  // Only services of the mesh have one.
-  'Catalog.VirtualIPForService': { result: () => '' },
+  'Catalog.VirtualIPForService': {
+    ...readPlain('/v1/internal/mesh/virtual-ip/{ServiceName}'),
+    // Agents ask for the name of another datacenter as that of a peer.
+    result: (address, _, { PeerName }) => (textOf(PeerName) === '' ? address : ''),
+  },
   'Catalog.GatewayServices': read('/v1/catalog/gateway-services/{ServiceName}', (Services) => ({ Services })),
 
   'Health.ServiceNodes': read(

@@ -153,20 +153,7 @@ export class Lookup {
       const found = this.#read(this.#directory.node(subject.node, asked.datacenter))
       return found ? this.#node(found.node, asked) : this.#nothing(asked, rcode.noSuchName)
     }
-    if (subject.kind === 'declared') {
-      const scope = { datacenter: asked.datacenter, caller: this.#caller }
-      const found = this.#read(this.#directory.declared(subject.declaration, subject.name, scope))
-      const isFound = found !== undefined && found.instances.length > 0
-      this.#noteSought(asked, { label: subject.declaration.label, name: subject.name, isFound })
-      if (!isFound) return this.#nothing(asked, rcode.noSuchName)
-      const { isOrdered, isForCaller } = found
-      const weighted = this.#settings.weighted ? found.instances.filter(hasWeight) : []
-      return {
-        ...this.#service(weighted.length > 0 ? weighted : found.instances, asked, found),
-        isOrdered,
-        isForCaller,
-      }
-    }
+    if (subject.kind === 'declared') return this.#declared(subject.declaration, subject.name, asked)
     if (subject.kind === 'service') {
       const { usable, isAbove } = this.#usable(subject.names, asked)
       if (usable.length === 0) return this.#nothing(asked, isAbove ? rcode.none : rcode.noSuchName)
@@ -175,6 +162,31 @@ export class Lookup {
     }
     const exists = subject.kind === 'between' && this.#isDatacenter(asked.datacenter)
     return this.#nothing(asked, exists ? rcode.none : rcode.noSuchName)
+  }
+
+  #declared(declaration: DeclaredName, name: string, asked: Request): Answer {
+    const { datacenter } = asked
+    const { onlyPassing, serviceTtl: ttls, nodeTtl } = this.#settings
+    const found = this.#read(
+      this.#directory.declared(declaration, name, { datacenter, caller: this.#caller }),
+    )
+    if (found?.localAddress !== undefined) {
+      const addresses = datacenter === undefined && found.localAddress !== '' ? [found.localAddress] : []
+      return this.#addresses(addresses, nodeTtl, asked) ?? this.#nothing(asked, rcode.none)
+    }
+    const all = found?.instances ?? []
+    const usable = found?.isLikeService ? all.filter((each) => isHealthy(each, onlyPassing)) : all
+    this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
+    if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)
+    const { isOrdered, isForCaller } = found
+    const weighted = this.#settings.weighted ? usable.filter(hasWeight) : []
+    const ttl = found.isLikeService ? serviceTtl(ttls, name) : found.ttl
+    const origin = { ttl, datacenter: found.datacenter ?? datacenter }
+    return {
+      ...this.#service(weighted.length > 0 ? weighted : usable, asked, origin),
+      isOrdered,
+      isForCaller,
+    }
   }
 
   #isDatacenter(name: string | undefined): boolean {

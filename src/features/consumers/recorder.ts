@@ -33,8 +33,9 @@ export class Recorder {
   }
 
   readonly observeDns: DnsObserver = ({ label, name, isFound }, address, nowMs) => {
-    if (label !== 'service' && label !== 'query') return
-    this.#table.note({ kind: label, name, via: 'dns', address, secret: '' }, nowMs).isEmpty = !isFound
+    const kind = label === 'connect' || label === 'ingress' ? 'service' : label
+    if (kind !== 'service' && kind !== 'query') return
+    this.#table.note({ kind, name, via: 'dns', address, secret: '' }, nowMs).isEmpty = !isFound
   }
 
   /** Passes the request on, and records it unless it fails. */

@@ -1,0 +1,73 @@
+/** The questions of the mesh about the catalog. Each waits only for the parts of the state that its answer needs. */
+import { isPlain } from '../../../state/catalog/mesh-index.ts'
+import type { Query, StateReader } from '../../../state/reader.ts'
+import type { ServiceInstance } from '../../../state/records.ts'
+import { foldCase } from '../../../state/topics.ts'
+import { entriesOf, entryListQuery, entryQuery } from '../entries/table.ts'
+import { derivedQuery, type Use } from './derived-query.ts'
+import type { GatewayService } from './gateway-service.ts'
+import {
+  allLinks,
+  declaredLinks,
+  linksTo,
+  protocolOf,
+  wildcard,
+  type Candidate,
+  type Gateway,
+} from './links.ts'
+
+type Instances = readonly ServiceInstance[]
+
+/** The proxies of a service, its native instances, and then the terminating gateways that stand in for it. */
+export function connectInstances(state: StateReader, service: string): Query<Instances> {
+  return derivedQuery(`mesh connect ${foldCase(service)}`, (use) => {
+    const own = use(state.connectInstances(service))
+    const gateways = gatewaysOf(state, use, 'terminating-gateway', service)
+    return gateways.length === 0 ? own : () => [...own(), ...gateways.flatMap((instances) => instances())]
+  })
+}
+
+export function ingressInstances(state: StateReader, service: string): Query<Instances> {
+  return derivedQuery(`mesh ingress ${foldCase(service)}`, (use) => {
+    const gateways = gatewaysOf(state, use, 'ingress-gateway', service)
+    return () => gateways.flatMap((instances) => instances())
+  })
+}
+
+function gatewaysOf(
+  state: StateReader,
+  use: Use,
+  kind: Gateway['kind'],
+  name: string,
+): readonly (() => Instances)[] {
+  const candidate: Candidate = {
+    name: foldCase(name),
+    isInMesh: () => use(state.connectInstances(name))().length > 0,
+    isPlain: () => use(state.instances(name))().some(({ service }) => isPlain(service)),
+    protocol: () => protocolOf({ get: (each, named) => use(entryQuery(state, each, named))() }, name),
+  }
+  return use(entryListQuery(state, kind))()
+    .filter((entry) => linksTo(entry, candidate).length > 0)
+    .map((entry) => {
+      const instances = use(state.instances(entry.name))
+      // Any service may have the name of a gateway, and must not get the traffic for that.
+      return () => instances().filter(({ service }) => service.kind === kind)
+    })
+}
+
+export function gatewayLinks(state: StateReader, gateway: string): Query<readonly GatewayService[]> {
+  return derivedQuery(`mesh gateway ${foldCase(gateway)}`, (use) => {
+    const ingress = use(entryQuery(state, 'ingress-gateway', gateway))()
+    const entry = use(entryQuery(state, 'terminating-gateway', gateway))() ?? ingress
+    if (!entry) return () => []
+    const names = use(state.serviceNames())
+    if (entry === ingress && declaredLinks(entry).has(wildcard)) useDefaults(state, use)
+    return () => allLinks(entry, names(), entriesOf(state))
+  })
+}
+
+/** For answers that show the defaults of any number of services. */
+export function useDefaults(state: StateReader, use: Use): void {
+  use(entryListQuery(state, 'service-defaults'))
+  use(entryListQuery(state, 'proxy-defaults'))
+}

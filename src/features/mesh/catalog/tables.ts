@@ -1,0 +1,105 @@
+/** Assigns and frees virtual IPs inside the log entry that causes it, so all servers decide alike. Pure. */
+import { meshNameOf } from '../../../state/catalog/mesh-index.ts'
+import type { ServiceInstance } from '../../../state/records.ts'
+import {
+  table,
+  type RecordChange,
+  type StateView,
+  type StateWriter,
+  type Table,
+} from '../../../state/schema/table.ts'
+import { sortable } from '../../../state/tables/ordered-map.ts'
+import { foldCase } from '../../../state/topics.ts'
+import type { ConfigEntry, EntryKind } from '../entries/entry.ts'
+import { entriesOf, entryTable } from '../entries/table.ts'
+import { declaredLinks, wildcard } from './links.ts'
+import { addressOf, freeIpRecord, freeIps, virtualIpKey, virtualIpRecord, virtualIps } from './virtual-ips.ts'
+
+const kindsOfServices: readonly EntryKind[] = [
+  'service-defaults',
+  'service-resolver',
+  'service-splitter',
+  'service-router',
+  'service-intentions',
+]
+
+/** Sorts after every free address. */
+const counterKey = '~counter'
+
+function isNamedInEntries(service: string, state: StateView): boolean {
+  if (state.rows(entryTable).size === 0) return false
+  const entries = entriesOf(state)
+  return (
+    kindsOfServices.some((kind) => entries.get(kind, service)) ||
+    entries.list('terminating-gateway').some((entry) => declaredLinks(entry).has(foldCase(service)))
+  )
+}
+
+/** An instance outside the mesh gets no address, but keeps one, so that it survives the restart of a sidecar. */
+function settle(service: string, state: StateWriter, index: number): void {
+  if (service === wildcard) return
+  const isWanted = state.catalog.mesh.has(service) || isNamedInEntries(service, state)
+  const known = state.rows(virtualIps).get(virtualIpKey(service))
+  if (isWanted && !known) assign(service, state, index)
+  if (isWanted || !known || state.catalog.hasService(service)) return
+  state.rows(virtualIps).delete(virtualIpKey(service), index)
+  state.rows(freeIps).put({ offset: known.offset, isCounter: false }, index)
+}
+
+/** The lowest free address goes first. The quota allows far fewer services than the 268 million addresses. */
+function assign(name: string, state: StateWriter, index: number): void {
+  const free = state.rows(freeIps)
+  const first = free.first()
+  const isReused = first !== undefined && !first.isCounter
+  const offset = isReused ? first.offset : (first?.offset ?? 0) + 1
+  if (isReused) free.delete(free.keyOf(first), index)
+  else free.put({ offset, isCounter: true }, index)
+  state.rows(virtualIps).put({ service: { name, peer: '' }, offset }, index)
+  for (const { service } of state.catalog.mesh.instances(name)) state.catalog.refreshInstance(service, index)
+}
+
+function onEntryChange({ before, after, index }: RecordChange<ConfigEntry>, state: StateWriter): void {
+  for (const entry of [before, after]) {
+    if (entry?.kind === 'terminating-gateway') {
+      for (const { name } of entry.services) settle(name, state, index)
+    } else if (entry && kindsOfServices.includes(entry.kind)) settle(entry.name, state, index)
+  }
+}
+
+/** The registered record lacks the address, so agents find no difference when they compare their node. */
+function showInstance(instance: ServiceInstance, state: StateView): ServiceInstance {
+  const { service } = instance
+  const name = meshNameOf(service)
+  const assigned = name === undefined ? undefined : state.rows(virtualIps).get(virtualIpKey(name))
+  if (!assigned) return instance
+  const virtual = { address: addressOf(assigned), port: service.port }
+  const taggedAddresses = { ...service.taggedAddresses, 'consul-virtual': virtual }
+  return { ...instance, service: { ...service, taggedAddresses } }
+}
+
+const shared = { command: [], level: 4, isDerived: true, lostAs: 'virtual IPs' } as const
+
+export const tables: readonly Table[] = [
+  table({
+    ...shared,
+    name: virtualIps.name,
+    record: virtualIpRecord,
+    key: ({ service }) => virtualIpKey(service.name, service.peer),
+    keysIgnoreCase: true,
+    snapshotKind: 120,
+    consul: { type: 32 },
+    decodedAs: 'ServiceVirtualIP',
+    showInstance,
+    onNameChange: settle,
+    onRecordChange: { [entryTable.name]: onEntryChange },
+  }),
+  table({
+    ...shared,
+    name: freeIps.name,
+    record: freeIpRecord,
+    key: ({ offset, isCounter }) => (isCounter ? counterKey : sortable(offset)),
+    snapshotKind: 121,
+    consul: { type: 33 },
+    decodedAs: 'FreeVirtualIP',
+  }),
+]
