@@ -1,4 +1,5 @@
 import type { ClassifiedRequest } from '../ports/route.ts'
+import type { Query } from '../state/reader.ts'
 import { nameInPath } from './name-in-path.ts'
 import { QueryString } from './query-string.ts'
 import { allRights, type Rights } from './rights.ts'
@@ -10,6 +11,8 @@ export interface Call {
   /** The decoded part of the path after the route's pattern: a key, a name or an ID. */
   readonly rest: string
   readonly rights: Rights
+  /** Learns the query that `read` answers from. */
+  readonly onQuery?: (query: Query<unknown>) => void
 }
 
 const noQuery = new QueryString('')

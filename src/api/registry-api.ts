@@ -7,6 +7,7 @@ import type { Random } from '../base/random.ts'
 import type { ApiConfig } from '../config/config.ts'
 import { Answers } from './reading/answers.ts'
 import { BlockingQueries } from './reading/blocking-queries.ts'
+import { copiedReads } from './reading/copied-reads.ts'
 import { dispatcher, type DispatchParts } from './dispatch.ts'
 import type { RegistryContext } from './reading/registry-context.ts'
 import { recentCallers } from './recent-callers.ts'
@@ -42,6 +43,7 @@ export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig):
       clock,
       random,
     }),
+    copiedReads: (target, rights) => copied(target, rights),
     settings,
     residentAt,
     defaultPolicy: (access && defaultPolicy) ?? 'allow',
@@ -56,6 +58,7 @@ export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig):
   const reads = metrics.meter('rpc.query')
   const applied = (): number => registry.state.applied
   const bound = [...bindRoutes(registryRoutes, context), ...features.flatMap((handlers) => handlers(context))]
+  const copied = copiedReads(routes, bound)
   const answer = dispatcher(bound, {
     routes,
     log,

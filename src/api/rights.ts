@@ -127,6 +127,14 @@ export class Rights {
     return rights
   }
 
+  /** The same permissions for another request, whatever becomes of the token. `renew` checks them against its route. */
+  fixedFor(request: ClassifiedRequest): Rights {
+    const [control, caller] = [this.#control, this.#caller]
+    if (!control || !caller) return this
+    if (request.route.permission === 'none') return new Rights(undefined, undefined, nobody)
+    return new Rights({ ...control, callers: { ...control.callers, of: () => caller } }, request, caller)
+  }
+
   refusal(resource: Resource, access: Access, name = ''): Error {
     const token = this.#caller?.accessorId ?? anonymousAccessorId
     return failure('access.denied', { token, permission: `${resource}:${access}`, name })

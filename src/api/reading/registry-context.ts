@@ -10,6 +10,7 @@ import type { Command } from '../../state/commands/command.ts'
 import type { Answers, Question } from './answers.ts'
 import type { BlockingQueries } from './blocking-queries.ts'
 import type { Call } from '../call.ts'
+import type { CopiedReads } from './copied-reads.ts'
 import { answerNear, nearOf } from './near.ts'
 import { readOptions, refuseForeign } from './read-options.ts'
 import type { Rights } from '../rights.ts'
@@ -29,6 +30,7 @@ export interface RegistryContext {
   readonly log: Logger
   readonly answers: Answers
   readonly blocking: BlockingQueries
+  readonly copiedReads: CopiedReads
   readonly settings: ApiConfig
   /** `allow` while access control is disabled. */
   readonly defaultPolicy: 'allow' | 'deny'
@@ -71,6 +73,7 @@ export async function read<T>(
     await rights.renew()
     requirePermission(question, rights)
   }
+  call.onQuery?.(question.query)
   const viewer = rights.authorizer
   const own = question.headers?.(question.query.run().value, viewer)
   const near = question.nodeOf && nearOf(call)
@@ -100,7 +103,7 @@ export function checkOptions(context: RegistryContext, call: Call): void {
 }
 
 /** Headers of every read. The names have Go's capitalisation, because some clients compare them exactly. */
-export function freshness(registry: Registry, index: number): Record<string, string> {
+export function freshness(registry: Pick<Registry, 'contact'>, index: number): Record<string, string> {
   const { knownLeader, lastContactMs } = registry.contact()
   return {
     'X-Consul-Index': String(index),

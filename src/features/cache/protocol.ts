@@ -13,7 +13,10 @@ export const subjectsMax = 4_096
 /** A server confirms a stream at least this often. */
 export const confirmMs = 1_000
 
-/** Each kind stands for one query of the state. `rights` has no rows: it only keeps the rights of a token confirmed. */
+/**
+ * Each kind stands for one query of the state. `rights` has no rows: it only keeps the rights of a token confirmed. The name
+ * of a `reply` is the path and query of a route with `isCopied`.
+ */
 export type Kind =
   | 'service'
   | 'service-checks'
@@ -25,6 +28,7 @@ export type Kind =
   | 'key'
   | 'prefix'
   | 'rights'
+  | 'reply'
 
 /** A part of the state that a cache follows, such as `service:web`. */
 export type Subject = `${Kind}:${string}`
@@ -58,6 +62,16 @@ export interface Marks {
   readonly isPartial?: true
   /** The server sends no rows, so the agent forwards reads of this subject. */
   readonly refused?: 'denied' | 'too-large' | 'unknown'
+  /** Only the kind `reply` has this. */
+  readonly frame?: ReplyFrame
+}
+
+/** The body consists of `before`, the rows with commas between them, and `after`. */
+export interface ReplyFrame {
+  readonly status: number
+  readonly headers: Readonly<Record<string, string>>
+  readonly before: string
+  readonly after: string
 }
 
 export interface Change {

@@ -56,4 +56,5 @@ export const shapes: Readonly<Record<Kind, Shape<unknown>>> = {
   key,
   prefix: { ...list, ...keyRows },
   rights: list,
+  reply: list,
 }

@@ -13,6 +13,7 @@ import { CachedReads } from '../../../src/features/cache/client/reads.ts'
 import { streamPath } from '../../../src/features/cache/protocol.ts'
 import { cacheRoutes } from '../../../src/features/cache/routes.ts'
 import { Publisher } from '../../../src/features/cache/server/publisher.ts'
+import { meshCatalogHandlers } from '../../../src/features/mesh/catalog/server.ts'
 import { queryHandlers } from '../../../src/features/queries/api.ts'
 import { replyOf, type ApiHandler, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
 import type { CheckStatus } from '../../../src/state/records.ts'
@@ -34,7 +35,7 @@ export class TestServer {
     const cacheHandlers: typeof queryHandlers = (core) =>
       bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics))
     const parts = { registry: this.registry, clock, random: seededRandom(1), log, metrics, access, routes }
-    const features = [queryHandlers, cacheHandlers]
+    const features = [queryHandlers, meshCatalogHandlers, cacheHandlers]
     const all = { ...parts, features, residentAt: () => undefined, defaultPolicy: 'allow' } as const
     const api = classified(createRegistryApi(all, apiConfig))
     this.api = (request) =>

@@ -15,6 +15,8 @@ const keysMax = subjectsMax / 4
 const rememberedMax = 8_192
 /** Longer names are forwarded. */
 const subjectLengthMax = 1_024
+/** The query of a reply may list all upstreams of a proxy. */
+const replyLengthMax = 8_192
 /** For this long, what a server refused or what did not fit is forwarded without another try. */
 const forwardMs = 60_000
 /** Short, because a token may be new, or come from a restore. */
@@ -192,7 +194,7 @@ export class Cache implements ViewOwner {
   }
 
   #admit(view: View, subject: Subject, when: 'now' | 'again' | 'pinned'): Entry | undefined {
-    if (subject.length > subjectLengthMax) return undefined
+    if (subject.length > (kindOf(subject) === 'reply' ? replyLengthMax : subjectLengthMax)) return undefined
     const nowMs = this.#parts.clock.nowMs()
     const fromMs = this.#remembered.get(view.hash + subject)
     if (fromMs === undefined && when === 'again') {

@@ -1,8 +1,9 @@
 /** Answers a read from one entry, with the handler that a server would use. */
 import type { Call } from '../../../api/call.ts'
+import type { QueryString } from '../../../api/query-string.ts'
 import type { Answers } from '../../../api/reading/answers.ts'
 import type { ReadDefaults } from '../../../api/reading/read-options.ts'
-import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import { freshness, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Route, Run } from '../../../api/routing/route.ts'
 import * as catalog from '../../../api/v1/catalog.ts'
 import * as health from '../../../api/v1/health.ts'
@@ -12,7 +13,7 @@ import type { ApiReply } from '../../../ports/request.ts'
 import { exactHeader, type RouteFacts } from '../../../ports/route.ts'
 import type { Query, StateReader } from '../../../state/reader.ts'
 import { foldCase } from '../../../state/topics.ts'
-import type { Kind, Subject } from '../protocol.ts'
+import type { Kind, ReplyFrame, Subject } from '../protocol.ts'
 import type { Content, Entry } from './entry.ts'
 
 interface Endpoint {
@@ -21,9 +22,12 @@ interface Endpoint {
   readonly query: RegExp
 }
 
+/** The parameters that do not change what an answer contains. */
+const usual = 'stale|max_stale|cached|index|wait|dc|pretty|token|leader|ns|partition|peer'
+const isUsual = new RegExp(`^(?:${usual})=`)
+
 /** A server answers reads with any other parameter, such as `near`, or one of a newer release. */
 function endpoint(kind: Kind, ...parameters: readonly string[]): Endpoint {
-  const usual = 'stale|max_stale|cached|index|wait|dc|pretty|token|leader|ns|partition|peer'
   return { kind, query: new RegExp(`^(?:(?:${[usual, ...parameters].join('|')})(?:=[^&]*)?(?:&|$)|&)*$`) }
 }
 
@@ -48,6 +52,7 @@ export const isKeyRead = (route: RouteFacts): boolean => handlerOf(route) === re
 
 /** The one subject that determines the answer. Undefined if there is none. */
 export function subjectOf({ request, query, rest }: Call): Subject | undefined {
+  if (request.route.isCopied) return query.has('near') ? undefined : replySubject(request.path, query)
   const found = endpoints.get(handlerOf(request.route))
   if (!found?.query.test(request.query) || request.headers[exactHeader]) return undefined
   const { kind } = found
@@ -55,6 +60,12 @@ export function subjectOf({ request, query, rest }: Call): Subject | undefined {
   if (kind === 'key' && query.has('recurse')) return `prefix:${rest}`
   if (rest === '' || (kind === 'checks' && !statuses.has(rest))) return undefined
   return `${kind}:${kind === 'key' ? rest : foldCase(rest)}`
+}
+
+/** The parameters are decoded and sorted, so that equal reads share a subject, and no spelling hides a token. */
+function replySubject(path: string, query: QueryString): Subject {
+  const parameters = query.toString().split('&')
+  return `reply:${path}?${parameters.filter((each) => !isUsual.test(each)).join('&')}`
 }
 
 export interface AnswerParts {
@@ -68,6 +79,7 @@ export interface AnswerParts {
 /** Never waits for a change. Rights play no part, because the entry only has rows that its token may see. */
 export function answerFrom(entry: Entry, call: Call, parts: AnswerParts): ApiReply | Promise<ApiReply> {
   const { datacenter, answers, contact } = parts
+  if (entry.kind === 'reply') return storedReply(entry.content as Content, contact)
   // The server has checked the name of a key.
   const settings = { queries: parts.defaults, checksKeyNames: false }
   const registry = { datacenter, state: stateOf(entry), contact: () => contact, readBarrier: () => undefined }
@@ -79,6 +91,15 @@ export function answerFrom(entry: Entry, call: Call, parts: AnswerParts): ApiRep
   }
   // These handlers use nothing else, which the comparison with a server's answers proves.
   return handlerOf(call.request.route)(context as unknown as RegistryContext, call)
+}
+
+const bodies = new WeakMap<Content, Buffer>()
+
+function storedReply(content: Content, contact: AnswerParts['contact']): ApiReply {
+  const { status, headers, before, after } = content.marks.frame as ReplyFrame
+  const body = bodies.get(content) ?? Buffer.from(before + content.rows.join(',') + after)
+  bodies.set(content, body)
+  return { status, headers: { ...freshness({ contact: () => contact }, content.index), ...headers }, body }
 }
 
 const neverWaiting = { untilNewer: (): Promise<void> => Promise.resolve() }
@@ -105,4 +126,5 @@ const queryNames: Readonly<Record<Kind, keyof StateReader>> = {
   key: 'kv',
   prefix: 'kvList',
   rights: 'access',
+  reply: 'access',
 }

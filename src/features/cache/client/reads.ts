@@ -72,12 +72,12 @@ export class CachedReads {
     metrics.gauge('cache.queries_blocking', () => this.#blocking.waiting)
   }
 
-  /** Only programs read from the cache. The agent's own requests, such as those of anti-entropy, have no caller. */
+  /** The agent's own requests, such as those of anti-entropy, have no caller. They only read routes with `isCopied` from here. */
   readonly handle: ClassifiedHandler = (request) => {
     const { route, query, caller } = request
     if (route.isWrite) return this.#write(request)
     const isAsked = query.includes('stale') || query.includes('cached')
-    if (!caller || !(isAsked || this.#parts.defaults.discoveryMaxStaleMs > 0))
+    if (!(caller ?? route.isCopied) || !(isAsked || this.#parts.defaults.discoveryMaxStaleMs > 0))
       return this.#parts.forward(request)
     return this.#read(request).catch((error: unknown) => {
       if (error instanceof RegistryError) return errorReply(error)
@@ -110,7 +110,7 @@ export class CachedReads {
     const { cache, forward, datacenter } = this.#parts
     const { route } = request
     const isKey = isKeyRead(route)
-    const asked = (isKey || route.hasAddresses) && this.#parse(request)
+    const asked = (isKey || route.hasAddresses || route.isCopied) && this.#parse(request)
     if (!asked) return forward(request)
     const { call, options } = asked
     const isCached = call.query.has('cached')
@@ -177,7 +177,7 @@ export class CachedReads {
 
   /** Then a server has a better answer, as long as there is one. */
   #lacksOwnWrites({ view, entry }: Held): boolean {
-    const writes = isKeyKind(entry.kind) ? this.#writes : this.#catalogWrites
+    const writes = isKeyKind(entry.kind) || entry.kind === 'reply' ? this.#writes : this.#catalogWrites
     if (writes.areIn((entry.contact as Contact).position)) return false
     // After an election or an outage, writes work again before the stream has returned.
     return view.isDown(entry) ? writes.writtenAtMs > this.#parts.cache.failedAtMs : view.isConfirmed(entry)

@@ -1,5 +1,5 @@
 /** One subject as all tokens with the same rights see it. Encodes each change once, however many hosts follow it. */
-import { forEachInSteps, runSteps } from '../../../base/steps.ts'
+import { forEachInSteps } from '../../../base/steps.ts'
 import type { Authorizer } from '../../../ports/access.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import { diff, patch, type Edit } from '../edits.ts'
@@ -74,15 +74,13 @@ export class Feed {
    * in which it reads. Calls must not overlap.
    */
   async refresh(state: Pick<StateReader, 'applied'>, onRead: () => void): Promise<boolean> {
-    const { query, visible } = this.source
-    const steps = query.prepare?.()
-    if (steps) await runSteps(steps)
-    onRead()
-    if (query.pages?.()) return this.#replace(refusedContent('too-large'))
-    const { index, value } = query.run()
-    const { applied } = state
-    const part = this.#viewer ? await visible.partFor(value, this.#viewer) : value
-    const rows = shapes[kindOf(this.#subject)].split(part)
+    let applied = 0
+    const reading = await this.source.read(this.#viewer, () => {
+      applied = state.applied
+      onRead()
+    })
+    if (typeof reading === 'string') return this.#replace(refusedContent(reading))
+    const { index, rows, marks } = reading
     if (rows.length > rowsMax) return this.#replace(refusedContent('too-large'))
 
     const edits = diff(this.#content?.rows ?? [], rows)
@@ -90,9 +88,10 @@ export class Feed {
     if (fingerprints.reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax) {
       return this.#replace(refusedContent('too-large'))
     }
-    const marks: Marks = part === value ? {} : { isPartial: true }
-    const digest = fingerprints.reduce((sum, { hash }) => addHashes(sum, hash), 0)
-    const version = [index, digest.toString(36), ...Object.entries(marks).flat()].join('.')
+    const { frame, ...flags } = marks
+    const start = frame ? fingerprintOf(frame, (same) => same).hash : 0
+    const digest = fingerprints.reduce((sum, { hash }) => addHashes(sum, hash), start)
+    const version = [index, digest.toString(36), ...Object.entries(flags).flat()].join('.')
     return this.#replace({ header: { version, index, applied, marks }, rows, fingerprints }, edits)
   }
 

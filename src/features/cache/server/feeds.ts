@@ -73,7 +73,7 @@ export class Feeds {
     follower: Follower,
   ): Subscription {
     // Tokens that see everything share a feed, whatever else they may do.
-    const viewer = rights && !source.visible.isOpenTo(rights) ? rights : undefined
+    const viewer = rights && !source.isOpenTo(rights) ? rights : undefined
     const key = `${viewer?.id ?? ''}\0${subject}`
     if (this.subscriptions >= subscriptionsMax || (this.size >= feedsMax && !this.#all.has(key))) {
       const reason = `caches already follow ${this.subscriptions} subjects on this server, ${this.size} different ones`
@@ -94,7 +94,7 @@ export class Feeds {
       feed.trim()
       if (followers.size === 0 && nowMs - leftAtMs > lingerMs) this.#close(shared)
       // The index of a prefix without keys grows with every write of any key.
-      else if (feed.isEmpty && feed.source.query.busyTopics) this.#touch(shared)
+      else if (feed.isEmpty && feed.source.isPolled) this.#touch(shared)
     }
   }
 
@@ -151,7 +151,7 @@ export class Feeds {
       shared.next = undefined
       shared.unwatch()
       if (!this.#isOpen(shared)) return
-      shared.unwatch = this.#state.watch(feed.source.query.topics, () => this.#touch(shared))
+      shared.unwatch = this.#state.watch(feed.source.topics(), () => this.#touch(shared))
     }
     try {
       if (await feed.refresh(this.#state, watchAgain)) for (const tell of followers) tell()

@@ -13,31 +13,63 @@ import {
 } from '../../../api/reading/visibility.ts'
 import type { Rights } from '../../../api/rights.ts'
 import { refuseBadKey } from '../../../api/v1/kv.ts'
+import { runSteps } from '../../../base/steps.ts'
 import { parseStatus } from '../../../consul-json/check.ts'
-import type { Query } from '../../../state/reader.ts'
-import { kindOf, nameOf, type Marks, type Subject } from '../protocol.ts'
-
-export interface Source<T = unknown> {
-  /** It has pages if the list is too long to create at once. */
-  readonly query: Query<T> & { pages?(): Iterable<unknown> | undefined }
-  readonly visible: Visibility<T>
-}
+import type { Authorizer } from '../../../ports/access.ts'
+import type { Query, Topic } from '../../../state/reader.ts'
+import { kindOf, nameOf, type Kind, type Marks, type Subject } from '../protocol.ts'
+import { shapes } from '../rows.ts'
+import { replySource } from './replies.ts'
 
 type Refusal = NonNullable<Marks['refused']>
 
-const noRows: Source = {
-  query: { key: '', topics: [], run: () => ({ index: 1, value: [] }) },
-  visible: visibleToAll,
+export type Reading =
+  | Refusal
+  | { readonly index: number; readonly rows: readonly unknown[]; readonly marks: Marks }
+
+export interface Source {
+  /** What the last reading depends on. */
+  topics(): readonly Topic[]
+  /** While it has no rows, it may change although these topics do not. */
+  readonly isPolled?: boolean
+  /** Whether the token may see all of it. */
+  isOpenTo(authorizer: Authorizer): boolean
+  /** Calls `onRead` once, in the turn of the event loop in which it reads. */
+  read(viewer: Authorizer | undefined, onRead: () => void): Promise<Reading>
 }
 
-const source = <T>(query: Source<T>['query'], visible: Visibility<T>): Source => ({ query, visible })
+/** The query has pages if the list is too long to create at once. */
+function querySource<T>(
+  kind: Kind,
+  query: Query<T> & { pages?(): Iterable<unknown> | undefined },
+  visible: Visibility<T>,
+): Source {
+  return {
+    topics: () => query.topics,
+    isPolled: query.busyTopics !== undefined,
+    isOpenTo: visible.isOpenTo,
+    async read(viewer, onRead) {
+      const steps = query.prepare?.()
+      if (steps) await runSteps(steps)
+      onRead()
+      if (query.pages?.()) return 'too-large'
+      const { index, value } = query.run()
+      const part = viewer ? await visible.partFor(value, viewer) : value
+      return { index, rows: shapes[kind].split(part), marks: part === value ? {} : { isPartial: true } }
+    },
+  }
+}
+
+const noRows: Query<unknown> = { key: '', topics: [], run: () => ({ index: 1, value: [] }) }
 
 /** Also tells trial mode what the token reads. */
 export function sourceOf(context: RegistryContext, subject: Subject, rights: Rights): Source | Refusal {
   const { state } = context.registry
   const { authorizer } = rights
   const name = nameOf(subject)
-  switch (kindOf(subject)) {
+  const kind = kindOf(subject)
+  const source = <T>(query: Query<T>, visible: Visibility<T>): Source => querySource(kind, query, visible)
+  switch (kind) {
     case 'service':
       noteInstances(authorizer, name)
       return source(state.instances(name), visibleInstances)
@@ -70,7 +102,11 @@ export function sourceOf(context: RegistryContext, subject: Subject, rights: Rig
       if (rights.isListingRestricted && !rights.allows('key', 'list', name)) return 'denied'
       return source(state.kvList(name), visibleRecordsBelow(name))
     case 'rights':
-      return noRows
+      return source(noRows, visibleToAll)
+    case 'reply': {
+      const read = context.copiedReads(name, rights)
+      return read ? replySource(read) : 'unknown'
+    }
     default:
       // The agent has a newer release.
       return 'unknown'
