@@ -1,17 +1,12 @@
 /** The building blocks of all kinds of entries. */
-import * as decode from '../../../../records/decode.ts'
+import { hasValue, valueOf } from '../../../../base/msgpack/value.ts'
 import { field, optional, record, stamps } from '../../../../records/record.ts'
 import type { Field, Fields, ObjectOf, RecordType } from '../../../../records/record.ts'
 import { anything, choice, dictionary, orNil, text, type Type } from '../../../../records/types.ts'
 
-/** An object in an entry. Only the default namespace and partition exist. */
+/** An object in an entry. Consul's msgpack has some fields that it derives from the others. */
 export function block<F extends Fields>(fields: F): RecordType<ObjectOf<F>, F> {
-  const scopes = ['Namespace', 'Partition'].filter((scope) => !(scope.toLowerCase() in fields))
-  return record(fields, {
-    snakeCase: true,
-    ignored: ['Hash', 'Protocol'],
-    alsoAccepted: { ...decode.each(decode.onlyDefault, ...scopes), Hash: decode.ignored },
-  })
+  return record(fields, { snakeCase: true, ignored: ['Hash', 'Protocol'] })
 }
 
 /** JSON leaves the field out while it has its zero value. */
@@ -39,8 +34,18 @@ export function foreign<T>(name: string, type: Type<T>): Optional<T> {
   return optional(field(name, type))
 }
 
-export const foreignObject = (name: string): Optional<Readonly<Record<string, unknown>>> =>
-  foreign(name, anything)
+type FreeForm = Readonly<Record<string, unknown>>
+
+const unlessEmpty = (value: FreeForm): FreeForm => (hasValue(valueOf(value)) ? value : {})
+
+/** The same for an object. One with only zero values, as clients send it, counts as absent. */
+export function foreignObject(name: string): Optional<FreeForm> {
+  return foreign(name, {
+    ...anything,
+    read: (value) => unlessEmpty(anything.read(value)),
+    fromJson: (value, at) => unlessEmpty(anything.fromJson(value, at)),
+  })
+}
 
 /** Consul keeps these in references to other services, also if they are `default`. */
 export const scope = { namespace: foreign('Namespace', text), partition: foreign('Partition', text) }

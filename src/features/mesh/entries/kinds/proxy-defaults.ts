@@ -8,7 +8,8 @@ import {
 } from '../../../../records/proxy.ts'
 import { field } from '../../../../records/record.ts'
 import { anything, list, text, type TypeOf } from '../../../../records/types.ts'
-import { block, foreign, foreignObject, head, omitted, tail } from './fields.ts'
+import { block, foreign, head, omitted, pointer, tail } from './fields.ts'
+import { failoverPolicy, prioritizeByLocality } from './shared.ts'
 
 export const proxyDefaults = block({
   ...head('proxy-defaults'),
@@ -20,8 +21,8 @@ export const proxyDefaults = block({
   expose: field('Expose', expose),
   accessLogs: field('AccessLogs', accessLogs),
   envoyExtensions: foreign('EnvoyExtensions', list(envoyExtension)),
-  failoverPolicy: foreignObject('FailoverPolicy'),
-  prioritizeByLocality: foreignObject('PrioritizeByLocality'),
+  failoverPolicy: pointer('FailoverPolicy', failoverPolicy),
+  prioritizeByLocality: pointer('PrioritizeByLocality', prioritizeByLocality),
   ...tail,
 })
 export type ProxyDefaults = TypeOf<typeof proxyDefaults>

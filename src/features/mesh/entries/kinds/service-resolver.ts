@@ -9,8 +9,8 @@ import {
   texts,
   type TypeOf,
 } from '../../../../records/types.ts'
-import { block, foreign, foreignObject, head, omitted, pointer, scope, tail } from './fields.ts'
-import { nanoseconds } from './shared.ts'
+import { block, foreign, head, omitted, pointer, scope, tail } from './fields.ts'
+import { failoverPolicy, nanoseconds, prioritizeByLocality } from './shared.ts'
 
 export const resolverSubset = block({
   filter: omitted('Filter', text),
@@ -31,7 +31,7 @@ const failover = block({
   ...service,
   datacenters: omitted('Datacenters', texts),
   targets: omitted('Targets', list(failoverTarget)),
-  policy: foreignObject('Policy'),
+  policy: pointer('Policy', failoverPolicy),
   samenessGroup: foreign('SamenessGroup', text),
 })
 export type Failover = TypeOf<typeof failover>
@@ -72,7 +72,7 @@ export const serviceResolver = block({
   subsets: omitted('Subsets', dictionary(resolverSubset)),
   redirect: pointer('Redirect', redirect),
   failover: omitted('Failover', dictionary(failover)),
-  prioritizeByLocality: foreignObject('PrioritizeByLocality'),
+  prioritizeByLocality: pointer('PrioritizeByLocality', prioritizeByLocality),
   connectTimeoutMs: omitted('ConnectTimeout', milliseconds),
   requestTimeoutMs: omitted('RequestTimeout', milliseconds),
   loadBalancer: pointer('LoadBalancer', loadBalancer),

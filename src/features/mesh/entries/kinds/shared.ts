@@ -23,6 +23,9 @@ export const headerModifiers = block({
 })
 export type HeaderModifiers = TypeOf<typeof headerModifiers>
 
+export const failoverPolicy = block({ mode: omitted('Mode', text), regions: omitted('Regions', texts) })
+export const prioritizeByLocality = block({ mode: omitted('Mode', text) })
+
 export const pathMatch = {
   pathExact: omitted('PathExact', text),
   pathPrefix: omitted('PathPrefix', text),

@@ -1,0 +1,91 @@
+/** Gives an entry the form in which it is stored, so that equal meanings are equal entries. Pure. */
+import { isZero } from '../../../records/proxy.ts'
+import type { ConfigEntry } from './entry.ts'
+import type { ServiceDefaults, UpstreamConfig } from './kinds/service-defaults.ts'
+import { precedenceOf, type IntentionSource, type ServiceIntentions } from './kinds/service-intentions.ts'
+import type { ServiceRoute } from './kinds/service-router.ts'
+
+export function normalizeEntry<Entry extends ConfigEntry>(entry: Entry): Entry {
+  return normalized(entry) as Entry
+}
+
+function normalized(entry: ConfigEntry): ConfigEntry {
+  switch (entry.kind) {
+    case 'service-defaults':
+      return defaults(entry)
+    case 'proxy-defaults':
+      return { ...entry, name: entry.name || 'global' }
+    case 'service-splitter':
+      return {
+        ...entry,
+        splits: entry.splits.map((split) => ({ ...split, weight: Math.round(split.weight * 100) / 100 })),
+      }
+    case 'service-router':
+      return { ...entry, routes: entry.routes.map(route) }
+    case 'service-intentions':
+      return intentions(entry)
+    case 'ingress-gateway':
+      return {
+        ...entry,
+        listeners: entry.listeners.map((each) => ({
+          ...each,
+          protocol: each.protocol.toLowerCase() || 'tcp',
+        })),
+      }
+    default:
+      return entry
+  }
+}
+
+function defaults(entry: ServiceDefaults): ServiceDefaults {
+  const { destination, ...others } = entry
+  const { upstreamConfig: upstreams } = entry
+  return {
+    ...(isZero(destination) ? others : entry),
+    protocol: entry.protocol.toLowerCase(),
+    ...(upstreams && {
+      upstreamConfig: {
+        overrides: upstreams.overrides.map(upstream),
+        ...(upstreams.defaults && { defaults: upstream(upstreams.defaults) }),
+      },
+    }),
+  }
+}
+
+function upstream(config: UpstreamConfig): UpstreamConfig {
+  return {
+    ...config,
+    protocol: config.protocol.toLowerCase(),
+    connectTimeoutMs: Math.max(0, config.connectTimeoutMs),
+  }
+}
+
+function route(given: ServiceRoute): ServiceRoute {
+  return given.match ? { ...given, match: withMethods(given.match) } : given
+}
+
+function withMethods<T extends { readonly http?: { readonly methods: readonly string[] } }>(holder: T): T {
+  const { http } = holder
+  return http
+    ? { ...holder, http: { ...http, methods: http.methods.map((method) => method.toUpperCase()) } }
+    : holder
+}
+
+function intentions(entry: ServiceIntentions): ServiceIntentions {
+  const sources = entry.sources.map((source) => ({
+    ...source,
+    permissions: source.permissions.map(withMethods),
+    precedence: precedenceOf(source.name, entry.name),
+    type: source.type || 'consul',
+  }))
+  return { ...entry, sources: sources.toSorted((a, b) => b.precedence - a.precedence) }
+}
+
+/** A source as a write of its whole entry leaves it: only the old API of intentions gives IDs. */
+export function withoutLegacyId({
+  legacyCreateTime: _created,
+  legacyUpdateTime: _updated,
+  ...source
+}: IntentionSource): IntentionSource {
+  return { ...source, legacyId: '' }
+}

@@ -1,0 +1,52 @@
+/** Who may read and write an entry, as in Consul. Pure. */
+import type { Visibility } from '../../../api/reading/visibility.ts'
+import { filterInSteps } from '../../../base/steps.ts'
+import type { Authorizer, Permission } from '../../../ports/access.ts'
+import type { ConfigEntry, EntryData, EntryId, EntryKind } from './entry.ts'
+
+/** Undefined if everybody may: each proxy needs these entries. */
+export function readPermission({ kind, name }: EntryId): Permission | undefined {
+  if (kind === 'proxy-defaults' || kind === 'mesh') return undefined
+  if (kind === 'exported-services') return { resource: 'mesh', access: 'read', name: '' }
+  return { resource: kind === 'service-intentions' ? 'intention' : 'service', access: 'read', name }
+}
+
+/** Enough to delete the entry. */
+export function writePermission({ kind, name }: EntryId): Permission {
+  if (kind === 'service-intentions') return { resource: 'intention', access: 'write', name }
+  if (kind.startsWith('service-')) return { resource: 'service', access: 'write', name }
+  return { resource: 'mesh', access: 'write', name: '' }
+}
+
+/** Whoever sends traffic to other services must be allowed to discover them. */
+export function putPermissions(entry: EntryData): readonly Permission[] {
+  const others = new Set(destinationsOf(entry).map((destination) => destination?.service || entry.name))
+  others.delete(entry.name)
+  return [
+    writePermission(entry),
+    ...[...others].map((name) => ({ resource: 'service', access: 'read', name }) as const),
+  ]
+}
+
+function destinationsOf(entry: EntryData): readonly ({ readonly service: string } | undefined)[] {
+  if (entry.kind === 'service-router') return entry.routes.map(({ destination }) => destination)
+  if (entry.kind === 'service-splitter') return entry.splits
+  if (entry.kind !== 'service-resolver') return []
+  return [
+    entry.redirect,
+    ...Object.values(entry.failover).flatMap((failover) => [failover, ...failover.targets]),
+  ]
+}
+
+export function seesEntry(authorizer: Authorizer, id: EntryId): boolean {
+  const needed = readPermission(id)
+  return !needed || authorizer.allows(needed.resource, needed.access, needed.name)
+}
+
+export function visibleEntries(kind: EntryKind): Visibility<readonly ConfigEntry[]> {
+  const needed = readPermission({ kind, name: '' })
+  return {
+    isOpenTo: (authorizer) => !needed || authorizer.allowsAllBelow(needed.resource, needed.access, ''),
+    partFor: (all, authorizer) => filterInSteps(all, (entry) => seesEntry(authorizer, entry)),
+  }
+}

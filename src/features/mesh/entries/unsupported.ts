@@ -1,0 +1,169 @@
+/** What Consul's entries can ask for and this mesh does not do. Nobody should believe that such a rule is in effect. Pure. */
+import { hasValue, valueOf } from '../../../base/msgpack/value.ts'
+import type { ConfigEntry, EntryOf } from './entry.ts'
+import type { UpstreamConfig } from './kinds/service-defaults.ts'
+
+const noPeering =
+  'there is no peering; connect datacenters with retry_join_wan, and name them with Datacenter'
+const noTransparency = 'there are no transparent proxies; list the upstreams of each sidecar'
+const noGateways =
+  'traffic does not pass through mesh gateways; use "none", so that proxies call each other directly'
+const noRawJson = 'raw JSON for the listeners and clusters of Envoy is not applied; remove it'
+const noJwt = 'proxies do not verify JWTs; verify them in the application, and remove the field'
+const noApiGateway = 'there is no API gateway; use an ingress-gateway and a service-router'
+const enterprise = 'it is a feature of Consul Enterprise; remove it'
+
+const kindReasons: ReadonlyMap<string, string> = new Map([
+  ...[
+    'api-gateway',
+    'bound-api-gateway',
+    'http-route',
+    'tcp-route',
+    'inline-certificate',
+    'file-system-certificate',
+  ].map((kind) => [kind, noApiGateway] as const),
+  ['jwt-provider', 'proxies do not verify JWTs; verify them in the application'],
+  ['sameness-group', enterprise],
+  ['control-plane-request-limit', enterprise],
+])
+
+/** Why there are no entries of this kind of Consul. Undefined for our kinds, and for unknown ones. */
+export function unsupportedKind(kind: string): string | undefined {
+  const reason = kindReasons.get(kind)
+  return reason && `Kind = "${kind}" is not supported: ${reason}`
+}
+
+/** One sentence for each field, with its value and the reason. Empty values ask for nothing. */
+export function unsupportedIn(entry: ConfigEntry): readonly string[] {
+  return [...candidatesIn(entry)]
+    .filter(([, value]) => hasValue(valueOf(value)))
+    .map(
+      ([path, value, reason]) =>
+        `${path} = ${JSON.stringify(value).slice(0, 200)} is not supported: ${reason}`,
+    )
+}
+
+type Candidates = Iterable<readonly [path: string, value: unknown, reason: string]>
+
+const unless = (value: string | undefined, ...supported: readonly string[]): string | undefined =>
+  supported.includes(value ?? '') ? undefined : value
+const only = (value: string | undefined, ...refused: readonly string[]): string | undefined =>
+  refused.includes(value ?? '') ? value : undefined
+
+function* candidatesIn(entry: ConfigEntry): Candidates {
+  switch (entry.kind) {
+    case 'service-defaults':
+      return yield* inServiceDefaults(entry)
+    case 'proxy-defaults':
+      return yield* inProxyDefaults(entry)
+    case 'mesh':
+      return yield ['Peering.PeerThroughMeshGateways', entry.peering?.peerThroughMeshGateways, noPeering]
+    case 'service-resolver':
+      return yield* inResolver(entry)
+    case 'service-splitter':
+      for (const [at, split] of entry.splits.entries()) yield* inReference(`Splits[${at}]`, split)
+      return
+    case 'service-router':
+      for (const [at, route] of entry.routes.entries())
+        yield* inReference(`Routes[${at}].Destination`, route.destination)
+      return
+    case 'service-intentions':
+      return yield* inIntentions(entry)
+    case 'exported-services':
+      for (const [at, { consumers, ...service }] of entry.services.entries()) {
+        yield* inReference(`Services[${at}]`, service)
+        for (const [each, consumer] of consumers.entries())
+          yield* inReference(`Services[${at}].Consumers[${each}]`, { ...consumer, peer: '' })
+      }
+      return
+    case 'ingress-gateway':
+    case 'terminating-gateway':
+  }
+}
+
+interface Reference {
+  readonly name?: string
+  readonly namespace?: string
+  readonly partition?: string
+  readonly peer?: string
+  readonly samenessGroup?: string
+}
+
+function* inReference(at: string, reference: Reference | undefined): Candidates {
+  yield [`${at}.Namespace`, unless(reference?.namespace, 'default'), enterprise]
+  yield [`${at}.Partition`, unless(reference?.partition, 'default'), enterprise]
+  yield [`${at}.Peer`, reference?.peer, noPeering]
+  yield [`${at}.SamenessGroup`, reference?.samenessGroup, enterprise]
+}
+
+function* inDefaults(entry: EntryOf<'service-defaults' | 'proxy-defaults'>): Candidates {
+  yield ['Mode', only(entry.mode, 'transparent'), noTransparency]
+  yield [
+    'MutualTLSMode',
+    only(entry.mutualTlsMode, 'permissive'),
+    'it needs transparent proxies, and there are none; remove it',
+  ]
+  yield ['MeshGateway.Mode', only(entry.meshGateway.mode, 'local', 'remote'), noGateways]
+  yield [
+    'EnvoyExtensions',
+    entry.envoyExtensions?.map(({ name }) => name || 'without a name'),
+    'extensions of Envoy are not applied; remove them',
+  ]
+}
+
+function* inServiceDefaults(entry: EntryOf<'service-defaults'>): Candidates {
+  yield* inDefaults(entry)
+  const { destination, upstreamConfig } = entry
+  yield [
+    'Destination',
+    destination && { Addresses: destination.addresses, Port: destination.port },
+    'it needs transparent proxies, and there are none; register the service in the catalog, behind a terminating-gateway',
+  ]
+  yield ['RateLimits', entry.rateLimits, enterprise]
+  if (upstreamConfig?.defaults) yield* inUpstream('UpstreamConfig.Defaults', upstreamConfig.defaults)
+  for (const [at, override] of (upstreamConfig?.overrides ?? []).entries())
+    yield* inUpstream(`UpstreamConfig.Overrides[${at}]`, override)
+}
+
+function* inUpstream(at: string, upstream: UpstreamConfig): Candidates {
+  yield* inReference(at, upstream)
+  yield [`${at}.EnvoyListenerJSON`, upstream.envoyListenerJson, noRawJson]
+  yield [`${at}.EnvoyClusterJSON`, upstream.envoyClusterJson, noRawJson]
+  yield [`${at}.MeshGateway.Mode`, only(upstream.meshGateway.mode, 'local', 'remote'), noGateways]
+}
+
+const rawJsonKey = /^envoy_(?:public_listener|local_cluster|listener|cluster|listener_tracing)_json$/i
+
+function* inProxyDefaults(entry: EntryOf<'proxy-defaults'>): Candidates {
+  yield* inDefaults(entry)
+  for (const [key, value] of Object.entries(entry.config))
+    if (rawJsonKey.test(key)) yield [`Config.${key}`, value, noRawJson]
+  yield* inFailoverPolicy('FailoverPolicy', entry.failoverPolicy)
+  yield ['PrioritizeByLocality.Mode', unless(entry.prioritizeByLocality?.mode, 'none'), enterprise]
+}
+
+function* inFailoverPolicy(at: string, policy: EntryOf<'proxy-defaults'>['failoverPolicy']): Candidates {
+  yield [`${at}.Mode`, unless(policy?.mode, 'sequential'), enterprise]
+  yield [`${at}.Regions`, policy?.regions, enterprise]
+}
+
+function* inResolver(entry: EntryOf<'service-resolver'>): Candidates {
+  yield* inReference('Redirect', entry.redirect)
+  yield ['PrioritizeByLocality.Mode', unless(entry.prioritizeByLocality?.mode, 'none'), enterprise]
+  for (const [subset, failover] of Object.entries(entry.failover)) {
+    const at = `Failover[${JSON.stringify(subset)}]`
+    yield* inReference(at, failover)
+    yield* inFailoverPolicy(`${at}.Policy`, failover.policy)
+    for (const [index, target] of failover.targets.entries())
+      yield* inReference(`${at}.Targets[${index}]`, target)
+  }
+}
+
+function* inIntentions(entry: EntryOf<'service-intentions'>): Candidates {
+  yield ['JWT', entry.jwt, noJwt]
+  for (const [at, source] of entry.sources.entries()) {
+    yield* inReference(`Sources[${at}]`, source)
+    for (const [index, { jwt }] of source.permissions.entries())
+      yield [`Sources[${at}].Permissions[${index}].JWT`, jwt, noJwt]
+  }
+}

@@ -1,0 +1,81 @@
+/** Rules for what matches and changes HTTP requests. Envoy would reject a bad rule, and keep the old ones in force. */
+import { compilePattern } from '../../../../base/pattern.ts'
+import type { HttpPermission } from '../kinds/service-intentions.ts'
+import type { QueryParam, RouteHeader } from '../kinds/service-router.ts'
+import type { HeaderModifiers } from '../kinds/shared.ts'
+import { distinct, inEach, oneOf, quoted, required, type Problems } from './rules.ts'
+
+const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE']
+const headerName = /^[\w!#$%&'*+.^`|~-]+$/
+
+type Match = Omit<HttpPermission, 'header'> & { readonly header: readonly RouteHeader[] }
+
+export function* matchProblems(match: Match): Problems {
+  const { pathExact, pathPrefix, pathRegex } = match
+  if ([pathExact, pathPrefix, pathRegex].filter(Boolean).length > 1)
+    yield `${pathExact ? 'PathExact' : 'PathPrefix'} is not the only path; give at most one of PathExact, PathPrefix and PathRegex`
+  for (const [field, path] of Object.entries({ PathExact: pathExact, PathPrefix: pathPrefix })) {
+    if (path !== '' && !path.startsWith('/')) yield `${field} ${quoted(path)} must begin with "/"`
+  }
+  yield* regexProblems('PathRegex', pathRegex)
+  yield* inEach('Header', match.header, headerProblems)
+  for (const method of match.methods) yield* oneOf('Methods', method || ' ', methods)
+  yield* distinct('Methods', match.methods)
+}
+
+function* headerProblems(header: RouteHeader & { readonly contains?: string }): Problems {
+  const { name, present, exact, prefix, suffix, contains, regex } = header
+  yield* required('Name', name)
+  if (!headerName.test(name.replace(/^:/, ''))) yield `Name ${quoted(name)} is not the name of a header`
+  const conditions = { Present: present, Exact: exact, Prefix: prefix, Suffix: suffix, Regex: regex }
+  yield* exactlyOne(name, { ...conditions, ...(contains !== undefined && { Contains: contains }) })
+  yield* regexProblems('Regex', regex)
+}
+
+export function* queryProblems({ name, present, exact, regex }: QueryParam): Problems {
+  yield* required('Name', name)
+  yield* exactlyOne(name, { Present: present, Exact: exact, Regex: regex })
+  yield* regexProblems('Regex', regex)
+}
+
+function* exactlyOne(name: string, conditions: Readonly<Record<string, string | boolean>>): Problems {
+  const given = Object.values(conditions).filter(Boolean).length
+  if (given !== 1)
+    yield `Name ${quoted(name)} has ${given} conditions; give exactly one of ${Object.keys(conditions).join(', ')}`
+}
+
+function* regexProblems(field: string, regex: string): Problems {
+  try {
+    if (regex !== '') compilePattern(regex)
+  } catch (error) {
+    yield `${field} ${quoted(regex)} is not a regular expression in the syntax of RE2: ${(error as Error).message}`
+  }
+}
+
+/** Header values and paths end at these. */
+export const hasLineBreak = (text: string): boolean => /[\r\n]/.test(text) || text.includes('\0')
+
+interface Modifying {
+  readonly requestHeaders?: HeaderModifiers
+  readonly responseHeaders?: HeaderModifiers
+}
+
+export function* modifierProblems({ requestHeaders, responseHeaders }: Modifying): Problems {
+  for (const [field, modifiers] of Object.entries({
+    RequestHeaders: requestHeaders,
+    ResponseHeaders: responseHeaders,
+  })) {
+    if (!modifiers) continue
+    const { add, set, remove } = modifiers
+    for (const [name, value] of [
+      ...Object.entries(add),
+      ...Object.entries(set),
+      ...remove.map((each) => [each, ''] as const),
+    ]) {
+      if (/^(?::|host$)/i.test(name))
+        yield `${field} cannot change ${quoted(name)}: Envoy protects Host and pseudo-headers; remove it`
+      else if (!headerName.test(name)) yield `${field} has ${quoted(name)}, which is not the name of a header`
+      if (hasLineBreak(value)) yield `${field} has a line break in the value ${quoted(value)}; remove it`
+    }
+  }
+}
