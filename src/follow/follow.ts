@@ -56,7 +56,7 @@ const tokenCheckMs = 1_000
 const jitterMax = 0.25
 const noIndex = '0'
 
-const systemTimers: Pick<Clock, 'after'> = {
+export const systemTimers: Pick<Clock, 'after'> = {
   after(delayMs, run) {
     const timer = setTimeout(run, delayMs)
     return () => clearTimeout(timer)

@@ -8,14 +8,14 @@ import type { ServiceAddress } from '../../../records/service.ts'
 import type { Leaf, Roots } from '../ca/records.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import type { Chain } from '../chain/chain.ts'
-import type { ConfigEntry } from '../entries/entry.ts'
+import type { EntryOf } from '../entries/entry.ts'
 import type { Intention } from '../intentions/intention.ts'
 
-export type EntryOf<Kind extends ConfigEntry['kind']> = Extract<ConfigEntry, { readonly kind: Kind }>
+export type { EntryOf }
 
 export type ProxyState = SidecarState | IngressState | TerminatingState
 
-interface CommonState {
+export interface CommonState {
   readonly registration: Registration
   readonly roots: Roots
   readonly mesh: EntryOf<'mesh'> | undefined
@@ -73,6 +73,7 @@ export interface Registration {
   readonly kind: ProxyState['kind']
   readonly id: string
   readonly name: string
+  /** A request for a sidecar that is not registered may leave it empty. */
   readonly datacenter: string
   /** Empty if the service has no address of its own. */
   readonly address: string
@@ -100,7 +101,7 @@ export interface TargetState {
   readonly id: string
   /** As in the chain; `querySni` for a prepared query. */
   readonly sni: string
-  /** The URIs that an endpoint may present: one for a service, and those of its results for a prepared query. */
+  /** The URIs that an endpoint may present. For a prepared query, they follow its result. */
   readonly identities: readonly string[]
   /** Healthy or not, sorted by node and ID. */
   readonly endpoints: readonly Endpoint[]

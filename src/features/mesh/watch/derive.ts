@@ -1,0 +1,61 @@
+/** Computes a value from live queries, and again whenever one of them changes. */
+import type { Answer, LiveQueries, LiveQuery, Query } from './live-queries.ts'
+import { WatchEnded, type WatchRequest } from './proxy-state.ts'
+
+/** Returns the current answer, and follows the query for as long as each computation reads it. */
+export type Read = <T>(query: Query<T>) => Answer<T>
+
+/** Returns undefined while something is missing, and `previous` if nothing has changed. */
+export type Compute<T> = (read: Read, previous: T | undefined) => T | undefined
+
+export async function* derive<T>(
+  queries: LiveQueries,
+  { token, cancellation }: WatchRequest,
+  compute: Compute<T>,
+): AsyncIterable<T> {
+  const joined = new Map<string, LiveQuery>()
+  const used = new Set<string>()
+  let changed = Promise.withResolvers<void>()
+  const wake = (): void => changed.resolve()
+  const read: Read = <V>(query: Query<V>) => {
+    const key = `${query.target} ${query.variant ?? ''}`
+    const live = joined.get(key) ?? queries.join(query, token, wake)
+    joined.set(key, live)
+    used.add(key)
+    return live.answer as Answer<V>
+  }
+  const leaveUnused = (): void => {
+    for (const [key, live] of joined) {
+      if (used.has(key)) continue
+      joined.delete(key)
+      queries.leave(live, wake)
+    }
+  }
+  const end = (): void => {
+    used.clear()
+    leaveUnused()
+    wake()
+  }
+  const forget = cancellation.onCancel(end)
+  try {
+    let previous: T | undefined
+    while (!cancellation.cancelled) {
+      changed = Promise.withResolvers()
+      used.clear()
+      const next = compute(read, previous)
+      // An incomplete computation may have ended before it came to queries that it still needs.
+      if (next !== undefined) leaveUnused()
+      if (next !== undefined && next !== previous) yield (previous = next)
+      await changed.promise
+    }
+  } finally {
+    forget()
+    end()
+  }
+}
+
+/** For what a watch cannot do without. Undefined until it is known; ends the watch if the token is refused. */
+export function required<T>(answer: Answer<T>): { readonly value: T } | undefined {
+  if (answer.is === 'denied') throw new WatchEnded('denied', answer.problem)
+  return answer.is === 'known' ? answer : undefined
+}

@@ -1,0 +1,151 @@
+/** The parts of the state that only gateways have. */
+import type { GatewayService } from '../catalog/gateway-service.ts'
+import { required } from './derive.ts'
+import type {
+  CommonState,
+  Endpoint,
+  EntryOf,
+  IngressState,
+  LinkedService,
+  Registration,
+  TerminatingState,
+  UpstreamState,
+} from './proxy-state.ts'
+import {
+  chainQuery,
+  endpointsQuery,
+  entryQuery,
+  gatewayServicesQuery,
+  intentionsQuery,
+  leafQuery,
+} from './queries.ts'
+import { keepIfSame } from './unchanged.ts'
+import { readUpstream, type Reading } from './upstream.ts'
+
+interface Ingress {
+  readonly registration: Registration
+  readonly dnsDomains: readonly string[]
+}
+
+export function readIngress(
+  reading: Reading,
+  gateway: Ingress,
+  previous: IngressState | undefined,
+): Omit<IngressState, keyof CommonState> | undefined {
+  const { name: own, datacenter } = gateway.registration
+  const entry = required(reading.read(entryQuery('ingress-gateway', own)))
+  const links = required(reading.read(gatewayServicesQuery(own)))
+  if (!entry || !links) return undefined
+  const leafAnswer = reading.read(leafQuery(own, dnsNamesOf(entry.value, gateway)))
+  // A certificate for new hosts must not hold up the endpoints.
+  const leaf = required(leafAnswer)?.value ?? reading.optional(leafAnswer)?.value ?? previous?.leaf
+  const upstreams = new Map<string, UpstreamState>()
+  const seeker = { datacenter, instances: 'connect' } as const
+  for (const name of new Set(links.value.map(({ service }) => service))) {
+    const chain = reading.read(chainQuery(name, {}))
+    const state = readUpstream(reading, { name, chain, seeker, previous: previous?.upstreams.get(name) })
+    if (state) upstreams.set(name, state)
+  }
+  if (!leaf) return undefined
+  const services = links.value.filter(({ service }) => upstreams.has(service))
+  if (previous && reading.isPending && services.length < links.value.length) {
+    // A listener that gets another service stays open in between.
+    const { entry: last, services: served } = previous
+    const kept = [...previous.upstreams].map(([name, state]) => [name, upstreams.get(name) ?? state] as const)
+    return {
+      kind: 'ingress-gateway',
+      leaf,
+      entry: last,
+      services: served,
+      upstreams: keepIfSame(previous.upstreams, new Map(kept)),
+    }
+  }
+  return {
+    kind: 'ingress-gateway',
+    leaf,
+    entry: entry.value,
+    services: keepIfSame(previous?.services, services),
+    upstreams: keepIfSame(previous?.upstreams, upstreams),
+  }
+}
+
+function dnsNamesOf(
+  entry: EntryOf<'ingress-gateway'> | undefined,
+  { registration, dnsDomains }: Ingress,
+): readonly string[] {
+  if (!entry || ![entry, ...entry.listeners].some(({ tls }) => tls?.enabled)) return []
+  const hosts = entry.listeners.flatMap(({ services }) => services).flatMap((service) => service.hosts)
+  const own = dnsDomains.flatMap((domain) => {
+    const suffix = domain.replace(/\.$/, '')
+    return [`*.ingress.${suffix}`, `*.ingress.${registration.datacenter}.${suffix}`]
+  })
+  const names = hosts.map((host) => host.replace(/:\d+$/, '')).filter((host) => host !== '*')
+  return [...new Set([...own, ...names.toSorted()])]
+}
+
+export function readTerminating(
+  reading: Reading,
+  { name, datacenter }: Registration,
+  previous: TerminatingState | undefined,
+): Omit<TerminatingState, keyof CommonState> | undefined {
+  const entry = required(reading.read(entryQuery('terminating-gateway', name)))
+  const links = required(reading.read(gatewayServicesQuery(name)))
+  if (!entry || !links) return undefined
+  const before = new Map(previous?.services.map((service) => [service.name, service]))
+  const services = links.value.flatMap(
+    (link) => readLinked(reading, { link, datacenter }, before.get(link.service)) ?? [],
+  )
+  return {
+    kind: 'terminating-gateway',
+    entry: entry.value,
+    services: keepIfSame(previous?.services, services),
+  }
+}
+
+interface Link {
+  readonly link: GatewayService
+  readonly datacenter: string
+}
+
+function readLinked(
+  reading: Reading,
+  of: Link,
+  previous: LinkedService | undefined,
+): LinkedService | undefined {
+  const { link } = of
+  const name = link.service
+  const leaf = reading.optional(reading.read(leafQuery(name)))
+  const intentions = reading.optional(reading.read(intentionsQuery(name)))
+  const defaults = reading.optional(reading.read(entryQuery('service-defaults', name)))
+  const resolver = reading.optional(reading.read(entryQuery('service-resolver', name)))
+  // Until a new subset has its endpoints, the previous resolver stays.
+  const instances =
+    readSubsets(reading, of, resolver?.value) ?? (previous && readSubsets(reading, of, previous.resolver))
+  if (!leaf || !intentions || !defaults || !resolver || !instances) return undefined
+  return keepIfSame(previous, {
+    name,
+    link,
+    leaf: leaf.value,
+    intentions: intentions.value,
+    defaults: defaults.value,
+    resolver: instances.resolver,
+    endpoints: keepIfSame(previous?.endpoints, instances.endpoints),
+  })
+}
+
+function readSubsets(
+  reading: Reading,
+  { link, datacenter }: Link,
+  resolver: LinkedService['resolver'],
+): Pick<LinkedService, 'resolver' | 'endpoints'> | undefined {
+  const subsets = Object.entries({ '': { filter: '', onlyPassing: false }, ...resolver?.subsets })
+  const endpoints = new Map<string, readonly Endpoint[]>()
+  for (const [name, subset] of subsets) {
+    const selection = { service: link.service, datacenter, subset }
+    const known = reading.optional(
+      reading.read(endpointsQuery(selection, { datacenter, instances: 'service' })),
+    )
+    if (known) endpoints.set(name, known.value)
+  }
+  return endpoints.size === subsets.length ? { resolver, endpoints } : undefined
+}

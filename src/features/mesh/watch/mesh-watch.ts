@@ -1,0 +1,115 @@
+/** Follows all that proxies need, over the HTTP API. */
+import { parseServiceUri } from '../names.ts'
+import { derive, required, type Read } from './derive.ts'
+import { readIngress, readTerminating } from './gateways.ts'
+import { LiveQueries, type WatchParts } from './live-queries.ts'
+import {
+  WatchEnded,
+  type CommonState,
+  type Identity,
+  type MeshWatch,
+  type ProxyRequest,
+  type ProxyState,
+  type Registration,
+  type UpstreamRequest,
+  type UpstreamState,
+} from './proxy-state.ts'
+import { chainQuery, entryQuery, leafQuery, registrationQuery, rootsQuery } from './queries.ts'
+import { readSidecar } from './sidecar.ts'
+import { keepIfSame } from './unchanged.ts'
+import { Reading, readUpstream } from './upstream.ts'
+
+export function createMeshWatch(parts: WatchParts): MeshWatch {
+  const queries = new LiveQueries(parts)
+  const { dnsDomains = ['consul'] } = parts
+  return {
+    watchProxy: (request) =>
+      derive<ProxyState>(queries, request, (read, previous) =>
+        readProxy(read, { proxy: request.proxy, dnsDomains }, previous),
+      ),
+    watchUpstream: (request) =>
+      derive<UpstreamState>(queries, request, (read, previous) => readOne(read, request, previous)),
+    watchIdentity: (request) =>
+      derive<Identity>(queries, request, (read, previous) => {
+        const [roots, leaf] = [required(read(rootsQuery)), required(read(leafQuery(request.service)))]
+        return roots && leaf && keepIfSame(previous, { roots: roots.value, leaf: leaf.value })
+      }),
+  }
+}
+
+interface Wanted extends Pick<ProxyRequest, 'proxy'> {
+  readonly dnsDomains: readonly string[]
+}
+
+function readProxy(read: Read, wanted: Wanted, previous: ProxyState | undefined): ProxyState | undefined {
+  const roots = required(read(rootsQuery))
+  const mesh = required(read(entryQuery('mesh', 'mesh')))
+  const proxyDefaults = required(read(entryQuery('proxy-defaults', 'global')))
+  const registration = readRegistration(read, wanted.proxy, previous)
+  if (!registration || !roots) return undefined
+  const reading = new Reading(read)
+  const own = readKind(reading, { ...wanted, registration, roots: roots.value }, previous)
+  // Only the first state waits for upstreams. Later, a new upstream must not delay an intention.
+  if (!own || !mesh || !proxyDefaults || (reading.isPending && !previous)) return undefined
+  return keepIfSame(previous, {
+    ...own,
+    registration,
+    roots: roots.value,
+    mesh: mesh.value,
+    proxyDefaults: proxyDefaults.value,
+    problems: keepIfSame(previous?.problems, [...reading.problems]),
+  })
+}
+
+function readKind(
+  reading: Reading,
+  proxy: Wanted & Pick<CommonState, 'registration' | 'roots'>,
+  previous: ProxyState | undefined,
+) {
+  const { kind, id } = proxy.registration
+  switch (kind) {
+    case 'connect-proxy':
+      return readSidecar(reading, proxy, previous?.kind === kind ? previous : undefined)
+    case 'ingress-gateway':
+      return readIngress(reading, proxy, previous?.kind === kind ? previous : undefined)
+    case 'terminating-gateway':
+      return readTerminating(reading, proxy.registration, previous?.kind === kind ? previous : undefined)
+    default: {
+      const is = `the service ${JSON.stringify(id)} has the kind ${JSON.stringify(kind)}`
+      throw new WatchEnded(
+        'unsupported',
+        `${is}; expected connect-proxy, ingress-gateway or terminating-gateway`,
+      )
+    }
+  }
+}
+
+function readRegistration(
+  read: Read,
+  proxy: ProxyRequest['proxy'],
+  previous: ProxyState | undefined,
+): Registration | undefined {
+  if (typeof proxy === 'string') {
+    const answer = read(registrationQuery(proxy))
+    if (answer.is !== 'absent' || !previous) return required(answer)?.value
+    throw new WatchEnded('deregistered', `the proxy ${JSON.stringify(proxy)} is no longer registered`)
+  }
+  if (proxy.datacenter) return proxy
+  // Unlike the agent's description of itself, the certificate needs no further right.
+  const leaf = required(read(leafQuery(proxy.proxy.destinationServiceName)))
+  const datacenter = leaf && parseServiceUri(leaf.value.serviceUri)?.datacenter
+  return datacenter ? keepIfSame(previous?.registration, { ...proxy, datacenter }) : undefined
+}
+
+function readOne(
+  read: Read,
+  { name, datacenter, instances }: UpstreamRequest,
+  previous: UpstreamState | undefined,
+): UpstreamState | undefined {
+  const local = read({ ...chainQuery(name, {}), checksToken: true })
+  const own = required(local)?.value.datacenter
+  if (own === undefined) return undefined
+  const chain = datacenter && datacenter !== own ? read(chainQuery(name, { datacenter })) : local
+  required(chain)
+  return readUpstream(new Reading(read), { name, chain, seeker: { datacenter: own, instances }, previous })
+}

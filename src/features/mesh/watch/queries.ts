@@ -1,0 +1,196 @@
+/** What a proxy asks its agent. Reads of the registry are `?stale`, so a client agent answers from its copy. */
+import { decodeJson } from '../../../follow/follow.ts'
+import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
+import { serviceProxy } from '../../../records/proxy.ts'
+import { serviceFields } from '../../../records/service.ts'
+import { leaf, roots, type Leaf, type Roots } from '../ca/records.ts'
+import { gatewayServices, type GatewayService } from '../catalog/gateway-service.ts'
+import { chainPath, readChain, type Chain, type ChainOverrides, type ChainTarget } from '../chain/chain.ts'
+import { entryFromJson, type EntryKind, type EntryOf } from '../entries/entry.ts'
+import { defaultPolicyHeader, matchPath, readMatches, wildcard } from '../intentions/intention.ts'
+import { querySni, serviceUri } from '../names.ts'
+import { endpointsOf, type HealthRow } from './endpoints.ts'
+import type { Query } from './live-queries.ts'
+import type { Endpoint, Intentions, Registration, TargetState, UpstreamState } from './proxy-state.ts'
+
+const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
+const quoted = JSON.stringify
+
+function headerOf({ headers }: ApiReply, name: string): string | undefined {
+  return Object.entries(headers).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1]
+}
+
+/** Its `kind` may be one that is no proxy. */
+export function registrationQuery(id: string): Query<Registration> {
+  return {
+    subject: `the registration of ${quoted(id)}`,
+    target: `/v1/agent/service/${escaped(id)}`,
+    // This endpoint blocks on a hash instead of an index.
+    adapt: (handler) => async (request) => {
+      const reply = await handler({ ...request, query: request.query.replace(/^index=/, 'hash=') })
+      const hash = headerOf(reply, 'X-Consul-Contenthash')
+      return { ...reply, headers: hash ? { 'X-Consul-Index': escaped(hash) } : {} }
+    },
+    decode(reply) {
+      const json = decodeJson(reply) as Readonly<Record<string, unknown>>
+      return {
+        kind: (json.Kind ?? '') as Registration['kind'],
+        id: json.ID as string,
+        name: json.Service as string,
+        datacenter: json.Datacenter as string,
+        address: json.Address as string,
+        port: json.Port as number,
+        taggedAddresses: serviceFields.taggedAddresses.type.fromJson(json.TaggedAddresses) ?? {},
+        proxy: serviceProxy.fromJson(json.Proxy),
+      }
+    },
+  }
+}
+
+export const rootsQuery: Query<Roots> = {
+  subject: 'the root certificates',
+  target: '/v1/agent/connect/ca/roots?stale',
+  decode(reply) {
+    const answer = roots.fromJson(decodeJson(reply))
+    if (answer.roots.length === 0) throw new Error('the certificate authority has no root yet')
+    return answer
+  },
+}
+
+export function leafQuery(service: string, dnsNames: readonly string[] = []): Query<Leaf> {
+  const query = dnsNames.map((name) => `dns-san=${escaped(name)}`).join('&')
+  return {
+    subject: `the certificate of ${quoted(service)}`,
+    target: `/v1/agent/connect/ca/leaf/${escaped(service)}${query && `?${query}`}`,
+    checksToken: true,
+    decode: (reply) => leaf.fromJson(decodeJson(reply)),
+  }
+}
+
+export function entryQuery<Kind extends EntryKind>(
+  kind: Kind,
+  name: string,
+): Query<EntryOf<Kind> | undefined> {
+  return {
+    subject: `the entry ${kind}/${name}`,
+    target: `/v1/config/${kind}/${escaped(name)}?stale`,
+    mayBeAbsent: true,
+    decode: (reply) => (reply.status === 404 ? undefined : entryFromJson(kind, decodeJson(reply))),
+  }
+}
+
+export function intentionsQuery(service: string): Query<Intentions> {
+  return {
+    subject: `the intentions of ${quoted(service)}`,
+    target: `${matchPath(service)}&stale`,
+    async decode(reply, ask) {
+      const list = readMatches(decodeJson(reply), service)
+      const policy = headerOf(reply, defaultPolicyHeader)
+      if (policy !== undefined) return { list, defaultAllow: policy === 'allow' }
+      // Behind a wildcard, the default never decides about a connection.
+      const isHidden = list.some(({ sourceName, sourcePeer }) => sourceName === wildcard && !sourcePeer)
+      return { list, defaultAllow: !isHidden && (await allowsStranger(service, ask)) }
+    },
+  }
+}
+
+/** Consul's agents do not state their default, so we ask about a caller that no intention names. */
+async function allowsStranger(Target: string, ask: ApiHandler): Promise<boolean> {
+  const ClientCertURI = serviceUri({
+    trustDomain: 'any.consul',
+    datacenter: 'any',
+    service: 'no-such-caller',
+  })
+  const reply = await ask(apiRequest('POST', '/v1/agent/connect/authorize', { Target, ClientCertURI }))
+  const { Authorized, Reason } = decodeJson(reply) as { Authorized: boolean; Reason: string }
+  if (Reason.startsWith('Matched')) throw new Error('the agent still decides by an earlier intention')
+  return Authorized
+}
+
+export function gatewayServicesQuery(gateway: string): Query<readonly GatewayService[]> {
+  return {
+    subject: `the services of the gateway ${quoted(gateway)}`,
+    target: `/v1/catalog/gateway-services/${escaped(gateway)}?stale`,
+    decode: (reply) => gatewayServices.fromJson(decodeJson(reply)),
+  }
+}
+
+export function chainQuery(service: string, overrides: ChainOverrides): Query<Chain> {
+  const path = chainPath(service, overrides)
+  return {
+    subject: `the discovery chain of ${quoted(service)}`,
+    target: `${path}${path.includes('?') ? '&' : '?'}stale`,
+    async decode(reply, ask) {
+      const chain = readChain(decodeJson(reply))
+      const { protocol } = overrides
+      if (!protocol || chain.protocol === protocol.toLowerCase()) return chain
+      // Consul takes overrides only in a body.
+      return readChain(decodeJson(await ask(apiRequest('POST', path, { OverrideProtocol: protocol }))))
+    },
+  }
+}
+
+/** Who looks for instances. */
+export interface Seeker {
+  readonly datacenter: string
+  readonly instances: 'connect' | 'service'
+}
+
+type Selection = Pick<ChainTarget, 'service' | 'datacenter' | 'subset'>
+
+export function endpointsQuery(selection: Selection, seeker: Seeker): Query<readonly Endpoint[]> {
+  const { service, datacenter } = selection
+  const { filter, onlyPassing } = selection.subset
+  const isRemote = datacenter !== seeker.datacenter
+  const query = `${isRemote ? `&dc=${escaped(datacenter)}` : ''}${filter && `&filter=${escaped(filter)}`}`
+  return {
+    subject: `the instances of ${quoted(service)} in ${datacenter}`,
+    target: `/v1/health/${seeker.instances}/${escaped(service)}?stale${query}`,
+    variant: String(onlyPassing),
+    decode: (reply) => endpointsOf(decodeJson(reply) as HealthRow[] | null, { onlyPassing, isRemote }),
+  }
+}
+
+/** The same for every chain with this target. */
+export function targetState(target: ChainTarget, endpoints: readonly Endpoint[]): TargetState {
+  const { id, sni, name, service, datacenter } = target
+  const trustDomain = name.split('.').slice(-2).join('.')
+  return { id, sni, identities: [serviceUri({ trustDomain, datacenter, service })], endpoints }
+}
+
+export function targetQuery(target: ChainTarget, seeker: Seeker): Query<TargetState> {
+  const query = endpointsQuery(target, seeker)
+  return {
+    ...query,
+    variant: `${query.variant} ${target.name} ${target.sni}`,
+    decode: async (reply, ask) => targetState(target, await query.decode(reply, ask)),
+  }
+}
+
+interface QueryResult {
+  readonly Service: string
+  readonly Datacenter: string
+  readonly Nodes: readonly HealthRow[] | null
+}
+
+export function preparedQuery(
+  { name, datacenter }: { readonly name: string; readonly datacenter: string },
+  own: { readonly trustDomain: string; readonly datacenter: string },
+): Query<UpstreamState> {
+  const { trustDomain } = own
+  const sni = querySni({ trustDomain, datacenter, service: name })
+  const place = datacenter === own.datacenter ? '' : `&dc=${escaped(datacenter)}`
+  return {
+    subject: `the prepared query ${quoted(name)}`,
+    target: `/v1/query/${escaped(name)}/execute?stale&connect=true${place}`,
+    variant: sni,
+    // It cannot block. Without an index, it is polled.
+    adapt: (handler) => async (request) => ({ ...(await handler(request)), headers: {} }),
+    decode(reply) {
+      const { Service, Datacenter, Nodes } = decodeJson(reply) as QueryResult
+      const identities = [serviceUri({ trustDomain, datacenter: Datacenter, service: Service })]
+      const endpoints = endpointsOf(Nodes, { onlyPassing: false, isRemote: Datacenter !== own.datacenter })
+      return { name, chain: undefined, targets: new Map([[sni, { id: sni, sni, identities, endpoints }]]) }
+    },
+  }
+}

@@ -1,0 +1,78 @@
+/** Joins a chain with the endpoints of its targets, so that no change leaves a proxy without endpoints. */
+import type { Chain } from '../chain/chain.ts'
+import type { Read } from './derive.ts'
+import type { Answer } from './live-queries.ts'
+import type { TargetState, UpstreamState } from './proxy-state.ts'
+import { targetQuery, targetState, type Seeker } from './queries.ts'
+import { keepIfSame } from './unchanged.ts'
+
+/** One computation of a state. It collects what the parts that a proxy can do without have to report. */
+export class Reading {
+  readonly read: Read
+  readonly problems = new Set<string>()
+  /** An answer is missing that may still come in time. */
+  isPending = false
+
+  constructor(read: Read) {
+    this.read = read
+  }
+
+  optional<T>(answer: Answer<T>): { readonly value: T } | undefined {
+    if (answer.is === 'known') return answer
+    if (answer.is === 'pending') this.isPending = true
+    else this.problems.add(answer.problem)
+    return undefined
+  }
+}
+
+interface Wanted {
+  readonly name: string
+  readonly chain: Answer<Chain>
+  readonly seeker: Seeker
+  readonly previous: UpstreamState | undefined
+}
+
+/** Until a new chain is usable, the previous one stays, and its endpoints are still followed. */
+export function readUpstream(reading: Reading, wanted: Wanted): UpstreamState | undefined {
+  const { previous } = wanted
+  const chain = reading.optional(wanted.chain)?.value
+  if (wanted.chain.is === 'denied') return undefined
+  return (
+    (chain && withTargets(reading, chain, wanted)) ??
+    (previous?.chain && withTargets(reading, previous.chain, wanted)) ??
+    previous
+  )
+}
+
+/** The newest state of each chain, which all proxies with that chain share. */
+const newest = new WeakMap<Chain, UpstreamState>()
+
+function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamState | undefined {
+  const { name, seeker, previous } = wanted
+  const targets = new Map<string, TargetState>()
+  const unreachable = new Set<string>()
+  let isPending = false
+  for (const [id, target] of Object.entries(chain.targets)) {
+    const answer = reading.read(targetQuery(target, seeker))
+    const known = reading.optional(answer)?.value
+    const before = previous?.targets.get(id)
+    if (answer.is === 'pending') isPending = true
+    if (!known && (!before || before.endpoints.length > 0)) unreachable.add(id)
+    targets.set(id, known ?? (before?.endpoints.length === 0 ? before : targetState(target, [])))
+  }
+  if (isPending) return undefined
+  if (previous && previous.chain !== chain && leadsNowhere(chain, unreachable)) return undefined
+  const isCurrent = (known: UpstreamState | undefined): boolean =>
+    known !== undefined && known.chain === chain && keepIfSame(known.targets, targets) === known.targets
+  const state = [previous, newest.get(chain)].find(isCurrent) ?? { name, chain, targets }
+  newest.set(chain, state)
+  return state
+}
+
+/** Whether a resolver has only targets that cannot be read. */
+function leadsNowhere({ nodes }: Chain, unreachable: ReadonlySet<string>): boolean {
+  return Object.values(nodes).some(
+    ({ resolver }) =>
+      resolver && [resolver.target, ...(resolver.failover?.targets ?? [])].every((id) => unreachable.has(id)),
+  )
+}
