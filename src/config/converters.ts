@@ -23,3 +23,25 @@ export function networks(texts: readonly string[], { problems }: Resolver, key: 
   for (const text of texts) if (!isNetwork(text)) problems.push(`${key}: invalid CIDR address: ${text}`)
   return texts
 }
+
+/** Both ends are included. */
+export interface PortRange {
+  readonly min: number
+  readonly max: number
+}
+
+/** For two settings of the kind `any`: release 0.3.0 started with every value. Undefined if they disable the range. */
+export function portRangeOf(
+  prefix: string,
+  ends: Readonly<Record<keyof PortRange, unknown>>,
+  warnings: string[],
+): PortRange | undefined {
+  const [min = 0, max = 0] = [ends.min, ends.max].map((end) => (typeof end === 'object' ? NaN : Number(end)))
+  if (min <= 0 || max <= 0) return undefined
+  if (Number.isInteger(min) && Number.isInteger(max) && min <= max && max <= 65_535) return { min, max }
+  const given = `${JSON.stringify(ends.min)} to ${JSON.stringify(ends.max)}`
+  warnings.push(
+    `${prefix}_min_port and ${prefix}_max_port are no range of ports (${given}), so none are assigned; use numbers from 1 to 65535, the lower one first`,
+  )
+  return undefined
+}

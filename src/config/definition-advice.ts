@@ -1,4 +1,7 @@
 /** Warnings about definitions that are accepted but may not do what was intended. */
+import { meshFault } from '../consul-json/proxy-rules.ts'
+import { gatewayKinds, proxyKind } from '../records/proxy.ts'
+import type { ServiceData } from '../records/service.ts'
 import { isAnyAddress } from '../consul-json/service.ts'
 import { labelFault } from '../base/rules/dns-label.ts'
 import { addressFault } from '../base/rules/service-address.ts'
@@ -14,14 +17,6 @@ interface ServiceFields {
 
 type Warn = (warning: string) => void
 
-const meshKinds = [
-  'connect-proxy',
-  'mesh-gateway',
-  'terminating-gateway',
-  'ingress-gateway',
-  'api-gateway',
-] as const
-
 /** Applies Consul's rules for services in files, which reject less than those for requests. */
 export function asInFiles<T extends ServiceFields>(service: T, warn: Warn): T {
   const { Name: name, Kind, Address, Port, SocketPath } = service
@@ -33,7 +28,7 @@ export function asInFiles<T extends ServiceFields>(service: T, warn: Warn): T {
       `Service "${name}" has both a socket_path and an address or port, which Consul rejects; remove one of them`,
     )
   }
-  const isKnownKind = Kind === '' || meshKinds.some((known) => known === Kind)
+  const isKnownKind = Kind === '' || Kind === proxyKind || gatewayKinds.includes(Kind)
   if (!isKnownKind) warn(`Service "${name}": unknown kind "${Kind}" is ignored`)
   const isAny = isAnyAddress(Address)
   if (isAny) {
@@ -43,6 +38,11 @@ export function asInFiles<T extends ServiceFields>(service: T, warn: Warn): T {
     )
   }
   return { ...service, Kind: isKnownKind ? Kind : '', Address: isAny ? '' : Address }
+}
+
+export function kindFault(service: ServiceData): string | undefined {
+  const fault = meshFault(service)
+  return fault && `Service "${service.name}" is registered, but CANNOT WORK in the service mesh: ${fault}`
 }
 
 /** `neighbour`: a service without checks in the same file, which the check may be intended for. */

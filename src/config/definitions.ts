@@ -1,22 +1,18 @@
 /** Services and checks in configuration files. They have the same format as registration requests. */
 import { readServiceBody, serviceRegistration } from '../consul-json/agent-service-body.ts'
 import { checkDefinition, readCheckBody } from '../consul-json/check-body.ts'
-import { decodeTrusted, type Reader } from '../records/decode.ts'
+import { decodeTrusted, isVoid, type Reader } from '../records/decode.ts'
 import { failure, RegistryError } from '../base/failure.ts'
-import type { ServiceData } from '../state/records.ts'
-import type { CheckDefinition } from '../ports/local-services.ts'
+import type { CheckDefinition, ServiceRegistration } from '../ports/local-services.ts'
 import type { Choices } from './choices.ts'
-import { adviseOnCheck, asInFiles } from './definition-advice.ts'
+import { portRangeOf } from './converters.ts'
+import { adviseOnCheck, asInFiles, kindFault } from './definition-advice.ts'
 import { rule, setting } from './setting.ts'
 import { isObject, spellingOf, type Block } from './values.ts'
 
 /** Definitions in the files of this host. They are removed when the files no longer contain them. */
 export interface Definitions {
-  readonly services: readonly {
-    readonly service: ServiceData
-    readonly checks: readonly CheckDefinition[]
-    readonly token?: string
-  }[]
+  readonly services: readonly ServiceRegistration[]
   /** Checks of the host, or of services that are defined here or registered already. */
   readonly checks: readonly CheckDefinition[]
 }
@@ -50,6 +46,26 @@ const blockSettings = {
 
 export const definitions = rule(blockSettings, (_, { choices }) => resolveDefinitions(choices))
 
+/** For sidecars without a port. */
+export const sidecarPorts = rule(
+  {
+    min: setting('ports.sidecar_min_port', {
+      kind: 'any',
+      default: 21_000,
+      help: 'First port that the agent assigns to sidecars without one; 0 assigns none',
+      example: '31000',
+    }),
+    max: setting('ports.sidecar_max_port', {
+      kind: 'any',
+      default: 21_255,
+      help: 'Last port that the agent assigns to sidecars',
+      example: '31255',
+    }),
+  },
+  (ends, { choices }) => portRangeOf('ports.sidecar', ends, choices.warnings),
+  { debug: (range) => ({ ConnectSidecarMinPort: range?.min ?? 0, ConnectSidecarMaxPort: range?.max ?? 0 }) },
+)
+
 /** The services in the files, each as the body of a registration request. */
 export function serviceBodies(choices: Choices): Block[] {
   return serviceBlocks(choices).map(serviceBody)
@@ -60,7 +76,19 @@ const serviceBlocks = (choices: Choices): Block[] => [
   ...(choices.get(blockSettings.services) ?? []),
 ]
 
-const serviceBody = (block: Block): Block => withWeights(withCheckLast(straighten(block) as Block))
+const serviceBody = (block: Block): Block => withSidecar(asRequest(straighten(block) as Block))
+
+const asRequest = (service: Block): Block => withWeights(withCheckLast(service))
+
+function withSidecar(service: Block): Block {
+  const within = (block: Block, folded: string, change: (inner: Block) => Block): Block => {
+    const [name, inner] = Object.entries(block).find(([key]) => fold(key) === folded) ?? []
+    return name !== undefined && isObject(inner) ? { ...block, [name]: change(inner) } : block
+  }
+  return within(service, 'connect', (connect) => within(connect, 'sidecarservice', asRequest))
+}
+
+const fold = (name: string): string => name.replaceAll('_', '').toLowerCase()
 
 /** The default weight is 1 in a file and 0 in a request. */
 function withWeights(service: Block): Block {
@@ -91,8 +119,7 @@ function resolveDefinitions(choices: Choices): Definitions {
   const neighbours = new Map<string | undefined, string>()
   return {
     services: each(choices, { what: 'service', blocks: serviceBlocks(choices) }, (block) => {
-      const body = decode(serviceBody(block), readServiceBody)
-      const registration = serviceRegistration(asInFiles(body, warn))
+      const registration = readService(serviceBody(block), warn)
       const file = choices.fileOf(block)
       const isUnchecked = registration.checks.length === 0
       if (isUnchecked && !neighbours.has(file)) neighbours.set(file, registration.service.id)
@@ -108,6 +135,19 @@ function resolveDefinitions(choices: Choices): Definitions {
       return definition
     }),
   }
+}
+
+/** Release 0.3.0 started with any kind, and with a `proxy` without values, so their faults are only warnings. */
+function readService(block: Block, warn: (warning: string) => void): ServiceRegistration {
+  const settings = Object.entries(block).filter(([name, value]) => fold(name) !== 'proxy' || !isVoid(value))
+  const body = asInFiles(decode(Object.fromEntries(settings), readServiceBody), warn)
+  if (body.Kind === '' || body.Proxy || body.Connect?.Native || body.Connect?.SidecarService)
+    return serviceRegistration(body)
+  const registration = serviceRegistration({ ...body, Kind: '' })
+  const service = { ...registration.service, kind: body.Kind }
+  const fault = kindFault(service)
+  if (fault) warn(fault)
+  return { ...registration, service }
 }
 
 interface Source {
@@ -144,17 +184,18 @@ const lists = new Set(['checks', 'ports', 'upstreams', 'paths', 'envoyextensions
 const times = new Set(['ttl', 'interval', 'timeout', 'deregistercriticalserviceafter'])
 
 /** HCL does not distinguish between an object and a list with one object, so this depends on the field. */
-function straighten(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(straighten)
+function straighten(value: unknown, isFreeForm = false): unknown {
+  if (Array.isArray(value)) return value.map((item) => straighten(item, isFreeForm))
   if (!isObject(value)) return value
   const fields = Object.entries(value).map(([name, field]) => {
-    const folded = name.replaceAll('_', '').toLowerCase()
+    // The keys in the `config` of a proxy are not ours.
+    const folded = isFreeForm ? 'config' : fold(name)
     if (typeof field === 'number' && times.has(folded)) return [name, String(field)]
     const isList = lists.has(folded)
     if (isList) return [name, isObject(field) ? [straighten(field)] : straighten(field)]
     const only =
       Array.isArray(field) && field.length === 1 && isObject(field[0]) ? (field[0] as unknown) : field
-    return [name, straighten(only)]
+    return [name, straighten(only, folded === 'config')]
   })
   return Object.fromEntries(fields) as unknown
 }

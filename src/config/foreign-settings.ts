@@ -69,8 +69,8 @@ export const foreignSettings: ReadonlyMap<string, ForeignSetting> = new Map([
     autopilot.disable_upgrade_migration autopilot.redundancy_zone_tag autopilot.upgrade_version_tag
     cache cloud config_entries locality connect experiments peering
     ports.proxy_max_port ports.proxy_min_port performance.enable_xds_load_balancing
-    performance.grpc_keepalive_interval performance.grpc_keepalive_timeout ports.expose_max_port
-    ports.expose_min_port ports.sidecar_max_port ports.sidecar_min_port primary_gateways_interval
+    performance.grpc_keepalive_interval performance.grpc_keepalive_timeout
+    primary_gateways_interval
     raft_boltdb raft_logstore raft_snapshot_interval raft_snapshot_threshold raft_trailing_logs
     telemetry.circonus_api_app telemetry.circonus_api_token telemetry.circonus_api_url
     telemetry.circonus_broker_id telemetry.circonus_broker_select_tag

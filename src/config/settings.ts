@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import { invariant } from '../base/invariant.ts'
 import { audit } from './audit.ts'
 import { checkSettings } from './checks.ts'
-import { definitions } from './definitions.ts'
+import { definitions, sidecarPorts } from './definitions.ts'
 import { dnsSettings } from './dns.ts'
 import type { FeatureSettings } from './feature-settings.ts'
 import { coordinates, gossipSettings } from './gossip.ts'
@@ -30,6 +30,7 @@ export const coreSettings = {
   coordinates,
   dns: dnsSettings,
   definitions,
+  sidecarPorts,
   checks: checkSettings,
   ...processSettings,
   http: httpSettings,

@@ -1,41 +1,122 @@
 /** A service with its checks, as registered with an agent in a request or a configuration file. */
 import { isIP } from 'node:net'
-import type { CheckDefinition } from '../ports/local-services.ts'
+import type { ServiceRegistration } from '../ports/local-services.ts'
 import { failure } from '../base/failure.ts'
 import { metadataFault, metadataPairsMax } from '../base/rules/metadata.ts'
 import type { ServiceAddress, ServiceData } from '../state/records.ts'
 import { checkDefinition, readCheckBody } from './check-body.ts'
-import { each, ignored, list, object, single, text } from '../records/decode.ts'
+import { each, flag, ignored, list, object, optional, single, text, type Reader } from '../records/decode.ts'
+import { emptyProxy, gatewayKinds, proxyKind, sidecarSuffix, type ServiceProxy } from '../records/proxy.ts'
 import { refuseBadPorts } from './named-ports.ts'
+import { loopback, meshFault, unsupportedSetting } from './proxy-rules.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from './service.ts'
 
-export const readServiceBody = object(
-  {
-    ...serviceBodyFields,
-    Name: text,
-    Check: single(readCheckBody, 'Checks'),
-    Checks: list(readCheckBody),
-    Token: text,
-    // Fields that the agent returns for a service, so that clients can change an answer and send it back.
-    ...each(ignored, 'ContentHash', 'Datacenter', 'CreateIndex', 'ModifyIndex', 'PeerName'),
-  },
-  { snakeCase: true },
-)
-
-export interface ServiceRegistration {
-  readonly service: ServiceData
-  readonly checks: readonly CheckDefinition[]
-  /** Secret of the token to register it with. Counts in configuration files only, as in Consul. */
-  readonly token?: string
+const definitionFields = {
+  ...serviceBodyFields,
+  Name: text,
+  Check: single(readCheckBody, 'Checks'),
+  Checks: list(readCheckBody),
+  Token: text,
+  // Fields that the agent returns for a service, so that clients can change an answer and send it back.
+  ...each(ignored, 'ContentHash', 'Datacenter', 'CreateIndex', 'ModifyIndex', 'PeerName'),
 }
 
+const snakeCase = { snakeCase: true } as const
+const connectWith = <T>(sidecar: Reader<T>) =>
+  optional(object({ Native: flag, SidecarService: optional(sidecar) }, { ...snakeCase, unknown: 'ignored' }))
+
+const readSidecarBody = object(
+  { ...definitionFields, Tags: optional(list(text)), Connect: connectWith(() => true) },
+  snakeCase,
+)
+
+export const readServiceBody = object(
+  { ...definitionFields, Connect: connectWith(readSidecarBody) },
+  snakeCase,
+)
+
 type ServiceBody = ReturnType<typeof readServiceBody>
+type SidecarBody = ReturnType<typeof readSidecarBody>
+type Known = Pick<ReadonlyMap<string, ServiceData>, 'get'>
 
 /** Throws `api.bad-request` for an invalid service. `known`: the current services, which callers may have read here. */
-export function serviceRegistration(
-  body: ServiceBody,
-  known?: Pick<ReadonlyMap<string, ServiceData>, 'get'>,
-): ServiceRegistration {
+export function serviceRegistration(body: ServiceBody, known?: Known): ServiceRegistration {
+  const { service, ...others } = registrationOf(body, known)
+  const definition = body.Connect?.SidecarService
+  const registration = { ...others, service: withLiteralAddress(service) }
+  refuse(definitionFault(service))
+  if (!definition) return registration
+  refuse(sidecarFault(definition, service))
+  const sidecar = registrationOf(withDefaults(definition, service))
+  // The agent assigns a port later.
+  refuse(definitionFault({ ...sidecar.service, port: sidecar.service.port || 1 }))
+  return { ...registration, sidecar }
+}
+
+function refuse(fault: string | undefined): void {
+  if (fault !== undefined) throw failure('api.bad-request', { reason: `Validation failed: ${fault}` })
+}
+
+function definitionFault(service: ServiceData): string | undefined {
+  const { kind, proxy } = service
+  if (proxy && kind !== proxyKind && !gatewayKinds.includes(kind))
+    return 'Proxy has no effect on an ordinary service; move it into Connect.SidecarService, or set Kind to "connect-proxy"'
+  return meshFault(service) ?? (proxy && unsupportedSetting(proxy))
+}
+
+function sidecarFault({ ID, Connect }: SidecarBody, { kind }: ServiceData): string | undefined {
+  if (gatewayKinds.includes(kind)) return `A ${kind} cannot have a sidecar service defined`
+  if (ID !== '') return 'A SidecarService cannot specify an ID as this is managed by the agent; remove ID'
+  return Connect?.SidecarService ? 'A SidecarService cannot have a nested SidecarService' : undefined
+}
+
+/** `Tags = []` means none, where Consul would copy those of the service. */
+function withDefaults(sidecar: SidecarBody, service: ServiceData): ServiceBody {
+  const proxy = sidecar.Proxy ?? emptyProxy
+  return {
+    ...sidecar,
+    ID: service.id + sidecarSuffix,
+    Name: sidecar.Name || sidecar.Service || service.name + sidecarSuffix,
+    Kind: sidecar.Kind || proxyKind,
+    Address: sidecar.Address || service.address,
+    Tags: sidecar.Tags ?? service.tags,
+    Meta: Object.keys(sidecar.Meta ?? {}).length > 0 ? sidecar.Meta : service.meta,
+    Weights: sidecar.Weights ?? service.weights,
+    Locality: sidecar.Locality ?? service.locality,
+    Connect: sidecar.Connect && { ...sidecar.Connect, SidecarService: undefined },
+    Proxy: {
+      ...proxy,
+      destinationServiceName: proxy.destinationServiceName || service.name,
+      destinationServiceId: proxy.destinationServiceId || service.id,
+      ...localService(proxy, service),
+    },
+  }
+}
+
+function localService(proxy: ServiceProxy, { port, socketPath }: ServiceData): Partial<ServiceProxy> {
+  const { localServiceAddress: address, localServicePort: ownPort } = proxy
+  if (proxy.localServiceSocketPath !== '') return {}
+  if (socketPath !== undefined && ownPort === 0) return { localServiceSocketPath: socketPath }
+  return { localServiceAddress: address || loopback, localServicePort: ownPort || port }
+}
+
+/** Also removes the paths that the agent added for checks, from a proxy that was read here. */
+function normalized(proxy: ServiceProxy): ServiceProxy {
+  const paths = proxy.expose.paths.filter(({ parsedFromCheck }) => !parsedFromCheck)
+  return {
+    ...proxy,
+    upstreams: proxy.upstreams.map((each) => ({
+      ...each,
+      destinationType: each.destinationType || 'service',
+    })),
+    expose: {
+      ...proxy.expose,
+      paths: paths.map((each) => ({ ...each, protocol: each.protocol.toLowerCase() })),
+    },
+  }
+}
+
+function registrationOf(body: ServiceBody, known?: Known): ServiceRegistration {
   const name = body.Name || body.Service
   if (name === '') throw failure('api.bad-request', { reason: 'Missing service name' })
   refuseAnyAddress(body, 'api.bad-request')
@@ -52,9 +133,12 @@ export function serviceRegistration(
   )
   const shown = body.Service === '' ? undefined : known?.get(body.ID || name)
   return {
-    service: withLiteralAddress(
-      serviceOf({ ...(shown ? withoutOwnNames(body, shown) : body), Service: name }),
-    ),
+    service: serviceOf({
+      ...(shown ? withoutOwnNames(body, shown) : body),
+      Service: name,
+      Proxy: body.Proxy && normalized(body.Proxy),
+      Connect: body.Connect?.Native ? { native: true } : undefined,
+    }),
     checks,
     ...(body.Token !== '' && { token: body.Token }),
   }
@@ -71,19 +155,19 @@ function withoutOwnNames(body: ServiceBody, { address, port }: ServiceData): Ser
 
 function refuseBadMeta(meta: ServiceData['meta'] = {}): void {
   const pairs = Object.entries(meta)
-  const refuse = (reason: string): Error =>
+  const refusal = (reason: string): Error =>
     failure('api.bad-request', { reason: `Invalid Service Meta: ${reason}` })
   if (pairs.length > metadataPairsMax) {
-    throw refuse(`Node metadata cannot contain more than ${metadataPairsMax} key/value pairs`)
+    throw refusal(`Node metadata cannot contain more than ${metadataPairsMax} key/value pairs`)
   }
   for (const [key, value] of pairs) {
     const fault = metadataFault(key, value)
-    if (fault) throw refuse(`Couldn't load metadata pair ('${key}', '${value}'): ${fault}`)
+    if (fault) throw refusal(`Couldn't load metadata pair ('${key}', '${value}'): ${fault}`)
   }
 }
 
 /** An IP address is valid everywhere, so Consul also stores it under these names. */
-function withLiteralAddress(service: ServiceData): ServiceData {
+export function withLiteralAddress(service: ServiceData): ServiceData {
   const { address, port, taggedAddresses } = service
   const version = isIP(address)
   if (version === 0) return service

@@ -3,17 +3,15 @@
  * order of fields and the choice between null, empty and absent are Consul's, because clients compare them.
  */
 import { failure } from '../base/failure.ts'
+import { each, membersOf, object, onlyDefault, optional, type WholeJson } from '../records/decode.ts'
 import {
-  each,
-  membersOf,
-  meshOnly,
-  object,
-  onlyDefault,
-  optional,
-  unsupported,
-  type WholeJson,
-} from '../records/decode.ts'
-import { serviceConnect, serviceProxy } from '../records/proxy.ts'
+  emptyProxy,
+  gatewayKinds,
+  proxyKind,
+  serviceConnect,
+  serviceProxy,
+  upstream,
+} from '../records/proxy.ts'
 import { bodyFields, fromBody, type BodyOf, type ReadBody } from '../records/record.ts'
 import {
   serviceFields,
@@ -25,19 +23,27 @@ import {
   type ServiceRecord,
 } from '../records/service.ts'
 
-const readConnect = object(
-  { Native: unsupported, SidecarService: meshOnly },
-  { snakeCase: true, unknown: 'ignored' },
+const lenient = { unknown: 'ignored' } as const
+const refuseSidecar = object(
+  { SidecarService: optional(object({}, lenient)) },
+  { ...lenient, snakeCase: true },
 )
-const connect = (value: unknown, at?: string): undefined => void readConnect(value, at)
+
+/** Consul's catalog drops a sidecar silently. */
+const inCatalog: typeof serviceFields.connect.type.fromJson = (value, at) => {
+  if (at !== undefined && refuseSidecar(value, at).SidecarService) {
+    const reason = `${at}.SidecarService only works with an agent; register the proxy as a service of the kind connect-proxy`
+    throw failure('api.bad-request', { reason })
+  }
+  return serviceFields.connect.type.fromJson(value, at)
+}
 
 /** The fields of a service in a request or a file. */
 export const serviceBodyFields = {
   ...bodyFields(serviceFields),
   // Agents refuse a weight of 0, but not absent weights.
   Weights: optional(weights.fromJson),
-  Proxy: unsupported,
-  Connect: optional(connect),
+  Connect: inCatalog,
   ...each(onlyDefault, 'Namespace', 'Partition'),
 }
 
@@ -132,8 +138,25 @@ export function agentServiceJson(service: ServiceData, datacenter: string, conte
     ...first,
     ...serviceJson(service),
     Meta: service.meta ?? {},
+    Proxy: agentProxyJson(service),
     ContentHash: contentHash,
     Datacenter: datacenter,
+  }
+}
+
+/** Unlike the catalog, agents omit all empty texts. */
+function agentProxyJson({ kind, proxy }: ServiceData): object | undefined {
+  if (!proxy && kind !== proxyKind && !gatewayKinds.includes(kind)) return undefined
+  const { mode, upstreams } = proxy ?? emptyProxy
+  const upstreamsJson = upstreams.map((each) => ({
+    ...upstream.toJson(each),
+    DestinationType: each.destinationType || undefined,
+    Datacenter: each.datacenter || undefined,
+  }))
+  return {
+    ...serviceProxy.toJson(proxy ?? emptyProxy),
+    Mode: mode || undefined,
+    Upstreams: upstreams.length > 0 ? upstreamsJson : undefined,
   }
 }
 

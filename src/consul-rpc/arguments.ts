@@ -55,7 +55,7 @@ const ofCheck = namesIn(check, 'ExposedPort')
 const records: ReadonlyMap<string, Readonly<Record<string, ReadonlySet<string>>>> = new Map(
   Object.entries({
     'Catalog.Register': {
-      Service: namesIn(service, 'Proxy', 'Connect', 'LocallyRegisteredAsSidecar'),
+      Service: namesIn(service, 'LocallyRegisteredAsSidecar'),
       Check: ofCheck,
       Checks: ofCheck,
     },

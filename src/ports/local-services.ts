@@ -78,6 +78,15 @@ export interface CheckDefinition extends CheckRules {
   readonly token?: string
 }
 
+export interface ServiceRegistration {
+  readonly service: ServiceData
+  readonly checks: readonly CheckDefinition[]
+  /** Secret of the token to register it with. As in Consul, it counts only in configuration files and for sidecars. */
+  readonly token?: string | undefined
+  /** A second service. The agent assigns its port and its checks, unless it has its own. */
+  readonly sidecar?: ServiceRegistration | undefined
+}
+
 /**
  * If several checks have the same id, the first applicable result is returned. `renewed` means that only the
  * TTL started again, which the catalog need not know.
@@ -106,8 +115,11 @@ export interface LocalAgent {
     checks: readonly CheckDefinition[],
     replaceChecks: boolean,
     token?: string,
+    sidecar?: ServiceRegistration,
   ): Promise<void>
-  /** Resolves with false if the service does not exist. */
+  /** Why a proxy lacks its defaults so far. Undefined if the service is complete. */
+  whyIncomplete?(id: string): string | undefined
+  /** Also removes its sidecar. Resolves with false if the service does not exist. */
   deregisterService(id: string): Promise<boolean>
   registerCheck(check: CheckDefinition, token?: string): Promise<void>
   deregisterCheck(id: string): Promise<boolean>

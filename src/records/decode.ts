@@ -115,12 +115,6 @@ export const unsupported: Reader<undefined> = (value, at) => {
   throw new Refusal(`${at} is not supported by this version; got ${shown(value)}`)
 }
 
-/** The same for fields whose presence has an effect, even if they are empty. */
-export const meshOnly: Reader<undefined> = (value, at) => {
-  if (value === undefined || value === null || at === undefined) return undefined
-  throw new Refusal(`${at} is not supported by this version: there is no service mesh; leave it out`)
-}
-
 /** For old fields that Consul now rejects. `remedy`: what to write instead. */
 export function replaced(remedy: string): Reader<undefined> {
   return (value, at) => {
@@ -129,7 +123,8 @@ export function replaced(remedy: string): Reader<undefined> {
   }
 }
 
-function isVoid(value: unknown): boolean {
+/** Whether it has only zero values, at any depth. */
+export function isVoid(value: unknown): boolean {
   return typeof value === 'object' && value !== null ? Object.values(value).every(isVoid) : !value
 }
 

@@ -1,9 +1,11 @@
 /** What makes a service part of the mesh: `Proxy` of proxies and gateways, and `Connect` of native services. */
-import { small } from './decode.ts'
+import { dictionary, list as listOf, small, type Reader } from './decode.ts'
 import { field, record } from './record.ts'
 import { anything, flag, isObject, list, number, orNil, text, type Type, type TypeOf } from './types.ts'
 
 export const proxyKind = 'connect-proxy'
+/** Follows the ID and the name of a service in those of its sidecar. */
+export const sidecarSuffix = '-sidecar-proxy'
 export const gatewayKinds: readonly string[] = [
   'ingress-gateway',
   'terminating-gateway',
@@ -15,9 +17,20 @@ const port: Type<number> = { ...number, fromJson: small }
 const omitted = { empty: 'omitted' } as const
 const snakeCase = { snakeCase: true } as const
 
+/** Keeps only what survives JSON and the log unchanged, so that an agent finds in the catalog what it has sent. */
+const freeValue: Reader<unknown> = (value, at) => {
+  if (Array.isArray(value)) return freeList(value, at)
+  if (isObject(value)) return freeMembers(value, at)
+  if (typeof value !== 'number' && typeof value !== 'bigint') return value
+  return Number.isFinite(Number(value)) ? Number(value) : null
+}
+const freeList = listOf(freeValue)
+const freeMembers = dictionary(freeValue)
+
 /** Free-form settings. Consul has nil for none. */
 const config: typeof anything = {
   ...anything,
+  fromJson: (value, at) => freeMembers(value, at) ?? {},
   write: (value) => (Object.keys(value).length > 0 ? anything.write(value) : undefined),
 }
 
@@ -148,6 +161,11 @@ export type ServiceConnect = TypeOf<typeof serviceConnect>
 
 /** Stands for an absent `proxy`, which a gateway without settings has too. */
 export const emptyProxy: ServiceProxy = serviceProxy.fromJson(undefined)
+
+/** Whether it is a gateway, or a proxy with a destination. Release 0.3.0 stored proxies without one. */
+export function isProxy({ kind, proxy }: { readonly kind: string; readonly proxy?: ServiceProxy }): boolean {
+  return kind === proxyKind ? Boolean(proxy?.destinationServiceName) : gatewayKinds.includes(kind)
+}
 
 /** Whether a structure has only zero values. In a `config`, every key counts. */
 export function isZero(value: unknown): boolean {

@@ -1,6 +1,7 @@
 /** An instance of a service in the catalog. */
+import { parseExact } from '../base/syntax/exact-json.ts'
 import { asSent } from './as-sent.ts'
-import { small } from './decode.ts'
+import { membersOf, small } from './decode.ts'
 import { serviceConnect, serviceProxy, unlessZero } from './proxy.ts'
 import { field, optional, record, stamps, type ObjectOf, type Stamped } from './record.ts'
 import {
@@ -90,8 +91,23 @@ export function withDefaultPort<T extends Pick<ServiceData, 'port' | 'ports'>>(d
   return { ...data, port: (ports.find(({ isDefault }) => isDefault) ?? ports[0])?.port ?? 0 }
 }
 
+type Level4Fields = Pick<ServiceData, 'ports' | 'proxy' | 'connect'>
+
+export function hasLevel4Fields({ ports, proxy, connect }: Level4Fields): boolean {
+  return ports !== undefined || proxy !== undefined || connect !== undefined
+}
+
 /** What a cluster below format level 4 can store of a service. It keeps the default port. */
-export function withoutNamedPorts<T extends Pick<ServiceData, 'ports'>>(data: T): Omit<T, 'ports'> {
-  const { ports: _, ...others } = data
+export function withoutLevel4Fields<T extends Level4Fields>(data: T): Omit<T, keyof Level4Fields> {
+  const { ports: _ports, proxy: _proxy, connect: _connect, ...others } = data
   return others
+}
+
+/** Below format level 4, `Proxy` and `Connect` of Consul's agents are only in `asSent`. Returns `data` if nothing is missing. */
+export function withSentProxy<T extends ServiceData>(data: T): T {
+  if (data.asSent === undefined || data.proxy || data.connect) return data
+  const sent = membersOf(parseExact(data.asSent))
+  const proxy = serviceFields.proxy.type.fromJson(sent['Proxy'])
+  const connect = serviceFields.connect.type.fromJson(sent['Connect'])
+  return proxy || connect ? { ...data, ...(proxy && { proxy }), ...(connect && { connect }) } : data
 }

@@ -52,8 +52,44 @@ export interface Service {
   readonly Kind?: string
   readonly SocketPath?: string
   readonly Locality?: Locality | null
+  /** The settings of a proxy or a gateway. */
+  readonly Proxy?: ServiceProxy
+  /** `Native`: the service speaks mutual TLS itself. */
+  readonly Connect?: { readonly Native?: boolean }
   readonly CreateIndex: number
   readonly ModifyIndex: number
+}
+
+export interface ServiceProxy {
+  readonly DestinationServiceName?: string
+  readonly DestinationServiceID?: string
+  readonly LocalServiceAddress?: string
+  readonly LocalServicePort?: number
+  readonly LocalServiceSocketPath?: string
+  readonly Config?: Readonly<Record<string, unknown>>
+  readonly Upstreams?: readonly Upstream[]
+  readonly Expose?: { readonly Checks?: boolean; readonly Paths?: readonly ExposePath[] }
+}
+
+/** A service or a prepared query that the proxy offers at a local address. */
+export interface Upstream {
+  readonly DestinationType?: 'service' | 'prepared_query' | ''
+  readonly DestinationName: string
+  readonly Datacenter?: string
+  readonly LocalBindAddress?: string
+  readonly LocalBindPort?: number
+  readonly LocalBindSocketPath?: string
+  readonly LocalBindSocketMode?: string
+  readonly Config?: Readonly<Record<string, unknown>>
+}
+
+/** A path that the proxy serves without mutual TLS. */
+export interface ExposePath {
+  readonly Path: string
+  readonly ListenerPort: number
+  readonly LocalPathPort?: number
+  readonly Protocol?: string
+  readonly ParsedFromCheck?: boolean
 }
 
 /** A service as its own agent knows it. */

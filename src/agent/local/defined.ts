@@ -1,10 +1,12 @@
 /** The services and checks that configuration files define. Pure. */
 import type { CheckData, ServiceData } from '../../state/records.ts'
 import type { ChecksConfig } from '../../config/checks.ts'
+import type { PortRange } from '../../config/converters.ts'
 import type { Definitions } from '../../config/definitions.ts'
 import { mayRun } from './checks/check-terms.ts'
 import { type HeldCheck, holdCheck, holdServiceChecks } from './checks/held-check.ts'
 import { withOwnIds } from './checks/own-check-ids.ts'
+import { placeSidecar } from './sidecars.ts'
 
 const scriptsDisabled =
   "Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or " +
@@ -14,6 +16,30 @@ export interface Defined {
   /** By ID. If several have the same ID, the last one counts. */
   readonly services: ReadonlyMap<string, ServiceData>
   readonly checks: ReadonlyMap<string, HeldCheck>
+}
+
+export function idsOf({ services, checks }: Defined): Record<keyof Defined, Set<string>> {
+  return { services: new Set(services.keys()), checks: new Set(checks.keys()) }
+}
+
+/** Lists the sidecars as services of their own. `present`: the services that the agent has. Throws as `placeSidecar` does. */
+export function withSidecars(
+  definitions: Definitions,
+  present: ReadonlyMap<string, ServiceData>,
+  range: PortRange | undefined,
+): Definitions {
+  const taken = new Map(present)
+  for (const { service, sidecar } of definitions.services) {
+    taken.set(service.id, service)
+    if (sidecar?.service.port) taken.set(sidecar.service.id, sidecar.service)
+  }
+  const services = definitions.services.flatMap((each) => {
+    if (!each.sidecar) return [each]
+    const sidecar = placeSidecar({ token: each.token, ...each.sidecar }, taken, range)
+    taken.set(sidecar.service.id, sidecar.service)
+    return [each, sidecar]
+  })
+  return { ...definitions, services }
 }
 
 /** `registered`: checks registered over the API, which keep their IDs next to those defined for other services. */

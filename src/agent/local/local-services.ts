@@ -6,8 +6,8 @@ import { adviseOnChecks, adviseOnService } from './advice.ts'
 import { Aliases } from './checks/alias.ts'
 import { AntiEntropy } from './sync/anti-entropy.ts'
 import { cutOutput, expiredOutput } from './checks/check-output.ts'
-import { mayRun, outputLimit, probeFor, scriptsDisabled } from './checks/check-terms.ts'
-import { type Defined, definitionFault, hold } from './defined.ts'
+import { mayRun, outputLimit, probeFor, refuseScripts } from './checks/check-terms.ts'
+import { definitionFault, hold, idsOf, withSidecars } from './defined.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import {
   type HeldCheck,
@@ -17,12 +17,14 @@ import {
   holdServiceChecks,
 } from './checks/held-check.ts'
 import { LiveCheck } from './checks/live-check.ts'
+import { SavedStates } from './checks/saved-states.ts'
 import { NodeCatalog } from './sync/node-catalog.ts'
 import { SharedIds, withOwnIds } from './checks/own-check-ids.ts'
 import {
   type CheckDefinition,
   type LocalAgent,
   type RunResult,
+  type ServiceRegistration,
   type UpdateOutcome,
   updateOutcomes,
 } from '../../ports/local-services.ts'
@@ -36,6 +38,8 @@ import {
 import type { CheckState } from './files/state-journal.ts'
 import { type Changed, RegistrationSaver } from './files/registration-saver.ts'
 import { type Kind, RegistrationTokens } from './registration-tokens.ts'
+import { ServiceTable } from './service-table.ts'
+import { sidecarOf, withSidecar } from './sidecars.ts'
 import { type LocalAgentParts, type LocalAgentSettings, type LocalAgentTerms, nodeOf } from './settings.ts'
 
 export type { LocalAgentParts, LocalAgentSettings }
@@ -73,22 +77,22 @@ export class LocalServices implements LocalAgent {
   readonly #saver: RegistrationSaver
   readonly #entropy: AntiEntropy
   readonly #tokens: RegistrationTokens
-  readonly #services = new Map<string, ServiceData>()
+  readonly #sidecarPorts: LocalAgentSettings['sidecarPorts']
+  readonly table = new ServiceTable(() => this.#changed())
+  readonly #services = this.table.shown
   readonly #checks = new Map<string, CheckData>()
   readonly #live = new Map<string, LiveCheck>()
   readonly #shared = new SharedIds()
   readonly #aliases: Aliases
-  readonly #watchers = new Set<() => void>()
-  /** Remaining TTL of TTL checks when the previous process ended. */
-  readonly #ttlLeftMs = new Map<string, number>()
+  readonly #states: SavedStates
   #started = false
-  /** How long an announced restart may take; undefined if there is none. */
-  #restartMs: number | undefined
 
   constructor(parts: LocalAgentParts, settings: LocalAgentSettings, { files, registered }: Memory) {
     this.#parts = parts
     this.#settings = settings.checks
+    this.#sidecarPorts = settings.sidecarPorts
     this.#files = files
+    this.#states = new SavedStates(files?.states, parts.wallNowMs)
     const { clock, random, log, catalog, clusterSize, fileToken = () => '' } = parts
     const isDefined = (kind: 'service' | 'check', id: string): boolean => this.#defined[`${kind}s`].has(id)
     this.#tokens = new RegistrationTokens({ isDefined, ofFiles: fileToken }, registered?.tokens)
@@ -103,16 +107,11 @@ export class LocalServices implements LocalAgent {
       tokens: this.#tokens,
       catalog: new NodeCatalog({ clock, catalog, node: this.#node, datacenter: settings.datacenter }),
       local: () => ({ node: this.#node, services: this.#services, checks: this.#checks }),
+      heldBack: this.table.incomplete,
       onEarlierResult: (check) => this.#live.get(check.id)?.inherit(check),
-      onTagsOverridden: (id, tags) => {
-        this.#services.set(id, { ...(this.#services.get(id) as ServiceData), tags })
-        this.#notifyWatchers()
-      },
+      onTagsOverridden: (id, tags) => this.table.setTags(id, tags),
     })
-    const tokenOf = (id: string): string => {
-      const check = this.#checks.get(id)
-      return check ? this.#tokens.forCheck(check) : ''
-    }
+    const tokenOf = (id: string): string => this.#tokens.forCheck(this.#checks.get(id))
     this.#aliases = new Aliases({ clock, catalog, local: this, nodeName: settings.nodeName, tokenOf })
     this.#restore(registered ?? nothingRegistered, settings.definitions)
   }
@@ -121,7 +120,8 @@ export class LocalServices implements LocalAgent {
    * Applies changed settings. Removes what configuration files no longer define, and keeps what was registered. If a
    * definition is invalid, rejects with `api.bad-request` and changes nothing.
    */
-  async reconfigure({ nodeMeta, checks, definitions }: LocalAgentTerms): Promise<void> {
+  async reconfigure({ nodeMeta, checks, ...terms }: LocalAgentTerms): Promise<void> {
+    const definitions = withSidecars(terms.definitions, this.#services, this.#sidecarPorts)
     const registered = [...this.#checks].filter(([id]) => this.#isRegistered(id))
     const next = hold(definitions, new Map(registered))
     const before = this.#defined
@@ -134,31 +134,27 @@ export class LocalServices implements LocalAgent {
     }
     this.#settings = checks
     this.#node = { ...this.#node, meta: nodeMeta }
-    this.#mark(next)
+    this.#defined = idsOf(next)
     this.#tokens.define(definitions)
-    for (const service of next.services.values()) this.#services.set(service.id, service)
+    for (const service of next.services.values()) this.table.set(service)
     for (const check of next.checks.values()) this.#hold(check)
     this.#changed()
-    this.#notifyWatchers()
+    this.table.notify()
     const services = [...before.services].filter((id) => !next.services.has(id))
     const others = [...before.checks].filter((id) => !next.checks.has(id))
     // Each waits for the catalog, which may take a while.
     await Promise.all([
-      ...services.map((id) => this.deregisterService(id)),
+      ...services.map((id) => this.#removeService(id)),
       ...others.map((id) => this.deregisterCheck(id)),
       this.#save({ services: overruled.services, dropped: overruled.checks }),
       this.#entropy.settled(),
     ])
   }
 
-  #mark({ services, checks }: Defined): void {
-    this.#defined = { services: new Set(services.keys()), checks: new Set(checks.keys()) }
-  }
-
   start(): void {
     this.#started = true
-    for (const [id, check] of this.#live) check.start(this.#statusOf(id), this.#ttlLeftMs.get(id))
-    this.#ttlLeftMs.clear()
+    for (const [id, check] of this.#live) check.start(this.#statusOf(id), this.#states.ttlLeftMs.get(id))
+    this.#states.ttlLeftMs.clear()
     this.#entropy.start()
   }
 
@@ -176,7 +172,7 @@ export class LocalServices implements LocalAgent {
    * not expired begins a full TTL.
    */
   prepareRestart(restartMs: number): void {
-    this.#restartMs = restartMs
+    this.#states.restartMs = restartMs
     for (const id of this.#live.keys()) this.#saveState(id)
   }
 
@@ -195,7 +191,20 @@ export class LocalServices implements LocalAgent {
   }
 
   denials(): ReadonlyMap<string, string> {
-    return this.#entropy.denials()
+    return new Map([...this.#entropy.denials(), ...this.table.reasons()])
+  }
+
+  whyIncomplete(id: string): string | undefined {
+    return this.table.incomplete.get(id)
+  }
+
+  /** The secret with which a service is sent to the catalog. Empty for that of the agent. */
+  tokenOf(serviceId: string): string {
+    return this.#tokens.forService(serviceId)
+  }
+
+  heldChecksOf(serviceId: string): HeldCheck[] {
+    return this.#checksOf(serviceId).flatMap((id) => this.#live.get(id)?.held ?? [])
   }
 
   services(): ReadonlyMap<string, ServiceData> {
@@ -208,34 +217,36 @@ export class LocalServices implements LocalAgent {
 
   async registerService(
     service: ServiceData,
-    definitions: readonly CheckDefinition[],
+    checks: readonly CheckDefinition[],
     replaceChecks: boolean,
     token = '',
+    sidecar?: ServiceRegistration,
   ): Promise<void> {
-    this.#refuseScripts(definitions)
+    const all = withSidecar({ service, checks, token, sidecar }, this.#services, this.#sidecarPorts)
+    for (const each of all) refuseScripts(this.#settings, each.checks)
+    await Promise.all(all.map((each) => this.#addService(each, replaceChecks)))
+    if (await this.table.completed(all, this.#parts.clock)) await this.#entropy.settled()
+  }
+
+  #addService(registration: ServiceRegistration, replaceChecks: boolean): Promise<void> {
+    const { service, checks: definitions, token = '' } = registration
     const checks = this.#withOwnIds(definitions, holdServiceChecks(service, definitions))
     this.#defined.services.delete(service.id)
     for (const { data } of checks) this.#defined.checks.delete(data.id)
     const kept = new Set(checks.map(({ data }) => data.id))
     adviseOnService(this.#parts.log, service, this.#services.get(service.id))
     if (!this.#services.has(service.id)) this.#parts.log.info('service registered', { service: service.id })
-    this.#services.set(service.id, service)
     this.#tokens.set('service', service.id, token)
+    this.table.set(service)
     for (const id of kept) this.#tokens.set('check', id, '')
     this.#changed()
-    this.#notifyWatchers()
+    this.table.notify()
     for (const check of checks) this.#hold(check)
     const dropped = replaceChecks ? this.#checksOf(service.id).filter((id) => !kept.has(id)) : []
     // An operator enabled maintenance mode, so only an operator ends it.
     const gone = dropped.filter((id) => id !== maintenanceCheckId(service.id))
     for (const id of gone) this.#drop(id)
-    await this.#save({ checks: [...kept], services: [service.id], dropped: gone })
-    await this.#entropy.settled()
-  }
-
-  #refuseScripts(definitions: readonly CheckDefinition[]): void {
-    if (definitions.every((definition) => mayRun(this.#settings, definition, false))) return
-    throw failure('api.failed', { reason: scriptsDisabled })
+    return this.#save({ checks: [...kept], services: [service.id], dropped: gone })
   }
 
   #withOwnIds(definitions: readonly CheckDefinition[], asked: readonly HeldCheck[]): HeldCheck[] {
@@ -245,19 +256,21 @@ export class LocalServices implements LocalAgent {
   }
 
   async deregisterService(id: string): Promise<boolean> {
-    if (!this.#services.delete(id)) return false
+    if (!this.#services.has(id)) return false
+    await Promise.all([...sidecarOf(id, this.table.registered), id].map((each) => this.#removeService(each)))
+    return true
+  }
+
+  async #removeService(id: string): Promise<void> {
+    if (!this.table.delete(id)) return
     this.#tokens.set('service', id, '')
     this.#parts.log.info('service deregistered', { service: id })
     const checks = this.#checksOf(id)
     for (const check of checks) this.#drop(check)
     this.#changed()
-    this.#notifyWatchers()
+    this.table.notify()
     await this.#save({ services: [id], dropped: checks })
     await this.#entropy.settled()
-    // Consul registered it together with the service.
-    const proxy = this.#services.get(`${id}-sidecar-proxy`)
-    if (proxy?.kind === 'connect-proxy') await this.deregisterService(proxy.id)
-    return true
   }
 
   async registerCheck(definition: CheckDefinition, token = ''): Promise<void> {
@@ -265,7 +278,7 @@ export class LocalServices implements LocalAgent {
     if (serviceId && !this.#services.has(serviceId)) {
       throw failure('api.not-found', { reason: `ServiceID "${serviceId}" does not exist` })
     }
-    this.#refuseScripts([definition])
+    refuseScripts(this.#settings, [definition])
     const [check] = this.#withOwnIds([definition], [holdCheck(definition)]) as [HeldCheck]
     this.#defined.checks.delete(check.data.id)
     this.#tokens.set('check', check.data.id, token)
@@ -336,6 +349,7 @@ export class LocalServices implements LocalAgent {
     running?.stop()
     const live = this.#liveCheck(held)
     this.#live.set(id, live)
+    this.table.completer?.checksChanged(held.data.serviceId)
     if (this.#started) live.start(this.#statusOf(id))
   }
 
@@ -349,6 +363,7 @@ export class LocalServices implements LocalAgent {
         random,
         probe: probeFor(this.#settings, held, {
           isAllowed: () => mayRun(this.#settings, held, this.#defined.checks.has(id)),
+          redirected: () => this.table.completer?.redirect(id),
           ownTls: this.#parts.ownTls,
         }),
         ...(action?.kind === 'alias' && {
@@ -371,6 +386,7 @@ export class LocalServices implements LocalAgent {
     this.#live.get(id)?.stop()
     this.#live.delete(id)
     this.#checks.delete(id)
+    if (check) this.table.completer?.checksChanged(check.serviceId)
     this.#changed()
   }
 
@@ -380,12 +396,7 @@ export class LocalServices implements LocalAgent {
   }
 
   onServicesChanged(run: () => void): () => void {
-    this.#watchers.add(run)
-    return () => this.#watchers.delete(run)
-  }
-
-  #notifyWatchers(): void {
-    for (const run of this.#watchers) run()
+    return this.table.watch(run)
   }
 
   /** True if there is something to publish now: a new status or the first output. Later output can wait. */
@@ -408,10 +419,7 @@ export class LocalServices implements LocalAgent {
   #giveUp(checkId: string): void {
     const service = this.#checks.get(checkId)?.serviceId
     if (!service) return
-    this.#parts.log.info('deregistering a critical service', {
-      service,
-      check: checkId,
-    })
+    this.#parts.log.info('deregistering a critical service', { service, check: checkId })
     this.#inBackground(this.deregisterService(service))
   }
 
@@ -446,7 +454,7 @@ export class LocalServices implements LocalAgent {
   #recordOf(kind: Kind, id: string): unknown {
     const token = this.#tokens.own(kind, id)
     if (kind === 'service') {
-      const service = this.#defined.services.has(id) ? undefined : this.#services.get(id)
+      const service = this.#defined.services.has(id) ? undefined : this.table.registered.get(id)
       return service && serviceRecord(service, token)
     }
     const live = this.#isRegistered(id) ? this.#live.get(id) : undefined
@@ -454,19 +462,17 @@ export class LocalServices implements LocalAgent {
   }
 
   #saveState(id: string): void {
-    if (!this.#files) return
-    const data = this.#checks.get(id)
-    const leftMs = this.#live.get(id)?.ttlLeftMs(this.#restartMs) ?? this.#ttlLeftMs.get(id)
-    const ttlEndsAtMs = leftMs === undefined ? undefined : this.#parts.wallNowMs() + leftMs
-    this.#files.states.write(id, data && { id, status: data.status, output: data.output, ttlEndsAtMs })
+    this.#states.save(id, this.#checks.get(id), this.#live.get(id))
   }
 
   /** Definitions in configuration files override earlier registrations with the same ID. */
-  #restore({ services, checks, states }: Registered, definitions: Definitions): void {
+  #restore({ services, checks, states }: Registered, inFiles: Definitions): void {
+    for (const service of services) this.table.set(service)
+    const definitions = withSidecars(inFiles, this.#services, this.#sidecarPorts)
     const defined = hold(definitions, new Map(checks.map(({ data }) => [data.id, data])))
     this.#tokens.define(definitions)
-    this.#mark(defined)
-    for (const service of [...services, ...defined.services.values()]) this.#services.set(service.id, service)
+    this.#defined = idsOf(defined)
+    for (const service of defined.services.values()) this.table.set(service)
     const reason = definitionFault(defined, new Set(this.#services.keys()), this.#settings)
     if (reason !== undefined) throw failure('agent.cannot-start', { reason })
     const registered = checks.filter(({ data }) => !defined.checks.has(data.id))
@@ -489,11 +495,6 @@ export class LocalServices implements LocalAgent {
     this.#live.set(id, live)
     live.resume(state?.status)
     this.#shared.add(held.data)
-    const output = this.#settings.discardOutput ? '' : (state?.output ?? held.data.output)
-    this.#checks.set(id, { ...held.data, status: state?.status ?? held.data.status, output })
-    if (state?.ttlEndsAtMs === undefined || held.action?.kind !== 'ttl') return
-    const leftMs = state.ttlEndsAtMs - this.#parts.wallNowMs()
-    this.#ttlLeftMs.set(id, leftMs)
-    if (leftMs <= 0) this.#checks.set(id, { ...held.data, status: 'critical', output: expiredOutput(output) })
+    this.#checks.set(id, this.#states.restore(held, state, this.#settings.discardOutput))
   }
 }

@@ -43,7 +43,9 @@ export class RegistrationTokens {
   }
 
   /** Uses the token of the service, unless the check was registered later with its own. */
-  forCheck({ id, serviceId }: Pick<CheckData, 'id' | 'serviceId'>): string {
+  forCheck(check: Pick<CheckData, 'id' | 'serviceId'> | undefined): string {
+    if (!check) return ''
+    const { id, serviceId } = check
     const own = this.own('check', id)
     if (own !== '') return own
     return serviceId === '' ? this.#ofFiles('check', id) : this.forService(serviceId)

@@ -4,6 +4,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import type { ChecksConfig } from '../../config/checks.ts'
+import type { PortRange } from '../../config/converters.ts'
 import type { Definitions } from '../../config/definitions.ts'
 import type { NodeData } from '../../state/records.ts'
 import type { OwnTls } from './probes/index.ts'
@@ -38,6 +39,8 @@ export interface LocalAgentSettings extends LocalAgentTerms {
   readonly datacenter: string
   readonly address: string
   readonly taggedAddresses: Readonly<Record<string, string>>
+  /** Undefined: each sidecar needs a port of its own. */
+  readonly sidecarPorts?: PortRange | undefined
   /** Undefined: nothing is saved. */
   readonly dataDir: string | undefined
 }

@@ -14,7 +14,6 @@ export type Fields = Readonly<Record<string, Field>>
 
 const text: Field = { kind: 'text' }
 const number: Field = { kind: 'number' }
-const flag: Field = { kind: 'flag' }
 const labels: Field = { kind: 'dictionary', each: text }
 
 function object(fields: Fields): Field {
@@ -46,47 +45,8 @@ function selectorsOf(shape: Shape): Fields {
   return Object.fromEntries(selectors)
 }
 
-const connect = object({ Native: flag })
-const meshGateway = object({ Mode: text })
-
-/** Services have no proxies here, so filters for services without one match all. */
-const proxy = object({
-  DestinationServiceName: text,
-  DestinationServiceID: text,
-  LocalServiceAddress: text,
-  LocalServicePort: number,
-  LocalServiceSocketPath: text,
-  Mode: text,
-  TransparentProxy: object({ OutboundListenerPort: number, DialedDirectly: flag }),
-  MeshGateway: meshGateway,
-  Expose: object({
-    Checks: flag,
-    Paths: rows({
-      ListenerPort: number,
-      Path: text,
-      LocalPathPort: number,
-      Protocol: text,
-      ParsedFromCheck: flag,
-    }),
-  }),
-  Upstreams: rows({
-    DestinationType: text,
-    DestinationNamespace: text,
-    DestinationPartition: text,
-    DestinationPeer: text,
-    DestinationName: text,
-    Datacenter: text,
-    LocalBindAddress: text,
-    LocalBindPort: number,
-    LocalBindSocketPath: text,
-    LocalBindSocketMode: text,
-    MeshGateway: meshGateway,
-    CentrallyConfigured: flag,
-  }),
-})
-
 const ofNode: Fields = { ...selectorsOf(node.shape), PeerName: text }
-const ofService: Fields = { ...selectorsOf(service.shape), Proxy: proxy, Connect: connect }
+const ofService: Fields = selectorsOf(service.shape)
 
 export const nodeFields: Fields = { ...ofNode, Datacenter: text }
 

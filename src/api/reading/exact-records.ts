@@ -1,6 +1,6 @@
 /**
  * Records exactly as an agent of Consul sent them. At every synchronization, it compares its records with those in the
- * catalog and registers again what differs, even an empty list and null, or a proxy that has no effect here. Our records and
+ * catalog and registers again what differs, even an empty list and null, or an empty map in the settings of a proxy. Our records and
  * their usual JSON do not keep these differences, so they are stored as JSON in the field `asSent`.
  */
 import { exactText, parseExact } from '../../base/syntax/exact-json.ts'

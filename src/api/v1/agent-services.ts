@@ -14,7 +14,8 @@ import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import type { QueryString } from '../query-string.ts'
 import { waitOf } from '../reading/read-options.ts'
 import { tokenOf, type Rights } from '../rights.ts'
-import { emptyReply, jsonReply } from '../replies.ts'
+import { emptyReply, jsonReply, textReply } from '../replies.ts'
+import { requireOwnNames } from './catalog-rights.ts'
 import { requireServiceChecks } from './check-rights.ts'
 
 export function list({ self, local }: AgentContext, { query, rights }: Call): ApiReply {
@@ -50,20 +51,26 @@ export function withSyncError(json: object, reason: string | undefined): object 
   return reason === undefined ? json : { ...json, SyncError: reason }
 }
 
-/** With `?hash`, waits until the service no longer has that hash. */
+/** How long a read without `?hash` waits for the defaults of a proxy. */
+const completionMsMax = 5_000
+
+/** With `?hash`, waits until the service no longer has that hash. Proxies configure themselves from it. */
 export async function read(
   { self, local, clock }: OwnerContext,
   { rest: id, query, request, rights }: Call,
 ): Promise<ApiReply> {
   const known = query.first('hash')
-  const look = (): { readonly service: ServiceData; readonly hash: string } => {
+  const look = (): ServiceData => {
     const service = local.services().get(id)
     if (!service) throw failure('api.not-found', { reason: `unknown service ID: ${id}` })
     rights.require('service', 'read', service.name)
-    return { service, hash: contentHash(service) }
+    return service
   }
-  const waitMs = waitOf(query)
-  if (look().hash === known && !request.cancellation.cancelled) {
+  const isNews = (service: ServiceData): boolean =>
+    local.whyIncomplete?.(id) === undefined && (known === undefined || contentHash(service) !== known)
+  const askedMs = waitOf(query)
+  const waitMs = known ? askedMs : completionMsMax
+  if (!isNews(look()) && !request.cancellation.cancelled) {
     await new Promise<void>((resolve) => {
       const end = (): void => {
         for (const forget of endings) forget()
@@ -74,33 +81,50 @@ export async function read(
         request.cancellation.onCancel(end),
         local.onServicesChanged(() => {
           const service = local.services().get(id)
-          if (!service || contentHash(service) !== known) end()
+          if (!service || isNews(service)) end()
         }),
       ]
     })
     await rights.renew()
   }
-  const { service, hash } = look()
+  const service = look()
+  const reason = local.whyIncomplete?.(id)
+  if (reason !== undefined)
+    return textReply(503, `the proxy ${id} cannot be shown yet, because ${reason}; try again`)
+  const hash = contentHash(service)
   return jsonReply(agentServiceJson(service, self.datacenter, hash), 200, { 'X-Consul-Contenthash': hash })
 }
 
 /** Each check has a timer and a file of its own. */
 export const serviceChecksMax = 1_024
 
+const hasTooManyChecks = (body?: { readonly Checks: readonly unknown[] }): boolean =>
+  body !== undefined && body.Checks.length > serviceChecksMax
+
 export async function register(context: OwnerContext, { request, query, rights }: Call): Promise<ApiReply> {
   const { local } = context
   const body = decodeBody(request.body, readServiceBody)
-  if (body.Checks.length > serviceChecksMax) {
-    const reason = `Checks has ${body.Checks.length} entries, but a service may have at most ${serviceChecksMax}`
+  const { length } = [body, body.Connect?.SidecarService].find(hasTooManyChecks)?.Checks ?? []
+  if (length > 0) {
+    const reason = `Checks has ${length} entries, but a service may have at most ${serviceChecksMax}`
     throw failure('api.bad-request', { reason })
   }
-  const { service, checks } = serviceRegistration(body, local.services())
-  rights.require('service', 'write', service.name)
-  const before = local.services().get(service.id)
-  if (before) rights.require('service', 'write', before.name)
-  requireServiceChecks(context, rights, { serviceId: service.id, checks })
+  const registration = serviceRegistration(body, local.services())
+  const { service, checks, sidecar } = registration
+  for (const each of sidecar ? [registration, sidecar] : [registration]) {
+    requireOwnNames(rights, each.service)
+    const before = local.services().get(each.service.id)
+    if (before) rights.require('service', 'write', before.name)
+    requireServiceChecks(context, rights, { serviceId: each.service.id, checks: each.checks })
+  }
   const replace = query.first('replace-existing-checks')
-  await local.registerService(service, checks, replace === '' || replace === 'true', tokenOf(request))
+  await local.registerService(
+    service,
+    checks,
+    replace === '' || replace === 'true',
+    tokenOf(request),
+    sidecar,
+  )
   return emptyReply
 }
 

@@ -56,7 +56,7 @@ export function requireNode(
   if (before) rights.require('node', 'write', before.name)
 }
 
-type Service = Pick<ServiceData, 'id' | 'name'>
+type Service = Pick<ServiceData, 'id' | 'name' | 'proxy'>
 
 /** Returns the services of a node that have this id, before or after the write. */
 type ServicesById = (id: string) => readonly Service[]
@@ -70,9 +70,15 @@ export function servicesOn(state: StateReader, node: string, added: readonly Ser
 }
 
 /** An entry replaces the one with the same id, whatever its name. */
-export function requireService(rights: Rights, services: ServicesById, { id, name }: Service): void {
+export function requireService(rights: Rights, services: ServicesById, service: Service): void {
+  requireOwnNames(rights, service)
+  for (const other of services(service.id)) rights.require('service', 'write', other.name)
+}
+
+/** A proxy receives the connections to its destination, so it needs the permission of that service too. */
+export function requireOwnNames(rights: Rights, { name, proxy }: Service): void {
   rights.require('service', 'write', name)
-  for (const other of services(id)) rights.require('service', 'write', other.name)
+  if (proxy?.destinationServiceName) rights.require('service', 'write', proxy.destinationServiceName)
 }
 
 export interface CheckOnNode {

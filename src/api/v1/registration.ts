@@ -2,7 +2,7 @@
 import type { ApiReply } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { exactHeader } from '../../ports/route.ts'
-import { levelOf, namedPortsLevel } from '../../state/commands/core-commands.ts'
+import { levelOf, serviceFieldsLevel } from '../../state/commands/core-commands.ts'
 import type { RegisterCommand } from '../../state/commands/command.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'
 import type { Call } from '../call.ts'
@@ -21,7 +21,9 @@ import {
   unsupported,
 } from '../../records/decode.ts'
 import { refuseBadPorts } from '../../consul-json/named-ports.ts'
-import { withoutNamedPorts } from '../../records/service.ts'
+import { refuseBadProxy } from '../../consul-json/proxy-rules.ts'
+import { serviceFields, withoutLevel4Fields } from '../../records/service.ts'
+import type { Type } from '../../records/types.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
 import { uuidFault } from '../../consul-json/uuid.ts'
@@ -58,13 +60,18 @@ const registrationFields = {
 
 const readRegistration = object(registrationFields)
 
-/** Their agents may be newer and have fields that we do not know, and they cannot leave out `Proxy` and `Connect`. */
+/** Their agents may be newer and have fields that we do not know, and they serve their proxies themselves. */
 const lenient = { unknown: 'ignored' } as const
+const asGiven =
+  <T>({ fromJson }: Type<T>) =>
+  (value: unknown) =>
+    fromJson(value)
+const meshFields = { Proxy: asGiven(serviceFields.proxy.type), Connect: asGiven(serviceFields.connect.type) }
 const readAgentCheck = object(checkBodyFields, lenient)
 const readAgentRegistration = object(
   {
     ...registrationFields,
-    Service: optional(object({ ...catalogServiceFields, ...each(ignored, 'Proxy', 'Connect') }, lenient)),
+    Service: optional(object({ ...catalogServiceFields, ...meshFields }, lenient)),
     Check: optional(readAgentCheck),
     Checks: list(readAgentCheck),
   },
@@ -75,7 +82,7 @@ const readAgentRegistration = object(
 function readExactRegistration(bytes: Buffer, formatLevel: number): Registration {
   return decodeBody(bytes, (value, at) => ({
     ...readAgentRegistration(value, at),
-    asSent: registrationAsSent(value, formatLevel >= namedPortsLevel),
+    asSent: registrationAsSent(value, formatLevel >= serviceFieldsLevel),
   }))
 }
 
@@ -113,17 +120,18 @@ export function register(context: RegistryContext, { request, rights }: Call): P
     service: service && storable(serviceOf(service), isExact, state.formatLevel),
     checks: (single ? [...several, single] : several).map((check) => checkOfNode(check, node.name)),
   }
+  if (registration.service && !isExact) refuseBadProxy(registration.service)
   const command = withAsSent(registration, body, state.formatLevel)
   requireRegistration(rights, state, command)
   return write(context, command)
 }
 
 /**
- * A refusal would keep the service of a Consul agent out of the catalog, so it gets its default port until the format level
- * rises. The agent repeats the registration with each synchronization, which writes nothing until then.
+ * A refusal would keep the service of a Consul agent out of the catalog, so it gets its default port, and no `proxy`, until
+ * the format level rises. An agent with named ports repeats the registration, which writes nothing until then.
  */
 function storable(service: ServiceData, isExact: boolean, formatLevel: number): ServiceData {
-  return isExact && formatLevel < namedPortsLevel ? withoutNamedPorts(service) : service
+  return isExact && formatLevel < serviceFieldsLevel ? withoutLevel4Fields(service) : service
 }
 
 /** Until the cluster has the format level for it, agents of Consul register again what differs. */

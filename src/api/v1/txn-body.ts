@@ -17,6 +17,7 @@ import {
 import { checkBodyFields } from '../../consul-json/check.ts'
 import { refuseBadPorts } from '../../consul-json/named-ports.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
+import { refuseBadProxy } from '../../consul-json/proxy-rules.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
 import { uuidFault } from '../../consul-json/uuid.ts'
 import { checkOfNode } from './registration.ts'
@@ -154,7 +155,8 @@ function onService({ Verb, Node: node, Service: body }: NonNullable<Body['Servic
   const isWrite = Verb === 'set' || Verb === 'cas'
   if (isWrite) refuseBadPorts(body, 'api.failed')
   // The other verbs only need the ID, and work at every format level.
-  const service = serviceOf(isWrite ? body : { ...body, Ports: [] })
+  const service = serviceOf(isWrite ? body : { ...body, Ports: [], Proxy: undefined, Connect: undefined })
+  refuseBadProxy(service)
   return { on: 'service', verb: Verb, node, service, index: body.ModifyIndex }
 }
 

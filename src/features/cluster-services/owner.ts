@@ -4,7 +4,13 @@ import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import { maintenanceCheckId, reservedFor } from '../../base/rules/check-ids.ts'
 import type { Stop } from '../../base/stop.ts'
-import type { CheckDefinition, RunResult, ServiceOwner, UpdateOutcome } from '../../ports/local-services.ts'
+import type {
+  CheckDefinition,
+  RunResult,
+  ServiceOwner,
+  ServiceRegistration,
+  UpdateOutcome,
+} from '../../ports/local-services.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { onChange } from '../../server/leader/passes.ts'
 import type { CheckData, CheckStatus, Command, ServiceData } from '../../state/index.ts'
@@ -61,7 +67,13 @@ export class ClusterOwner implements ServiceOwner {
     service: ServiceData,
     definitions: readonly CheckDefinition[],
     replacesChecks: boolean,
+    _token?: string,
+    sidecar?: ServiceRegistration,
   ): Promise<void> {
+    if (sidecar || service.proxy) {
+      const reason = `a proxy needs an agent on its host; register ${JSON.stringify(service.id)} with that agent`
+      throw failure('api.bad-request', { reason })
+    }
     const checks = holdServiceChecks(service, definitions)
     return this.#register({ host: this.#parts.host, serviceId: service.id, service, checks, replacesChecks })
   }

@@ -3,7 +3,7 @@ import { firstLevel } from '../../base/format-level.ts'
 import type { Author } from '../author.ts'
 import { Schema } from '../schema/schema.ts'
 import type { Command } from './command.ts'
-import { coreCommands, hasNamedPorts, isCoreType, otherNumbers } from './core-commands.ts'
+import { coreCommands, hasLevel4Service, isCoreType, otherNumbers } from './core-commands.ts'
 import { registrationOf, rowOf } from './registration-row.ts'
 
 const kvSet = coreCommands['kv-set'].number
@@ -41,7 +41,7 @@ export function encodeCommand(
     if (row) return encode(registrationRow, row, writtenAt)
   }
   const { type, ...body } = command
-  if (hasNamedPorts(command))
+  if (hasLevel4Service(command))
     return encode(type === 'transaction' ? transactionWithPorts : registrationWithPorts, body, writtenAt)
   return encode((isCoreType(type) ? coreCommands[type] : schema.command(type)).number, body, writtenAt)
 }

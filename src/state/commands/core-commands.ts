@@ -1,3 +1,4 @@
+import { hasLevel4Fields } from '../../records/service.ts'
 import type { Command, CoreCommand } from './command.ts'
 
 /**
@@ -34,20 +35,20 @@ export const otherNumbers = {
   authored: 93,
   /** A registration as a row, which format level 3 permits. */
   registrationRow: 12,
-  /** These two have the bodies of `register` and `transaction`, with a service that has named ports. */
+  /** These two have the bodies of `register` and `transaction`, with a service that has named ports, `Proxy` or `Connect`. */
   registrationWithPorts: 83,
   transactionWithPorts: 84,
 } as const
 
-export const namedPortsLevel = 4
+export const serviceFieldsLevel = 4
 
-/** Older servers would not show named ports, so a command with them has a number and a level of its own. */
-export function hasNamedPorts(command: Command): boolean {
+/** Older servers would not show these fields of a service, so a command with them has a number and a level of its own. */
+export function hasLevel4Service(command: Command): boolean {
   if (command.type === 'register' || command.type === 'register-as-sent')
-    return command.service?.ports !== undefined
+    return command.service !== undefined && hasLevel4Fields(command.service)
   return (
     command.type === 'transaction' &&
-    command.operations.some((each) => each.on === 'service' && each.service.ports)
+    command.operations.some((each) => each.on === 'service' && hasLevel4Fields(each.service))
   )
 }
 

@@ -3,10 +3,10 @@ import { coreConsulTypes } from '../../records/consul-types.ts'
 import type { Command, TableCommand } from '../commands/command.ts'
 import {
   coreCommands,
-  hasNamedPorts,
+  hasLevel4Service,
   isCoreType,
   levelOf,
-  namedPortsLevel,
+  serviceFieldsLevel,
   otherNumbers,
 } from '../commands/core-commands.ts'
 import type { Topic } from '../reader.ts'
@@ -83,7 +83,7 @@ export class Schema {
 
   /** The same for a command with its content, which may need more than its type. */
   levelFor(command: Command): number {
-    return hasNamedPorts(command) ? namedPortsLevel : this.levelOf(command.type)
+    return hasLevel4Service(command) ? serviceFieldsLevel : this.levelOf(command.type)
   }
 }
 

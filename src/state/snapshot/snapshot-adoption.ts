@@ -5,8 +5,8 @@
  * format level 1 do not know such an offset: there, the indexes are lowered.
  */
 import { failure } from '../../base/failure.ts'
-import { withoutNamedPorts } from '../../records/service.ts'
-import { levelOf, namedPortsLevel } from '../commands/core-commands.ts'
+import { withoutLevel4Fields, withSentProxy } from '../../records/service.ts'
+import { levelOf, serviceFieldsLevel } from '../commands/core-commands.ts'
 import { authorsLevel } from '../author.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import { countLoss, lossOf, lostVersions, type Losses } from './losses.ts'
@@ -144,9 +144,10 @@ const adopters = byKind<Adopt>({
   lockDelay: (delay: LockDelay, lower): LockDelay => ({ ...delay, since: lower(delay.since) }),
   node: stamped,
   service(record: ServiceRecord, lower, { formatLevel }, lose) {
-    if (formatLevel >= namedPortsLevel) return stamped(record, lower)
+    if (formatLevel >= serviceFieldsLevel) return stamped(withSentProxy(record), lower)
     if (record.ports) lose('named ports of instances')
-    return stamped(withoutNamedPorts(record), lower)
+    if (record.proxy || record.connect) lose('settings of proxies and native services')
+    return stamped(withoutLevel4Fields(record), lower)
   },
   check: stamped,
   session: stamped,

@@ -86,7 +86,8 @@ export function serviceBytes(service: ServiceData, node: string): number {
   const names = 2 * (stringBytes(node) + stringBytes(id)) + stringBytes(name)
   const strings = stringBytes(kind) + stringBytes(address) + stringBytes(socketPath) + stringBytes(asSent)
   const maps = dataBytes(service.taggedAddresses) + dataBytes(service.meta) + dataBytes(service.locality)
-  return overhead.service + names + strings + tagsBytes(service.tags) + maps + dataBytes(service.ports)
+  const optional = dataBytes(service.ports) + dataBytes(service.proxy) + dataBytes(service.connect)
+  return overhead.service + names + strings + tagsBytes(service.tags) + maps + optional
 }
 
 /** Once for all instances with this name. */

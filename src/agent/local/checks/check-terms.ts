@@ -1,4 +1,6 @@
 /** Applies the agent's settings to single checks. */
+import { failure } from '../../../base/failure.ts'
+import type { CheckAction } from '../../../ports/local-services.ts'
 import type { ChecksConfig } from '../../../config/checks.ts'
 import type { HeldCheck } from './held-check.ts'
 import { probeOf, type OwnTls } from '../probes/index.ts'
@@ -18,21 +20,35 @@ export function mayRun(
   return action?.kind !== 'script' && action?.kind !== 'docker'
 }
 
+/** For checks from the API. */
+export function refuseScripts(settings: ChecksConfig, checks: readonly Pick<HeldCheck, 'action'>[]): void {
+  if (!checks.every((check) => mayRun(settings, check, false)))
+    throw failure('api.failed', { reason: scriptsDisabled })
+}
+
 /** A check can lower the agent's limit, not raise it. */
 export function outputLimit(settings: ChecksConfig, { outputBytesMax }: HeldCheck): number {
   return Math.min(outputBytesMax || Infinity, settings.outputBytesMax)
 }
 
-/**
- * Undefined for checks that probe nothing themselves. `isAllowed` is called before each run, because script checks
- * may be enabled or disabled after a registration.
- */
+/** The functions are called before each run, because their answers may change after a registration. */
+interface ProbeTerms {
+  /** Script checks may be enabled or disabled. */
+  readonly isAllowed: () => boolean
+  /** What to do instead of the check's own action, if anything. */
+  readonly redirected?: () => CheckAction | undefined
+  readonly ownTls?: OwnTls | undefined
+}
+
+/** Undefined for checks that probe nothing themselves. */
 export function probeFor(
   settings: ChecksConfig,
   check: HeldCheck,
-  { isAllowed, ownTls }: { readonly isAllowed: () => boolean; readonly ownTls?: OwnTls | undefined },
+  { isAllowed, redirected, ownTls }: ProbeTerms,
 ): Probe | undefined {
-  const probe = check.action && probeOf(check.action, outputLimit(settings, check), ownTls)
+  const probeWith = (action: CheckAction | undefined): Probe | undefined =>
+    action && probeOf(action, outputLimit(settings, check), ownTls)
+  const probe = probeWith(check.action)
   const refused = foregone('critical', scriptsDisabled)
-  return probe && ((done) => (isAllowed() ? probe : refused)(done))
+  return probe && ((done) => (isAllowed() ? (probeWith(redirected?.()) ?? probe) : refused)(done))
 }

@@ -108,12 +108,6 @@ export class ConsulFiles {
       services: services.map(({ id }) => id),
       checks: checks.map(({ data }) => data.id),
     })
-    const proxies = services.filter(({ kind }) => kind !== '').map(({ id }) => id)
-    if (proxies.length > 0) {
-      this.#log.warn('imported proxies, which have no effect without a service mesh; deregister them', {
-        services: proxies,
-      })
-    }
     this.#log.info(
       'to go back to Consul, stop this agent and delete services/*.json, checks/*.json and checks/states first',
       { folder: this.#dataDir },

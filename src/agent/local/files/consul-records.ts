@@ -2,7 +2,7 @@
  * Services and checks in the format of Consul's agents on disk. A string says why a record cannot be imported. Pure.
  */
 import { checkDefinition, readCheckBody } from '../../../consul-json/check-body.ts'
-import type { ServiceData } from '../../../state/records.ts'
+import type { LocalService } from '../sidecars.ts'
 import { readService } from '../../../consul-json/service.ts'
 import { readStatus } from '../../../consul-json/check.ts'
 import { membersOf, text } from '../../../records/decode.ts'
@@ -12,10 +12,16 @@ import type { CheckState } from './state-journal.ts'
 
 type Json = Readonly<Record<string, unknown>>
 
-export function readConsulService({ Service }: Json): ServiceData | string {
+/** Our own files have these fields too. */
+export function readSavedService({ Service, LocallyRegisteredAsSidecar }: Json): LocalService | undefined {
   const service = readService(Service)
+  return service && LocallyRegisteredAsSidecar === true ? { ...service, isSidecar: true } : service
+}
+
+export function readConsulService(json: Json): LocalService | string {
+  const service = readSavedService(json)
   if (!service) return 'it contains no service'
-  return strangeness(membersOf(Service)) ?? service
+  return strangeness(membersOf(json['Service'])) ?? service
 }
 
 export function readConsulCheck({ Check, ChkType }: Json): HeldCheck | string {
@@ -25,7 +31,7 @@ export function readConsulCheck({ Check, ChkType }: Json): HeldCheck | string {
   if (id === maintenanceCheckId(serviceId || undefined)) return holdMaintenance(serviceId || undefined, notes)
   const strange = strangeness(check)
   if (strange !== undefined) return strange
-  // Checks that were exposed through a proxy of the service mesh probe the service directly.
+  // This agent assigns its own ports to the checks that a proxy exposes.
   const { ProxyHTTP: _http, ProxyGRPC: _grpc, ...type } = membersOf(ChkType)
   try {
     // The file has the status at registration. The current one comes from the catalog or the first run.

@@ -1,8 +1,9 @@
 import { join } from 'node:path'
 import { fileWrites } from '../../../base/files/write-queue.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { ServiceData } from '../../../state/records.ts'
-import { readService, serviceJson } from '../../../consul-json/service.ts'
+import type { LocalService } from '../sidecars.ts'
+import { readSavedService } from './consul-records.ts'
+import { serviceJson } from '../../../consul-json/service.ts'
 import { checkDataJson, readCheck } from '../../../consul-json/check.ts'
 import { membersOf, text } from '../../../records/decode.ts'
 import { ConsulFiles } from './consul-files.ts'
@@ -13,7 +14,7 @@ import { RecordFolder } from './record-folder.ts'
 import { type CheckState, StateJournal } from './state-journal.ts'
 
 export interface Registered {
-  readonly services: readonly ServiceData[]
+  readonly services: readonly LocalService[]
   readonly checks: readonly HeldCheck[]
   readonly states: readonly CheckState[]
   /** The secrets of the tokens that were used, by `keyOf`. */
@@ -68,7 +69,7 @@ export class RegistrationFiles {
   async #read(): Promise<Registered> {
     const tokens = new Map<string, string>()
     const services = await this.services.load((json) => {
-      const service = readService(membersOf(json)['Service'])
+      const service = readSavedService(membersOf(json))
       if (service) noteToken(tokens, keyOf('service', service.id), json)
       return service
     })
@@ -87,8 +88,12 @@ export class RegistrationFiles {
   }
 }
 
-export function serviceRecord(service: ServiceData, token: string): unknown {
-  return { Service: serviceJson(service), ...(token !== '' && { Token: token }) }
+export function serviceRecord(service: LocalService, token: string): unknown {
+  return {
+    Service: serviceJson(service),
+    LocallyRegisteredAsSidecar: service.isSidecar,
+    ...(token !== '' && { Token: token }),
+  }
 }
 
 export function checkRecord({ data, action, ...rules }: HeldCheck, token: string): unknown {

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { type Random, shuffle } from '../../../base/random.ts'
 import type { CheckData } from '../../../state/records.ts'
-import { type NodeContents, compare, same } from './compare.ts'
+import { type NodeContents, compare, same, withoutServices } from './compare.ts'
 import { type ChangeTokens, Denials, type SentChange, withTokens } from './denials.ts'
 import { reportForeign } from './foreign-changes.ts'
 import type { KnownContents, NodeCatalog } from './node-catalog.ts'
@@ -20,6 +20,8 @@ export interface AntiEntropyParts {
   readonly outputsEveryMs: number
   /** What the catalog should contain. */
   readonly local: () => NodeContents
+  /** The IDs of services that must not be sent as they are now. */
+  readonly heldBack?: Pick<ReadonlySet<string>, 'has' | 'size'>
   /** The tags were changed in the catalog, and the service allows that. */
   readonly onTagsOverridden: (serviceId: string, tags: readonly string[]) => void
   /** The catalog has this check from an earlier process with the same node ID. Called before anything is sent. */
@@ -172,7 +174,7 @@ export class AntiEntropy {
   }
 
   async #synchronise(): Promise<Outcome> {
-    const { clock, catalog, local, clusterSize, outputsEveryMs } = this.#parts
+    const { clock, catalog, local, clusterSize, outputsEveryMs, heldBack } = this.#parts
     const nowMs = clock.nowMs()
     const before = this.#known
     const reads = !before || nowMs >= this.#readAtMs
@@ -187,7 +189,8 @@ export class AntiEntropy {
     const known = this.#known as KnownContents
     const outputsToo = nowMs >= this.#outputsAtMs
     if (outputsToo) this.#outputsAtMs = nowMs + this.#jittered(outputsEveryMs)
-    const changes = compare(local(), known, outputsToo, this.#urgentOutputs)
+    const differences = compare(local(), known, outputsToo, this.#urgentOutputs)
+    const changes = heldBack?.size ? withoutServices(differences, heldBack, known) : differences
     this.#urgentOutputs.clear()
     if (reads) {
       const unexplained = changes.filter((change) => !this.#fallback.explains(change))

@@ -54,6 +54,19 @@ export function compare(
   return changes.concat(leftovers(local, known))
 }
 
+/** Does not register these services. The checks of those that the catalog has are still updated. */
+export function withoutServices(
+  changes: readonly CatalogChange[],
+  ids: Pick<ReadonlySet<string>, 'has'>,
+  known: NodeContents,
+): CatalogChange[] {
+  return changes.flatMap((change) => {
+    if (change.kind !== 'register' || !change.service || !ids.has(change.service.id)) return [change]
+    const hasChecks = change.checks.length > 0 && known.services.has(change.service.id)
+    return hasChecks ? [{ ...change, service: undefined }] : []
+  })
+}
+
 function leftovers(local: NodeContents, known: NodeContents): CatalogChange[] {
   const changes: CatalogChange[] = []
   for (const id of known.services.keys()) {

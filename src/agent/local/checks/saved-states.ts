@@ -1,0 +1,38 @@
+/** Carries the results of checks, and the time that their TTLs have left, over a restart of the agent. */
+import type { CheckData } from '../../../state/records.ts'
+import type { CheckState, StateJournal } from '../files/state-journal.ts'
+import { expiredOutput } from './check-output.ts'
+import type { HeldCheck } from './held-check.ts'
+import type { LiveCheck } from './live-check.ts'
+
+export class SavedStates {
+  /** How long an announced restart may take; undefined if there is none. */
+  restartMs: number | undefined
+  /** Remaining TTL of TTL checks when the previous process ended, until they start. */
+  readonly ttlLeftMs = new Map<string, number>()
+  readonly #journal: StateJournal | undefined
+  readonly #wallNowMs: () => number
+
+  constructor(journal: StateJournal | undefined, wallNowMs: () => number) {
+    this.#journal = journal
+    this.#wallNowMs = wallNowMs
+  }
+
+  /** Without `data`, the state is removed. */
+  save(id: string, data: CheckData | undefined, live: LiveCheck | undefined): void {
+    if (!this.#journal) return
+    const leftMs = live?.ttlLeftMs(this.restartMs) ?? this.ttlLeftMs.get(id)
+    const ttlEndsAtMs = leftMs === undefined ? undefined : this.#wallNowMs() + leftMs
+    this.#journal.write(id, data && { id, status: data.status, output: data.output, ttlEndsAtMs })
+  }
+
+  /** The check with its saved result. It is critical if its TTL ended in the meantime. */
+  restore({ data, action }: HeldCheck, state: CheckState | undefined, discardsOutput: boolean): CheckData {
+    const output = discardsOutput ? '' : (state?.output ?? data.output)
+    const restored = { ...data, status: state?.status ?? data.status, output }
+    if (state?.ttlEndsAtMs === undefined || action?.kind !== 'ttl') return restored
+    const leftMs = state.ttlEndsAtMs - this.#wallNowMs()
+    this.ttlLeftMs.set(data.id, leftMs)
+    return leftMs > 0 ? restored : { ...data, status: 'critical', output: expiredOutput(output) }
+  }
+}

@@ -1,0 +1,129 @@
+/** The services of this agent, as they were registered and as they are shown. The two differ for proxies and gateways. */
+import type { Clock } from '../../base/clock.ts'
+import type { CheckAction, ServiceRegistration } from '../../ports/local-services.ts'
+import { isProxy } from '../../records/proxy.ts'
+import type { ServiceData } from '../../state/records.ts'
+import type { LocalService } from './sidecars.ts'
+
+/** A feature that adds settings from elsewhere to proxies and gateways. */
+export interface Completer {
+  /** Returns the service as it is shown, or why that is not known yet. `ServiceTable.refresh` asks again. */
+  complete(service: ServiceData): ServiceData | string
+  /** The service is gone, or is no proxy any more. */
+  forget(id: string): void
+  /** A check of this service was added, replaced or removed. */
+  checksChanged(serviceId: string): void
+  /** What a check does instead of its own action, if anything. */
+  redirect(checkId: string): CheckAction | undefined
+}
+
+/** Maximum time that a registration waits for its completion. */
+const completionMsMax = 2_000
+
+export class ServiceTable {
+  readonly #registered = new Map<string, LocalService>()
+  readonly #shown = new Map<string, ServiceData>()
+  readonly #incomplete = new Map<string, string>()
+  readonly #watchers = new Set<() => void>()
+  readonly #onRefreshed: () => void
+  #completer: Completer | undefined
+
+  constructor(onRefreshed: () => void) {
+    this.#onRefreshed = onRefreshed
+  }
+
+  get registered(): ReadonlyMap<string, LocalService> {
+    return this.#registered
+  }
+
+  get shown(): ReadonlyMap<string, ServiceData> {
+    return this.#shown
+  }
+
+  /** By ID: why a service is shown only as it was registered. No proxy may be configured from that. */
+  get incomplete(): ReadonlyMap<string, string> {
+    return this.#incomplete
+  }
+
+  /** The same by names such as `service web`. */
+  reasons(): (readonly [string, string])[] {
+    return [...this.#incomplete].map(([id, reason]) => [`service ${id}`, reason])
+  }
+
+  get completer(): Completer | undefined {
+    return this.#completer
+  }
+
+  completeWith(completer: Completer): void {
+    this.#completer = completer
+    for (const service of this.#registered.values()) if (isProxy(service)) this.refresh(service.id)
+  }
+
+  /** Call `notify` after a series of `set` and `delete`. */
+  set(service: LocalService): void {
+    if (!isProxy(service)) this.#forget(service.id)
+    this.#registered.set(service.id, service)
+    this.#show(service)
+  }
+
+  setTags(id: string, tags: readonly string[]): void {
+    this.set({ ...(this.#registered.get(id) as LocalService), tags })
+    this.notify()
+  }
+
+  delete(id: string): boolean {
+    this.#forget(id)
+    this.#shown.delete(id)
+    return this.#registered.delete(id)
+  }
+
+  /** The completer has another answer for this service. */
+  refresh(id: string): void {
+    const service = this.#registered.get(id)
+    if (!service) return
+    this.#show(service)
+    this.#onRefreshed()
+    this.notify()
+  }
+
+  #show(registered: LocalService): void {
+    const service = registered.isSidecar ? withoutFlag(registered) : registered
+    const completed = (isProxy(service) && this.#completer?.complete(service)) || service
+    if (typeof completed === 'string') this.#incomplete.set(service.id, completed)
+    else this.#incomplete.delete(service.id)
+    this.#shown.set(service.id, typeof completed === 'string' ? service : completed)
+  }
+
+  #forget(id: string): void {
+    this.#incomplete.delete(id)
+    const before = this.#registered.get(id)
+    if (before && isProxy(before)) this.#completer?.forget(id)
+  }
+
+  watch(run: () => void): () => void {
+    this.#watchers.add(run)
+    return () => void this.#watchers.delete(run)
+  }
+
+  notify(): void {
+    for (const run of this.#watchers) run()
+  }
+
+  /** Resolves with true when these services are complete, and with false if that takes too long. */
+  completed(registrations: readonly ServiceRegistration[], clock: Clock): Promise<boolean> | true {
+    const isComplete = (): boolean => !registrations.some(({ service }) => this.#incomplete.has(service.id))
+    if (isComplete()) return true
+    return new Promise((resolve) => {
+      const end = (): void => {
+        for (const stop of stops) stop()
+        resolve(isComplete())
+      }
+      const stops = [clock.after(completionMsMax, end), this.watch(() => isComplete() && end())]
+    })
+  }
+}
+
+function withoutFlag(registered: LocalService): ServiceData {
+  const { isSidecar: _, ...service } = registered
+  return service
+}

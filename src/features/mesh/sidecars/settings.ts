@@ -1,0 +1,28 @@
+import { portRangeOf } from '../../../config/converters.ts'
+import { rule, setting } from '../../../config/setting.ts'
+
+export const sidecarSettings = {
+  name: 'sidecars',
+  title: 'Sidecars',
+  fields: {
+    /** For the checks that proxies expose. Undefined: none are exposed. */
+    exposePorts: rule(
+      {
+        min: setting('ports.expose_min_port', {
+          kind: 'any',
+          default: 21_500,
+          help: 'First port at which a proxy exposes a check of its service; 0 exposes none',
+          example: '31500',
+        }),
+        max: setting('ports.expose_max_port', {
+          kind: 'any',
+          default: 21_755,
+          help: 'Last port at which a proxy exposes a check of its service',
+          example: '31755',
+        }),
+      },
+      (ends, { choices }) => portRangeOf('ports.expose', ends, choices.warnings),
+      { debug: (range) => ({ ExposeMinPort: range?.min ?? 0, ExposeMaxPort: range?.max ?? 0 }) },
+    ),
+  },
+}
