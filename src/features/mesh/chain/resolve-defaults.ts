@@ -43,14 +43,15 @@ export function resolveDefaults(entries: Entries, request: DefaultsRequest): Res
   }
 }
 
-/** What a service speaks. */
+/** What a service speaks in chains. As in Consul, `service-defaults` without a protocol hide the global one here. */
 export function protocolOf(entries: Entries, service: string): string {
-  return givenProtocol(entries, service) || 'tcp'
+  return (entries.get('service-defaults', service)?.protocol ?? givenProtocol(entries, service)) || 'tcp'
 }
 
 /** Where that comes from, for messages. */
 export function protocolOrigin(entries: Entries, service: string): string {
-  if (entries.get('service-defaults', service)?.protocol) return `from service-defaults/${service}`
+  const own = entries.get('service-defaults', service)
+  if (own) return own.protocol ? `from service-defaults/${service}` : `service-defaults/${service} has no Protocol`
   return givenProtocol(entries, service) ? 'from proxy-defaults/global' : 'the default'
 }
 

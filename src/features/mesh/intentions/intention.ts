@@ -1,15 +1,14 @@
 /** An intention: one source of a `service-intentions` entry, together with its destination. */
 import { membersOf } from '../../../records/decode.ts'
-import { field, record, stamps } from '../../../records/record.ts'
-import { base64, dictionary, list, number, text, time, type TypeOf } from '../../../records/types.ts'
+import { field, record } from '../../../records/record.ts'
+import { base64, count, dictionary, list, number, text, time, type TypeOf } from '../../../records/types.ts'
 import { intentionPermission } from '../entries/kinds/service-intentions.ts'
 
 const omitted = { empty: 'omitted' } as const
-const assigned = { ...omitted, isAssigned: true } as const
 
 export const intentionFields = {
-  createdAt: field('CreatedAt', time, assigned),
-  updatedAt: field('UpdatedAt', time, assigned),
+  createdAt: field('CreatedAt', time, omitted),
+  updatedAt: field('UpdatedAt', time, omitted),
   /** Only intentions of the old API have an ID, times and a hash. */
   id: field('ID', text, omitted),
   description: field('Description', text, omitted),
@@ -26,9 +25,11 @@ export const intentionFields = {
   action: field('Action', text, omitted),
   permissions: field('Permissions', list(intentionPermission), omitted),
   meta: field('Meta', dictionary(text), omitted),
-  precedence: field('Precedence', number, { isAssigned: true }),
-  hash: field('Hash', base64, assigned),
-  ...stamps,
+  precedence: field('Precedence', number),
+  hash: field('Hash', base64, omitted),
+  /** Those of the entry. Unlike `stamps`, these are also read from JSON. */
+  createIndex: field('CreateIndex', count),
+  modifyIndex: field('ModifyIndex', count),
 }
 
 export const intention = record(intentionFields)
