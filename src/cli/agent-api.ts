@@ -8,6 +8,7 @@ import { exactText, parseExact } from '../base/syntax/exact-json.ts'
 import { RegistryError, isFailure } from '../base/failure.ts'
 import { expiryGuard } from '../base/rules/key-expiry.ts'
 import { decodeText } from '../base/text.ts'
+import { replyOf, type ApiHandler } from '../ports/request.ts'
 import { PassingRefusal, Refusal } from './refusal.ts'
 import { explainTls, tlsFlags, tlsOf } from './tls.ts'
 
@@ -140,6 +141,26 @@ export class AgentApi {
     const response = moved ? await ask(moved[0]) : first
     if (response.status !== accept) this.#expectDone(response, response.body)
     return response
+  }
+
+  /** For parts that also run inside an agent. Requests have the token of the command. */
+  readonly handler: ApiHandler = async ({ method, path, query, body, cancellation }) => {
+    const stop = new AbortController()
+    const forget = cancellation.onCancel(() => stop.abort())
+    try {
+      const whole = [query, encodeQuery(this.#scope)].filter(Boolean).join('&')
+      const options = { query: whole, signal: stop.signal, ...(body.length > 0 && { body }) }
+      const response = await this.#client.request(method, path, options)
+      const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [
+        name.replace(/\b[a-z]/g, (letter) => letter.toUpperCase()),
+        String(value),
+      ])
+      return { ...response, headers: Object.fromEntries(headers) }
+    } catch (error) {
+      return replyOf(error)
+    } finally {
+      forget()
+    }
   }
 
   /** For files: streams the request body and the body of the answer. Throws as `send` does. */

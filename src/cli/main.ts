@@ -9,8 +9,8 @@ import type { World } from './world.ts'
 import { system } from '../base/system/system.ts'
 import { signalsOf } from './signals.ts'
 
-/** An agent keeps running when its output fails. For any other command the output is the purpose. */
-const isAgent = process.argv[2] === 'agent'
+/** An agent keeps running when its output fails, and so does a proxy. For any other command the output is the purpose. */
+const isAgent = process.argv[2] === 'agent' || process.argv.slice(2, 4).join(' ') === 'connect proxy'
 
 const flushMsMax = 2_000
 

@@ -122,7 +122,7 @@ function readVersion(resolver: Resolver, { key, text }: Source): TlsVersion {
 }
 
 /** Consul's names and those of OpenSSL. */
-const suites: Readonly<Record<string, string>> = {
+export const suites: Readonly<Record<string, string>> = {
   TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: 'ECDHE-ECDSA-AES128-GCM-SHA256',
   TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: 'ECDHE-ECDSA-AES256-GCM-SHA384',
   TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256: 'ECDHE-ECDSA-CHACHA20-POLY1305',

@@ -67,11 +67,11 @@ export function parseMetricsAddress(text: string): MetricsAddress {
   return { host: inBrackets || plain || '0.0.0.0', port: Number(port) }
 }
 
-export async function serveMetrics({ host, port }: MetricsAddress, status: BackupStatus): Promise<Server> {
+export async function serveMetrics({ host, port }: MetricsAddress, render: () => string): Promise<Server> {
   const server = createServer((request, response) => {
     const isFound = /^\/(metrics)?(\?|$)/.test(request.url ?? '')
     response.writeHead(isFound ? 200 : 404, { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8' })
-    response.end(isFound ? renderMetrics(status) : 'The metrics are at /metrics\n')
+    response.end(isFound ? render() : 'The metrics are at /metrics\n')
   })
   await new Promise<void>((resolve, reject) => {
     server.once('error', ({ message }) => reject(new Refusal(`-metrics-addr: ${message}`)))

@@ -3,7 +3,7 @@ import { clusterFlags, idleFlags, reachFlags } from '../agent-api.ts'
 import { scheduleFlags, storeFlags, storeOf } from '../backup/agent-flags.ts'
 import { flagsIn } from '../backup/config-file.ts'
 import { readKeyFile } from '../backup/encryption.ts'
-import { parseMetricsAddress, serveMetrics } from '../backup/metrics.ts'
+import { parseMetricsAddress, renderMetrics, serveMetrics } from '../backup/metrics.ts'
 import { Registration } from '../backup/registration.ts'
 import { SnapshotAgent } from '../backup/snapshot-agent.ts'
 import { newStatus } from '../backup/status.ts'
@@ -69,7 +69,7 @@ async function runForever({ plan, intervalMs, flags, world }: Schedule): Promise
   await api.send('GET', '/v1/status/leader', { accept: 500 })
   const status = newStatus(intervalMs)
   const address = flags['metrics-addr'] ? parseMetricsAddress(flags['metrics-addr']) : undefined
-  const metrics = address && (await serveMetrics(address, status))
+  const metrics = address && (await serveMetrics(address, () => renderMetrics(status)))
   const stop = new AbortController()
   void world.nextStop().then(() => stop.abort())
   const report = (line: string): void => world.complain(`${new Date().toISOString()} ${line}`)

@@ -67,6 +67,6 @@ function lineOf({ name, labels }: Family, [value, ...values]: Sample): string {
 }
 
 /** Prometheus knows only these three escapes, and rejects the whole scrape for any other. */
-function escaped(text: string): string {
+export function escaped(text: string): string {
   return /[\\"\n]/.test(text) ? text.replaceAll(/[\\"]/g, '\\$&').replaceAll('\n', '\\n') : text
 }

@@ -2,6 +2,10 @@ import type { Entry } from '../../command-table.ts'
 
 /** The commands below `connect`. */
 export const connectCommands: Readonly<Record<string, Entry>> = {
+  'connect proxy': {
+    purpose: 'Run the built-in proxy of the service mesh',
+    load: async () => (await import('./proxy.ts')).proxy,
+  },
   'connect ca get-config': {
     purpose: 'Print the configuration of the certificate authority',
     load: async () => (await import('./ca.ts')).getConfig,

@@ -113,6 +113,9 @@ export class LiveQueries {
     const onFailure = (error: Error): void => {
       lastError = error.message
       const is = ({ 403: 'denied', 404: 'absent' } as const)[statusOf(error)]
+      if (is === 'absent' && live.answer.is === 'pending') {
+        this.#log.warn('waiting for something that does not exist yet', { subject: query.subject })
+      }
       if (is && live.answer.is !== is) publish(live, { is, problem: problemOf(lastError) })
       if (!is) this.#noteFailure(live, query, lastError)
     }

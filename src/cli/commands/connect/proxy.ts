@@ -1,0 +1,79 @@
+import { Cancellation } from '../../../base/cancellation.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { pause } from '../../../base/pause.ts'
+import { followState } from '../../../features/mesh/proxy/follow-state.ts'
+import { renderMetrics } from '../../../features/mesh/proxy/metrics.ts'
+import { Proxy } from '../../../features/mesh/proxy/proxy.ts'
+import { createMeshWatch } from '../../../features/mesh/watch/mesh-watch.ts'
+import { WatchEnded } from '../../../features/mesh/watch/proxy-state.ts'
+import { systemTimers } from '../../../follow/follow.ts'
+import { openLog } from '../../../log/log.ts'
+import { parseMetricsAddress, serveMetrics } from '../../backup/metrics.ts'
+import { agentCommand } from '../../command.ts'
+import { Refusal } from '../../refusal.ts'
+import type { World } from '../../world.ts'
+import { checkFlags, proxyFlags, registrationOf, type ProxyFlags } from './proxy-flags.ts'
+import { keepRegistered } from './proxy-heartbeat.ts'
+import { sidecarFor } from './sidecar-for.ts'
+
+export const proxy = agentCommand({
+  purpose: 'Runs a proxy that connects a service to the mesh, with mutual TLS and intentions for TCP.',
+  usage: '[flags]',
+  examples: [
+    ['Run the sidecar of the instance web-1', '-sidecar-for=web-1'],
+    ['Reach db on port 9191, as the service web', '-service=web -upstream=db:9191'],
+    [
+      'Offer a local service in the mesh',
+      '-service=db -listen=:21000 -service-addr=127.0.0.1:5432 -register',
+    ],
+  ],
+  flags: proxyFlags,
+  trouble: 'Error querying Consul agent',
+  async run({ flags, args, api, world }) {
+    if (args.length > 0) throw new Refusal(`Too many arguments (expected 0, got ${args.length})`)
+    const { CONNECT_PROXY_ID, CONNECT_SIDECAR_FOR } = world.environment
+    const instance = flags['sidecar-for'] || CONNECT_SIDECAR_FOR
+    const id = flags['proxy-id'] || CONNECT_PROXY_ID
+    checkFlags(flags, Boolean(id || instance))
+    const log = logOf(flags, world)
+    const source = id || (instance ? await sidecarFor(api, instance) : registrationOf(flags))
+    if (flags['pprof-addr']) log.warn('-pprof-addr has no effect; use -metrics-addr')
+    const running = new Proxy(log)
+    const metricsAddress = flags['metrics-addr'] ? parseMetricsAddress(flags['metrics-addr']) : undefined
+    const metrics =
+      metricsAddress && (await serveMetrics(metricsAddress, () => renderMetrics(running.status)))
+    const [serving, following] = [new Cancellation(), new Cancellation()]
+    const watch = createMeshWatch({ handler: api.handler, log })
+    // It goes on during the drain, so that a new intention still closes connections.
+    const states = followState(source, { watch, proxy: running, log, cancellation: following })
+    const heartbeat =
+      flags.register && typeof source !== 'string'
+        ? running.started.then(() => keepRegistered(source, { api, log, cancellation: serving }))
+        : undefined
+    try {
+      await Promise.race([states, world.nextStop()])
+      serving.cancel()
+      log.info('draining open connections')
+      const timeout = pause(systemTimers, flags['drain-timeout'] ?? 10_000, following)
+      await Promise.race([running.drain(), timeout, world.nextStop()])
+    } catch (error) {
+      throw error instanceof WatchEnded ? new Refusal(`Error running the proxy: ${error.message}`) : error
+    } finally {
+      serving.cancel()
+      following.cancel()
+      metrics?.close()
+      const cut = running.close()
+      if (running.state) await heartbeat
+      if (running.state) log.info('stopped', { cut })
+    }
+  },
+})
+
+function logOf({ 'log-level': given = 'info', 'log-json': json = false }: ProxyFlags, world: World): Logger {
+  const levels = ['trace', 'debug', 'info', 'warn', 'error'] as const
+  const level = levels.find((known) => known === given.toLowerCase().replace(/^err$/, 'error'))
+  if (!level) throw new Refusal(`-log-level=${given}: expected ${levels.join(', ')}`)
+  const write = (line: string): void => world.print(line)
+  const settings = { levels: { level, areaLevels: {} }, json, isColored: world.color, write, copies: [] }
+  return openLog(settings).child({ area: 'proxy' })
+}

@@ -1,0 +1,25 @@
+import type { AgentApi } from '../../agent-api.ts'
+import { Refusal } from '../../refusal.ts'
+
+interface Listed {
+  readonly ID: string
+  readonly Kind?: string
+  readonly Proxy?: { readonly DestinationServiceID?: string }
+}
+
+/** Returns the ID of the one proxy that the agent has for this instance. */
+export async function sidecarFor(api: AgentApi, serviceId: string): Promise<string> {
+  const services = Object.values(await api.get<Record<string, Listed>>('/v1/agent/services'))
+  const [id, ...others] = services
+    .filter(({ Kind }) => Kind === 'connect-proxy')
+    .filter(({ Proxy }) => Proxy?.DestinationServiceID?.toLowerCase() === serviceId.toLowerCase())
+    .map(({ ID }) => ID)
+  if (id === undefined) {
+    const remedy = 'register the service with connect.sidecar_service, and use a token that may read both'
+    throw new Refusal(`No sidecar proxy registered for ${serviceId}; ${remedy}`)
+  }
+  if (others.length === 0) return id
+  throw new Refusal(
+    `More than one sidecar proxy registered for ${serviceId}; choose one with -proxy-id: ${[id, ...others].join(', ')}`,
+  )
+}

@@ -1,0 +1,67 @@
+/** Opens mutual TLS connections to instances, and checks who answers. */
+import { connect as connectTcp } from 'node:net'
+import { connect, createSecureContext, type SecureContext } from 'node:tls'
+import type { Endpoint } from '../watch/proxy-state.ts'
+import type { Choice } from './balancer.ts'
+import { ignore, socketOptions, type Ends } from './relay.ts'
+import { contextOptions, isIdentity, peerOf, type Credentials, type Peer } from './tls.ts'
+
+/** A resumed session shows no certificate, so it is kept with the peer that was verified. */
+interface Session {
+  readonly ticket: Buffer
+  readonly peer: Peer
+  readonly sni: string
+}
+
+/** Other credentials need another dialer, so no session outlives the roots that verified it. */
+export class Dialer {
+  readonly credentials: Credentials
+  readonly #context: SecureContext
+  readonly #sessions = new WeakMap<Endpoint, Session>()
+
+  constructor(credentials: Credentials) {
+    this.credentials = credentials
+    this.#context = createSecureContext(contextOptions(credentials, 'outgoing'))
+  }
+
+  /** Resolves when the peer has proved its identity. No byte of the application has been sent by then. */
+  dial({ target, endpoint }: Choice, timeoutMs: number): Promise<Omit<Ends, 'plain'>> {
+    const { sni, identities } = target
+    const kept = this.#sessions.get(endpoint)
+    const session = kept?.sni === sni && kept.peer.expiresAtMs > Date.now() ? kept : undefined
+    return new Promise((resolve, reject) => {
+      const transport = connectTcp({ host: endpoint.address, port: endpoint.port, ...socketOptions })
+      transport.on('error', ignore)
+      const secure = connect({
+        socket: transport,
+        secureContext: this.#context,
+        servername: sni,
+        session: session?.ticket,
+        // Also if NODE_TLS_REJECT_UNAUTHORIZED is set.
+        rejectUnauthorized: true,
+        // The certificate has no host name. Its URI is checked below.
+        checkServerIdentity: () => undefined,
+      })
+      const fail = (error: Error): void => {
+        clearTimeout(timer)
+        this.#sessions.delete(endpoint)
+        secure.destroy()
+        transport.destroy()
+        reject(error)
+      }
+      const timer = setTimeout(() => fail(new Error(`no connection in ${timeoutMs} ms`)), timeoutMs)
+      secure.on('error', fail).once('secureConnect', () => {
+        const isResumed = session !== undefined && secure.isSessionReused()
+        const peer = isResumed ? session.peer : peerOf(secure)
+        if (!identities.some((uri) => isIdentity(peer, uri))) {
+          return fail(new Error(`its certificate is for ${peer.names}; expected ${identities.join(' or ')}`))
+        }
+        clearTimeout(timer)
+        secure.off('error', fail).on('error', ignore)
+        if (!isResumed)
+          secure.once('session', (ticket) => this.#sessions.set(endpoint, { ticket, peer, sni }))
+        resolve({ secure, transport })
+      })
+    })
+  }
+}

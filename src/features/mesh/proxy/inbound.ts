@@ -1,0 +1,129 @@
+/** Connections from other services: mutual TLS, intentions, and then the local service. */
+import { connect, type Socket } from 'node:net'
+import { createServer, type Server, type TLSSocket } from 'node:tls'
+import { decideConnection } from '../intentions/decision.ts'
+import type { SidecarState } from '../watch/proxy-state.ts'
+import { formatSocket, type InboundPlan } from './plan.ts'
+import { abort, ignore, relay, socketOptions, type Ends } from './relay.ts'
+import type { Tally } from './tally.ts'
+import { contextOptions, peerOf, reasonOf, sameCredentials } from './tls.ts'
+
+interface Setup {
+  readonly state: SidecarState
+  readonly plan: InboundPlan
+  /** It never listens. A new one has new keys for tickets, so no session outlives the roots that verified it. */
+  readonly server: Server
+}
+
+/** It tells apart the connections of one process, and is the same for a TLS socket and the socket below it. */
+const nameOf = ({ remoteAddress, remotePort, localAddress, localPort }: Socket): string =>
+  `${remoteAddress}:${remotePort} ${localAddress}:${localPort}`
+
+export class Inbound {
+  readonly tally: Tally
+  #setup: Setup
+  /** Connections in their handshake. */
+  readonly #transports = new Map<string, Socket>()
+  /** Allowed connections, with the name of the calling service. */
+  readonly #callers = new Map<Ends, string>()
+
+  constructor(tally: Tally, state: SidecarState, plan: InboundPlan) {
+    this.tally = tally
+    this.#setup = { state, plan, server: this.#newServer(state, plan) }
+  }
+
+  update(state: SidecarState, plan: InboundPlan): void {
+    const before = this.#setup
+    const isSame =
+      sameCredentials(before.state, state) && before.plan.handshakeTimeoutMs === plan.handshakeTimeoutMs
+    this.#setup = { state, plan, server: isSame ? before.server : this.#newServer(state, plan) }
+    if (before.state.intentions === state.intentions) return
+    for (const [ends, source] of this.#callers) {
+      const reason = this.#denial(source)
+      if (reason === undefined) continue
+      this.tally.fail('revoked', { source, reason })
+      abort(ends)
+    }
+  }
+
+  accept(socket: Socket): void {
+    if (!this.tally.admit(socket, this.#setup.plan)) return
+    const name = nameOf(socket)
+    this.#transports.set(name, socket)
+    socket.on('close', () => this.#transports.get(name) === socket && this.#transports.delete(name))
+    this.#setup.server.emit('connection', socket)
+  }
+
+  #newServer(state: SidecarState, { handshakeTimeoutMs: handshakeTimeout }: InboundPlan): Server {
+    const options = { requestCert: true, rejectUnauthorized: true, handshakeTimeout }
+    return createServer({ ...contextOptions(state, 'incoming'), ...options }, (secure) =>
+      this.#authorize(secure),
+    ).on('tlsClientError', (error: NodeJS.ErrnoException, secure) => {
+      // Node.js stores the code of OpenSSL here, or null.
+      const distrust = secure.authorizationError as unknown as string | null
+      const from = secure.remoteAddress
+      // A TCP check connects and leaves.
+      const hasLeft = error.code === 'ECONNRESET' && !distrust
+      if (!hasLeft)
+        this.tally.fail('handshake', { reason: distrust ?? reasonOf(error) }, from ? { from } : {})
+      secure.destroy()
+    })
+  }
+
+  /** Runs for resumed sessions too: their certificate may have expired, and intentions may have changed. */
+  #authorize(secure: TLSSocket): void {
+    secure.on('error', ignore)
+    const transport = this.#transports.get(nameOf(secure))
+    if (!transport) return void secure.destroy()
+    const from = secure.remoteAddress
+    const { identity, names, expiresAtMs } = peerOf(secure)
+    const { trustDomain } = this.#setup.state.roots
+    if (
+      !secure.authorized ||
+      identity?.trustDomain !== trustDomain.toLowerCase() ||
+      expiresAtMs < Date.now()
+    ) {
+      const expected = `a certificate of a service in ${trustDomain} that has not expired`
+      this.tally.fail('identity', { names, expected }, { from })
+      return void secure.destroy()
+    }
+    const source = identity.service
+    const reason = this.#denial(source)
+    if (reason === undefined) return this.#pass({ secure, transport }, source)
+    this.tally.fail('denied', { source, reason }, { from })
+    secure.destroy()
+  }
+
+  #denial(source: string): string | undefined {
+    const { intentions, registration } = this.#setup.state
+    const connection = { source, destination: registration.proxy.destinationServiceName }
+    const policy = intentions.defaultAllow ? 'allow' : 'deny'
+    const { isAllowed, intention } = decideConnection(connection, intentions.list, policy)
+    if (isAllowed) return undefined
+    if (!intention) return 'no intention allows it, and the default is deny'
+    const effect = intention.permissions.length > 0 ? 'has HTTP permissions, which need Envoy' : 'denies it'
+    return `the intention ${intention.sourceName} => ${intention.destinationName} ${effect}`
+  }
+
+  #pass({ secure, transport }: Omit<Ends, 'plain'>, source: string): void {
+    const { local, connectTimeoutMs } = this.#setup.plan
+    const plain = connect({ ...local, ...socketOptions })
+    const ends = { plain, secure, transport }
+    this.#callers.set(ends, source)
+    const timer = setTimeout(
+      () => plain.destroy(new Error(`no answer in ${connectTimeoutMs} ms`)),
+      connectTimeoutMs,
+    )
+    const onFailure = (error: Error): void =>
+      this.tally.fail('local', { address: formatSocket(local), reason: reasonOf(error) })
+    plain.once('error', onFailure).once('connect', () => {
+      clearTimeout(timer)
+      plain.off('error', onFailure)
+      this.tally.log.debug('passed a connection to the local service', { source })
+    })
+    plain.once('close', () => clearTimeout(timer))
+    this.tally.hold(plain)
+    secure.once('close', () => this.#callers.delete(ends))
+    relay(ends, this.tally)
+  }
+}

@@ -1,0 +1,169 @@
+/** What the built-in proxy does for a state, and what it cannot do. Pure. */
+import { formatAddress, parseAddress, type Address } from '../../../base/net/address.ts'
+import type { ServiceProxy, Upstream } from '../../../records/proxy.ts'
+import { isObject } from '../../../records/types.ts'
+import type { Registration, SidecarState, SidecarUpstream, TargetState } from '../watch/proxy-state.ts'
+
+/** A TCP address or a Unix socket. `mode` is in octal, or empty. */
+export type SocketAddress = Address | { readonly path: string; readonly mode?: string }
+
+export const formatSocket = (address: SocketAddress): string =>
+  'path' in address ? address.path : formatAddress(address)
+
+interface ListenerPlan {
+  readonly listen: SocketAddress
+  readonly connectionsMax: number
+  /** Why no connection may pass. */
+  readonly refusal: string | undefined
+}
+
+export interface InboundPlan extends ListenerPlan {
+  readonly local: SocketAddress
+  readonly connectTimeoutMs: number
+  readonly handshakeTimeoutMs: number
+}
+
+export interface UpstreamPlan extends ListenerPlan {
+  readonly name: string
+  /** For a connection and its handshake, to one instance. */
+  readonly connectTimeoutMs: number
+  /** The target, followed by those to fail over to. */
+  readonly targets: readonly TargetState[]
+}
+
+export interface Plan {
+  /** Undefined for a proxy that only calls others. */
+  readonly inbound: InboundPlan | undefined
+  readonly upstreams: readonly UpstreamPlan[]
+  readonly warnings: readonly string[]
+}
+
+type Config = Readonly<Record<string, unknown>>
+type Warn = (sentence: string) => void
+
+const connectionsMaxDefault = 50_000
+/** Timers cannot wait longer. */
+const numberMax = 2 ** 31 - 1
+const useEnvoy = "use 'connect envoy'"
+
+export function planOf(state: SidecarState): Plan {
+  const warnings = [...state.problems, ...unsupportedOf(state)]
+  const warn: Warn = (sentence) => void warnings.push(sentence)
+  const inbound = inboundOf(state.registration, warn)
+  const upstreams = state.upstreams
+    .filter(({ definition }) => definition.localBindPort > 0 || definition.localBindSocketPath)
+    .map((upstream) => upstreamOf(upstream, warn))
+  for (const { refusal, listen } of [...(inbound ? [inbound] : []), ...upstreams]) {
+    if (refusal) warn(`connections to ${formatSocket(listen)} are refused: ${refusal}`)
+  }
+  return { inbound, upstreams, warnings }
+}
+
+function unsupportedOf({ registration: { proxy }, intentions }: SidecarState): string[] {
+  const layer7 = intentions.list.filter(({ permissions }) => permissions.length > 0)
+  const settings = {
+    'Expose has no effect, so its ports stay closed': proxy.expose.checks || proxy.expose.paths.length > 0,
+    'the mode "transparent" has no effect, so only listed upstreams work': proxy.mode === 'transparent',
+    'MutualTLSMode "permissive" has no effect, so every caller needs a certificate':
+      proxy.mutualTlsMode === 'permissive',
+    'AccessLogs has no effect; -log-level=debug logs each connection': proxy.accessLogs.enabled,
+    'EnvoyExtensions have no effect': proxy.envoyExtensions.length > 0,
+    'Config.telemetry has no effect; use -metrics-addr': 'telemetry' in proxy.config,
+  }
+  const forEnvoy = Object.keys(proxy.config).filter((key) => /^envoy_|^local_(request|idle)_/.test(key))
+  return [
+    ...Object.entries(settings).flatMap(([sentence, isSet]) => (isSet ? sentence : [])),
+    ...(forEnvoy.length > 0 ? [`only Envoy uses these keys of Config: ${forEnvoy.join(', ')}`] : []),
+    ...layer7.map(
+      ({ sourceName, destinationName }) =>
+        `the intention ${sourceName} => ${destinationName} has HTTP permissions, and denies all connections here; ${useEnvoy}`,
+    ),
+  ]
+}
+
+function inboundOf({ address, port, proxy }: Registration, warn: Warn): InboundPlan | undefined {
+  const { config } = proxy
+  const read = (key: string, fallback: number): number => positive(config[key], key, warn) ?? fallback
+  const listen = { host: textOf(config.bind_address) || address || '0.0.0.0', port: read('bind_port', port) }
+  if (listen.port === 0) return undefined
+  const local = localOf(proxy)
+  const extension = proxy.envoyExtensions.find(({ required }) => required)
+  const refusal = extension && `the required extension ${extension.name} needs Envoy`
+  return {
+    listen,
+    local,
+    refusal: 'port' in local && local.port === 0 ? 'the proxy has no LocalServicePort' : refusal,
+    connectionsMax: read('max_inbound_connections', connectionsMaxDefault),
+    connectTimeoutMs: read('local_connect_timeout_ms', 1_000),
+    handshakeTimeoutMs: read('handshake_timeout_ms', 10_000),
+  }
+}
+
+function localOf({
+  config,
+  localServiceSocketPath,
+  localServiceAddress,
+  localServicePort,
+}: ServiceProxy): SocketAddress {
+  if (localServiceSocketPath) return { path: localServiceSocketPath }
+  const registered = { host: localServiceAddress || '127.0.0.1', port: localServicePort }
+  return parseAddress(textOf(config.local_service_address), localServicePort) ?? registered
+}
+
+function upstreamOf({ definition, state }: SidecarUpstream, warnOfProxy: Warn): UpstreamPlan {
+  const { destinationName: name, config } = definition
+  const warn: Warn = (sentence) => warnOfProxy(`upstream ${JSON.stringify(name)}: ${sentence}`)
+  const start = state.chain?.nodes[state.chain.startNode]
+  const resolver = start?.resolver
+  const ids = resolver ? [resolver.target, ...(resolver.failover?.targets ?? [])] : [...state.targets.keys()]
+  const policy = start?.loadBalancer?.policy ?? ''
+  if (!['', 'random', 'round_robin'].includes(policy)) {
+    warn(`the policy ${policy} has no effect, so instances are chosen by weight; ${useEnvoy}`)
+  }
+  if (config.passive_health_check)
+    warn('PassiveHealthCheck has no effect; an instance that fails is avoided for 10 s')
+  // Registrations write these keys in snake case, and merged defaults in camel case.
+  const { max_connections, MaxConnections, ...others } = isObject(config.limits)
+    ? config.limits
+    : ({} as Config)
+  if (Object.values(others).some(Boolean)) warn('limits for requests have no effect; MaxConnections has')
+  return {
+    name,
+    listen: listenOf(definition),
+    refusal:
+      state.chain && !resolver
+        ? `${name} has a service-${start?.type}, which needs HTTP; ${useEnvoy}, or set the protocol of this upstream to tcp`
+        : gatewayRefusal(definition),
+    connectionsMax:
+      positive(max_connections ?? MaxConnections, 'MaxConnections', warn) ?? connectionsMaxDefault,
+    connectTimeoutMs:
+      positive(config.connect_timeout_ms, 'connect_timeout_ms', warn) ??
+      Math.min(resolver?.connectTimeoutMs || 5_000, numberMax),
+    targets: ids.flatMap((id) => state.targets.get(id) ?? []),
+  }
+}
+
+function listenOf(upstream: Upstream): SocketAddress {
+  const { localBindSocketPath: path, localBindSocketMode: mode } = upstream
+  return path
+    ? { path, mode }
+    : { host: upstream.localBindAddress || '127.0.0.1', port: upstream.localBindPort }
+}
+
+/** Only Consul's agents accept these modes, and they matter only between datacenters. */
+function gatewayRefusal({ meshGateway: { mode }, datacenter }: Upstream): string | undefined {
+  const isUsed = datacenter !== '' && (mode === 'local' || mode === 'remote')
+  return isUsed ? `mesh gateways are not supported, and the upstream has the mode ${mode}` : undefined
+}
+
+const textOf = (value: unknown): string => (typeof value === 'string' ? value : '')
+
+/** Undefined for an absent value and for 0, which both mean the default. */
+function positive(value: unknown, key: string, warn: Warn): number | undefined {
+  const number = Number(value ?? 0)
+  if (Number.isInteger(number) && number >= 0 && number <= numberMax) return number || undefined
+  warn(
+    `${key} is ${JSON.stringify(value)}, so its default applies; expected a whole number up to ${numberMax}`,
+  )
+  return undefined
+}

@@ -1,0 +1,73 @@
+/** Copies bytes between a plain and an encrypted connection, with back pressure and half-close. */
+import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
+
+/** Keep-alive finds peers whose host has gone. */
+export const socketOptions = {
+  allowHalfOpen: true,
+  noDelay: true,
+  keepAlive: true,
+  keepAliveInitialDelay: 60_000,
+} as const
+
+export interface Ends {
+  readonly plain: Socket
+  readonly secure: TLSSocket
+  /** The TCP connection below `secure`. */
+  readonly transport: Socket
+}
+
+/** Payload on the encrypted side. */
+export interface Traffic {
+  sentBytes: number
+  receivedBytes: number
+}
+
+const recordBytes = 16_384
+/** A direction stops reading while so much waits to be written. */
+const bufferedBytesMax = 262_144
+
+export function relay(ends: Ends, traffic: Traffic): void {
+  const { plain, secure } = ends
+  copy(plain, secure, (bytes) => (traffic.sentBytes += bytes))
+  copy(secure, plain, (bytes) => (traffic.receivedBytes += bytes))
+  for (const [one, other] of [
+    [plain, secure],
+    [secure, plain],
+  ] as const) {
+    one.on('error', ignore)
+    one.on('close', () => (one.readableEnded ? other.destroySoon() : abort(ends)))
+  }
+}
+
+function copy(from: Socket, to: Socket, count: (bytes: number) => void): void {
+  const flush = (): void => to.uncork()
+  from.on('data', (chunk: Buffer) => {
+    count(chunk.length)
+    // After a full TLS record more will follow, and one write for several is much cheaper.
+    if (chunk.length === recordBytes && to.writableCorked === 0) {
+      to.cork()
+      setImmediate(flush)
+    }
+    if (!to.write(chunk) && to.writableLength >= bufferedBytesMax) from.pause()
+  })
+  to.on('drain', () => from.resume())
+  from.on('end', () => to.end())
+  from.resume()
+}
+
+/** Resets both sides, so that no application takes a part of a stream for the whole. */
+export function abort({ plain, secure, transport }: Ends): void {
+  reset(plain)
+  reset(transport)
+  secure.destroy()
+}
+
+export function reset(socket: Socket): void {
+  // Unix sockets have no reset, and libuv refuses one while it sends the end of a stream.
+  const canReset = !socket.destroyed && !socket.connecting && !socket.writableEnded && socket.remotePort
+  if (canReset) socket.resetAndDestroy()
+  else socket.destroy()
+}
+
+export function ignore(): void {}
