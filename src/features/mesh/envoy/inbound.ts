@@ -1,0 +1,178 @@
+/**
+ * The filter chain through which the mesh reaches a service, on its sidecar or on a terminating gateway. It holds
+ * neither certificates nor intentions: Envoy closes the connections of a filter chain that changes.
+ */
+import type { Roots } from '../ca/records.ts'
+import { isHttpLike } from '../chain/chain.ts'
+import type { MeshEntry } from '../entries/kinds/mesh.ts'
+import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
+import { serviceUri, uriSegment } from '../names.ts'
+import type { Intentions } from '../watch/proxy-state.ts'
+import type { EnvoyJson, Resource } from '../xds/resource.ts'
+import { ads, escapeRegex, extension, extensionType, regex, resource } from './json.ts'
+import { httpManager, tcpProxy, type FilterOptions } from './listeners.ts'
+import { memoized } from './memo.ts'
+import { connectionRule, connectionRules, requestRules, serviceUriStart } from './rbac.ts'
+import {
+  alpnProtocols,
+  leafReference,
+  peerUris,
+  rootsName,
+  secretReference,
+  serverTls,
+  tlsParameters,
+  trustedCa,
+} from './tls.ts'
+
+type Layer = 'network' | 'http'
+
+const rbacMessage = (layer: Layer): string => `filters.${layer}.rbac.v3.RBAC`
+const rulesName = (layer: Layer, service: string): string => `intentions:${layer}:${service}`
+const callersName = (service: string): string => `callers:${service}`
+
+/** The rules for both layers always exist, so connections of the former protocol stay guarded while they drain. */
+export const intentionResources: (
+  intentions: Intentions,
+  roots: Roots,
+  service: string,
+) => readonly Resource[] = memoized((intentions: Intentions, roots: Roots, service: string) => {
+  const { trustDomain } = roots
+  const rules = (layer: Layer, fields: EnvoyJson): Resource => {
+    const name = rulesName(layer, service)
+    return resource('extension', name, extension(name, rbacMessage(layer), fields))
+  }
+  return [
+    rules('network', { stat_prefix: 'connect_authz', rules: connectionRules(intentions, trustDomain) }),
+    rules('http', { rules: requestRules(intentions, trustDomain) }),
+    resource('secret', callersName(service), {
+      validation_context: { ...trustedCa(roots), ...peerUris(allowedUris(intentions, trustDomain)) },
+    }),
+  ]
+})
+
+/**
+ * Envoy applies the rules for a connection when its caller first sends. A denied caller that stays silent would
+ * receive what the service sends, so the handshake already accepts only those that are allowed.
+ */
+function allowedUris(intentions: Intentions, trustDomain: string): EnvoyJson[] {
+  const { isOpen, exceptions } = connectionRule(intentions)
+  const names = exceptions.map(uriSegment)
+  if (!isOpen && names.length === 0) return []
+  const pattern = isOpen ? anyNameBut(names) : names.map(escapeRegex).join('|')
+  return [regex(`${serviceUriStart(trustDomain)}(?:${pattern})`)]
+}
+
+/** RE2 has no negation. A name differs from all listed ones if it ends, or goes on, where none of them does. */
+function anyNameBut(names: readonly string[], isStart = true): string {
+  const byFirst = Map.groupBy(names.filter(Boolean), (name) => name.charAt(0))
+  const firsts = [...byFirst.keys()].map((first) => (first === '-' ? '\\-' : first)).join('')
+  const longer = [...byFirst].map(([first, group]) => {
+    const rests = group.map((name) => name.slice(1))
+    return `${escapeRegex(first)}(?:${anyNameBut(rests, false)})`
+  })
+  return [`[^/${firsts}][^/]*`, ...longer, ...(isStart || names.includes('') ? [] : [''])].join('|')
+}
+
+const metadataKey = 'intentions'
+
+/**
+ * For the endpoints behind the chain. An open TCP connection keeps the filters that it began with; the metadata of
+ * its endpoint is all that Envoy updates under it. `revocation` reads it whenever the caller sends.
+ */
+export const revocationMetadata: (
+  intentions: Intentions,
+  trustDomain: string,
+  datacenter: string,
+) => EnvoyJson = memoized((intentions: Intentions, trustDomain: string, datacenter: string) => {
+  const { isOpen, exceptions } = connectionRule(intentions)
+  const uriOf = (service: string): string => serviceUri({ trustDomain, datacenter, service })
+  const listed = Object.fromEntries(exceptions.map((service) => [uriOf(service), true]))
+  return { filter_metadata: { [metadataKey]: { prefix: uriOf(''), open: isOpen, exceptions: listed } } }
+})
+
+/** `caller.startsWith(prefix) && (caller in exceptions) == open`, as a syntax tree of CEL. */
+function isRevoked(): EnvoyJson {
+  const select = (name: string, ...fields: string[]): EnvoyJson =>
+    fields.reduce<EnvoyJson>((operand, field) => ({ select_expr: { operand, field } }), {
+      ident_expr: { name },
+    })
+  const call = (name: string, args: EnvoyJson[], target?: EnvoyJson): EnvoyJson => ({
+    call_expr: { function: name, target, args },
+  })
+  const caller = select('connection', 'uri_san_peer_certificate')
+  const rule = (field: string): EnvoyJson =>
+    select('xds', 'upstream_host_metadata', 'filter_metadata', metadataKey, field)
+  const isListed = call('@in', [caller, rule('exceptions')])
+  return call('_&&_', [call('_==_', [isListed, rule('open')]), call('startsWith', [rule('prefix')], caller)])
+}
+
+const revocation = extension('envoy.filters.network.rbac', rbacMessage('network'), {
+  stat_prefix: 'connect_revocation',
+  enforcement_type: 'CONTINUOUS',
+  rules: {
+    action: 'DENY',
+    policies: {
+      revoked: { permissions: [{ any: true }], principals: [{ any: true }], condition: isRevoked() },
+    },
+  },
+})
+
+/** Until the rules arrive, Envoy lets nothing pass this filter. */
+function rulesFilter(layer: Layer, service: string): EnvoyJson {
+  return {
+    name: rulesName(layer, service),
+    config_discovery: { config_source: ads, type_urls: [extensionType(rbacMessage(layer))] },
+  }
+}
+
+export interface Inbound extends FilterOptions {
+  readonly service: string
+  readonly protocol: string
+  readonly mesh: MeshEntry | undefined
+  /** Filters before all others. */
+  readonly filters?: readonly EnvoyJson[]
+  /** For TCP. */
+  readonly cluster: string
+  readonly loadBalancer?: LoadBalancer | undefined
+  /** For HTTP. */
+  readonly routes: string | Resource
+}
+
+export function inboundChain(inbound: Inbound): EnvoyJson {
+  const { service, protocol, mesh, statPrefix, logs, filters = [] } = inbound
+  const isHttp = isHttpLike(protocol)
+  const http = {
+    protocol,
+    statPrefix,
+    logs,
+    filters: [rulesFilter('http', service)],
+    fields: httpFields(inbound),
+  }
+  const guarded = isHttp
+    ? [httpManager(inbound.routes, http)]
+    : [rulesFilter('network', service), revocation, tcpProxy(inbound.cluster, inbound, inbound.loadBalancer)]
+  const context = {
+    tls_params: tlsParameters(mesh?.tls?.incoming),
+    alpn_protocols: alpnProtocols(protocol),
+    tls_certificate_sds_secret_configs: [leafReference(service)],
+    validation_context_sds_secret_config: secretReference(isHttp ? rootsName : callersName(service)),
+  }
+  return { filters: [...filters, ...guarded], transport_socket: serverTls(context, true) }
+}
+
+function httpFields({ mesh, protocol }: Inbound): EnvoyJson {
+  const normalization = mesh?.http?.incoming?.requestNormalization
+  const underscores = normalization?.headersWithUnderscoresAction
+  // The certificates could exceed the 8 kB that gRPC allows for metadata.
+  const withPem = protocol !== 'grpc'
+  return {
+    normalize_path: !normalization?.insecureDisablePathNormalization,
+    merge_slashes: normalization?.mergeSlashes,
+    path_with_escaped_slashes_action: normalization?.pathWithEscapedSlashesAction || undefined,
+    common_http_protocol_options: underscores ? { headers_with_underscores_action: underscores } : undefined,
+    ...(!mesh?.http?.sanitizeXForwardedClientCert && {
+      forward_client_cert_details: 'APPEND_FORWARD',
+      set_current_client_cert_details: { subject: true, dns: true, uri: true, cert: withPem, chain: withPem },
+    }),
+  }
+}

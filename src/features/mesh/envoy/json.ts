@@ -1,0 +1,47 @@
+/** Small pieces of Envoy's JSON form. */
+import { typeUrl, type EnvoyJson, type Resource, type ResourceType } from '../xds/resource.ts'
+
+/** The source of every resource that another one names: the stream that delivered the other one. */
+export const ads: EnvoyJson = { ads: {}, resource_api_version: 'V3' }
+
+export const extensionType = (message: string): string => typeUrl(`envoy.extensions.${message}`)
+
+/** A filter, a transport socket or the like. `message` is its name below `envoy.extensions`. */
+export function extension(name: string, message: string, fields: EnvoyJson = {}): EnvoyJson {
+  return { name, typed_config: { '@type': extensionType(message), ...fields } }
+}
+
+export function resource(type: ResourceType, name: string, fields: EnvoyJson): Resource {
+  return { type, name, json: { [type === 'endpoints' ? 'cluster_name' : 'name']: name, ...fields } }
+}
+
+/** A negative duration turns a timeout off, as 0 does. */
+export function duration(ms: number | undefined): string | undefined {
+  if (ms === undefined) return undefined
+  return `${(Math.min(Math.max(ms, 0), 1e12) / 1000).toFixed(6).replace(/\.?0+$/, '')}s`
+}
+
+/** For fields in which 0 means that Envoy's default holds. */
+export const unlessZero = (value: number | undefined): number | undefined => (value === 0 ? undefined : value)
+
+export const uint32 = (value: number | undefined): number | undefined =>
+  value === undefined ? undefined : Math.min(Math.max(Math.round(value), 0), 2 ** 32 - 1)
+
+export const socketAddress = (address: string, port: number): EnvoyJson => ({
+  socket_address: { address, port_value: port },
+})
+
+export const regex = (pattern: string): EnvoyJson => ({ safe_regex: { regex: pattern } })
+
+/** RE2 takes a backslash before any punctuation, but lacks some escapes of `RegExp.escape`. */
+export const escapeRegex = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
+
+/** Keeps the first of the items that share a key. Envoy rejects a whole update for one name that it has twice. */
+export function distinct<T>(items: Iterable<T>, keyOf: (item: T) => string): T[] {
+  const first = new Map<string, T>()
+  for (const item of items) {
+    const key = keyOf(item)
+    if (!first.has(key)) first.set(key, item)
+  }
+  return [...first.values()]
+}

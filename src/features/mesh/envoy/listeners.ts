@@ -1,0 +1,141 @@
+/** Listeners, and the two filters that end a filter chain: one for TCP and one for HTTP. */
+import type { AccessLogs } from '../../../records/proxy.ts'
+import type { Chain } from '../chain/chain.ts'
+import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
+import type { Registration } from '../watch/proxy-state.ts'
+import type { EnvoyJson, Resource } from '../xds/resource.ts'
+import { accessLogs, listenerLogs } from './access-logs.ts'
+import { ads, distinct, extension, resource, socketAddress } from './json.ts'
+import { asObject, flagSetting, numberSetting, objectSetting, textSetting, usesHttp2 } from './settings.ts'
+import { resolverClusters } from './upstream.ts'
+
+export interface Port {
+  readonly address: string
+  readonly port: number
+}
+
+export interface ListenerOptions {
+  /** The listener's name is this and its address. */
+  readonly label: string
+  readonly bind: Port | { readonly path: string; readonly mode: number }
+  readonly direction: 'INBOUND' | 'OUTBOUND'
+  readonly logs: AccessLogs
+  readonly chains: readonly EnvoyJson[]
+  /** `exact_balance` gives each thread the same number of connections. */
+  readonly balance?: string
+  /** Whether a chain is chosen by the server name. */
+  readonly readsSni?: boolean
+}
+
+export function listener({
+  label,
+  bind,
+  direction,
+  logs,
+  chains,
+  balance,
+  readsSni,
+}: ListenerOptions): Resource {
+  const isPipe = 'path' in bind
+  const inspector = extension(
+    'envoy.filters.listener.tls_inspector',
+    'filters.listener.tls_inspector.v3.TlsInspector',
+  )
+  return resource('listener', `${label}:${isPipe ? bind.path : `${bind.address}:${bind.port}`}`, {
+    address: isPipe ? { pipe: bind } : socketAddress(bind.address, bind.port),
+    traffic_direction: direction,
+    access_log: listenerLogs(logs),
+    connection_balance_config: balance === 'exact_balance' ? { exact_balance: {} } : undefined,
+    listener_filters: readsSni ? [inspector] : [],
+    filter_chains: chains,
+  })
+}
+
+export interface FilterOptions {
+  readonly statPrefix: string
+  readonly logs: AccessLogs
+  /** More fields of the filter. */
+  readonly fields?: EnvoyJson
+}
+
+/** The statistics of the calls to a service. */
+export function upstreamStats(service: string, datacenter: string): string {
+  return `upstream.${service}.default.default.${datacenter}`
+}
+
+function sharedFields({ statPrefix, logs, fields }: FilterOptions): EnvoyJson {
+  return { stat_prefix: statPrefix.replaceAll(':', '_'), access_log: accessLogs(logs), ...fields }
+}
+
+export function tcpProxy(cluster: string, options: FilterOptions, balancer?: LoadBalancer): EnvoyJson {
+  return extension('envoy.filters.network.tcp_proxy', 'filters.network.tcp_proxy.v3.TcpProxy', {
+    cluster,
+    hash_policy: balancer?.hashPolicies.some((policy) => policy.sourceIp) ? [{ source_ip: {} }] : [],
+    ...sharedFields(options),
+  })
+}
+
+/** A chain for TCP consists of one resolver. */
+export function chainTcpProxy(chain: Chain, logs: AccessLogs): EnvoyJson {
+  const { name = '', loadBalancer } = resolverClusters(chain).get(chain.startNode) ?? {}
+  return tcpProxy(
+    name,
+    { statPrefix: upstreamStats(chain.serviceName, chain.datacenter), logs },
+    loadBalancer,
+  )
+}
+
+const grpcFilters = [
+  extension('envoy.filters.http.grpc_stats', 'filters.http.grpc_stats.v3.FilterConfig', {
+    stats_for_all_methods: true,
+  }),
+  extension('envoy.filters.http.grpc_http1_bridge', 'filters.http.grpc_http1_bridge.v3.Config'),
+]
+
+/** `routes` is the name of a resource of their own, or the routes themselves. */
+export function httpManager(
+  routes: string | Resource,
+  options: FilterOptions & { readonly protocol: string; readonly filters?: readonly EnvoyJson[] },
+): EnvoyJson {
+  const { protocol, filters = [] } = options
+  const router = extension('envoy.filters.http.router', 'filters.http.router.v3.Router')
+  return extension(
+    'envoy.filters.network.http_connection_manager',
+    'filters.network.http_connection_manager.v3.HttpConnectionManager',
+    {
+      ...(typeof routes === 'string'
+        ? { rds: { route_config_name: routes, config_source: ads } }
+        : { route_config: routes.json }),
+      http_filters: [...(protocol === 'grpc' ? grpcFilters : []), ...filters, router],
+      http2_protocol_options: usesHttp2(protocol) ? {} : undefined,
+      upgrade_configs: [{ upgrade_type: 'websocket' }],
+      // Envoy continues the traces that callers began, and begins none.
+      tracing: { random_sampling: { value: 0 } },
+      ...sharedFields(options),
+    },
+  )
+}
+
+/** Where a gateway listens. An ingress gateway takes the ports of its listeners instead of these. */
+export function gatewayAddresses(registration: Registration): (Port & { readonly name: string })[] {
+  const { config } = registration.proxy
+  const own = { name: 'default', address: registration.address || '0.0.0.0', port: registration.port }
+  const tagged = Object.entries(registration.taggedAddresses).map(([name, { address, port }]) => ({
+    name,
+    address,
+    port,
+  }))
+  const listed = Object.entries(objectSetting(config, 'envoy_gateway_bind_addresses')).map(
+    ([name, value]) => ({
+      name,
+      address: textSetting(asObject(value), 'address') || '0.0.0.0',
+      port: numberSetting(asObject(value), 'port') ?? 0,
+    }),
+  )
+  const all = [
+    ...(flagSetting(config, 'envoy_gateway_no_default_bind') ? [] : [own]),
+    ...(flagSetting(config, 'envoy_gateway_bind_tagged_addresses') ? tagged : []),
+    ...listed,
+  ]
+  return distinct(all, ({ address, port }) => `${address} ${port}`)
+}

@@ -1,0 +1,39 @@
+/**
+ * Patterns for the other spellings of a path. Envoy resolves `.` and `..` before it checks a request, but applications
+ * go further: they merge slashes, decode `%2F`, take `\` for `/`, or drop `;parameters`. These patterns let a deny cover
+ * that, while allowed requests reach the application as they were sent.
+ */
+import { escapeRegex } from './json.ts'
+
+const slash = String.raw`(?:/|\\|%2[Ff]|%5[Cc])`
+const dot = String.raw`(?:\.|%2[Ee])`
+const parameters = '(?:;[^/]*)?'
+const separator = `${parameters}${slash}(?:${dot}?${parameters}${slash})*`
+
+/** Has a segment `..` that Envoy did not see as one, so it may lead anywhere. */
+export const hiddenParent: string = `.*${slash}${dot}${dot}(?:(?:${slash}|;).*)?`
+
+/** Has more than one reading. */
+export const ambiguousPath: string = String.raw`.*(?://|\\|%2[Ff]|%5[Cc]|;).*`
+
+export function spellingsOf(path: string, kind: 'exact' | 'prefix'): string {
+  const pattern = path.replace(/%[\dA-F]{2}|./gisu, (part) => {
+    if (part === '/') return separator
+    if (/^[\dA-Za-z]$/.test(part)) return part
+    const escapes = part.length === 3 ? [part.slice(1)] : [...Buffer.from(part)].map(hex)
+    const plain = part.length === 3 ? decoded(part) : part
+    return `(?:${escapeRegex(plain)}|${escapes.map((digits) => `%${anyCase(digits)}`).join('')})`
+  })
+  return pattern + (kind === 'prefix' ? '.*' : parameters)
+}
+
+const hex = (byte: number): string => byte.toString(16).padStart(2, '0')
+
+const anyCase = (digits: string): string =>
+  digits.replace(/[a-f]/gi, (digit) => `[${digit.toUpperCase()}${digit.toLowerCase()}]`)
+
+/** Only printable ASCII can also stand in a path unescaped. */
+function decoded(escape: string): string {
+  const code = Number.parseInt(escape.slice(1), 16)
+  return code > 0x20 && code < 0x7f ? String.fromCodePoint(code) : escape
+}

@@ -1,0 +1,151 @@
+/** Intentions as Envoy's rules, which have no order and no default. They decide as `intentions/decision.ts` does. */
+import type { IntentionPermission } from '../entries/kinds/service-intentions.ts'
+import { byPrecedence, wildcard, type Intention } from '../intentions/intention.ts'
+import { uriSegment } from '../names.ts'
+import type { Intentions } from '../watch/proxy-state.ts'
+import type { EnvoyJson } from '../xds/resource.ts'
+import { distinct, escapeRegex, regex } from './json.ts'
+import { ambiguousPath, hiddenParent, spellingsOf } from './paths.ts'
+import { headerMatchers } from './routes.ts'
+
+interface Callers {
+  /** The intention that counts for each caller that is named. */
+  readonly named: readonly Intention[]
+  /** The one that counts for all others. */
+  readonly others: Intention | undefined
+}
+
+function callersOf({ list }: Intentions): Callers {
+  const ordered = list.filter((each) => each.sourcePeer === '').toSorted(byPrecedence)
+  const others = ordered.find((each) => each.sourceName === wildcard)
+  const before = others ? ordered.slice(0, ordered.indexOf(others)) : ordered
+  return { named: distinct(before, (each) => each.sourceName), others }
+}
+
+const allowsAll = ({ action, permissions }: Intention): boolean =>
+  action === 'allow' && permissions.length === 0
+
+/** Who may open a connection: everybody or nobody, except for some services. */
+export interface ConnectionRule {
+  readonly isOpen: boolean
+  readonly exceptions: readonly string[]
+}
+
+export function connectionRule(intentions: Intentions): ConnectionRule {
+  const { named, others } = callersOf(intentions)
+  const isOpen = others ? allowsAll(others) : intentions.defaultAllow
+  return {
+    isOpen,
+    exceptions: named.filter((each) => allowsAll(each) !== isOpen).map((each) => each.sourceName),
+  }
+}
+
+/** Matches the URI of every service of the mesh, up to its name. The datacenter of a caller does not count. */
+export function serviceUriStart(trustDomain: string): string {
+  return `spiffe://${escapeRegex(trustDomain)}/ns/default/dc/[^/]+/svc/`
+}
+
+/** Only services pass, whatever else the authority has signed. A name in a URI has no slash, so its end is exact. */
+function principals(trustDomain: string, { isOpen, exceptions }: ConnectionRule): EnvoyJson[] {
+  const uri = (matcher: EnvoyJson): EnvoyJson => ({ authenticated: { principal_name: matcher } })
+  const anyService = uri(regex(`${serviceUriStart(trustDomain)}[^/]+`))
+  if (exceptions.length === 0) return isOpen ? [anyService] : []
+  const listed = { or_ids: { ids: exceptions.map((name) => uri({ suffix: `/svc/${uriSegment(name)}` })) } }
+  return [{ and_ids: { ids: [isOpen ? { not_id: listed } : listed, anyService] } }]
+}
+
+const anything = { any: true }
+
+/** Without `rules`, Envoy would allow everything. With no policy in them, it allows nothing. */
+function allowing(
+  policies: readonly (readonly [string, readonly EnvoyJson[], EnvoyJson | undefined])[],
+): EnvoyJson {
+  const effective = policies.filter(([, who, what]) => who.length > 0 && what)
+  return {
+    action: 'ALLOW',
+    policies: Object.fromEntries(
+      effective.map(([name, who, what]) => [name, { principals: who, permissions: [what] }]),
+    ),
+  }
+}
+
+const layer4 = 'consul-intentions-layer4'
+
+export function connectionRules(intentions: Intentions, trustDomain: string): EnvoyJson {
+  return allowing([[layer4, principals(trustDomain, connectionRule(intentions)), anything]])
+}
+
+export function requestRules(intentions: Intentions, trustDomain: string): EnvoyJson {
+  const { named, others } = callersOf(intentions)
+  const who = ({ sourceName }: Intention): ConnectionRule =>
+    sourceName === wildcard
+      ? { isOpen: true, exceptions: named.map((each) => each.sourceName) }
+      : { isOpen: false, exceptions: [sourceName] }
+  const layer7 = [...named, ...(others ? [others] : [])].filter((each) => each.permissions.length > 0)
+  return allowing([
+    [layer4, principals(trustDomain, connectionRule(intentions)), anything],
+    ...layer7.map(
+      (each, index) =>
+        [
+          `consul-intentions-layer7-${index}`,
+          principals(trustDomain, who(each)),
+          allowedBy(stepsOf(each.permissions, intentions.defaultAllow)),
+        ] as const,
+    ),
+  ])
+}
+
+/** Of several steps, the first that matches decides. */
+interface Step {
+  readonly isAllowed: boolean
+  readonly match: EnvoyJson
+}
+
+const urlPath = (matcher: EnvoyJson): EnvoyJson => ({ url_path: { path: matcher } })
+const both = (rules: readonly EnvoyJson[]): EnvoyJson =>
+  rules.length > 1 ? { and_rules: { rules } } : (rules[0] ?? anything)
+const either = (rules: readonly EnvoyJson[]): EnvoyJson | undefined =>
+  rules.length > 1 ? { or_rules: { rules } } : rules[0]
+
+function stepsOf(permissions: readonly IntentionPermission[], defaultAllow: boolean): Step[] {
+  const hasPaths = permissions.some(
+    ({ http }) => http && (http.pathExact || http.pathPrefix || http.pathRegex),
+  )
+  const steps = permissions.map(({ action, http }) => {
+    const isAllowed = action === 'allow'
+    const path = http && pathMatch(http, isAllowed)
+    const headers = http ? headerMatchers(http).map((header) => ({ header })) : []
+    return { isAllowed, match: both(path ? [path, ...headers] : headers) }
+  })
+  return [
+    ...(hasPaths ? [{ isAllowed: false, match: urlPath(regex(hiddenParent)) }] : []),
+    ...steps,
+    { isAllowed: defaultAllow, match: anything },
+  ]
+}
+
+/** An allow matches its path as written. A deny also matches what an application might take for its path. */
+function pathMatch(
+  http: NonNullable<IntentionPermission['http']>,
+  isAllowed: boolean,
+): EnvoyJson | undefined {
+  const { pathExact: exact, pathPrefix: prefix, pathRegex } = http
+  if (exact !== '') return urlPath(isAllowed ? { exact } : regex(spellingsOf(exact, 'exact')))
+  if (prefix !== '') return urlPath(isAllowed ? { prefix } : regex(spellingsOf(prefix, 'prefix')))
+  if (pathRegex === '') return undefined
+  return either([pathRegex, ...(isAllowed ? [] : [ambiguousPath])].map((pattern) => urlPath(regex(pattern))))
+}
+
+/**
+ * The requests that the steps allow, or undefined for none. Halving keeps the rule small and shallow: repeating all
+ * earlier denies in each allow grows with the square, and nesting them exceeds the depth that protobuf accepts.
+ */
+function allowedBy(steps: readonly Step[]): EnvoyJson | undefined {
+  const allows = steps.filter((step) => step.isAllowed)
+  if (allows.length === 0 || allows.length === steps.length) return either(allows.map((step) => step.match))
+  const first = steps.slice(0, steps.length >> 1)
+  const denied = either(first.filter((step) => !step.isAllowed).map((step) => step.match))
+  const later = allowedBy(steps.slice(first.length))
+  const parts = [allowedBy(first), later && denied ? both([{ not_rule: denied }, later]) : later]
+  return either(parts.filter((part) => part !== undefined))
+}

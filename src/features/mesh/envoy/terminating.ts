@@ -1,0 +1,165 @@
+/** A terminating gateway: it answers in the mesh for services outside, with their leaves and their intentions. */
+import { isIP } from 'node:net'
+import type { AccessLogs } from '../../../records/proxy.ts'
+import type { GatewayService } from '../catalog/gateway-service.ts'
+import { isHttpLike } from '../chain/chain.ts'
+import type { MeshEntry } from '../entries/kinds/mesh.ts'
+import type { ServiceResolver } from '../entries/kinds/service-resolver.ts'
+import { serviceSni } from '../names.ts'
+import type { LinkedService, Registration, TerminatingState } from '../watch/proxy-state.ts'
+import type { EnvoyJson, Resource } from '../xds/resource.ts'
+import { balancerFields, connectionFields, outlierFields, withEndpoints, type Cluster } from './clusters.ts'
+import { inboundChain, intentionResources, revocationMetadata } from './inbound.ts'
+import { distinct, duration, uint32, unlessZero } from './json.ts'
+import { gatewayAddresses, listener, upstreamStats } from './listeners.ts'
+import { memoized, memoizedList } from './memo.ts'
+import { anyHost, everyPath, hashPolicies, routeConfiguration } from './routes.ts'
+import { flagSetting, numberSetting, protocolOf, textSetting, usesHttp2, type Config } from './settings.ts'
+import { clientTls, leafSecret } from './tls.ts'
+
+export function terminatingResources(state: TerminatingState): Resource[] {
+  const { registration, roots, mesh, services } = state
+  const { trustDomain } = roots
+  const { datacenter } = registration
+  const subsets = services.flatMap((service) =>
+    [...service.endpoints.keys()].map((subset) => ({
+      service,
+      subset,
+      sni: serviceSni({ trustDomain, datacenter, service: service.name }, subset),
+    })),
+  )
+  // Envoy ignores the case of server names, and takes `*` for a wildcard. Callers check whom they reached.
+  const reachable = distinct(subsets, ({ sni }) => sni.toLowerCase()).filter(({ sni }) => !sni.includes('*'))
+  const ways = reachable.map(({ service, subset, sni }) => {
+    const { link, resolver, intentions } = service
+    const way = wayTo(link, resolver, registration, mesh, protocolOfService(service, state), sni)
+    const endpoints = service.endpoints.get(subset || (resolver?.defaultSubset ?? '')) ?? []
+    const metadata = isHttpLike(way.protocol)
+      ? undefined
+      : revocationMetadata(intentions, trustDomain, datacenter)
+    return {
+      chain: way.chain,
+      resources: [...way.routes, ...withEndpoints(way.cluster, endpoints, metadata)],
+    }
+  })
+  return [
+    ...services.flatMap(({ name, leaf, intentions }) => [
+      leafSecret(leaf, name),
+      ...intentionResources(intentions, roots, name),
+    ]),
+    ...ways.flatMap(({ resources }) => resources),
+    ...listeners(
+      registration,
+      registration.proxy.accessLogs,
+      ways.map(({ chain }) => chain),
+    ),
+  ]
+}
+
+function protocolOfService({ defaults }: LinkedService, { proxyDefaults }: TerminatingState): string {
+  return defaults && defaults.protocol !== '' ? defaults.protocol : protocolOf(proxyDefaults?.config ?? {})
+}
+
+const listeners = memoizedList(
+  (registration: Registration, logs: AccessLogs, known: readonly EnvoyJson[]) => {
+    // The last chain closes connections for any other name, and lets a gateway without services listen.
+    const chains = [...known, { filters: [] }]
+    return gatewayAddresses(registration).map(({ name, address, port }) =>
+      listener({ label: name, bind: { address, port }, direction: 'INBOUND', logs, chains, readsSni: true }),
+    )
+  },
+)
+
+/** From one server name to its instances. The cluster and the routes have that name too. */
+interface Way {
+  readonly protocol: string
+  readonly chain: EnvoyJson
+  readonly routes: readonly Resource[]
+  readonly cluster: Cluster
+}
+
+const wayTo = memoized(
+  (
+    link: GatewayService,
+    resolver: ServiceResolver | undefined,
+    { proxy, datacenter }: Registration,
+    mesh: MeshEntry | undefined,
+    protocol: string,
+    sni: string,
+  ): Way => {
+    const { service } = link
+    const { config, accessLogs: logs } = proxy
+    const loadBalancer = resolver?.loadBalancer
+    const statPrefix = upstreamStats(service, datacenter)
+    const chain = inboundChain({
+      service,
+      protocol,
+      mesh,
+      logs,
+      statPrefix,
+      cluster: sni,
+      routes: sni,
+      loadBalancer,
+    })
+    const route = {
+      cluster: sni,
+      auto_host_rewrite: link.autoHostRewrite ? true : undefined,
+      timeout: duration(unlessZero(resolver?.requestTimeoutMs)),
+      hash_policy: hashPolicies(loadBalancer),
+    }
+    const fields = {
+      ...connectionFields(
+        protocol,
+        unlessZero(resolver?.connectTimeoutMs) ?? numberSetting(config, 'connect_timeout_ms'),
+      ),
+      ...balancerFields(loadBalancer),
+      ...outlierFields({}),
+      upstream_connection_options: keepalive(config),
+      transport_socket: outsideTls(link, protocol),
+    }
+    return {
+      protocol,
+      chain: { ...chain, filter_chain_match: { server_names: [sni] } },
+      routes: isHttpLike(protocol)
+        ? [routeConfiguration(sni, [anyHost(sni, [{ match: everyPath, route }])], mesh?.validateClusters)]
+        : [],
+      cluster: {
+        name: sni,
+        fields,
+        isStrictDns: textSetting(config, 'envoy_dns_discovery_type').toLowerCase() === 'strict_dns',
+      },
+    }
+  },
+)
+
+function keepalive(config: Config): EnvoyJson | undefined {
+  if (!flagSetting(config, 'envoy_gateway_remote_tcp_enable_keepalive')) return undefined
+  const setting = (name: string): number | undefined =>
+    uint32(unlessZero(numberSetting(config, `envoy_gateway_remote_tcp_keepalive_${name}`)))
+  return {
+    tcp_keepalive: {
+      keepalive_time: setting('time'),
+      keepalive_interval: setting('interval'),
+      keepalive_probes: setting('probes'),
+    },
+  }
+}
+
+/** `CAFile` turns TLS on. The files are those on the gateway's host. */
+function outsideTls(
+  { caFile, certFile, keyFile, sni }: GatewayService,
+  protocol: string,
+): EnvoyJson | undefined {
+  if (caFile === '') return undefined
+  const name = { san_type: isIP(sni) === 0 ? 'DNS' : 'IP_ADDRESS', matcher: { exact: sni } }
+  const certificate = { certificate_chain: { filename: certFile }, private_key: { filename: keyFile } }
+  const context = {
+    alpn_protocols: usesHttp2(protocol) ? ['h2'] : [],
+    tls_certificates: certFile === '' ? [] : [certificate],
+    validation_context: {
+      trusted_ca: { filename: caFile },
+      match_typed_subject_alt_names: sni === '' ? [] : [name],
+    },
+  }
+  return clientTls(context, sni)
+}

@@ -1,0 +1,100 @@
+/** The clusters of an upstream: one for each resolver of its chain, or several if the resolver has a failover. */
+import type { Chain, ChainResolver } from '../chain/chain.ts'
+import type { MeshEntry } from '../entries/kinds/mesh.ts'
+import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
+import type { UpstreamState } from '../watch/proxy-state.ts'
+import type { EnvoyJson, Resource } from '../xds/resource.ts'
+import { balancerFields, connectionFields, withEndpoints, type Cluster } from './clusters.ts'
+import { extension, resource } from './json.ts'
+import { memoized } from './memo.ts'
+import { meshClientTls } from './tls.ts'
+
+/** The cluster that routes name for one resolver. */
+export interface ResolverCluster {
+  readonly name: string
+  readonly resolver: ChainResolver
+  readonly loadBalancer: LoadBalancer | undefined
+  /** The clusters with endpoints, in the order of failover. Without a failover, the only one has `name`. */
+  readonly members: readonly { readonly name: string; readonly targetId: string }[]
+}
+
+/** By the name of the resolver's node. */
+export const resolverClusters: (chain: Chain) => ReadonlyMap<string, ResolverCluster> = memoized(
+  (chain: Chain) => {
+    const clusters = new Map<string, ResolverCluster>()
+    const prefix = chain.customizationHash && `${chain.customizationHash}~`
+    for (const [node, { resolver, loadBalancer }] of Object.entries(chain.nodes)) {
+      if (!resolver) continue
+      const name = prefix + (chain.targets[resolver.target]?.name ?? resolver.target)
+      const targetIds = [resolver.target, ...(resolver.failover?.targets ?? [])]
+      const members = targetIds.map((targetId, index) => ({
+        name: targetIds.length > 1 ? `failover-target~${index}~${name}` : name,
+        targetId,
+      }))
+      clusters.set(node, { name, resolver, loadBalancer, members })
+    }
+    return clusters
+  },
+)
+
+/** Tries its members in order. */
+export const aggregateCluster: (cluster: ResolverCluster) => Resource = memoized(
+  ({ name, members }: ResolverCluster) =>
+    resource('cluster', name, {
+      lb_policy: 'CLUSTER_PROVIDED',
+      cluster_type: extension('envoy.clusters.aggregate', 'clusters.aggregate.v3.ClusterConfig', {
+        clusters: members.map((member) => member.name),
+      }),
+    }),
+)
+
+/** How one proxy calls one upstream. Keep the object while nothing in it changes. */
+export interface Caller {
+  /** Whose leaf the proxy shows. */
+  readonly service: string
+  readonly mesh: MeshEntry | undefined
+  /** Limits and passive health checks. */
+  readonly fields: EnvoyJson
+  /** These two are for a prepared query. A chain has its own. */
+  readonly protocol: string
+  readonly connectTimeoutMs: number | undefined
+}
+
+const meshCluster = memoized(
+  (
+    caller: Caller,
+    chain: Chain | undefined,
+    of: ResolverCluster | undefined,
+    name: string,
+    sni: string,
+    uris: string,
+  ): Cluster => ({
+    name,
+    fields: {
+      ...connectionFields(
+        chain?.protocol ?? caller.protocol,
+        of?.resolver.connectTimeoutMs ?? caller.connectTimeoutMs,
+      ),
+      ...balancerFields(of?.loadBalancer),
+      ...caller.fields,
+      transport_socket: meshClientTls(caller.service, caller.mesh, {
+        sni,
+        identities: uris.split(' ').filter(Boolean),
+      }),
+    },
+  }),
+)
+
+export const upstreamClusters: (upstream: UpstreamState, caller: Caller) => readonly Resource[] = memoized(
+  ({ chain, targets }: UpstreamState, caller: Caller) => {
+    const member = (name: string, targetId: string, of?: ResolverCluster): Resource[] => {
+      const { sni = '', identities = [], endpoints = [] } = targets.get(targetId) ?? {}
+      return withEndpoints(meshCluster(caller, chain, of, name, sni, identities.join(' ')), endpoints)
+    }
+    if (!chain) return [...targets.values()].flatMap(({ id, sni }) => member(sni, id))
+    return [...resolverClusters(chain).values()].flatMap((cluster) => [
+      ...cluster.members.flatMap(({ name, targetId }) => member(name, targetId, cluster)),
+      ...(cluster.members.length > 1 ? [aggregateCluster(cluster)] : []),
+    ])
+  },
+)
