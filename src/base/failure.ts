@@ -202,6 +202,8 @@ export const failures = {
   },
   'access.refused': { status: 403, say: (d: { reason: string }) => `Permission denied: ${d.reason}` },
   'api.busy': { status: 429, say: (d: { reason: string }) => `${d.reason}; try again later` },
+  /** Consul's agents compare the whole text. */
+  'mesh.sign-rate': { status: 429, say: () => 'Rate limit reached, try again later' },
   'link.timeout': {
     status: 500,
     say: (d: { seconds: number }) =>

@@ -1,12 +1,5 @@
 /** Creates X.509 certificates. Import this only when needed, because the library takes 70 ms and 16 MiB. */
-import {
-  createHash,
-  createPublicKey,
-  randomBytes,
-  sign,
-  type KeyObject,
-  type X509Certificate,
-} from 'node:crypto'
+import { createHash, createPublicKey, randomBytes, sign, type KeyObject, X509Certificate } from 'node:crypto'
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
 import * as x509 from '@peculiar/asn1-x509'
 
@@ -14,9 +7,12 @@ import * as x509 from '@peculiar/asn1-x509'
 export type CertificateName = Readonly<Partial<Record<keyof typeof nameParts, string>>>
 
 export interface CertificateRequest {
-  readonly subject: CertificateName
+  /** A certificate stands for its subject. */
+  readonly subject: CertificateName | X509Certificate
   /** Public key of the certificate's owner. */
   readonly publicKey: KeyObject
+  /** Identifies that key. Derived from it by default. */
+  readonly keyId?: ArrayBuffer | undefined
   /** Name or certificate of the authority. An authority signs its own certificate. */
   readonly issuer: ({ readonly name: CertificateName } | { readonly certificate: X509Certificate }) & {
     readonly key: KeyObject
@@ -27,6 +23,8 @@ export interface CertificateRequest {
   readonly serialNumber?: Buffer
   /** May sign other certificates. */
   readonly isAuthority?: boolean
+  /** How many further authorities may follow an authority. Any number by default. */
+  readonly pathLength?: number
   /** The domains that an authority may sign certificates for. All by default. */
   readonly permittedDomains?: readonly string[]
   /** What the certificate may be used for. Ignored for authorities. */
@@ -72,7 +70,7 @@ export function createCertificate(request: CertificateRequest): string {
     signature: algorithm,
     issuer: 'name' in issuer ? nameOf(issuer.name) : contentOf(issuer.certificate).subject,
     validity: new x509.Validity({ notBefore, notAfter }),
-    subject: nameOf(subject),
+    subject: subject instanceof X509Certificate ? contentOf(subject).subject : nameOf(subject),
     subjectPublicKeyInfo: AsnConvert.parse(spkiOf(publicKey), x509.SubjectPublicKeyInfo),
     extensions: new x509.Extensions(extensionsOf(request)),
   })
@@ -120,10 +118,17 @@ function extensionsOf(request: CertificateRequest): x509.Extension[] {
   const issuerId = 'name' in issuer ? keyIdOf(issuer.key) : ownIdOf(issuer.certificate)
   const keyIdentifier = issuerId && new x509.KeyIdentifier(issuerId)
   const names = alternativeNames(request)
+  const { subject, pathLength, keyId = keyIdOf(publicKey) } = request
+  const constraints = new x509.BasicConstraints({
+    cA: isAuthority,
+    ...(pathLength !== undefined && { pathLenConstraint: pathLength }),
+  })
+  // RFC 5280 requires this, and Java enforces it.
+  const hasNoSubject = !(subject instanceof X509Certificate) && Object.keys(subject).length === 0
   return [
-    extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: isAuthority }), 'critical'),
+    extension(x509.id_ce_basicConstraints, constraints, 'critical'),
     extension(x509.id_ce_keyUsage, usage, 'critical'),
-    extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(keyIdOf(publicKey))),
+    extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(keyId)),
     ...(keyIdentifier
       ? [extension(x509.id_ce_authorityKeyIdentifier, new x509.AuthorityKeyIdentifier({ keyIdentifier }))]
       : []),
@@ -139,7 +144,13 @@ function extensionsOf(request: CertificateRequest): x509.Extension[] {
         ]
       : []),
     ...(names.length > 0
-      ? [extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names))]
+      ? [
+          extension(
+            x509.id_ce_subjectAltName,
+            new x509.SubjectAlternativeName(names),
+            hasNoSubject ? 'critical' : undefined,
+          ),
+        ]
       : []),
   ]
 }
@@ -176,11 +187,19 @@ function extension(extnID: string, value: object, importance?: 'critical'): x509
  * Returns the key identifier in a certificate. Other programs compute it
  * differently, and OpenSSL requires an exact match.
  */
-function ownIdOf(certificate: X509Certificate): ArrayBuffer | undefined {
+export function ownIdOf(certificate: X509Certificate): ArrayBuffer | undefined {
   const id = contentOf(certificate).extensions?.find(
     ({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier,
   )
   return id && AsnConvert.parse(id.extnValue.buffer, x509.SubjectKeyIdentifier).buffer
+}
+
+/** Returns how many further authorities may follow this one; undefined for any number. */
+export function pathLengthOf(certificate: X509Certificate): number | undefined {
+  const found = contentOf(certificate).extensions?.find(
+    ({ extnID }) => extnID === x509.id_ce_basicConstraints,
+  )
+  return found && AsnConvert.parse(found.extnValue.buffer, x509.BasicConstraints).pathLenConstraint
 }
 
 function keyIdOf(key: KeyObject): ArrayBuffer {

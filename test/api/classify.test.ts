@@ -8,7 +8,7 @@ test.each([
   ['GET /v1/kv/a', 'any-server', '/v1/kv/'],
   ['PUT /v1/kv/a', 'leader', '/v1/kv/'],
   ['GET /v1/agent/self', 'this-agent', '/v1/agent/self'],
-  ['GET /v1/agent/connect/ca/roots', 'any-server', '/v1/agent/connect/ca/roots'],
+  ['GET /v1/agent/connect/ca/roots', 'this-agent', '/v1/agent/connect/ca/roots'],
   ['GET /v1/event/list', 'this-agent', '/v1/event/list'],
   ['PUT /v1/event/fire/a', 'any-server', '/v1/event/fire/'],
   ['GET /v1/operator/autopilot/health', 'leader', '/v1/operator/autopilot/health'],

@@ -21,7 +21,7 @@ test('a cluster shows the root of its trust domain on both paths, as soon as it 
         {
           RootCert: expect.stringMatching(/^-----BEGIN CERTIFICATE-----\n/),
           SigningKeyID: expect.stringMatching(/^([\da-f]{2}:){31}[\da-f]{2}$/),
-          NotAfter: '2040-01-01T00:00:00.000Z',
+          NotAfter: '2040-01-01T00:00:00Z',
           Active: true,
         },
       ],

@@ -16,7 +16,7 @@ const consulPatterns = new Set(
   agent/service/deregister/ agent/service/maintenance/ agent/service/register agent/services agent/token/
   agent/version catalog/connect/ catalog/datacenters catalog/deregister catalog/gateway-services/
   catalog/node-services/ catalog/node/ catalog/nodes catalog/register catalog/service/ catalog/services
-  config config/ connect/ca/roots connect/intentions connect/intentions/ connect/intentions/check
+  config config/ connect/ca/configuration connect/ca/roots connect/intentions connect/intentions/ connect/intentions/check
   connect/intentions/match coordinate/datacenters coordinate/node/ coordinate/nodes coordinate/update
   event/fire/ event/list exported-services health/checks/ health/connect/ health/ingress/ health/node/
   health/service/ health/state/ internal/acl/authorize internal/ui/node/ internal/ui/nodes

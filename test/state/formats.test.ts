@@ -42,6 +42,8 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'queue-notification': [90, 4],
   'edit-notifications': [91, 4],
   'record-leader': [87, 4],
+  'set-authority': [110, 4],
+  'count-leaf': [111, 4],
 }
 
 test.each(Object.entries(commands))(
@@ -95,6 +97,9 @@ test('the numbers of snapshot record kinds never change', () => {
     ['announced failure', 90, 4],
     ['queued notification', 91, 4],
     ['config entry', 100, 4],
+    ['CA root', 110, 4],
+    ['CA key', 111, 4],
+    ['CA configuration', 112, 4],
     ['virtual IP', 120, 4],
     ['free virtual IP', 121, 4],
   ])

@@ -17,6 +17,7 @@ import { StateDirectory } from '../../src/dns/index.ts'
 import { aclHandlers } from '../../src/features/acl/handlers.ts'
 import { historyHandlers } from '../../src/features/history/server.ts'
 import { meshCatalogHandlers } from '../../src/features/mesh/catalog/server.ts'
+import { caHandlers } from '../../src/features/mesh/ca/server.ts'
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
@@ -104,6 +105,10 @@ export function registryWorld(
       historyHandlers,
       notificationHandlers(() => []),
       webUiHandlers,
+      caHandlers(
+        { isEnabled: true, primaryDatacenter: 'dc1', domain: 'consul', problem: () => undefined },
+        silentMetrics,
+      ),
       meshCatalogHandlers,
       consumersWithoutPool(clock),
       ...(acl ? [aclHandlers(acl)] : []),

@@ -83,7 +83,7 @@ function usualMode({ request }: Call, { registry, settings }: ReadParts): Consis
   return registry.contact().lastContactMs <= discoveryMaxStaleMs ? 'stale' : 'default'
 }
 
-function indexOf(query: QueryString): number {
+export function indexOf(query: QueryString): number {
   const index = query.first('index')
   if (!index) return 0
   if (!/^\d+$/.test(index)) throw refusal('Invalid index')

@@ -26,7 +26,6 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
     put('/v1/agent/maintenance', services.setNodeMaintenance, { permission: nodeWrite }),
     get('/v1/event/list', events.list, { permission: 'by-record' }),
     post('/v1/agent/connect/authorize', mesh.refuseConnect, { permission: 'none' }),
-    get('/v1/agent/connect/ca/leaf/', mesh.refuseConnect, { permission: 'none' }),
   ]),
   ...sharing({ scope: 'partition' }, [
     get('/v1/agent/members', members.list, { permission: 'by-record' }),

@@ -27,7 +27,6 @@ import * as health from '../v1/health.ts'
 import * as internalUi from '../v1/internal-ui.ts'
 import { keyring } from '../v1/keyring.ts'
 import * as kv from '../v1/kv.ts'
-import * as mesh from '../v1/mesh.ts'
 import * as noMesh from '../v1/no-mesh.ts'
 import * as operator from '../v1/operator.ts'
 import * as registration from '../v1/registration.ts'
@@ -136,8 +135,6 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
 
   // There is no service mesh: nothing can be seen or changed here, whoever asks.
   ...sharing({ scope: 'cluster', permission: 'none' }, [
-    get('/v1/connect/ca/roots', mesh.listRoots),
-    get('/v1/agent/connect/ca/roots', mesh.listRoots),
     get('/v1/connect/intentions', noMesh.listNothing),
     post('/v1/connect/intentions', noMesh.refuseIntention),
     get('/v1/connect/intentions/', noMesh.readIntention),

@@ -35,9 +35,6 @@ import { tableTopic } from '../../state/schema/table-topics.ts'
 
 /** Consul's servers keep these for themselves. Some contain private keys. */
 const internalTypes: Readonly<Record<number, string>> = {
-  13: 'CA root',
-  14: 'CA state',
-  15: 'CA configuration',
   29: 'unfinished write',
   30: 'federation state',
   31: 'system metadata',

@@ -161,14 +161,4 @@ export const administrationMethods: Methods = {
     }),
     result: (Responses) => ({ Responses }),
   },
-
-  'ConnectCA.Roots': read('/v1/connect/ca/roots', (json) => {
-    const { Roots, ...others } = json as Json
-    const root = (one: Json): Json => ({
-      ...one,
-      NotBefore: encodeTime(one['NotBefore']),
-      NotAfter: encodeTime(one['NotAfter']),
-    })
-    return { ...others, Roots: rowsOf(Roots).map(root) }
-  }),
 }

@@ -1,6 +1,16 @@
 /** The answers of the authority. `roots.fromJson(json)` reads one, and `roots.toJson(value)` writes it. */
 import { field, record, stamps } from '../../../records/record.ts'
-import { count, flag, list, number, text, texts, time, type Type, type TypeOf } from '../../../records/types.ts'
+import {
+  count,
+  flag,
+  list,
+  number,
+  text,
+  texts,
+  time,
+  type Type,
+  type TypeOf,
+} from '../../../records/types.ts'
 
 /** Milliseconds since 1970. Certificates always have both of their times. */
 const moment: Type<number> = {
@@ -64,4 +74,15 @@ export function trustedPem({ roots }: Pick<Roots, 'roots'>): string {
 
 export function joinPem(certificates: readonly string[]): string {
   return certificates.map((pem) => `${pem.trimEnd()}\n`).join('')
+}
+
+/** The certificate must fit into a handshake. */
+export const dnsNamesMax = 1_000
+const serviceNameMax = 1_024
+
+/** Why no leaf can have this name; undefined if one can. */
+export function serviceNameProblem(name: string): string | undefined {
+  if (name === '' || name === '*') return `a leaf needs the name of one service, got ${JSON.stringify(name)}`
+  if (name.length <= serviceNameMax) return undefined
+  return `the name of a service in a leaf may have ${serviceNameMax} characters, and has ${name.length}`
 }

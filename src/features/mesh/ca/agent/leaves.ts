@@ -1,0 +1,96 @@
+/** The leaves that programs on this host use. */
+import type { Condition } from '../../../../base/condition.ts'
+import { failure } from '../../../../base/failure.ts'
+import type { Meter } from '../../../../base/metrics.ts'
+import type { Stop } from '../../../../base/stop.ts'
+import { RenewedLeaf, type LeafName, type LeafParts } from './renewed-leaf.ts'
+
+/** Beyond this number, the agent keeps only leaves that a request is waiting for. */
+export const leavesMax = 4_096
+/** A leaf that nobody has asked for in this time is no longer renewed. */
+export const unusedMs = 72 * 3_600_000
+/** The same for a leaf that the leader refuses to renew. Its program has usually gone, together with its token. */
+const abandonedMs = 15 * 60_000
+const sweepMs = 60_000
+
+export class Leaves {
+  /** The one that was asked for longest ago comes first. */
+  readonly #all = new Map<string, RenewedLeaf>()
+  readonly #parts: LeafParts & { readonly failed: Meter }
+  #cancelSweep: Stop | undefined
+
+  constructor(parts: LeafParts) {
+    const { metrics, roots, wallNowMs } = parts
+    this.#parts = { ...parts, failed: metrics.meter('mesh.leaf.failures') }
+    roots.changes.add(() => this.#all.forEach((held) => held.plan()))
+    metrics.gauge('leaf-certs.entries_count', () => this.#all.size)
+    metrics.gauge('mesh.leaf.expiry', () => {
+      const ends = [...this.#all.values()].flatMap(({ last }) => last?.validBeforeMs ?? [])
+      return ends.length === 0 ? undefined : Math.floor((Math.min(...ends) - wallNowMs()) / 1_000)
+    })
+  }
+
+  /** Runs `read` with the leaf of this name, which is kept meanwhile. Callers of different `scope` share none. */
+  async with<T>(name: LeafName, scope: string, read: (held: RenewedLeaf) => Promise<T>): Promise<T> {
+    const key = JSON.stringify([scope, name.service, name.dnsNames])
+    const held = this.#all.get(key) ?? new RenewedLeaf(name, this.#parts)
+    this.#all.delete(key)
+    this.#all.set(key, held)
+    held.readers++
+    try {
+      // Only a leaf that was signed displaces another, so that refused names cannot.
+      if (!held.last && this.#all.size > 2 * leavesMax) throw tooMany()
+      return await read(held)
+    } finally {
+      if (--held.readers === 0 && !held.last) this.#drop(key, held)
+      if (this.#all.size > leavesMax) this.#dropOldest()
+      this.#sweepLater()
+    }
+  }
+
+  conditions(): Condition[] {
+    const overdue = [...this.#all.values()].filter(({ isOverdue }) => isOverdue)
+    const [first] = overdue.toSorted((a, b) => (a.last?.validBeforeMs ?? 0) - (b.last?.validBeforeMs ?? 0))
+    if (!first?.last) return []
+    const others = overdue.length > 1 ? ` and ${overdue.length - 1} more` : ''
+    const end = `${first.valid ? 'expires' : 'expired'} at ${new Date(first.last.validBeforeMs).toISOString()}`
+    const message = `cannot renew the certificate of the service ${JSON.stringify(first.name.service)}${others}, which ${end}: ${first.refusal?.body.toString()}`
+    return [{ code: 'mesh-leaf-expiring', message }]
+  }
+
+  stop(): void {
+    this.#cancelSweep?.()
+    // Requests that end later then start no timer.
+    this.#cancelSweep = () => {}
+    for (const [key, held] of this.#all) this.#drop(key, held)
+  }
+
+  #drop(key: string, held: RenewedLeaf): void {
+    held.stop()
+    if (this.#all.get(key) === held) this.#all.delete(key)
+  }
+
+  #dropOldest(): void {
+    let surplus = [...this.#all.values()].filter(({ last }) => last).length - leavesMax
+    for (const [key, held] of this.#all) if (held.readers === 0 && surplus-- > 0) this.#drop(key, held)
+  }
+
+  #sweepLater(): void {
+    const { clock } = this.#parts
+    if (this.#all.size === 0) return
+    this.#cancelSweep ??= clock.after(sweepMs, () => {
+      this.#cancelSweep = undefined
+      for (const [key, held] of this.#all) {
+        const keptMs = held.refusal && held.refusal.status < 429 ? abandonedMs : unusedMs
+        if (held.readers === 0 && clock.nowMs() - held.askedAtMs >= keptMs) this.#drop(key, held)
+      }
+      this.#sweepLater()
+    })
+  }
+}
+
+function tooMany(): Error {
+  return failure('api.busy', {
+    reason: `programs are waiting for ${2 * leavesMax} different leaves on this agent`,
+  })
+}

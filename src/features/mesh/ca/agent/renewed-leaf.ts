@@ -1,0 +1,179 @@
+/** Gets a leaf, and renews it by the clock and after a new root. Its key is made here, and stays in memory. */
+import { generateKeyPairSync } from 'node:crypto'
+import { failure } from '../../../../base/failure.ts'
+import { Listeners } from '../../../../base/listeners.ts'
+import type { Meter } from '../../../../base/metrics.ts'
+import type { Stop } from '../../../../base/stop.ts'
+import { decodeJson, exponentialBackoff } from '../../../../follow/follow.ts'
+import { apiRequest, replyOf, type ApiHandler, type ApiReply } from '../../../../ports/request.ts'
+import type { Tools } from '../../../../ports/tools.ts'
+import { leaf, type Leaf } from '../records.ts'
+import { signPath } from '../routes.ts'
+import type { KnownRoots } from './known-roots.ts'
+
+export interface LeafParts extends Tools {
+  /** Sends a request to the servers. */
+  readonly ask: ApiHandler
+  readonly roots: KnownRoots
+  readonly wallNowMs: () => number
+}
+
+export interface LeafName {
+  readonly service: string
+  readonly dnsNames: readonly string[]
+}
+
+/** Renewals after a rotation are spread over this time. */
+export const rotationSpreadMs = 20_000
+/** Timers do not run while a machine sleeps, and the wall clock may jump. */
+const lookMs = 60_000
+const retryDelayMs = exponentialBackoff({ min: 1_000, max: 60_000 })
+/** Several programs may share a leaf, and the token of any of them may be deleted. */
+const tokensMax = 8
+
+interface Signed {
+  readonly leaf: Leaf
+  readonly rootId: string
+  readonly signingKeyId: string
+}
+
+/** One leaf through all its renewals. */
+export class RenewedLeaf {
+  /** After each attempt to get a leaf. */
+  readonly changes = new Listeners()
+  readonly name: LeafName
+  /** The reply to the last attempt, if that failed. */
+  refusal: ApiReply | undefined
+  /** The requests that are waiting for it. */
+  readers = 0
+  askedAtMs = 0
+  readonly #parts: LeafParts & { readonly failed: Meter }
+  #signed: Signed | undefined
+  /** Of callers that may write the service, newest first. */
+  #tokens: readonly string[] = []
+  /** By the wall clock, like the certificate. */
+  #renewAtMs = 0
+  /** By the monotonic clock: the renewal after a new root, and the earliest next attempt. */
+  #rotateAtMs = Infinity
+  #notBeforeMs = 0
+  #failures = 0
+  #signing: Promise<void> | undefined
+  #cancelTimer: Stop | undefined
+  #isStopped = false
+
+  constructor(name: LeafName, parts: LeafParts & { readonly failed: Meter }) {
+    this.name = name
+    this.#parts = parts
+  }
+
+  get last(): Leaf | undefined {
+    return this.#signed?.leaf
+  }
+
+  /** Undefined if there is none, or if it has expired. */
+  get valid(): Leaf | undefined {
+    const { last } = this
+    return last && last.validBeforeMs > this.#parts.wallNowMs() ? last : undefined
+  }
+
+  /** True if the last attempts failed, and not only because the leader was busy for a moment. */
+  get isOverdue(): boolean {
+    return this.#signed !== undefined && this.#failures >= 3
+  }
+
+  /** The caller has checked that the token may write the service. */
+  use(token: string): void {
+    this.askedAtMs = this.#parts.clock.nowMs()
+    const isNew = !this.#tokens.includes(token)
+    this.#tokens = [token, ...this.#tokens.filter((other) => other !== token)].slice(0, tokensMax)
+    if (isNew && this.refusal?.status === 403) void this.sign()
+  }
+
+  /** Gets a new leaf now. Afterwards, `refusal` says whether that failed. */
+  sign(): Promise<void> {
+    return (this.#signing ??= this.#attempt().finally(() => {
+      this.#signing = undefined
+      this.plan()
+      this.changes.notify()
+    }))
+  }
+
+  /** Sets the timer for the next renewal. To be called when the roots have changed. */
+  plan(): void {
+    const { clock, random, roots, wallNowMs } = this.#parts
+    this.#cancelTimer?.()
+    if (this.#isStopped || !this.#signed || this.#signing) return
+    const { rootId, signingKeyId } = this.#signed
+    const known = roots.copy?.roots.roots
+    const isCurrent =
+      !known || known.some((root) => root.active && root.id === rootId && root.signingKeyId === signingKeyId)
+    // Nobody accepts a leaf whose root is gone, as after a restore.
+    const spreadMs = known?.some(({ id }) => id === rootId) ? rotationSpreadMs : 0
+    if (isCurrent) this.#rotateAtMs = Infinity
+    else if (this.#rotateAtMs === Infinity || spreadMs === 0)
+      this.#rotateAtMs = clock.nowMs() + random.next() * spreadMs
+    const dueInMs = Math.min(this.#renewAtMs - wallNowMs(), this.#rotateAtMs - clock.nowMs())
+    const delayMs = Math.max(dueInMs, this.#notBeforeMs - clock.nowMs())
+    if (delayMs <= 0) void this.sign()
+    else this.#cancelTimer = clock.after(Math.min(Math.ceil(delayMs), lookMs), () => this.plan())
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancelTimer?.()
+  }
+
+  async #attempt(): Promise<void> {
+    const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    const reply = await this.#ask(publicKey.export({ type: 'spki', format: 'pem' }).toString())
+    if (reply.status !== 200) return this.#fail(reply)
+    const json = decodeJson(reply) as { RootID: string; SigningKeyID: string }
+    const privateKeyPem = privateKey.export({ type: 'sec1', format: 'pem' }).toString()
+    const signed = {
+      leaf: { ...leaf.fromJson(json), privateKeyPem },
+      rootId: json.RootID,
+      signingKeyId: json.SigningKeyID,
+    }
+    const { roots, clock, random, log } = this.#parts
+    const isKnown = (): boolean =>
+      roots.copy?.roots.roots.some((root) => root.active && root.signingKeyId === signed.signingKeyId) ??
+      false
+    // Whoever reads the roots after this leaf must find its root there.
+    if (!isKnown()) await roots.fetch()
+    const { validAfterMs, validBeforeMs } = signed.leaf
+    const lifetimeMs = validBeforeMs - validAfterMs
+    if (this.isOverdue) log.info('renewed the certificate of a service', { service: this.name.service })
+    this.#signed = signed
+    this.#renewAtMs = validAfterMs + lifetimeMs * (0.6 + 0.3 * random.next())
+    this.#rotateAtMs = Infinity
+    // A wrong clock or outdated roots must not turn into a flood of requests.
+    const isDueAgain = !isKnown() || this.#renewAtMs <= this.#parts.wallNowMs()
+    this.#notBeforeMs =
+      clock.nowMs() + (isDueAgain ? Math.max(1_000, Math.min(rotationSpreadMs, lifetimeMs / 10)) : 0)
+    this.#failures = 0
+    this.refusal = undefined
+  }
+
+  async #ask(PublicKey: string): Promise<ApiReply> {
+    const body = { Service: this.name.service, DNSNames: this.name.dnsNames, PublicKey }
+    let reply = replyOf(failure('access.unresolved'))
+    for (const token of this.#tokens) {
+      reply = await this.#parts.ask({
+        ...apiRequest('POST', signPath, body),
+        headers: { 'x-consul-token': token },
+      })
+      if (reply.status !== 403) break
+    }
+    if (reply.status !== 404) return reply
+    return replyOf(
+      failure('api.failed', { reason: 'the servers have no service mesh, so no certificates; upgrade them' }),
+    )
+  }
+
+  #fail(reply: ApiReply): void {
+    const { clock, random, failed } = this.#parts
+    this.refusal = reply
+    failed.add(1)
+    this.#notBeforeMs = clock.nowMs() + retryDelayMs(++this.#failures) * (1 - random.next() / 2)
+  }
+}

@@ -1,0 +1,34 @@
+/** What the handlers of the authority share. */
+import type { TokenBucket } from '../../../../agent/token-bucket.ts'
+import type { RegistryContext } from '../../../../api/reading/registry-context.ts'
+import { failure } from '../../../../base/failure.ts'
+import type { Meter } from '../../../../base/metrics.ts'
+import { meshDisabled } from '../../settings.ts'
+import { rootTable } from '../tables.ts'
+
+export interface CaSettings {
+  readonly isEnabled: boolean
+  readonly primaryDatacenter: string
+  /** The DNS domain, below which servers have their names. */
+  readonly domain: string
+  /** Why the leader cannot create or renew the authority; undefined if it can, and on other servers. */
+  readonly problem: () => string | undefined
+}
+
+export interface CaContext extends RegistryContext {
+  readonly ca: CaSettings
+  readonly signing: { readonly bucket: TokenBucket; readonly signed: Meter; readonly limited: Meter }
+}
+
+export function requireMesh({ ca }: CaContext): void {
+  if (!ca.isEnabled) throw failure('api.failed', { reason: meshDisabled })
+}
+
+export function noAuthority({ ca, registry }: CaContext): Error {
+  const { formatLevel } = registry.state
+  const why =
+    formatLevel < rootTable.level
+      ? `it needs format level ${rootTable.level} on all servers, but the cluster has level ${formatLevel}; upgrade them`
+      : (ca.problem() ?? 'try again, and see the log of the leader if this lasts')
+  return failure('api.failed', { reason: `CA has not finished initializing: ${why}` })
+}

@@ -1,0 +1,32 @@
+/**
+ * Which DNS names a leaf may have. Browsers and Consul's agents trust the roots for host names, so the right to write a service
+ * is not enough: only an ingress gateway gets names, and only those that its entry gives it. Pure.
+ */
+import { whyNotForClients } from '../../../../config/tls-names.ts'
+import type { Entries } from '../../entries/entry.ts'
+
+/** A host of an entry may have a port, and a name in DNS a final dot. Certificates have neither. */
+export const hostOf = (name: string): string => name.toLowerCase().replace(/:\d+$/, '').replace(/\.$/, '')
+
+/** Returns the reason for the first name that the service may not have. */
+export function refusalOfNames(
+  service: string,
+  names: readonly string[],
+  { entries, domain }: { readonly entries: Entries; readonly domain: string },
+): string | undefined {
+  const gateway = entries.get('ingress-gateway', service)
+  const services = gateway?.listeners.flatMap((listener) => listener.services) ?? []
+  const hosts = new Set(services.flatMap(({ hosts }) => hosts.map(hostOf)))
+  const whyNot = (name: string): string | undefined => {
+    if (!gateway) return 'only ingress gateways have such names; write an ingress-gateway entry for it'
+    if (!hosts.has(name) && !name.startsWith('*.ingress.'))
+      return 'add it to Hosts in its ingress-gateway entry'
+    return whyNotForClients(name, domain)
+  }
+  for (const name of names) {
+    const why = whyNot(name)
+    if (why !== undefined)
+      return `${JSON.stringify(service)} may not have the DNS name ${JSON.stringify(name.slice(0, 256))}: ${why}`
+  }
+  return undefined
+}

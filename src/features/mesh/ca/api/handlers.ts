@@ -1,0 +1,71 @@
+/** The handlers of the authority on servers. */
+import type { Call } from '../../../../api/call.ts'
+import { read } from '../../../../api/reading/registry-context.ts'
+import { visibleToAll } from '../../../../api/reading/visibility.ts'
+import { emptyReply } from '../../../../api/replies.ts'
+import { failure } from '../../../../base/failure.ts'
+import { encodeJson } from '../../../../consul-json/encode.ts'
+import type { ApiReply } from '../../../../ports/request.ts'
+import * as decode from '../../../../records/decode.ts'
+import { anything } from '../../../../records/types.ts'
+import { sameContent } from '../../../../state/tables/same-content.ts'
+import { authorityIn, versionIn } from '../authority.ts'
+import { invalid } from '../configuration.ts'
+import { noAuthority, requireMesh, type CaContext } from './context.ts'
+import { logChange } from '../keeper.ts'
+import { configured } from '../rotation.ts'
+import { configurationJson, configurationTable, type StoredConfiguration } from '../tables.ts'
+
+export { listAllRoots } from './roots.ts'
+export { signIntermediate, signLeaf } from './signing.ts'
+
+export function readConfiguration(context: CaContext, call: Call): Promise<ApiReply> {
+  requireMesh(context)
+  const encode = ([stored]: readonly StoredConfiguration[]): Buffer => {
+    if (!stored) throw noAuthority(context)
+    return encodeJson(configurationJson(stored))
+  }
+  const query = context.registry.state.table(configurationTable).all()
+  return read(context, call, { query, form: '', visible: visibleToAll, encode })
+}
+
+const readBody = decode.object(
+  {
+    Provider: decode.text,
+    Config: anything.fromJson,
+    State: anything.fromJson,
+    ForceWithoutCrossSigning: decode.flag,
+    ...decode.each(decode.ignored, 'CreateIndex', 'ModifyIndex'),
+  },
+  { snakeCase: true },
+)
+
+/** The leader's own writes may come between reading the authority and writing it. */
+const attemptsMax = 3
+
+export async function setConfiguration(context: CaContext, { request }: Call): Promise<ApiReply> {
+  requireMesh(context)
+  const { registry, log, ca } = context
+  const body = decode.decodeBody(request.body, readBody)
+  const wanted = {
+    provider: body.Provider,
+    config: body.Config,
+    forceWithoutCrossSigning: body.ForceWithoutCrossSigning,
+  }
+  const isPrimary = ca.primaryDatacenter === registry.datacenter
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    await registry.readBarrier('default')
+    const [before, version] = [authorityIn(registry.state), versionIn(registry.state)]
+    const clusterId = registry.state.metadata('cluster-id')
+    if (clusterId === undefined) throw noAuthority(context)
+    if (Object.keys(body.State).length > 0 && !sameContent(body.State, before?.configuration.state))
+      throw invalid('State is read-only; leave it out')
+    const after = await configured(before, wanted, { clusterId, isPrimary, nowMs: registry.nowMs() })
+    const { index, result } = await registry.write({ type: 'set-authority', version, ...after })
+    if ('refused' in result) throw failure('api.failed', { reason: result.refused })
+    if (!result.done) continue
+    logChange(log, before, after)
+    return { ...emptyReply, appliedIndex: index }
+  }
+  throw failure('api.busy', { reason: 'others are changing the CA configuration at the same time' })
+}

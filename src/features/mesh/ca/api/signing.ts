@@ -1,0 +1,191 @@
+/** The leader signs leaves, and in the primary datacenter also the intermediates of the others. */
+import { X509Certificate, createPublicKey } from 'node:crypto'
+import type { Call } from '../../../../api/call.ts'
+import { jsonReply } from '../../../../api/replies.ts'
+import { failure } from '../../../../base/failure.ts'
+import type { ApiReply } from '../../../../ports/request.ts'
+import * as decode from '../../../../records/decode.ts'
+import type { SigningRequest } from '../../../../rpc/signing-request.ts'
+import { entriesOf } from '../../entries/table.ts'
+import { parseServiceUri, serviceUri, type ServiceIdentity } from '../../names.ts'
+import {
+  activeRootOf,
+  authorityIn,
+  crossCertsOf,
+  signerOf,
+  trustDomainOf,
+  withColons,
+  type Signer,
+} from '../authority.ts'
+import { settingsIn } from '../configuration.ts'
+import { noAuthority, requireMesh, type CaContext } from './context.ts'
+import { hostOf, refusalOfNames } from './dns-names.ts'
+import { lacksKey } from '../expiry.ts'
+import { dnsNamesMax, joinPem, leaf, serviceNameProblem } from '../records.ts'
+import { rootTable, type Authority } from '../tables.ts'
+
+/** Consul's agents send `CSR`. Ours send the other fields, and so need no library for ASN.1. */
+const readBody = decode.object({
+  CSR: decode.text,
+  PublicKey: decode.text,
+  Service: decode.text,
+  DNSNames: decode.list(decode.text),
+})
+
+type Body = ReturnType<typeof readBody>
+
+const bodyBytesMax = 512 * 1024
+/** A new cluster creates its authority within this time. */
+const foundingMs = 5_000
+
+const badRequest = (reason: string): Error => failure('api.bad-request', { reason })
+
+export async function signLeaf(context: CaContext, call: Call): Promise<ApiReply> {
+  const { registry, signing } = context
+  const body = bodyOf(context, call)
+  const { publicKey, uris, ...names } = await requestIn(body)
+  const identity = body.CSR === '' ? undefined : identityIn(uris)
+  const service = identity?.service ?? body.Service
+  const problem = serviceNameProblem(service)
+  if (problem !== undefined) throw badRequest(problem)
+  call.rights.require('service', 'write', service)
+  await untilFounded(context, call)
+  const own = {
+    trustDomain: trustDomainOf(signingAuthority(context).authority),
+    datacenter: registry.datacenter,
+  }
+  if (identity && (identity.trustDomain !== own.trustDomain || identity.datacenter !== own.datacenter))
+    throw badRequest(
+      `the request is for ${uris[0]}, but this is datacenter ${own.datacenter} of ${own.trustDomain}`,
+    )
+  const dnsNames = permittedNames(context, service, names)
+  if (!signing.bucket.take()) {
+    signing.limited.add(1)
+    throw failure('mesh.sign-rate')
+  }
+  const certificates = await import('../certificates.ts')
+  // The entry also proves that this server still leads, and so knows the current root and the current rights.
+  const { index } = await registry.write({ type: 'count-leaf' })
+  await call.rights.renew()
+  call.rights.require('service', 'write', service)
+  const { authority, signer, root } = signingAuthority(context)
+  const [uri, nowMs] = [serviceUri({ ...own, service }), registry.nowMs()]
+  const lifetimeMs = settingsIn(authority.configuration.config).LeafCertTTL
+  const pem = certificates.signLeaf(signer, { publicKey, uri, dnsNames, nowMs, lifetimeMs })
+  const { serialNumber, validFromDate, validToDate } = new X509Certificate(pem)
+  const intermediates = signer.isRoot ? [] : [signer.certificate.toString()]
+  signing.signed.add(1)
+  const json = leaf.toJson({
+    serialNumber: withColons(serialNumber),
+    certPem: joinPem([pem, ...intermediates, ...crossCertsOf(root, nowMs)]),
+    privateKeyPem: '',
+    service,
+    serviceUri: uri,
+    validAfterMs: validFromDate.getTime(),
+    validBeforeMs: validToDate.getTime(),
+    createIndex: index,
+    modifyIndex: index,
+  })
+  return jsonReply({ ...json, RootID: root.id, SigningKeyID: root.signingKeyId })
+}
+
+export async function signIntermediate(context: CaContext, call: Call): Promise<ApiReply> {
+  const { registry, ca } = context
+  const { publicKey } = await requestIn(bodyOf(context, call))
+  if (registry.datacenter !== ca.primaryDatacenter)
+    throw failure('api.failed', { reason: `not the primary datacenter, which is ${ca.primaryDatacenter}` })
+  const certificates = await import('../certificates.ts')
+  await registry.readBarrier('consistent')
+  const { authority, signer } = signingAuthority(context)
+  if (!signer.isRoot || !certificates.maySignAuthorities(signer))
+    throw failure('api.failed', {
+      reason: 'the active root may not sign an intermediate; rotate to one that may',
+    })
+  const lifetimeMs = settingsIn(authority.configuration.config).IntermediateCertTTL
+  const uri = `spiffe://${trustDomainOf(authority)}`
+  return jsonReply(
+    certificates.signIntermediate(signer, { publicKey, uri, nowMs: registry.nowMs(), lifetimeMs }),
+  )
+}
+
+function bodyOf(context: CaContext, { request: { body } }: Call): Body {
+  requireMesh(context)
+  if (body.length > bodyBytesMax)
+    throw failure('api.too-large', {
+      reason: `a request for a certificate may have ${bodyBytesMax} bytes, and has ${body.length}`,
+    })
+  return decode.decodeBody(body, readBody)
+}
+
+async function requestIn({ CSR, PublicKey, DNSNames: dnsNames }: Body): Promise<SigningRequest> {
+  const { bitsOf, supportedKeys } = await import('../certificates.ts')
+  const { readSigningRequest } = await import('../../../../rpc/signing-request.ts')
+  let request: SigningRequest
+  try {
+    request =
+      CSR === ''
+        ? { publicKey: createPublicKey(PublicKey), uris: [], dnsNames, ipAddresses: [] }
+        : readSigningRequest(CSR)
+  } catch {
+    throw badRequest(
+      'give CSR, a certificate request in PEM that is signed with its own key, or PublicKey in PEM',
+    )
+  }
+  if (bitsOf(request.publicKey) === undefined) throw badRequest(`the key must be ${supportedKeys}`)
+  return request
+}
+
+function identityIn(uris: readonly string[]): ServiceIdentity {
+  const [uri] = uris
+  if (uri === undefined || uris.length > 1)
+    throw badRequest(`the request must have exactly one URI, and has ${uris.length}`)
+  const identity = parseServiceUri(uri)
+  if (identity) return identity
+  throw badRequest(
+    `${JSON.stringify(uri.slice(0, 300))} is not the URI of a service; this authority signs no others`,
+  )
+}
+
+function permittedNames(
+  { registry, ca }: CaContext,
+  service: string,
+  { dnsNames, ipAddresses }: Pick<SigningRequest, 'dnsNames' | 'ipAddresses'>,
+): readonly string[] {
+  if (ipAddresses.length > 0)
+    throw badRequest(`the leaf of a service has no IP addresses; remove ${ipAddresses[0]}`)
+  // A gateway that serves any host has no name for that.
+  const names = [...new Set(dnsNames.map(hostOf))].filter((name) => name !== '*')
+  if (names.length === 0) return names
+  if (names.length > dnsNamesMax)
+    throw badRequest(`a leaf may have ${dnsNamesMax} DNS names, not ${names.length}`)
+  const reason = refusalOfNames(service, names, { entries: entriesOf(registry.state), domain: ca.domain })
+  if (reason !== undefined) throw badRequest(reason)
+  return names
+}
+
+/** Proxies often start together with a new cluster. */
+async function untilFounded(
+  { registry, blocking, ca }: CaContext,
+  { request: { cancellation } }: Call,
+): Promise<void> {
+  if (activeRootOf(authorityIn(registry.state)) || ca.problem() !== undefined) return
+  const { topics } = registry.state.table(rootTable).all()
+  await blocking.untilTouched(topics, { waitMs: foundingMs, cancellation })
+}
+
+interface SigningAuthority {
+  readonly authority: Authority
+  readonly root: Authority['roots'][number]
+  readonly signer: Signer
+}
+
+function signingAuthority(context: CaContext): SigningAuthority {
+  const authority = authorityIn(context.registry.state)
+  const [root, signer] = [activeRootOf(authority), signerOf(authority)]
+  if (!authority || !root) throw noAuthority(context)
+  if (!signer) throw failure('api.failed', { reason: lacksKey(authority) })
+  const end = signer.certificate.validToDate
+  if (end.getTime() > context.registry.nowMs()) return { authority, root, signer }
+  const reason = `the certificate that signs leaves expired at ${end.toISOString()}; run proconsul info on the leader for the remedy`
+  throw failure('api.failed', { reason })
+}

@@ -1,0 +1,132 @@
+/** Reads the stored authority, and derives the next one. Nothing here signs. */
+import { X509Certificate, createHash, createPrivateKey, type KeyObject } from 'node:crypto'
+import type { StateReader, Unstamped } from '../../../state/index.ts'
+import { builtInProvider, settingsIn, type Settings } from './configuration.ts'
+import { configurationTable, keyTable, rootTable, tables, versionOf } from './tables.ts'
+import type { Authority, StoredConfiguration, StoredKey, StoredRoot } from './tables.ts'
+
+export interface StoredAuthority extends Authority {
+  readonly configuration: StoredConfiguration
+  readonly roots: readonly StoredRoot[]
+}
+
+type State = Pick<StateReader, 'table'>
+
+/** Undefined until the leader has stored a configuration. A secondary datacenter may have one and no roots yet. */
+export function authorityIn(state: State): StoredAuthority | undefined {
+  const [configuration] = state.table(configurationTable).rows().all()
+  if (!configuration) return undefined
+  return {
+    configuration,
+    roots: state.table(rootTable).rows().all(),
+    keys: state.table(keyTable).rows().all(),
+  }
+}
+
+/** For `SetAuthorityCommand`. */
+export function versionIn(state: State): number {
+  return versionOf(...tables.map((each) => state.table(each).rows().all()))
+}
+
+export function activeRootOf(authority: Authority | undefined): Unstamped<StoredRoot> | undefined {
+  return authority?.roots.find(({ active }) => active)
+}
+
+export const trustDomainOf = ({ configuration }: Authority): string =>
+  `${configuration.clusterId}.consul`.toLowerCase()
+
+export const withColons = (hex: string): string => hex.toLowerCase().replace(/..(?!$)/g, '$&:')
+
+/** Consul finds the key of a configuration by this hash, so it must be the same in a snapshot that goes back. */
+export function keyIdOf(settings: Settings, isPrimary: boolean): string {
+  const { PrivateKey, RootCert, PrivateKeyType, PrivateKeyBits } = settings
+  const identity = [PrivateKey, RootCert, PrivateKeyType, PrivateKeyBits, isPrimary].join(',')
+  return withColons(createHash('sha256').update(identity).digest('hex'))
+}
+
+/** What signs the leaves of this datacenter: the active root, or an intermediate below it. */
+export interface Signer {
+  readonly id: string
+  readonly certificate: X509Certificate
+  readonly key: KeyObject
+  readonly isRoot: boolean
+}
+
+const signers = new WeakMap<object, Signer | undefined>()
+
+/** Undefined if the cluster has no key for its active root, as after a move from Consul with Vault. */
+export function signerOf(authority: Authority | undefined): Signer | undefined {
+  const root = activeRootOf(authority)
+  if (!root || authority?.configuration.provider !== builtInProvider) return undefined
+  const belongs = ({ rootCert, intermediateCert }: Unstamped<StoredKey>): boolean =>
+    intermediateCert === ''
+      ? rootCert.trim() === root.rootCert.trim()
+      : intermediateCert.trim() === root.intermediateCerts.at(-1)?.trim()
+  for (const stored of authority.keys.filter(belongs)) {
+    if (!signers.has(stored)) signers.set(stored, parseSigner(stored))
+    const signer = signers.get(stored)
+    if (signer) return signer
+  }
+  return undefined
+}
+
+/** Consul may store a new key before its certificate, so the two do not always match. */
+function parseSigner({
+  id,
+  privateKey,
+  rootCert,
+  intermediateCert,
+}: Unstamped<StoredKey>): Signer | undefined {
+  try {
+    const certificate = new X509Certificate(intermediateCert || rootCert)
+    const key = createPrivateKey(privateKey)
+    return certificate.checkPrivateKey(key)
+      ? { id, certificate, key, isRoot: intermediateCert === '' }
+      : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Returns the certificates in which an earlier root vouches for this one, while they are valid. */
+export function crossCertsOf(
+  root: Pick<StoredRoot, 'rootCert' | 'intermediateCerts'>,
+  nowMs: number,
+): string[] {
+  if (root.intermediateCerts.length === 0) return []
+  const { publicKey } = new X509Certificate(root.rootCert)
+  return root.intermediateCerts.filter((pem) => {
+    const certificate = new X509Certificate(pem)
+    return certificate.publicKey.equals(publicKey) && certificate.validToDate.getTime() > nowMs
+  })
+}
+
+/** Makes `root` the active one. The others stay trusted until `withoutOldRoots` removes them. */
+export function withActiveRoot(
+  { configuration, roots }: Authority,
+  { root, key }: { readonly root: Unstamped<StoredRoot>; readonly key: Unstamped<StoredKey> },
+  nowMs: number,
+): Authority {
+  const others = roots
+    .filter(({ id }) => id !== root.id)
+    .map((old) => (old.active ? { ...old, active: false, rotatedOutAtMs: nowMs } : old))
+  return { configuration, roots: [...others, root], keys: [key] }
+}
+
+/** Removes the roots whose leaves have all expired. Returns the same object if there are none. */
+export function withoutOldRoots(authority: Authority, nowMs: number): Authority {
+  const { config, earlierLeavesEndMs } = authority.configuration
+  const keptMs = 2 * settingsIn(config).LeafCertTTL
+  const roots = authority.roots.filter(
+    ({ active, rotatedOutAtMs = 0 }) =>
+      active || nowMs < Math.max(rotatedOutAtMs + keptMs, earlierLeavesEndMs),
+  )
+  if (roots.length === authority.roots.length) return authority
+  if (roots.some(({ active }) => !active)) return { ...authority, roots }
+  // No proxy trusts only an earlier root any more, so leaves need no cross-signed certificate.
+  const alone = roots.map((root) => {
+    const crossCerts = crossCertsOf(root, 0)
+    return { ...root, intermediateCerts: root.intermediateCerts.filter((pem) => !crossCerts.includes(pem)) }
+  })
+  return { ...authority, roots: alone }
+}

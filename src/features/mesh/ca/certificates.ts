@@ -1,0 +1,193 @@
+/** Creates the certificates of the mesh. Import this only when needed, like `rpc/certificate.ts`. */
+import {
+  X509Certificate,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPair,
+  randomBytes,
+  type KeyObject,
+} from 'node:crypto'
+import { promisify } from 'node:util'
+import { createCertificate, ownIdOf, pathLengthOf } from '../../../rpc/certificate.ts'
+import type { Unstamped } from '../../../state/index.ts'
+import { withColons, type Signer } from './authority.ts'
+import { invalid, type Settings } from './configuration.ts'
+import { joinPem } from './records.ts'
+import type { StoredRoot } from './tables.ts'
+
+const generate = promisify(generateKeyPair)
+
+/** Other clocks may be behind by this much. */
+const toleranceMs = 60_000
+
+export async function newKey({ PrivateKeyType, PrivateKeyBits }: Settings): Promise<KeyObject> {
+  const pair =
+    PrivateKeyType === 'rsa'
+      ? await generate('rsa', { modulusLength: PrivateKeyBits })
+      : await generate('ec', { namedCurve: `P-${PrivateKeyBits}` })
+  return pair.privateKey
+}
+
+export const pemOf = (key: KeyObject): string =>
+  key.export({ type: key.type === 'private' ? 'pkcs8' : 'spki', format: 'pem' }).toString()
+
+const curveBits: ReadonlyMap<string | undefined, number> = new Map([
+  ['secp224r1', 224],
+  ['prime256v1', 256],
+  ['secp384r1', 384],
+  ['secp521r1', 521],
+])
+
+export const supportedKeys = 'EC with P-224, P-256, P-384 or P-521, or RSA with 2048 to 8192 bits'
+
+/** Undefined unless the key is one of `supportedKeys`. */
+export function bitsOf({
+  asymmetricKeyType: type,
+  asymmetricKeyDetails: details,
+}: KeyObject): number | undefined {
+  const bits = details?.modulusLength ?? 0
+  if (type === 'rsa') return bits >= 2048 && bits <= 8192 ? bits : undefined
+  return type === 'ec' ? curveBits.get(details?.namedCurve) : undefined
+}
+
+/** As leaves name it. */
+export function signingKeyIdOf(certificate: X509Certificate): string {
+  return withColons(Buffer.from(ownIdOf(certificate) ?? new ArrayBuffer(0)).toString('hex'))
+}
+
+/** Whether other authorities may stand between this one and a leaf. */
+export const maySignAuthorities = ({ certificate }: Signer): boolean => pathLengthOf(certificate) !== 0
+
+interface Period {
+  readonly notBefore: Date
+  readonly notAfter: Date
+}
+
+/** No certificate outlives its issuer, so that its own end tells when to renew it. */
+function periodOf(nowMs: number, lifetimeMs: number, issuer?: X509Certificate): Period {
+  const fromMs = nowMs - Math.min(toleranceMs, lifetimeMs / 10)
+  const toMs = Math.min(fromMs + lifetimeMs, issuer?.validToDate.getTime() ?? Infinity)
+  return { notBefore: new Date(fromMs), notAfter: new Date(toMs) }
+}
+
+/** Each has a name of its own, because some libraries find an issuer only by that. */
+const authorityName = (role: string): { CN: string } => ({
+  CN: `Proconsul ${role} ${randomBytes(6).toString('hex')}`,
+})
+
+export interface NewRoot {
+  readonly root: Unstamped<StoredRoot>
+  readonly key: KeyObject
+}
+
+/** Takes the key and the certificate from the settings, and creates what they lack. Throws if those are unusable. */
+export async function createRoot(settings: Settings, clusterId: string, nowMs: number): Promise<NewRoot> {
+  const key = settings.PrivateKey === '' ? await newKey(settings) : givenKey(settings.PrivateKey)
+  const name = authorityName('CA')
+  const pem =
+    settings.RootCert ||
+    createCertificate({
+      subject: name,
+      publicKey: createPublicKey(key),
+      issuer: { name, key },
+      ...periodOf(nowMs, settings.RootCertTTL),
+      // The API shows it as a number.
+      serialNumber: Buffer.concat([Buffer.of(1), randomBytes(5)]),
+      isAuthority: true,
+      uris: [`spiffe://${clusterId}.consul`],
+    })
+  const certificate = usableRoot(pem, key, nowMs)
+  const root = {
+    id: certificate.fingerprint.toLowerCase(),
+    name: 'Proconsul CA Root Cert',
+    serialNumber: Number(BigInt.asUintN(53, BigInt(`0x${certificate.serialNumber.replace('-', '')}`))),
+    signingKeyId: signingKeyIdOf(certificate),
+    externalTrustDomain: clusterId,
+    notBeforeMs: certificate.validFromDate.getTime(),
+    notAfterMs: certificate.validToDate.getTime(),
+    rootCert: joinPem([pem]),
+    intermediateCerts: [],
+    active: true,
+    privateKeyType: key.asymmetricKeyType ?? '',
+    privateKeyBits: bitsOf(key) ?? 0,
+    rotatedOutAtMs: undefined,
+  }
+  return { root, key }
+}
+
+function givenKey(pem: string): KeyObject {
+  const key = parsed(
+    () => createPrivateKey(pem),
+    'PrivateKey is not a private key in PEM without a passphrase',
+  )
+  if (bitsOf(key) === undefined) throw invalid(`PrivateKey must be ${supportedKeys}`)
+  return key
+}
+
+function usableRoot(pem: string, key: KeyObject, nowMs: number): X509Certificate {
+  const certificate = parsed(() => new X509Certificate(pem), 'RootCert is not a certificate in PEM')
+  const { validFromDate: from, validToDate: to } = certificate
+  if (!certificate.checkPrivateKey(key)) throw invalid('RootCert is not the certificate of PrivateKey')
+  if (!certificate.ca)
+    throw invalid('RootCert may not sign certificates; it needs CA:TRUE and the key usage keyCertSign')
+  if (!ownIdOf(certificate)) throw invalid('RootCert needs a subject key identifier')
+  if (nowMs < from.getTime() || nowMs >= to.getTime())
+    throw invalid(`RootCert is valid only from ${from.toISOString()} to ${to.toISOString()}`)
+  return certificate
+}
+
+function parsed<T>(parse: () => T, problem: string): T {
+  try {
+    return parse()
+  } catch {
+    throw invalid(problem)
+  }
+}
+
+/** Lets proxies that trust only the old root accept the leaves of the new one. */
+export function crossSign(old: Signer, root: X509Certificate, nowMs: number, lifetimeMs: number): string {
+  return createCertificate({
+    subject: root,
+    publicKey: root.publicKey,
+    keyId: ownIdOf(root),
+    issuer: old,
+    ...periodOf(nowMs, lifetimeMs, old.certificate),
+    isAuthority: true,
+  })
+}
+
+interface Request {
+  readonly publicKey: KeyObject
+  readonly uri: string
+  readonly nowMs: number
+  readonly lifetimeMs: number
+}
+
+/** The authority of another datacenter, which can sign only leaves. */
+export function signIntermediate(root: Signer, { publicKey, uri, nowMs, lifetimeMs }: Request): string {
+  return createCertificate({
+    subject: authorityName('intermediate CA'),
+    publicKey,
+    issuer: root,
+    ...periodOf(nowMs, lifetimeMs, root.certificate),
+    isAuthority: true,
+    pathLength: 0,
+    uris: [uri],
+  })
+}
+
+export function signLeaf(
+  signer: Signer,
+  request: Request & { readonly dnsNames: readonly string[] },
+): string {
+  const { publicKey, uri, dnsNames, nowMs, lifetimeMs } = request
+  return createCertificate({
+    subject: {},
+    publicKey,
+    issuer: signer,
+    ...periodOf(nowMs, lifetimeMs, signer.certificate),
+    purposes: ['client', 'server'],
+    dnsNames,
+    uris: [uri],
+  })
+}

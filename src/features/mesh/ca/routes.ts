@@ -1,0 +1,45 @@
+/** The endpoints of the authority. */
+import type { AgentContext } from '../../../api/agent-context.ts'
+import { operatorWrite } from '../../../api/routing/permissions.ts'
+import { answeredHere, featureRoutes, sharing, type FeatureRoute } from '../../../api/routing/route.ts'
+import type { AgentCertificates } from './agent/certificates.ts'
+import type { CaContext } from './api/context.ts'
+import type * as handlers from './api/handlers.ts'
+
+export const rootsPath = '/v1/connect/ca/roots'
+export const agentRootsPath = '/v1/agent/connect/ca/roots'
+export const configurationPath = '/v1/connect/ca/configuration'
+export const signPath = '/v1/internal/connect/ca/sign'
+export const intermediatePath = '/v1/internal/connect/ca/sign-intermediate'
+const leafPath = '/v1/agent/connect/ca/leaf/'
+
+const { get, put, post } = featureRoutes<typeof handlers, CaContext>()
+
+export const serverRoutes: readonly FeatureRoute<typeof handlers, CaContext>[] = sharing(
+  { scope: 'cluster' },
+  [
+    get(rootsPath, (api) => api.listAllRoots, { permission: 'none' }),
+    ...sharing({ permission: operatorWrite }, [
+      get(configurationPath, (api) => api.readConfiguration),
+      put(configurationPath, (api) => api.setConfiguration),
+      post(intermediatePath, (api) => api.signIntermediate, {
+        isRepeatable: true,
+        exposes: [configurationPath],
+      }),
+    ]),
+    post(signPath, (api) => api.signLeaf, {
+      permission: 'by-record',
+      isRepeatable: true,
+      exposes: [leafPath],
+    }),
+  ],
+)
+
+const here = featureRoutes<AgentCertificates, AgentContext>()
+
+export const agentRoutes: readonly FeatureRoute<AgentCertificates, AgentContext>[] = answeredHere([
+  here.get(agentRootsPath, (agent) => agent.listRoots, { scope: 'cluster', permission: 'none' }),
+  here.get(leafPath, (agent) => agent.readLeaf, {
+    permission: { resource: 'service', access: 'write', on: 'name-in-path' },
+  }),
+])

@@ -1,0 +1,71 @@
+/** What servers need of the authority. See `ServerFeature`. */
+import { TokenBucket, type Rate } from '../../../agent/token-bucket.ts'
+import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import { bindFeatureRoutes, type BoundRoute, type Handlers } from '../../../api/routing/route.ts'
+import type { Metrics } from '../../../base/metrics.ts'
+import { settingsOf } from '../../../config/feature-settings.ts'
+import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
+import { meshSettings } from '../settings.ts'
+import { activeRootOf, authorityIn, signerOf } from './authority.ts'
+import { settingsIn } from './configuration.ts'
+import type { CaSettings } from './api/context.ts'
+import { conditionsOf } from './expiry.ts'
+import * as handlers from './api/handlers.ts'
+import { Keeper } from './keeper.ts'
+import { listMeshRoots } from './api/roots.ts'
+import { agentRootsPath, agentRoutes, serverRoutes } from './routes.ts'
+
+export { consulMethods } from './consul-methods.ts'
+
+export function caHandlers(ca: CaSettings, metrics: Metrics): Handlers<RegistryContext> {
+  return (core) => {
+    const rate = (): Rate => {
+      const perSecond = settingsIn(
+        authorityIn(core.registry.state)?.configuration.config ?? {},
+      ).CSRMaxPerSecond
+      return { perSecond: perSecond || Infinity, burst: Math.max(1, perSecond) }
+    }
+    const signing = {
+      bucket: new TokenBucket(core.clock, rate),
+      signed: metrics.meter('mesh.ca.signed'),
+      limited: metrics.meter('mesh.ca.rate_limited'),
+    }
+    const context = { ...core, ca, signing }
+    // Agents answer this route from a copy, which they fetch under the same path.
+    const forAgents = agentRoutes
+      .filter(({ pattern }) => pattern === agentRootsPath)
+      .map((route): BoundRoute => [route, (call) => listMeshRoots(context, call)])
+    return [...bindFeatureRoutes(serverRoutes, handlers, context), ...forAgents]
+  }
+}
+
+export async function open({
+  config,
+  registry,
+  tools,
+  tokens,
+  conditions,
+}: ServerPorts): Promise<FeatureOnServer> {
+  const { enabled: isEnabled, caProvider, caConfig } = settingsOf(config, meshSettings)
+  const { primaryDatacenter } = config
+  const { metrics } = tools
+  const keeper = new Keeper({
+    ...tools,
+    registry,
+    primaryDatacenter,
+    initial: { provider: caProvider, config: JSON.parse(caConfig.reveal()) },
+    replicationToken: () => tokens?.get('replication') ?? '',
+  })
+  const ca = { isEnabled, primaryDatacenter, domain: config.dns.domain, problem: () => keeper.problem }
+  if (!isEnabled) return { handlers: caHandlers(ca, metrics) }
+  const secondsUntil = (endMs: number | undefined): number | undefined =>
+    endMs === undefined ? undefined : Math.floor((endMs - registry.nowMs()) / 1_000)
+  metrics.gauge('mesh.active-root-ca.expiry', () =>
+    secondsUntil(activeRootOf(authorityIn(registry.state))?.notAfterMs),
+  )
+  metrics.gauge('mesh.active-signing-ca.expiry', () =>
+    secondsUntil(signerOf(authorityIn(registry.state))?.certificate.validToDate.getTime()),
+  )
+  conditions.add(() => conditionsOf(authorityIn(registry.state), keeper.problem, registry.nowMs()))
+  return { handlers: caHandlers(ca, metrics), whileLeader: () => keeper.start() }
+}
