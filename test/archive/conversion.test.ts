@@ -151,7 +151,6 @@ describe('a snapshot of a cluster that imports the service db from its peer stag
         .map(({ type, name }) => `${type}: ${name}`)
         .toSorted(),
     ).toEqual([
-      'field Service.Connect of prepared query (it finds nothing): meshed',
       'field Service.Failover.Targets.Peer of prepared query: fallback',
       'field Service.Peer of prepared query (it finds nothing): staged',
       'imported check: db:overall-check on app-1 from stage',
@@ -169,7 +168,7 @@ describe('a snapshot of a cluster that imports the service db from its peer stag
     const searches = Object.fromEntries(queries.map(({ name, search }) => [name, search]))
     expect(searches).toMatchObject({
       staged: { nodeMeta: { 'proconsul-not-supported': 'Peer' } },
-      meshed: { nodeMeta: { 'proconsul-not-supported': 'Connect' } },
+      meshed: { nodeMeta: undefined, connect: true },
       fallback: { nodeMeta: undefined, failover: { targets: ['dc2'] } },
       local: { nodeMeta: undefined },
     })

@@ -30,6 +30,7 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'expire-keys': [81, 4],
   'set-coordinates': [40, 1],
   'set-prepared-query': [41, 1],
+  'set-connect-query': [122, 4],
   'change-overrides': [73, 4],
   'change-entries': [100, 4],
   'change-cluster-services': [76, 4],

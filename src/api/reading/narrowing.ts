@@ -121,7 +121,10 @@ export function joined<A, B, T>(
 ): Query<T> {
   return {
     key: `${a.key} ${b.key} ${form}`,
-    topics: [...a.topics, ...b.topics],
+    // Those of a query may change with its answer.
+    get topics() {
+      return [...a.topics, ...b.topics]
+    },
     prepare() {
       const steps = [a.prepare?.(), b.prepare?.()].filter((each) => each !== undefined)
       return steps.length > 0 ? oneByOne(steps) : undefined

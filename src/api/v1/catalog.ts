@@ -131,13 +131,17 @@ export function readNode(context: RegistryContext, call: Call): Promise<ApiReply
   })
 }
 
-export function readNodeServices(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function readNodeServices(
+  context: RegistryContext,
+  call: Call,
+  query = nodeQuery(context.registry.state, call, wantsRegistered(call)),
+): Promise<ApiReply> {
   noteName(call.rights.authorizer, 'node', nameOf(call, 'node name'))
-  const { state, datacenter } = context.registry
+  const { datacenter } = context.registry
   const filter = filterOf(call.query, serviceFields)
   const json = recordJson(call)
   return read(context, call, {
-    query: nodeQuery(state, call, wantsRegistered(call)),
+    query,
     form: `list ${json.form}${filter.form}`,
     visible: visibleOnNode(),
     encode: (found) =>

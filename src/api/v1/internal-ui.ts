@@ -2,6 +2,7 @@
 import type { ApiReply } from '../../ports/request.ts'
 import type { Answer, NodeWithChecks, Query, StateReader } from '../../state/reader.ts'
 import type { CheckRecord, ServiceInstance } from '../../state/records.ts'
+import { foldCase } from '../../state/topics.ts'
 import type { Call } from '../call.ts'
 import { instanceFields, nodeInfoFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
@@ -25,8 +26,15 @@ import { nameOf } from './catalog.ts'
 /** Of a search; more are ignored. */
 const wordsMax = 20
 
+export type MeshSummary = Partial<typeof noMesh>
+
+/** By case-folded name. */
+type MeshSummaries = ReadonlyMap<string, MeshSummary>
+
+const withoutMesh: Query<MeshSummaries> = { key: '', topics: [], run: () => ({ index: 1, value: new Map() }) }
+
 /** One row for each service, for pages that list them. `?health` adds the number of instances with each status. */
-export function listServices(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function listServices(context: RegistryContext, call: Call, mesh = withoutMesh): Promise<ApiReply> {
   const { state, datacenter } = context.registry
   const filter = filterOf(call.query, instanceFields)
   const words = wordsIn(call.query.first('search'))
@@ -37,10 +45,18 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
   if (filter.form !== '') tests.push((found) => filter.keep(instanceJson(found, datacenter)))
   const all = state.nodesWithChecks()
   const summaries = (): Answer<Services> => {
-    return { index: all.run().index, value: { services: state.services().run().value } }
+    const index = Math.max(all.run().index, mesh.run().index)
+    return { index, value: { services: state.services().run().value } }
   }
   return read(context, call, {
-    query: { ...all, key: 'summaries', run: summaries },
+    query: {
+      ...all,
+      key: 'summaries',
+      get topics() {
+        return [...all.topics, ...mesh.topics]
+      },
+      run: summaries,
+    },
     form: withHealth ? `health ${form}` : form,
     visible: visibleServices(state),
     encode: async ({ services, isShown }) => {
@@ -54,6 +70,7 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
       const steps = summariesOf(listed, {
         datacenter,
         withHealth,
+        mesh: mesh.run().value,
         tests: isShown ? [isShown, ...tests] : tests,
       })
       const count = listed.reduce((sum, { all: instances }) => sum + instances.length, 0)
@@ -76,20 +93,21 @@ type Summaries = WeakMap<readonly ServiceInstance[], { readonly name: string; re
 interface SummaryOptions {
   readonly datacenter: string
   readonly withHealth: boolean
+  readonly mesh: MeshSummaries
   readonly tests: readonly Test[]
 }
 
 /** The JSON of each service with instances that pass all tests. */
 function* summariesOf(
   listed: readonly Listed[],
-  { datacenter, withHealth, tests }: SummaryOptions,
+  { datacenter, withHealth, mesh, tests }: SummaryOptions,
 ): Steps<readonly string[]> {
   const summaries = withHealth ? healthSummaries : plainSummaries
   const texts: string[] = []
   for (const { name, tags, all } of listed) {
     const known = tests.length === 0 ? summaries.get(all) : undefined
     if (known?.name === name) {
-      texts.push(known.text)
+      texts.push(withMesh(known.text, mesh.get(foldCase(name))))
       continue
     }
     const summary = new Summary()
@@ -99,7 +117,7 @@ function* summariesOf(
     }
     if (summary.instances === 0) continue
     const text = JSON.stringify(summary.json({ name, tags, datacenter, withHealth }))
-    texts.push(text)
+    texts.push(withMesh(text, mesh.get(foldCase(name))))
     if (tests.length === 0) summaries.set(all, { name, text })
   }
   return texts
@@ -209,7 +227,6 @@ class Summary {
       ChecksCritical: critical,
       InstanceHealth: withHealth ? this.#health : undefined,
       InstancesProtected: this.#protected || undefined,
-      ...noMesh,
     }
   }
 }
@@ -220,6 +237,12 @@ const noMesh = {
   ConnectNative: false,
   ConnectedWithProxy: false,
   ConnectedWithGateway: false,
+}
+const noMeshText = JSON.stringify(noMesh)
+
+/** Adds to the text of a summary, because the mesh may change while the instances do not. */
+function withMesh(text: string, mesh: MeshSummary | undefined): string {
+  return `${text.slice(0, -1)},${(mesh ? JSON.stringify({ ...noMesh, ...mesh }) : noMeshText).slice(1)}`
 }
 
 /** Every node with its services and checks. */

@@ -21,6 +21,10 @@ function tagsOf({ TagFilter, ServiceTags, ServiceTag }: Fields): Parameters {
   return { tag: tags.length > 0 ? tags : textOf(ServiceTag) }
 }
 
+const mergeOf = ({ MergeCentralConfig }: Fields): Parameters => ({
+  'merge-central-config': MergeCentralConfig === true,
+})
+
 /** Since Consul 1.21, agents expect the server to filter. For older ones, this field is missing. */
 const healthFilters = { all: 0, notCritical: 1, passing: 2 } as const
 
@@ -55,7 +59,7 @@ export const catalogMethods: Methods = {
         ? `/v1/internal/dns/resident/${parseIp(textOf(args['ServiceAddress']))?.toString('hex')}`
         : `/v1/catalog/${kindOf(args)}/{ServiceName}`,
     (json, args) => ({ ServiceNodes: hasAddress(args) ? serviceAt(json, args) : json }),
-    tagsOf,
+    (args) => ({ ...tagsOf(args), ...mergeOf(args) }),
   ),
   'Catalog.VirtualIPForService': {
     ...readPlain('/v1/internal/mesh/virtual-ip/{ServiceName}'),
@@ -73,6 +77,7 @@ export const catalogMethods: Methods = {
     },
     (args) => ({
       ...tagsOf(args),
+      ...mergeOf(args),
       passing: numberOf(args['HealthFilterType']) === healthFilters.passing,
       // Agents filter by status themselves, and know nothing of protection.
       'protect-status': 'passing',

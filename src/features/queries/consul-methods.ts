@@ -37,7 +37,7 @@ const queriesResult = (Queries: unknown): object => ({ Queries })
 const execute = read(
   '/v1/query/{QueryIDOrName}/execute',
   (json) => ({ ...(json as Json), Nodes: instancesResult((json as Json)['Nodes']) }),
-  ({ Limit, Connect }) => ({ limit: numberOf(Limit), connect: Connect === true }),
+  ({ Limit, Connect }) => ({ limit: numberOf(Limit), connect: Connect === true && 'true' }),
 )
 
 export const queryMethods: Methods = {

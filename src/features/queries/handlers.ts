@@ -12,7 +12,7 @@ import { lookupFault } from '../../consul-json/uuid.ts'
 import { joined } from '../../api/reading/narrowing.ts'
 import { healthy, wanted } from './choice.ts'
 import { datacentersToSearch } from './failover.ts'
-import { run, type Found } from './run.ts'
+import { instancesOf, run, type Found } from './run.ts'
 import { rendered } from './template.ts'
 import { protectedHeader } from '../../api/reading/protected-instances.ts'
 import { readOptions, refuseForeign, type ReadOptions } from '../../api/reading/read-options.ts'
@@ -21,6 +21,7 @@ import { hasName, visibleQueries, visibleQuery, withoutToken } from './visibilit
 import { tokenHeader, type Rights } from '../../api/rights.ts'
 import { emptyReply, encodedReply, errorReply, jsonReply, notAllowed } from '../../api/replies.ts'
 import { runSteps } from '../../base/steps.ts'
+import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import { askingNode } from '../../api/v1/session.ts'
 
 export function listQueries(context: RegistryContext, call: Call): Promise<ApiReply> {
@@ -82,7 +83,8 @@ async function set(
 ): Promise<number> {
   // Renders the template once before saving, because later callers could not fix an error in it.
   if (command.query) rendered(command.query, command.query.name)
-  const { index, result } = await registry.write({ type: 'set-prepared-query', ...command })
+  const type = command.query?.search.connect ? 'set-connect-query' : 'set-prepared-query'
+  const { index, result } = await registry.write({ type, ...command })
   if ('refused' in result) {
     // Consul looks up the query before the write, and reports all other errors when it applies the write.
     const isUnknown = !command.isNew && !registry.state.table(preparedQueries).get(command.id).run().value
@@ -131,18 +133,24 @@ async function execute(context: RegistryContext, call: Call, name: string): Prom
   const options = readOptions(call, context, true)
   const limit = limitOf(call)
   refuseForeign(call.query, registry.datacenter)
-  if (call.query.has('connect')) {
-    throw failure('api.bad-request', {
-      reason: '?connect is not supported by this version: there is no service mesh',
-    })
-  }
+  const isConnect = wantsConnect(call)
   await catchUp(context, call, options)
   const query = queryFor(registry.state, name)
   const near = nearOf(context, call, query)
   const runner = await withTokenOf(query, call)
-  const found = await run(context, query.search, { ...runner, near, limit, mode: options.mode })
+  const search = isConnect ? { ...query.search, connect: true } : query.search
+  const found = await run(context, search, { ...runner, near, limit, mode: options.mode })
   const headers = { ...headersOf(context, options), ...(found.isPartial && runner.rights.omissionHeader) }
   return foundReply(found, query, { request: call.request, headers, meta: metaOf(context, options) })
+}
+
+function wantsConnect({ query }: Call): boolean {
+  const text = query.first('connect') || 'false'
+  const isWanted = parseFlag(text)
+  if (isWanted !== undefined) return isWanted
+  throw failure('api.failed', {
+    reason: `Invalid value for ?connect: ${JSON.stringify(text)}; use true or false`,
+  })
 }
 
 /** A query that was saved with a token uses the rights of that token, whoever runs it. */
@@ -212,7 +220,7 @@ function sourceOf({ registry }: RegistryContext, name: string): Query<boolean> {
   const isAlone = datacentersToSearch(registry.datacenters(), search).length === 0
   return joined(
     '',
-    [kept, state.instances(search.service)],
+    [kept, instancesOf(state, search)],
     ([, instances]) => isAlone || instances.filter(wanted(search)).some(healthy(search)),
   )
 }

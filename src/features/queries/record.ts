@@ -47,8 +47,10 @@ const localSearch = record(
     tags: field('Tags', orNil(texts)),
     nodeMeta: field('NodeMeta', labels),
     serviceMeta: field('ServiceMeta', labels),
+    /** Finds the instances through which the mesh reaches the service. Needs format level 4. */
+    connect: { ...field('Connect', flag), isOptional: true as const },
   },
-  { unsupported: { SamenessGroup: '', Connect: false, Peer: '' }, jsonOrder: ['Service', 'SamenessGroup'] },
+  { unsupported: { SamenessGroup: '', Peer: '' }, jsonOrder: ['Service', 'SamenessGroup'] },
 )
 
 /** Selects instances of a service. */
@@ -57,7 +59,7 @@ export type Search = TypeOf<typeof localSearch>
 /** The field by which a search of Consul asks for other instances than those in our catalog, if it does. */
 export function foreignFieldOf(value: Value): string | undefined {
   const fields = fieldsOf(value)
-  return foreignScopeOf(fields)?.field ?? ['Peer', 'Connect'].find((name) => hasValue(fields[name]))
+  return foreignScopeOf(fields)?.field ?? (hasValue(fields['Peer']) ? 'Peer' : undefined)
 }
 
 /**

@@ -2,6 +2,7 @@
 import type { Consistency } from '../../ports/registry.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import type { Search } from './record.ts'
+import type { Query, StateReader } from '../../state/reader.ts'
 import type { ServiceInstance } from '../../state/records.ts'
 import type { Call } from '../../api/call.ts'
 import { encodeRows, wholeOf, type Encoded } from '../../consul-json/encode.ts'
@@ -13,6 +14,7 @@ import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { visibleInstances } from '../../api/reading/visibility.ts'
 import type { Rights } from '../../api/rights.ts'
 import { filterInSteps, runSteps } from '../../base/steps.ts'
+import { connectInstances } from '../mesh/catalog/queries.ts'
 import { arranged, healthy, wanted, type Order } from './choice.ts'
 import { fallbackHeader, searchElsewhere } from './failover.ts'
 
@@ -51,6 +53,14 @@ export async function run(context: RegistryContext, search: Search, asked: Asked
   return { rows, datacenter, failovers, isOrdered, isPartial, isProtected: found.some(isProtected) }
 }
 
+/** All instances that a search chooses from. */
+export function instancesOf(
+  state: StateReader,
+  { service, connect }: Search,
+): Query<readonly ServiceInstance[]> {
+  return connect ? connectInstances(state, service) : state.instances(service)
+}
+
 interface Matches {
   readonly instances: readonly ServiceInstance[]
   readonly isPartial: boolean
@@ -61,7 +71,7 @@ async function find(
   search: Search,
   { rights: { authorizer } }: Pick<Asked, 'rights'>,
 ): Promise<Matches> {
-  const query = registry.state.instances(search.service)
+  const query = instancesOf(registry.state, search)
   await runSteps(query.prepare?.() ?? [])
   const all = query.run().value
   const shown = authorizer ? await visibleInstances.partFor(all, authorizer) : all

@@ -6,7 +6,8 @@ import { foldCase } from '../../state/topics.ts'
 import { foreignFieldOf, preparedQuery, type PreparedQueryData, type PreparedQueryRecord } from './record.ts'
 
 export interface SetPreparedQueryCommand {
-  readonly type: 'set-prepared-query'
+  /** The second one is for queries with `connect`, which older servers would not apply. */
+  readonly type: 'set-prepared-query' | 'set-connect-query'
   readonly id: string
   /** If false, the query must exist. */
   readonly isNew: boolean
@@ -51,7 +52,7 @@ export const preparedQueries: Table<PreparedQueryRecord, 'name', 'session' | 'te
     session: ({ session }) => foldCase(session) || undefined,
     template: ({ template }) => template.type || undefined,
   },
-  command: [setPreparedQuery],
+  command: [setPreparedQuery, { ...setPreparedQuery, type: 'set-connect-query', number: 122, level: 4 }],
   snapshotKind: 41,
   level: 1,
   consul: {

@@ -2,27 +2,39 @@
 import type { Call } from '../../../api/call.ts'
 import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import { visibleInstances, visibleToAll, type Visibility } from '../../../api/reading/visibility.ts'
-import { nameOf, readInstances as readCatalog } from '../../../api/v1/catalog.ts'
-import { readInstances as readHealth } from '../../../api/v1/health.ts'
+import * as catalog from '../../../api/v1/catalog.ts'
+import * as health from '../../../api/v1/health.ts'
+import { listServices } from '../../../api/v1/internal-ui.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { Query, StateReader } from '../../../state/reader.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
 import { gatewayService, type GatewayService } from './gateway-service.ts'
+import { mergedInstances, mergedNode, wantsMerged } from './merged.ts'
 import { connectInstances, gatewayLinks, ingressInstances } from './queries.ts'
+import { meshSummaries } from './summaries.ts'
 import { virtualIpQuery } from './virtual-ips.ts'
 
 type Handler = (context: RegistryContext, call: Call) => Promise<ApiReply>
 type Instances = readonly ServiceInstance[]
 
+const { nameOf } = catalog
+
 function listing(
-  answer: typeof readHealth,
+  answer: typeof health.readInstances,
   find: (state: StateReader, service: string) => Query<Instances>,
 ): Handler {
   return (context, call) => {
     const service = nameOf(call, 'service name')
-    return answer(context, call, find(context.registry.state, service), visibleFor(service))
+    const { state } = context.registry
+    const query = find(state, service)
+    return answer(
+      context,
+      call,
+      wantsMerged(call) ? mergedInstances(state, query) : query,
+      visibleFor(service),
+    )
   }
 }
 
@@ -37,9 +49,9 @@ function visibleFor(service: string): Visibility<Instances> {
   }
 }
 
-export const readConnectHealth = listing(readHealth, connectInstances)
-export const readIngressHealth = listing(readHealth, ingressInstances)
-export const readConnectCatalog = listing(readCatalog, connectInstances)
+export const readConnectHealth = listing(health.readInstances, connectInstances)
+export const readIngressHealth = listing(health.readInstances, ingressInstances)
+export const readConnectCatalog = listing(catalog.readInstances, connectInstances)
 
 const visibleLinks: Visibility<readonly GatewayService[]> = {
   isOpenTo: (authorizer) => authorizer.allowsAllBelow('service', 'read', ''),
@@ -65,3 +77,22 @@ export const readVirtualIp: Handler = (context, call) =>
     visible: visibleToAll,
     encode: (address) => encodeJson(address ?? ''),
   })
+
+function merging(usual: Handler, merged: Handler): readonly [Handler, Handler] {
+  return [usual, (context, call) => (wantsMerged(call) ? merged : usual)(context, call)]
+}
+
+const instancesOf = (state: StateReader, service: string): Query<Instances> => state.instances(service)
+
+const readMergedNode: Handler = (context, call) => {
+  const { state } = context.registry
+  return catalog.readNodeServices(context, call, mergedNode(state, state.node(nameOf(call, 'node name'))))
+}
+
+/** The handlers of the core whose answers the mesh adds to, each with the one that takes its place. */
+export const replacements: ReadonlyMap<unknown, Handler> = new Map([
+  merging(health.readService, listing(health.readInstances, instancesOf)),
+  merging(catalog.readService, listing(catalog.readInstances, instancesOf)),
+  merging(catalog.readNodeServices, readMergedNode),
+  [listServices, (context, call) => listServices(context, call, meshSummaries(context.registry.state))],
+])

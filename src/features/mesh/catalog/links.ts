@@ -1,6 +1,7 @@
 /** Which services a gateway serves: a pure function of its entry, the defaults and the catalog. */
 import type { ServiceNames } from '../../../state/reader.ts'
 import { foldCase } from '../../../state/topics.ts'
+import { protocolOf } from '../chain/resolve-defaults.ts'
 import type { Entries } from '../entries/entry.ts'
 import type { IngressGateway } from '../entries/kinds/ingress-gateway.ts'
 import type { TerminatingGateway } from '../entries/kinds/terminating-gateway.ts'
@@ -83,10 +84,4 @@ export function allLinks(entry: Gateway, names: ServiceNames, entries: Entries):
       const links = linksTo(entry, { name, isInMesh, isPlain, protocol: () => protocolOf(entries, name) })
       return isInMesh() || isPlain() ? links.map((link) => ({ ...link, serviceKind: 'service' })) : links
     })
-}
-
-export function protocolOf(entries: Pick<Entries, 'get'>, service: string): string {
-  const own = entries.get('service-defaults', service)?.protocol
-  const global = entries.get('proxy-defaults', 'global')?.config['protocol']
-  return own || (typeof global === 'string' && global.toLowerCase()) || 'tcp'
 }

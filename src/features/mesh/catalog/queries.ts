@@ -3,18 +3,12 @@ import { isPlain } from '../../../state/catalog/mesh-index.ts'
 import type { Query, StateReader } from '../../../state/reader.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
 import { foldCase } from '../../../state/topics.ts'
+import { protocolOf } from '../chain/resolve-defaults.ts'
+import type { Entries } from '../entries/entry.ts'
 import { entriesOf, entryListQuery, entryQuery } from '../entries/table.ts'
 import { derivedQuery, type Use } from './derived-query.ts'
 import type { GatewayService } from './gateway-service.ts'
-import {
-  allLinks,
-  declaredLinks,
-  linksTo,
-  protocolOf,
-  wildcard,
-  type Candidate,
-  type Gateway,
-} from './links.ts'
+import { allLinks, declaredLinks, linksTo, wildcard, type Candidate, type Gateway } from './links.ts'
 
 type Instances = readonly ServiceInstance[]
 
@@ -40,13 +34,19 @@ function gatewaysOf(
   kind: Gateway['kind'],
   name: string,
 ): readonly (() => Instances)[] {
+  const entries: Entries = {
+    ...entriesOf(state),
+    get: (each, named) => use(entryQuery(state, each, named))(),
+    list: (each) => use(entryListQuery(state, each))(),
+  }
   const candidate: Candidate = {
     name: foldCase(name),
     isInMesh: () => use(state.connectInstances(name))().length > 0,
     isPlain: () => use(state.instances(name))().some(({ service }) => isPlain(service)),
-    protocol: () => protocolOf({ get: (each, named) => use(entryQuery(state, each, named))() }, name),
+    protocol: () => protocolOf(entries, name),
   }
-  return use(entryListQuery(state, kind))()
+  return entries
+    .list(kind)
     .filter((entry) => linksTo(entry, candidate).length > 0)
     .map((entry) => {
       const instances = use(state.instances(entry.name))
