@@ -113,7 +113,7 @@ test.each(['services', 'nodes'])(
     const cancellation = new Cancellation()
     cancellation.cancel()
     await ask(api, `GET /v1/internal/ui/${list}?index=${headers['X-Consul-Index']}`, { cancellation })
-    expect(watch.mock.calls.map(([topics]) => topics.length)).toEqual([4])
+    expect(watch.mock.calls.map(([topics]) => topics.length)).toEqual([list === 'services' ? 4 : 2])
   },
 )
 

@@ -132,6 +132,11 @@ export class TestHost {
     return ask((request) => this.#reads.handle({ ...request, caller: {} }), line, asked)
   }
 
+  /** The same from a part of the agent. */
+  sendOwn(line: string, asked: Parameters<typeof ask>[2] = {}): Promise<Answered> {
+    return ask(this.#reads.handle, line, asked)
+  }
+
   /** Lets time pass until the answer is there. */
   async get(target: string, secret = '', headers: Readonly<Record<string, string>> = {}): Promise<Answered> {
     let answered: Answered | undefined
