@@ -73,8 +73,9 @@ async function openApi(
       },
       config,
     ),
-    certificates: ({ provesKey }) =>
+    certificates: ({ provesKey, issuerKeyId }) =>
       certificateIssuer({
+        issuerKeyId,
         registry,
         callerOf,
         ring: provesKey ? network.keyrings.lan : undefined,

@@ -8,7 +8,7 @@ import type { AgentConfig } from '../config/config.ts'
 import { readClientAuthority, type CertificateQuestion } from '../agent/tls/client-authority.ts'
 
 /** Answers clients that have no certificate yet. `provesKey`: they must prove that they have the gossip key. */
-export type CertificateApi = (rules: { readonly provesKey: boolean }) => ApiHandler
+export type CertificateApi = (rules: { readonly provesKey: boolean; readonly issuerKeyId?: string | undefined }) => ApiHandler
 
 interface IssuerParts {
   readonly certificates: CertificateApi
@@ -25,12 +25,9 @@ export function consulIssuer(
   { datacenter, tls }: AgentConfig,
 ): CertificateIssuer | undefined {
   if (!tls.autoEncrypt.allowTls) return undefined
-  // Agents of Consul cannot prove that they have the gossip key.
-  const issue = certificates({ provesKey: false })
   const trustDomain = (): string => `${registry.state.metadata('cluster-id') ?? ''}.consul`
   return {
     datacenter,
-    trustDomain,
     authority() {
       const authority = readClientAuthority(registry.state)
       if (!authority) throw failure('raft.no-leader')
@@ -38,7 +35,11 @@ export function consulIssuer(
     },
     serverAuthorities: () => credentials.settings?.authorities ?? [],
     verifiesServerHostname: () => credentials.settings?.verifyServerHostname ?? false,
-    async issue(request, token) {
+    async isForAgent(request) {
+      const { readSigningRequest } = await import('../rpc/signing-request.ts')
+      return agentUri.test(readSigningRequest(request).uris[0] ?? '')
+    },
+    async issue(request, token, issuerKeyId) {
       const { readSigningRequest } = await import('../rpc/signing-request.ts')
       const { publicKey, uris, ...https } = readSigningRequest(request)
       const [, place, name = ''] = agentUri.exec(uris[0] ?? '') ?? []
@@ -50,6 +51,8 @@ export function consulIssuer(
       const key = publicKey.export({ type: 'spki', format: 'pem' }).toString()
       const question: CertificateQuestion = { node, publicKey: key, proof: '', https }
       const asked = apiRequest('PUT', '/v1/client-certificate', question)
+      // Agents of Consul cannot prove that they have the gossip key.
+      const issue = certificates({ provesKey: false, issuerKeyId })
       const { status, body } = await issue({ ...asked, headers: { 'x-consul-token': token } })
       if (status !== 200) throw new Error(body.toString())
       const uri = `spiffe://${trustDomain()}/agent/client/dc/${place}/id/${name}`

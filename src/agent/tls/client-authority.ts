@@ -1,5 +1,6 @@
 /** For `auto_encrypt.allow_tls`: servers issue certificates to clients that have none. */
 import {
+  X509Certificate,
   createHmac,
   createPrivateKey,
   createPublicKey,
@@ -83,6 +84,8 @@ interface Parts {
   readonly datacenter: string
   readonly domain: string
   readonly verifiesServerHostname: () => boolean
+  /** The key ID that certificates must name as that of their issuer, in hexadecimal digits. The authority's own by default. */
+  readonly issuerKeyId?: string | undefined
 }
 
 /** Handles requests for certificates, the only ones that are accepted from clients without one. */
@@ -121,7 +124,7 @@ async function check(
 
 async function issue(
   { node, publicKey, https }: CertificateQuestion,
-  { registry, datacenter, domain, verifiesServerHostname }: Parts,
+  { registry, datacenter, domain, verifiesServerHostname, issuerKeyId }: Parts,
 ): Promise<string> {
   const { createCertificate } = await import('../../rpc/certificate.ts')
   const authority = readClientAuthority(registry.state)
@@ -130,16 +133,29 @@ async function issue(
   // Without verify_server_hostname, older servers take every certificate with the purpose `server` for that of a server.
   const mayServe = registry.state.formatLevel >= httpsLevel || verifiesServerHostname()
   const names = https && mayServe ? permitted(https, domain) : undefined
-  return createCertificate({
+  const key = createPrivateKey(authority.privateKey)
+  const period = { notBefore: new Date(nowMs - toleranceMs), notAfter: new Date(nowMs + certificateMs) }
+  // OpenSSL finds an issuer only by its key ID, so the authority certifies its own key under the other one.
+  const alias = issuerKeyId
+    ? createCertificate({
+        subject: name,
+        publicKey: createPublicKey(key),
+        keyId: new Uint8Array(Buffer.from(issuerKeyId, 'hex')).buffer,
+        issuer: { name, key },
+        ...period,
+        isAuthority: true,
+      })
+    : ''
+  const certificate = createCertificate({
     subject: { CN: node },
     publicKey: createPublicKey(publicKey),
-    issuer: { name, key: createPrivateKey(authority.privateKey) },
-    notBefore: new Date(nowMs - toleranceMs),
-    notAfter: new Date(nowMs + certificateMs),
+    issuer: alias ? { certificate: new X509Certificate(alias), key } : { name, key },
+    ...period,
     purposes: names ? ['client', 'server'] : ['client'],
     dnsNames: [...new Set([`client.${datacenter}.${domain}`, ...(names?.dnsNames ?? [])])],
     ipAddresses: names?.ipAddresses ?? [],
   })
+  return certificate + alias
 }
 
 /** Other names are left out, because a host without a certificate would be cut off from the servers. */

@@ -1,8 +1,7 @@
 /** Answers agents of Consul with `auto_encrypt.tls`, which get their certificate from a server. */
 import { createHash, X509Certificate } from 'node:crypto'
-import type { Cancellation } from '../../base/cancellation.ts'
 import { RegistryError } from '../../base/failure.ts'
-import { millisecondsOf, numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
+import { numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
 import type { Answer } from '../calls.ts'
 import { encodeTime } from '../methods/times.ts'
 
@@ -18,12 +17,13 @@ export interface CertificateIssuer {
   readonly datacenter: string
   /** The certificate that all issued ones refer to, in PEM. Throws while there is none. */
   authority(): string
-  trustDomain(): string
   /** Authorities of the servers' own certificates. */
   serverAuthorities(): readonly string[]
   verifiesServerHostname(): boolean
-  /** `request` is a signing request in PEM. Rejects with the reason if the agent may not have a certificate. */
-  issue(request: string, token: string): Promise<IssuedCertificate>
+  /** `request` is a signing request in PEM. False if it is for a service. */
+  isForAgent(request: string): Promise<boolean>
+  /** Rejects with the reason if the agent may not have a certificate. `issuerKeyId` has hexadecimal digits. */
+  issue(request: string, token: string, issuerKeyId?: string): Promise<IssuedCertificate>
 }
 
 /**
@@ -34,51 +34,47 @@ const indexOf = (time: string): number => Date.parse(time) / 1_000
 
 export const signMethod = 'AutoEncrypt.Sign'
 
-type Run = (issuer: CertificateIssuer, args: Fields, cancellation: Cancellation) => Promise<object>
+interface Asked {
+  readonly issuer: CertificateIssuer
+  readonly args: Fields
+  /** Returns the result of a method as a server without `auto_encrypt` has it. Throws a `Refusal`. */
+  usual(method: string, args: Fields): Promise<unknown>
+}
 
-const methods: Readonly<Record<string, Run>> = {
-  async [signMethod](issuer, args) {
+/** Agents compare these errors with known texts, so they pass unchanged. */
+class Refusal extends Error {}
+
+const methods: Readonly<Record<string, (asked: Asked) => Promise<unknown>>> = {
+  async [signMethod](asked) {
+    const { issuer, args } = asked
     const datacenter = textOf(args['Datacenter'])
     if (datacenter !== issuer.datacenter)
       throw new Error(`this server is in datacenter ${issuer.datacenter}, and the agent in ${datacenter}`)
+    const known = await roots(asked, { AllowStale: true })
     return {
-      IssuedCert: await issued(issuer, args),
-      ConnectCARoots: roots(issuer),
+      IssuedCert: await issued(asked, known),
+      ConnectCARoots: known,
       ManualCARoots: issuer.serverAuthorities(),
       GossipKey: '',
       VerifyServerHostname: issuer.verifiesServerHostname(),
     }
   },
-  'ConnectCA.Sign': issued,
-  async 'ConnectCA.Roots'(issuer, args, cancellation) {
-    const known = roots(issuer)
-    // The authority never changes.
-    if (numberOf(args['MinQueryIndex']) >= known.Index)
-      await pause(millisecondsOf(args['MaxQueryTime']) || usualWaitMs, cancellation)
-    return known
+  async 'ConnectCA.Sign'(asked) {
+    if (!(await asked.issuer.isForAgent(textOf(asked.args['CSR'])))) return asked.usual('ConnectCA.Sign', asked.args)
+    return issued(asked, await roots(asked, { AllowStale: true }))
   },
+  'ConnectCA.Roots': (asked) => roots(asked, asked.args),
 }
 
-const usualWaitMs = 300_000
-const waitMsMax = 600_000
-
-function pause(ms: number, cancellation: Cancellation): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      // All calls of a stream share the cancellation.
-      forget()
-      resolve()
-    }
-    const timer = setTimeout(end, Math.min(ms, waitMsMax)).unref()
-    const forget = cancellation.onCancel(() => {
-      clearTimeout(timer)
-      resolve()
-    })
-  })
-}
-
-async function issued(issuer: CertificateIssuer, args: Fields): Promise<object> {
-  const { node, uri, certificate } = await issuer.issue(textOf(args['CSR']), textOf(args['Token']))
+/**
+ * An agent renews every certificate that does not name the key of the active root as that of its issuer. The active root is that
+ * of the service mesh, so the agent's own certificate must name its key too, or the agent would renew it every few seconds.
+ */
+async function issued({ issuer, args }: Asked, { Roots, ActiveRootID }: Roots): Promise<object> {
+  const active = Roots.find(({ ID }) => ID === ActiveRootID)
+  const keyId = active?.SigningKeyID.replaceAll(':', '')
+  const isOwn = keyId === keyIdOf(new X509Certificate(issuer.authority()))
+  const { node, uri, certificate } = await issuer.issue(textOf(args['CSR']), textOf(args['Token']), isOwn ? undefined : keyId)
   const { serialNumber, validFrom, validTo } = new X509Certificate(certificate)
   const index = indexOf(validTo)
   return {
@@ -93,36 +89,21 @@ async function issued(issuer: CertificateIssuer, args: Fields): Promise<object> 
   }
 }
 
-interface Roots extends Readonly<Record<string, unknown>> {
+interface Roots {
+  readonly ActiveRootID: string
+  readonly Roots: readonly { readonly ID: string; readonly SigningKeyID: string }[]
   readonly Index: number
 }
 
-function roots(issuer: CertificateIssuer): Roots {
-  const pem = issuer.authority()
-  const certificate = new X509Certificate(pem)
-  const id = certificate.fingerprint.toLowerCase()
-  const index = indexOf(certificate.validFrom)
-  const root = {
-    ID: id,
-    Name: 'Proconsul clients',
-    SigningKeyID: withColons(keyIdOf(certificate)),
-    NotBefore: encodeTime(certificate.validFrom),
-    NotAfter: encodeTime(certificate.validTo),
-    RootCert: pem,
-    IntermediateCerts: null,
-    Active: true,
-    PrivateKeyType: 'ec',
-    PrivateKeyBits: 256,
-    CreateIndex: index,
-    ModifyIndex: index,
-  }
-  return {
-    ActiveRootID: id,
-    TrustDomain: issuer.trustDomain(),
-    Roots: [root],
-    Index: index,
-    KnownLeader: true,
-  }
+/** The roots of the service mesh and the authority of agents. Their index counts from that of servers of 0.3.0. */
+async function roots({ issuer, usual }: Asked, args: Fields): Promise<Roots> {
+  const authority = new X509Certificate(issuer.authority())
+  const offset = indexOf(authority.validFrom)
+  const MinQueryIndex = Math.max(0, numberOf(args['MinQueryIndex']) - offset)
+  const found = (await usual('ConnectCA.Roots', { ...args, MinQueryIndex })) as Roots
+  const own = { ID: authority.fingerprint.toLowerCase(), SigningKeyID: withColons(keyIdOf(authority)) }
+  const Roots = found.Roots.map((root) => (root.ID === own.ID ? { ...root, ...own } : root))
+  return { ...found, Roots, Index: found.Index + offset }
 }
 
 /** Agents compare it with the key ID in their certificate, and ask for a new one if it differs. */
@@ -138,12 +119,17 @@ export function withCertificates(issuer: CertificateIssuer, others: Answer): Ans
   return async (call, cancellation) => {
     const run = Object.hasOwn(methods, call.method) ? methods[call.method] : undefined
     if (!run) return others(call, cancellation)
+    const usual: Asked['usual'] = async (method, args) => {
+      const outcome = await others({ ...call, method, args }, cancellation)
+      if ('error' in outcome) throw new Refusal(outcome.error)
+      return outcome.result
+    }
     try {
-      return { result: await run(issuer, call.args, cancellation) }
+      return { result: await run({ issuer, args: call.args, usual }) }
     } catch (error) {
       // Errors of the libraries about a malformed request are for its sender too.
       const reason = error instanceof Error ? error.message : String(error)
-      return { error: error instanceof RegistryError ? reason : `no certificate: ${reason}` }
+      return { error: error instanceof RegistryError || error instanceof Refusal ? reason : `no certificate: ${reason}` }
     }
   }
 }

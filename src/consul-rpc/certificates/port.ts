@@ -17,6 +17,8 @@ import { signMethod, withCertificates, type CertificateIssuer } from './answers.
 
 interface CertificatePortParts {
   readonly issuer: CertificateIssuer
+  /** Answers the usual methods, which callers without a certificate cannot reach. */
+  readonly answer: Answer
   readonly credentials: Pick<Credentials, 'settings' | 'incomingOptions' | 'onChange'>
   /** Why agents of Consul get no certificate now; undefined if they do. */
   readonly refusal: () => string | undefined
@@ -44,7 +46,7 @@ export class CertificatePort implements OtherProtocol {
     this.#others = others
     this.#parts = parts
     this.#refusals = new Refusals(parts.log, 'the server port')
-    const sign = withCertificates(parts.issuer, onlyThis)
+    const sign = withCertificates(parts.issuer, parts.answer)
     this.#answer = (call, cancellation) => (call.method === signMethod ? sign : onlyThis)(call, cancellation)
     this.#tls = createServer({ ...this.#options(), handshakeTimeout: parts.handshakeMs }, (socket) => {
       this.#serve(socket)

@@ -18,7 +18,7 @@ const { get, put, post } = featureRoutes<typeof handlers, CaContext>()
 export const serverRoutes: readonly FeatureRoute<typeof handlers, CaContext>[] = sharing(
   { scope: 'cluster' },
   [
-    get(rootsPath, (api) => api.listAllRoots, { permission: 'none' }),
+    get(rootsPath, (api) => api.listAllRoots, { permission: 'none', isCopied: true }),
     ...sharing({ permission: operatorWrite }, [
       get(configurationPath, (api) => api.readConfiguration),
       put(configurationPath, (api) => api.setConfiguration),
