@@ -75,7 +75,7 @@ function groupLength(argv: readonly string[], names: readonly string[]): number 
 /** Commands of Consul for features that do not exist here, by their first word. */
 const absent: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
-    ['config', 'intention', 'peering', 'resource', 'troubleshoot'].map((name) => [name, 'a service mesh']),
+    ['config', 'peering', 'resource', 'troubleshoot'].map((name) => [name, 'a service mesh']),
   ),
   ...Object.fromEntries(
     ['license', 'namespace', 'partition'].map((name) => [name, 'the features of Consul Enterprise']),

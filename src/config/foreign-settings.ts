@@ -80,7 +80,7 @@ export const foreignSettings: ReadonlyMap<string, ForeignSetting> = new Map([
     telemetry.circonus_submission_url telemetry.disable_per_tenancy_usage_metrics
     telemetry.enable_host_metrics telemetry.retry_failed_connection
     ui_config.metrics_provider ui_config.metrics_provider_files ui_config.metrics_provider_options_json
-    ui_config.metrics_proxy xds default_intention_policy feature_gates raft_prevote_disabled telemetry.certificate
+    ui_config.metrics_proxy xds feature_gates raft_prevote_disabled telemetry.certificate
     http_config.read_timeout http_config.read_header_timeout http_config.write_timeout http_config.idle_timeout
     tls.defaults.use_auto_cert tls.internal_rpc.use_auto_cert tls.https.use_auto_cert tls.grpc.use_auto_cert`,
   ),

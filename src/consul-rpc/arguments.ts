@@ -37,7 +37,8 @@ const withoutEffect = `
 
 /** These concern the service mesh, whose reads find nothing and whose writes are refused. */
 const ofMesh =
-  'MergeCentralConfig MeshGateway Mode UpstreamServiceNames UpstreamIDs Upstreams Legacy Exact Intention'
+  'MergeCentralConfig MeshGateway Mode UpstreamServiceNames UpstreamIDs Upstreams Legacy Exact Intention ' +
+  'EvaluateInDatacenter EvaluateInNamespace EvaluateInPartition OverrideProtocol OverrideConnectTimeout OverrideMeshGateway'
 
 const known = names(`${used} ${withoutEffect} ${ofMesh}`)
 

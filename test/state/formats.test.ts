@@ -33,6 +33,7 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'set-connect-query': [122, 4],
   'change-overrides': [73, 4],
   'change-entries': [100, 4],
+  'change-intention': [105, 4],
   'change-cluster-services': [76, 4],
   'tidy-cluster-services': [77, 4],
   'change-access': [60, 2],

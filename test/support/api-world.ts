@@ -18,6 +18,8 @@ import { aclHandlers } from '../../src/features/acl/handlers.ts'
 import { historyHandlers } from '../../src/features/history/server.ts'
 import { meshCatalogHandlers } from '../../src/features/mesh/catalog/server.ts'
 import { caHandlers } from '../../src/features/mesh/ca/server.ts'
+import { chainHandlers } from '../../src/features/mesh/chain/server.ts'
+import { intentionHandlers } from '../../src/features/mesh/intentions/server.ts'
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
@@ -109,6 +111,8 @@ export function registryWorld(
         { isEnabled: true, primaryDatacenter: 'dc1', domain: 'consul', problem: () => undefined },
         silentMetrics,
       ),
+      chainHandlers,
+      intentionHandlers(),
       meshCatalogHandlers,
       consumersWithoutPool(clock),
       ...(acl ? [aclHandlers(acl)] : []),

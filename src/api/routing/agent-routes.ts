@@ -1,7 +1,7 @@
 /** The endpoints that each agent answers itself. */
 import type { AgentContext } from '../agent-context.ts'
 import { agentRead, agentWrite, nodeWrite, operatorRead, operatorWrite, serviceRead } from './permissions.ts'
-import { answeredHere, get, post, put, sharing, type Route } from './route.ts'
+import { answeredHere, get, put, sharing, type Route } from './route.ts'
 import * as checks from '../v1/agent-checks.ts'
 import * as localHealth from '../v1/agent-health.ts'
 import * as members from '../v1/agent-members.ts'
@@ -10,7 +10,6 @@ import { monitor } from '../v1/agent-monitor.ts'
 import * as self from '../v1/agent-self.ts'
 import * as services from '../v1/agent-services.ts'
 import * as events from '../v1/events.ts'
-import * as mesh from '../v1/mesh.ts'
 
 /** About one agent: itself, its services and checks, the members that it sees. */
 export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
@@ -25,7 +24,6 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
     put('/v1/agent/reload', self.reload, { permission: agentWrite }),
     put('/v1/agent/maintenance', services.setNodeMaintenance, { permission: nodeWrite }),
     get('/v1/event/list', events.list, { permission: 'by-record' }),
-    post('/v1/agent/connect/authorize', mesh.refuseConnect, { permission: 'none' }),
   ]),
   ...sharing({ scope: 'partition' }, [
     get('/v1/agent/members', members.list, { permission: 'by-record' }),

@@ -134,15 +134,6 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
 
   // There is no service mesh: nothing can be seen or changed here, whoever asks.
-  ...sharing({ scope: 'cluster', permission: 'none' }, [
-    get('/v1/connect/intentions', noMesh.listNothing),
-    post('/v1/connect/intentions', noMesh.refuseIntention),
-    get('/v1/connect/intentions/', noMesh.readIntention),
-    put('/v1/connect/intentions/', noMesh.refuseIntention),
-    del('/v1/connect/intentions/', noMesh.refuseIntention),
-    get('/v1/connect/intentions/match', noMesh.matchIntentions),
-    get('/v1/connect/intentions/check', noMesh.checkIntention),
-  ]),
   ...sharing({ permission: 'none' }, [
     get('/v1/exported-services', noMesh.listNothing),
     get('/v1/config/', noMesh.readEntries),

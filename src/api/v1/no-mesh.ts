@@ -8,7 +8,6 @@ import { metadataTopic } from '../../state/topics.ts'
 import type { Call } from '../call.ts'
 import { checkOptions, read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleToAll } from '../reading/visibility.ts'
-import { jsonReply } from '../replies.ts'
 import type { Run } from '../routing/route.ts'
 
 type Handler = Run<RegistryContext>
@@ -44,38 +43,10 @@ export const readPeering: Handler = (context, call) => {
   throw failure('api.not-found', { reason: `Peering not found for ${JSON.stringify(call.rest)}` })
 }
 
-export const readIntention: Handler = (context, call) => {
-  checkOptions(context, call)
-  throw failure('api.not-found', { reason: 'Intention not found' })
-}
-
-/** Throws `api.failed` if one of them is missing. */
-function need({ query }: Call, ...names: readonly string[]): void {
-  const missing = names.find((name) => !query.has(name))
-  if (missing) throw failure('api.failed', { reason: `required query parameter '${missing}' not set` })
-}
-
-export const matchIntentions: Handler = (context, call) => {
-  checkOptions(context, call)
-  need(call, 'by', 'name')
-  if (!['source', 'destination'].includes(call.query.first('by') ?? '')) {
-    throw failure('api.failed', { reason: "'by' parameter must be one of 'source' or 'destination'" })
-  }
-  return jsonReply(Object.fromEntries(call.query.all('name').map((name) => [name, []])))
-}
-
-/** Without intentions, the default policy decides. */
-export const checkIntention: Handler = (context, call) => {
-  checkOptions(context, call)
-  need(call, 'source', 'destination')
-  return jsonReply({ Allowed: context.defaultPolicy === 'allow' })
-}
-
 const refusing =
   (what: string): Handler =>
   () => {
     throw failure('api.bad-request', { reason: `Nothing was changed: this release has no ${what}` })
   }
 export const refuseEntry = refusing('configuration entries')
-export const refuseIntention = refusing('intentions, because it has no service mesh')
 export const refusePeering = refusing('peering; connect datacenters with retry_join_wan')

@@ -1,4 +1,9 @@
 /** What entries mean for one service: its discovery chain and its merged defaults. */
 import type { Feature } from '../../feature.ts'
+import { chainRoutes } from './routes.ts'
 
-export const discoveryChain: Feature = { name: 'mesh/chain' }
+export const discoveryChain: Feature = {
+  name: 'mesh/chain',
+  routes: chainRoutes,
+  server: () => import('./server.ts'),
+}

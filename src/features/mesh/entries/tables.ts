@@ -1,6 +1,7 @@
 /** Declares the table of entries, with the commands that change it. */
 import { table, type CommandDeclaration, type Table } from '../../../state/schema/table.ts'
 import { referencesOf } from '../chain/references.ts'
+import { changeIntention } from '../intentions/change.ts'
 import { applyEntryChanges, entryGrowth, type ChangeEntriesCommand } from './apply.ts'
 import { configEntry, entryLabel, type EntryData } from './entry.ts'
 import { entryTable } from './table.ts'
@@ -20,7 +21,7 @@ export const tables: readonly Table[] = [
     key: entryLabel,
     keysIgnoreCase: true,
     groups: { kind: ({ kind }) => kind, reference: (entry) => referencesOf(entry as EntryData) },
-    command: [changeEntries],
+    command: [changeEntries, changeIntention],
     snapshotKind: 100,
     level: 4,
     consul: 'none',

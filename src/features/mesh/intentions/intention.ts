@@ -40,21 +40,20 @@ export const wildcard = '*'
 /** What holds where no intention does. */
 export type DefaultPolicy = 'allow' | 'deny'
 
-/** On replies of `/v1/connect/intentions/match`, so that a proxy learns the default with the intentions. */
-export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
+export { defaultPolicyHeader } from './routes.ts'
 
 /** The path and query with which `GET` reads the intentions that guard a service. */
 export function matchPath(destination: string): string {
-  return `/v1/connect/intentions/match?by=destination&name=${encodeURIComponent(matchName(destination))}`
+  return `/v1/connect/intentions/match?by=destination&name=${encodeURIComponent(queryName(destination))}`
 }
 
 /** Reads the reply of that request. */
 export function readMatches(json: unknown, destination: string): readonly Intention[] {
-  return list(intention).fromJson(membersOf(json)[matchName(destination)])
+  return list(intention).fromJson(membersOf(json)[queryName(destination)])
 }
 
-/** What precedes a slash would count as a namespace. */
-function matchName(service: string): string {
+/** A service as a query names it, where what precedes a slash would count as a namespace. */
+export function queryName(service: string): string {
   return (/\/|^peer:/.test(service) ? `default/default/${service}` : service).toWellFormed()
 }
 

@@ -1,0 +1,111 @@
+import { clusterFlags } from '../../agent-api.ts'
+import { columns } from '../../columns.ts'
+import { agentCommand, type Command } from '../../command.ts'
+import { Refusal } from '../../refusal.ts'
+import { placeOf, root, summaryOf, timeText, type IntentionJson } from './text.ts'
+
+const checkConnection = agentCommand({
+  purpose:
+    'Tell whether one service may connect to another. The exit code is 0 if so, 1 if not, and 2 after an error.',
+  usage: '[flags] SOURCE DESTINATION',
+  examples: [['Check whether web may connect to db', 'intention check web db']],
+  flags: clusterFlags,
+  trouble: 'Error checking the connection',
+  async run({ args, api, world }) {
+    const [source, destination] = args
+    if (args.length !== 2) throw new Refusal('Error: command requires exactly two arguments: src and dst')
+    const { Allowed } = await api.get<{ readonly Allowed: boolean }>(`${root}/check`, { source, destination })
+    world.print(Allowed ? 'Allowed\n' : 'Denied\n')
+    return Allowed ? 0 : 1
+  },
+})
+
+/** The exit code 1 means "denied", so no error may have it. */
+export const check: Command = {
+  ...checkConnection,
+  run: (argv, world) =>
+    checkConnection.run(argv, world).catch((error: unknown) => {
+      throw error instanceof Refusal ? new Refusal(error.message, 2, error.errorCode) : error
+    }),
+}
+
+export const get = agentCommand({
+  purpose: 'Print an intention.',
+  usage: '[flags] SOURCE DESTINATION | ID',
+  examples: [['Print the intention from web to db', 'intention get web db']],
+  flags: clusterFlags,
+  trouble: 'Error reading the intention',
+  async run({ args, api, world }) {
+    const { path, query } = placeOf(args)
+    const { status, body } = await api.send('GET', path, { query, accept: 404 })
+    if (status === 404) {
+      const [first, second] = args.map((arg) => JSON.stringify(arg))
+      throw new Refusal(
+        `Intention not found with ${second ? `source ${first} and destination ${second}` : `ID ${first}`}`,
+      )
+    }
+    const found = api.read<IntentionJson>(body)
+    const meta = Object.entries(found.Meta ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1))
+    const given = Object.entries({
+      'Action:': found.Action,
+      'ID:': found.ID,
+      'Description:': found.Description,
+    })
+    world.print(
+      columns([
+        ['Source:', found.SourceName],
+        ['Destination:', found.DestinationName],
+        ...given.flatMap(([name, value]) => (value ? [[name, value]] : [])),
+        ...meta.map(([key, value]) => [`Meta[${key}]:`, value]),
+        ['Created At:', timeText(found.CreatedAt)],
+      ]),
+    )
+    if (found.Permissions) world.print(`Permissions:\n${JSON.stringify(found.Permissions, undefined, 2)}\n`)
+  },
+})
+
+export const list = agentCommand({
+  purpose: 'List intentions by precedence. The exit code is 2 if there are none.',
+  usage: '[flags]',
+  examples: [['List all intentions', 'intention list']],
+  flags: clusterFlags,
+  trouble: 'Failed to retrieve the intentions list',
+  async run({ api, world }) {
+    const all = await api.get<readonly IntentionJson[]>(root)
+    if (all.length === 0) throw new Refusal('There are no intentions.', 2)
+    const rows = all.map(({ ID = '', SourceName, Action = '', DestinationName, Precedence = 0 }) => [
+      ID,
+      SourceName,
+      Action,
+      DestinationName,
+      Precedence,
+    ])
+    world.print(columns([['ID', 'Source', 'Action', 'Destination', 'Precedence'], ...rows]))
+  },
+})
+
+export const match = agentCommand({
+  purpose: 'List the intentions that concern a service, in the order in which they count.',
+  usage: '[flags] SERVICE',
+  examples: [
+    ['Who may call db', 'intention match db'],
+    ['Whom web may call', 'intention match -source web'],
+  ],
+  flags: {
+    source: { kind: 'boolean', help: 'The service is the caller' },
+    destination: { kind: 'boolean', help: 'The service is called (the default)' },
+    ...clusterFlags,
+  },
+  trouble: 'Error matching the connection',
+  async run({ flags, args, api, world }) {
+    if (args.length !== 1) throw new Refusal('Error: command requires exactly one argument: src or dst')
+    if (flags.source && flags.destination)
+      throw new Refusal('Error: only one of -source or -destination may be specified')
+    const query = { by: flags.source ? 'source' : 'destination', name: args }
+    const matches = await api.get<Readonly<Record<string, readonly IntentionJson[] | null>>>(
+      `${root}/match`,
+      query,
+    )
+    for (const found of Object.values(matches)[0] ?? []) world.print(`${summaryOf(found)}\n`)
+  },
+})

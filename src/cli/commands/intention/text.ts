@@ -1,0 +1,59 @@
+/** How the commands name and print intentions. */
+import { printable } from '../../../base/syntax/printable.ts'
+import type { Query } from '../../agent-api.ts'
+import { Refusal } from '../../refusal.ts'
+
+export const root = '/v1/connect/intentions'
+
+export interface IntentionJson {
+  readonly ID?: string
+  readonly SourceName: string
+  readonly DestinationName: string
+  readonly Action?: string
+  readonly Permissions?: readonly object[] | null
+  readonly Description?: string
+  readonly Meta?: Readonly<Record<string, string>>
+  readonly Precedence?: number
+  readonly CreatedAt?: string
+}
+
+/** Such as `web => db (deny)`. */
+export function summaryOf({ SourceName, DestinationName, Action = '', Permissions }: IntentionJson): string {
+  const count = Permissions?.length ?? 0
+  const detail = count === 0 ? Action : `${count} permission${count === 1 ? '' : 's'}`
+  return printable(`${SourceName} => ${DestinationName} (${detail})`)
+}
+
+/** The request for an intention that the arguments name by its ID, or by source and destination. */
+export function placeOf(args: readonly string[]): { readonly path: string; readonly query: Query } {
+  const [first, destination, extra] = args
+  if (first === undefined || extra !== undefined) {
+    throw new Refusal('command requires exactly 1 or 2 arguments: an ID, or source and destination')
+  }
+  if (destination === undefined) return { path: `${root}/${encodeURIComponent(first)}`, query: {} }
+  return { path: `${root}/exact`, query: { source: first, destination } }
+}
+
+/** As RFC 850 has it, in local time. An intention without a time has Go's zero time. */
+export function timeText(time: string | undefined): string {
+  if (time === undefined) return 'Monday, 01-Jan-01 00:00:00 UTC'
+  const two = '2-digit'
+  const format = new Intl.DateTimeFormat('en-US', {
+    weekday: 'long',
+    day: two,
+    month: 'short',
+    year: two,
+    hour: two,
+    minute: two,
+    second: two,
+    hourCycle: 'h23',
+    timeZoneName: 'short',
+  })
+  const parts = new Map(
+    format.formatToParts(new Date(time)).map(({ type, value }) => [type as string, value]),
+  )
+  return 'weekday, day-month-year hour:minute:second timeZoneName'.replace(
+    /\w+/g,
+    (name) => parts.get(name) ?? '',
+  )
+}

@@ -1,0 +1,118 @@
+import { readFileSync } from 'node:fs'
+import { decodeText } from '../../../base/text.ts'
+import { queryName } from '../../../features/mesh/intentions/intention.ts'
+import { decodeTrusted, dictionary, each, list, object, text } from '../../../records/decode.ts'
+import { clusterFlags, type AgentApi } from '../../agent-api.ts'
+import { agentCommand, type Call } from '../../command.ts'
+import { Refusal } from '../../refusal.ts'
+import { splitPair } from '../services.ts'
+import { placeOf, root, summaryOf, type IntentionJson } from './text.ts'
+
+const createFlags = {
+  allow: { kind: 'boolean', help: 'Allow the calls (the default)' },
+  deny: { kind: 'boolean', help: 'Deny the calls' },
+  replace: {
+    kind: 'boolean',
+    help: 'Replace the intention with the same source and destination, if there is one',
+  },
+  meta: { kind: 'list', value: 'KEY=VALUE', help: 'Metadata of the intention; repeat for more' },
+  file: { kind: 'boolean', help: 'The arguments are JSON files with one intention each' },
+  datacenter: clusterFlags.datacenter,
+} as const
+
+export const create = agentCommand({
+  purpose: 'Allow or deny calls from one service to another.',
+  usage: '[flags] SOURCE DESTINATION | -file FILE...',
+  examples: [
+    ['Let web call db', 'intention create web db'],
+    ['Deny all calls that no other intention allows', "intention create -deny '*' '*'"],
+  ],
+  flags: createFlags,
+  trouble: 'Error creating intention',
+  async run(call) {
+    const { flags, args, api, world } = call
+    if (flags.allow && flags.deny) throw new Refusal('Only one of -allow or -deny may be specified.')
+    if (flags.file && args.length === 0) throw new Refusal('Error: -file needs at least one file')
+    for (const wanted of flags.file ? args.map(fromFile) : [fromArguments(call)]) {
+      if (flags.replace && (await replace(api, wanted))) continue
+      await api.send('POST', root, { body: JSON.stringify(wanted) })
+      world.print(`Created: ${summaryOf(wanted)}\n`)
+    }
+  },
+})
+
+function fromArguments({ flags, args }: Call<typeof createFlags>): IntentionJson {
+  const [source = '', destination = ''] = args
+  if (args.length !== 2) throw new Refusal('Error: Must specify two arguments: source and destination')
+  return {
+    SourceName: serviceIn(source, 'source'),
+    DestinationName: serviceIn(destination, 'destination'),
+    Action: flags.deny ? 'deny' : 'allow',
+    Meta: Object.fromEntries((flags.meta ?? []).map((pair) => splitPair('meta', pair))),
+  }
+}
+
+function serviceIn(given: string, end: string): string {
+  const [, name] = /^(?:default\/default\/(?=.)|(?:default\/)?(?!.*\/))(.*)$/s.exec(given) ?? []
+  if (name !== undefined) return name
+  throw new Refusal(
+    `Error: Invalid intention ${end} ${JSON.stringify(given)}: the only namespace and partition is "default"`,
+  )
+}
+
+const readFile = object(
+  {
+    ...each(
+      text,
+      'ID',
+      'SourceNS',
+      'SourceName',
+      'SourcePartition',
+      'SourcePeer',
+      'SourceType',
+      'Action',
+      'Description',
+    ),
+    ...each(text, 'DestinationNS', 'DestinationName', 'DestinationPartition'),
+    Meta: (value, at) => dictionary(text)(value, at) ?? {},
+    Permissions: list(() => ({})),
+  },
+  { unknown: 'ignored' },
+)
+
+function fromFile(path: string): IntentionJson {
+  let wanted: IntentionJson
+  try {
+    wanted = decodeTrusted(Buffer.from(decodeText(readFileSync(path))), readFile, path)
+  } catch (error) {
+    throw new Refusal(`Error: ${(error as Error).message}`)
+  }
+  if (!wanted.Permissions?.length) return wanted
+  throw new Refusal(
+    `Error: cannot create L7 intention from file ${JSON.stringify(path)} using this CLI; use 'config write' instead`,
+  )
+}
+
+/** False if there is none to replace. One with an ID keeps it. */
+async function replace(api: AgentApi, wanted: IntentionJson): Promise<boolean> {
+  const byNames = placeOf([wanted.SourceName, wanted.DestinationName].map(queryName))
+  const { status, body } = await api.send('GET', byNames.path, { query: byNames.query, accept: 404 })
+  if (status === 404) return false
+  const { ID } = api.read<IntentionJson>(body)
+  const { path, query } = ID ? placeOf([ID]) : byNames
+  await api.send('PUT', path, { query, body: JSON.stringify(wanted) })
+  return true
+}
+
+export const remove = agentCommand({
+  purpose: 'Delete an intention.',
+  usage: '[flags] SOURCE DESTINATION | ID',
+  examples: [['Delete the intention from web to db', 'intention delete web db']],
+  flags: { datacenter: clusterFlags.datacenter },
+  trouble: 'Error deleting the intention',
+  async run({ args, api, world }) {
+    const { path, query } = placeOf(args)
+    await api.send('DELETE', path, { query })
+    world.print('Intention deleted.\n')
+  },
+})

@@ -1,0 +1,101 @@
+/** Tells a proxy or a native service whether it may accept a connection. */
+import { anonymousSecret } from '../../../access/built-in.ts'
+import type { Call } from '../../../api/call.ts'
+import { jsonReply } from '../../../api/replies.ts'
+import { tokenHeader, tokenOf } from '../../../api/rights.ts'
+import { failure } from '../../../base/failure.ts'
+import { decodeJson } from '../../../follow/follow.ts'
+import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
+import { decodeBody, membersOf, object, onlyDefault, text } from '../../../records/decode.ts'
+import { parseServiceUri, type ServiceIdentity } from '../names.ts'
+import { meshDisabled } from '../settings.ts'
+import { decideConnection } from './decision.ts'
+import {
+  defaultPolicyHeader,
+  matchPath,
+  readMatches,
+  type DefaultPolicy,
+  type Intention,
+} from './intention.ts'
+
+export interface AuthorizeContext {
+  /** Sends a request to the registry. A client agent answers stale reads from its copy, also without servers. */
+  readonly ask: ApiHandler
+  readonly ownPolicy: DefaultPolicy | undefined
+  readonly isEnabled: boolean
+}
+
+const readQuestion = object({
+  Target: text,
+  ClientCertURI: text,
+  ClientCertSerial: text,
+  Namespace: onlyDefault,
+  Partition: onlyDefault,
+})
+
+export async function authorize(context: AuthorizeContext, { request, rights }: Call): Promise<ApiReply> {
+  const { Target: destination, ClientCertURI: uri } = decodeBody(request.body, readQuestion)
+  if (destination === '') throw failure('api.bad-request', { reason: 'Target service must be specified' })
+  const caller = identityIn(uri)
+  rights.require('service', 'write', destination)
+  if (!context.isEnabled) throw failure('api.failed', { reason: meshDisabled })
+  // Without a token, the request would get that of the agent.
+  const headers = rights.authorizer ? { [tokenHeader]: tokenOf(request) || anonymousSecret } : {}
+  const get = (target: string): Promise<ApiReply> =>
+    context.ask({ ...apiRequest('GET', target), headers, cancellation: request.cancellation })
+  const [roots, matches] = await Promise.all([
+    get('/v1/connect/ca/roots?stale'),
+    get(`${matchPath(destination)}&stale`),
+  ])
+  const failed = [roots, matches].find(({ status }) => status !== 200)
+  if (failed) return failed
+  const trustDomain = text(membersOf(decodeJson(roots))['TrustDomain']).toLowerCase()
+  if (caller.trustDomain !== trustDomain) {
+    const Reason = `Identity from an external trust domain: ${JSON.stringify(caller.trustDomain)} is not ${JSON.stringify(trustDomain)}`
+    return jsonReply({ Authorized: false, Reason })
+  }
+  const policy = context.ownPolicy ?? policyIn(matches)
+  const intentions = intentionsIn(matches, destination)
+  const { isAllowed, intention } = decideConnection(
+    { source: caller.service, destination },
+    intentions,
+    policy,
+  )
+  const Reason = intention ? reasonOf(intention) : 'Default behavior configured by ACLs'
+  return jsonReply({ Authorized: isAllowed, Reason })
+}
+
+function identityIn(uri: string): ServiceIdentity {
+  const identity = parseServiceUri(uri)
+  if (identity) return identity
+  const kind = uri.startsWith('spiffe://') ? 'Service' : 'Connect'
+  const expected = 'expected spiffe://TRUST-DOMAIN/ns/default/dc/DATACENTER/svc/SERVICE'
+  throw failure('api.bad-request', {
+    reason: `ClientCertURI not a valid ${kind} identifier: ${expected}, got ${JSON.stringify(uri.slice(0, 200))}`,
+  })
+}
+
+function policyIn({ headers }: ApiReply): DefaultPolicy {
+  const policy = headers[defaultPolicyHeader]
+  if (policy === 'allow' || policy === 'deny') return policy
+  throw failure('api.failed', { reason: 'the servers have no service mesh; upgrade them to this release' })
+}
+
+/** An unchanged answer comes as the same bytes, so a long list is not parsed for each connection. */
+const known = new WeakMap<Buffer, readonly Intention[]>()
+
+function intentionsIn(reply: ApiReply, destination: string): readonly Intention[] {
+  const intentions = known.get(reply.body) ?? readMatches(decodeJson(reply), destination)
+  known.set(reply.body, intentions)
+  return intentions
+}
+
+/** In Consul's words. */
+function reasonOf({ id, sourceName, destinationName, precedence, action, permissions }: Intention): string {
+  const [layer, detail] =
+    permissions.length > 0
+      ? ['L7', `Permissions: ${permissions.length}`]
+      : ['L4', `Action: ${action.toUpperCase()}`]
+  const facts = `${id && `ID: ${id}, `}Precedence: ${precedence}, ${detail}`
+  return `Matched ${layer} intention: default/${sourceName} => default/${destinationName} (${facts})`
+}

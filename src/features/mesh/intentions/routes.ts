@@ -1,0 +1,44 @@
+/** The endpoints of intentions. */
+import type { AgentContext } from '../../../api/agent-context.ts'
+import { answeredHere, featureRoutes, sharing, type FeatureRoute } from '../../../api/routing/route.ts'
+import type { Call } from '../../../api/call.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import type { IntentionApi } from './server.ts'
+
+const { get, put, post, del } = featureRoutes<IntentionApi, RegistryContext>()
+
+export const matchPattern = '/v1/connect/intentions/match'
+export const checkPattern = '/v1/connect/intentions/check'
+
+/** On replies of `/match`, so that a proxy learns the default together with the intentions. */
+export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
+
+export const intentionRoutes: readonly FeatureRoute<IntentionApi, RegistryContext>[] = sharing(
+  { permission: 'by-record' },
+  [
+    get('/v1/connect/intentions', (api) => api.listIntentions),
+    get(matchPattern, (api) => api.matchIntentions, { isCopied: true }),
+    get(checkPattern, (api) => api.checkIntention),
+    get('/v1/connect/intentions/exact', (api) => api.getByNames),
+    get('/v1/connect/intentions/', (api) => api.getById),
+    ...sharing({}, [
+      put('/v1/connect/intentions/exact', (api) => api.putByNames),
+      del('/v1/connect/intentions/exact', (api) => api.deleteByNames),
+      post('/v1/connect/intentions', (api) => api.createWithId),
+      put('/v1/connect/intentions/', (api) => api.updateById),
+      del('/v1/connect/intentions/', (api) => api.deleteById),
+    ]),
+  ],
+)
+
+interface AgentApi {
+  readonly authorize: (context: AgentContext, call: Call) => Promise<ApiReply>
+}
+
+export const authorizeRoutes: readonly FeatureRoute<AgentApi, AgentContext>[] = answeredHere([
+  featureRoutes<AgentApi, AgentContext>().post('/v1/agent/connect/authorize', (api) => api.authorize, {
+    scope: 'cluster',
+    permission: 'by-record',
+  }),
+])

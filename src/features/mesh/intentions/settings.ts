@@ -1,0 +1,32 @@
+import type { AgentConfig } from '../../../config/config.ts'
+import { featureSettings, settingsOf } from '../../../config/feature-settings.ts'
+import { setting } from '../../../config/setting.ts'
+import type { DefaultPolicy } from './intention.ts'
+
+export const intentionSettings = featureSettings({
+  name: 'intentions',
+  title: 'Intentions',
+  fields: {
+    defaultPolicy: setting('default_intention_policy', {
+      // Release 0.3.0 started with any value.
+      kind: 'any',
+      defaultMeans: 'deny if acl.default_policy is deny, else what the servers have',
+      help: 'Whether a call that no intention covers is allowed: `allow` or `deny`',
+      example: '"deny"',
+      debug: 'DefaultIntentionPolicy',
+      convert(value, { warnings }, key): DefaultPolicy | '' {
+        if (value === undefined) return ''
+        if (value === '' || value === 'allow' || value === 'deny') return value
+        warnings.push(`${key} = ${JSON.stringify(value)}: expected "allow" or "deny"; it counts as "deny"`)
+        return 'deny'
+      },
+    }),
+  },
+})
+
+/** The default that this agent insists on. Without one, it takes that of the servers, and a server allows. */
+export function ownDefaultPolicy(config: AgentConfig): DefaultPolicy | undefined {
+  const { defaultPolicy } = settingsOf(config, intentionSettings)
+  if (defaultPolicy) return defaultPolicy
+  return config.acl.enabled && config.acl.defaultPolicy === 'deny' ? 'deny' : undefined
+}

@@ -1,0 +1,173 @@
+/** Changes one intention, by the names of its ends or, in the old API, by its ID. */
+import type { Call } from '../../../api/call.ts'
+import { refuseForeign } from '../../../api/reading/read-options.ts'
+import { write, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { jsonReply } from '../../../api/replies.ts'
+import { failure } from '../../../base/failure.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { decodeBody, each, ignored, onlyDefault, unsupported } from '../../../records/decode.ts'
+import { record } from '../../../records/record.ts'
+import { sameContent } from '../../../state/tables/same-content.ts'
+import { entriesMax } from '../entries/apply.ts'
+import { intentionSource, type IntentionSource } from '../entries/kinds/service-intentions.ts'
+import { normalizeEntry } from '../entries/normalize.ts'
+import { entriesOf } from '../entries/table.ts'
+import { unsupportedIn } from '../entries/unsupported.ts'
+import { metaProblems } from '../entries/validation/rules.ts'
+import { entryBytesMax, problemIn } from '../entries/validation/validate.ts'
+import { emptyIntentions, noSuchId, type SourceChange } from './change.ts'
+import { intentionFields, type Intention } from './intention.ts'
+import { connectionIn, refusal } from './parameters.ts'
+import { findById, type Stored } from './sources.ts'
+
+const requested = record(intentionFields, {
+  alsoAccepted: {
+    ...each(onlyDefault, 'SourcePartition', 'DestinationPartition'),
+    ...each(unsupported, 'JWT', 'SourceSamenessGroup'),
+    ...each(ignored, 'DefaultAddr', 'DefaultPort'),
+  },
+})
+
+/** Throws `api.bad-request`. */
+function readIntention(body: Buffer): Intention {
+  const given = decodeBody(body, requested.fromJson)
+  for (const [field, value] of Object.entries({
+    SourceNS: given.sourceNs,
+    DestinationNS: given.destinationNs,
+  })) {
+    if (value === '' || value === 'default') continue
+    const reason = `Invalid ${field}(${value}): Namespaces is a Consul Enterprise feature; leave it out`
+    throw failure('api.bad-request', { reason })
+  }
+  if (given.sourcePeer === '') return given
+  throw refusal(
+    `SourcePeer ${JSON.stringify(given.sourcePeer)} is not supported: there is no peering; leave it out`,
+  )
+}
+
+export async function putByNames(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { source: sourceName, destination } = connectionIn(call.query)
+  const given = { ...readIntention(call.request.body), sourceName, destinationName: destination }
+  call.rights.require('intention', 'write', destination)
+  const source = sourceOf(given)
+  if (Object.keys(given.meta).length > 0) {
+    await context.registry.readBarrier('default')
+    // Clients send back what they have read, and that is the metadata of the entry.
+    if (
+      !sameContent(entriesOf(context.registry.state).get('service-intentions', destination)?.meta, given.meta)
+    ) {
+      throw refusal(
+        `Meta must not be specified, or should be unchanged; set it in service-intentions/${destination}`,
+      )
+    }
+  }
+  return change(context, call, destination, { operation: 'put', source })
+}
+
+export function deleteByNames(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { source, destination } = connectionIn(call.query)
+  return change(context, call, destination, { operation: 'delete', name: source })
+}
+
+export async function createWithId(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const given = readIntention(call.request.body)
+  call.rights.require('intention', 'write', given.destinationName)
+  if (given.id !== '') throw refusal('ID must be empty when creating a new intention')
+  const source = sourceWithId({ ...given, id: context.registry.newId(), createdAt: undefined })
+  return withId(await change(context, call, given.destinationName, { operation: 'create', source }), source)
+}
+
+export async function updateById(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const given = readIntention(call.request.body)
+  const { entry, source: before } = await storedFor(context, call, 'modify')
+  if (given.destinationName !== entry.name) {
+    const names = `${JSON.stringify(entry.name)} to ${JSON.stringify(given.destinationName)}`
+    throw refusal(
+      `Cannot modify Destination of an intention once it exists, here from ${names}; create another one`,
+    )
+  }
+  const source = sourceWithId({ ...given, id: before.legacyId, createdAt: before.legacyCreateTime })
+  return withId(await change(context, call, entry.name, { operation: 'update', source }), source)
+}
+
+export async function deleteById(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { entry, source } = await storedFor(context, call, 'delete')
+  return change(context, call, entry.name, { operation: 'delete-id', id: source.legacyId })
+}
+
+/** The destination of an ID never changes, so the command need not check the permission again. */
+async function storedFor(
+  { registry }: RegistryContext,
+  call: Call,
+  verb: 'modify' | 'delete',
+): Promise<Stored> {
+  await registry.readBarrier('default')
+  const stored = findById(entriesOf(registry.state), call.rest)
+  if (!stored) throw refusal(noSuchId(verb, call.rest))
+  call.rights.require('intention', 'write', stored.entry.name)
+  return stored
+}
+
+function change(
+  context: RegistryContext,
+  call: Call,
+  destination: string,
+  wanted: SourceChange,
+): Promise<ApiReply> {
+  refuseForeign(call.query, context.registry.datacenter)
+  call.rights.require('intention', 'write', destination)
+  const limits = { bytesMax: entryBytesMax, countMax: entriesMax }
+  return write(context, { type: 'change-intention', destination, change: wanted, ...limits })
+}
+
+function withId(reply: ApiReply, { legacyId }: IntentionSource): ApiReply {
+  return { ...reply, ...jsonReply({ ID: legacyId }) }
+}
+
+/** Checks it as the only source of its entry. */
+function sourceOf({
+  sourceName,
+  destinationName,
+  action,
+  permissions,
+  description,
+  sourceType,
+}: Intention): IntentionSource {
+  if (sourceName === '') throw refusal('SourceName must be set')
+  if (destinationName === '') throw refusal('DestinationName must be set')
+  const source = {
+    ...intentionSource.fromJson(undefined),
+    name: sourceName,
+    action,
+    permissions,
+    description,
+    type: sourceType,
+  }
+  const entry = normalizeEntry({ ...emptyIntentions(destinationName), sources: [source] })
+  const problem = unsupportedIn(entry)[0] ?? problemIn(entry)
+  if (problem === undefined) return entry.sources[0] as IntentionSource
+  throw refusal(
+    problem
+      .replace(/^Name\b/, 'DestinationName')
+      .replace(/^Sources\[0]\.(Name|Type)\b/, 'Source$1')
+      .replaceAll('Sources[0].', ''),
+  )
+}
+
+function sourceWithId(given: Intention): IntentionSource {
+  if (given.permissions.length > 0) {
+    throw refusal(
+      'Permissions must not be set when using the legacy APIs; use PUT /v1/connect/intentions/exact',
+    )
+  }
+  const [problem] = metaProblems('Meta', given.meta)
+  if (problem !== undefined) throw refusal(problem)
+  const nowMs = Date.now()
+  return {
+    ...sourceOf(given),
+    legacyId: given.id,
+    legacyMeta: given.meta,
+    legacyCreateTime: given.createdAt ?? nowMs,
+    legacyUpdateTime: nowMs,
+  }
+}
