@@ -79,6 +79,14 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
     config.datacenter,
   )
   shutdown.push(() => dns.stop())
+
+  const issuedCertificate = () => {
+    const { certificate, key } = parts.network.autoEncrypt?.current ?? {}
+    return certificate === undefined ? undefined : { certificate, key }
+  }
+  const api = routes.classified(entrances.watches)
+  const serving = { api, tokens, callers: role.control?.callers, issuedCertificate }
+  for (const feature of parts.used) if (feature.serve) shutdown.push(await feature.serve(serving))
   return {
     reconfigure(next) {
       dns.reconfigure(next.dns)

@@ -77,7 +77,14 @@ async function portsInMemory({
     }),
   )
   await Promise.all(listeners.map((listener) => new Promise((resolve) => listener.close(resolve))))
-  return { dns: -1, serf_wan: -1, ...Object.fromEntries(names.map((name, at) => [name, free[at]])), ...ports }
+  return {
+    dns: -1,
+    serf_wan: -1,
+    grpc: -1,
+    grpc_tls: -1,
+    ...Object.fromEntries(names.map((name, at) => [name, free[at]])),
+    ...ports,
+  }
 }
 
 function embedded(agent: RunningAgent, address: string): EmbeddedAgent {

@@ -17,11 +17,13 @@ export interface AgentSettings {
   readonly encrypt?: string
   readonly log_level?: 'trace' | 'debug' | 'info' | 'warn' | 'error'
   readonly node_meta?: Readonly<Record<string, string>>
-  /** -1 disables one. In memory, those that you leave out are any free ones, and DNS is disabled. */
+  /** -1 disables one. In memory, those that you leave out are any free ones, and DNS and gRPC are disabled. */
   readonly ports?: {
     readonly http?: number
     readonly https?: number
     readonly dns?: number
+    readonly grpc?: number
+    readonly grpc_tls?: number
     readonly server?: number
     readonly serf_lan?: number
     readonly serf_wan?: number

@@ -47,18 +47,11 @@ function nested(parts: readonly DebugFields[]): DebugFields {
   return all
 }
 
-/** Value for the port of a disabled listener. */
-const off = -1
-
 /** Features that we do not have, reported as Consul does when they are disabled. */
 const absent: DebugFields = {
   PeeringEnabled: false,
   // Profiles are a feature of Go programs.
   EnableDebug: false,
-  GRPCAddrs: [],
-  GRPCPort: off,
-  GRPCTLSAddrs: [],
-  GRPCTLSPort: off,
 }
 
 const tcp = (host: string, port: number): string => `tcp://${formatAddress({ host, port })}`

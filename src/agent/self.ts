@@ -19,7 +19,7 @@ interface SelfSources extends Pick<AgentSelf, 'leave' | 'reload'> {
   readonly certificates: Certificates
   readonly resources: Resources
   /** The features that this agent uses. */
-  readonly used: readonly Partial<Pick<AgentSelf, 'stats'>>[]
+  readonly used: readonly Partial<Pick<AgentSelf, 'stats' | 'selfFields'>>[]
 }
 
 export function describeSelf(sources: SelfSources): AgentSelf {
@@ -43,6 +43,7 @@ export function describeSelf(sources: SelfSources): AgentSelf {
       const core = statsOf({ config, pools, local, server, certificates, disk, conditions })
       return sources.used.reduce((all, feature) => ({ ...all, ...feature.stats?.() }), core)
     },
+    selfFields: () => sources.used.reduce((all, feature) => ({ ...all, ...feature.selfFields?.() }), {}),
     leave,
     reload,
   }

@@ -264,6 +264,10 @@ export const metricTable = {
   },
   'leaf-certs.entries_count': { kind: 'gauge', help: 'Leaves that this agent keeps and renews' },
 
+  'xds.server.streams': { kind: 'gauge', help: 'Open xDS streams of Envoy and gRPC' },
+  'xds.server.responses': { kind: 'counter', help: 'Updates sent on xDS streams' },
+  'xds.server.rejections': { kind: 'counter', help: 'Updates that a proxy rejected; the log has the reason' },
+
   'runtime.alloc_bytes': { kind: 'gauge', help: 'Memory in use by objects' },
   'runtime.live_bytes': {
     kind: 'gauge',

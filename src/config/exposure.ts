@@ -5,7 +5,7 @@ import type { AgentConfig } from './config.ts'
 import { describeServerPort } from './server-port.ts'
 
 /** Whether requests without a token are denied. */
-const needsToken = ({ acl }: AgentConfig): boolean =>
+export const needsToken = ({ acl }: AgentConfig): boolean =>
   acl.enabled && !acl.trial && acl.defaultPolicy === 'deny'
 
 const isOpen = (host: string): boolean => !isLoopback(host)

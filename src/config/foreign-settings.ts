@@ -58,14 +58,14 @@ export const foreignSettings: ReadonlyMap<string, ForeignSetting> = new Map([
   ...list(
     'no-effect',
     'number',
-    `ports.grpc=grpc-port ports.grpc_tls=grpc-tls-port protocol=protocol
+    `protocol=protocol
     raft_protocol=raft-protocol`,
   ),
   ...list('no-effect', 'list', 'primary_gateways=primary-gateway'),
   ...list(
     'no-effect',
     'any',
-    `addresses.grpc addresses.grpc_tls advertise_addr_wan_ipv4 advertise_addr_wan_ipv6
+    `advertise_addr_wan_ipv4 advertise_addr_wan_ipv6
     autopilot.disable_upgrade_migration autopilot.redundancy_zone_tag autopilot.upgrade_version_tag
     cache cloud config_entries locality connect experiments peering
     ports.proxy_max_port ports.proxy_min_port performance.enable_xds_load_balancing
@@ -82,7 +82,7 @@ export const foreignSettings: ReadonlyMap<string, ForeignSetting> = new Map([
     ui_config.metrics_provider ui_config.metrics_provider_files ui_config.metrics_provider_options_json
     ui_config.metrics_proxy xds feature_gates raft_prevote_disabled telemetry.certificate
     http_config.read_timeout http_config.read_header_timeout http_config.write_timeout http_config.idle_timeout
-    tls.defaults.use_auto_cert tls.internal_rpc.use_auto_cert tls.https.use_auto_cert tls.grpc.use_auto_cert`,
+    tls.defaults.use_auto_cert tls.internal_rpc.use_auto_cert tls.https.use_auto_cert`,
   ),
 
   ...list('refused', 'any', 'auto_config', noAutoConfig),

@@ -61,7 +61,7 @@ const httpListeners = setting('addresses.http', {
   convert: (text, resolver, key) => (text ? listenersIn(text, resolver, key) : resolver.get(clientListeners)),
 })
 
-const clientListeners = rule({ clientAddr }, (values, resolver) =>
+export const clientListeners = rule({ clientAddr }, (values, resolver) =>
   listenersIn(values.clientAddr, resolver, clientAddr.key),
 )
 

@@ -16,7 +16,7 @@ import { nodeSettings, processSettings } from './node.ts'
 import { raftSettings } from './raft.ts'
 import { settingsIn, type Section, type Setting } from './setting.ts'
 import { telemetrySettings } from './telemetry.ts'
-import { grpcTlsSettings, tlsSettings } from './tls-settings.ts'
+import { tlsSettings } from './tls-settings.ts'
 import { wan } from './wan.ts'
 
 /** This has the shape of `AgentConfig`. `-help` and the manual list settings in this order. */
@@ -59,7 +59,7 @@ export interface Schema {
 
 export function schemaOf(features: readonly FeatureSettings[]): Schema {
   const fields = { ...coreSettings, ...Object.fromEntries(features.map((each) => [each.name, each.fields])) }
-  const all = settingsIn({ fields, grpcTlsSettings })
+  const all = settingsIn(fields)
   requireUnique('field', [...Object.keys(coreSettings), ...features.map(({ name }) => name)])
   requireUnique(
     'setting',

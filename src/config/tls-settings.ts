@@ -89,11 +89,10 @@ interface BlockOptions {
   readonly purpose: string
   readonly without?: readonly (keyof Defaults)[]
   readonly olderNames?: Readonly<Partial<Record<keyof Defaults, string>>>
-  readonly idle?: true
 }
 
 /** Declares a block whose settings inherit from `tls.defaults`. */
-function block(name: string, { purpose, without = [], olderNames = {}, idle }: BlockOptions): TlsBlock {
+function block(name: string, { purpose, without = [], olderNames = {} }: BlockOptions): TlsBlock {
   const fields = (Object.keys(defaults) as (keyof Defaults)[]).filter((field) => !without.includes(field))
   const declare = (field: keyof Defaults): Setting => {
     const inherited: Setting<'text' | 'boolean', string | boolean | undefined> = defaults[field]
@@ -105,7 +104,6 @@ function block(name: string, { purpose, without = [], olderNames = {}, idle }: B
       example: inherited.entry.example ?? 'true',
       olderNames: [olderNames[field] ?? []].flat(),
       reloads: true,
-      ...(idle && { idle }),
     })
   }
   return Object.fromEntries(fields.map((field) => [field, declare(field)])) as TlsBlock
@@ -122,11 +120,20 @@ const httpsBlock = block('https', {
   olderNames: { verify_incoming: 'verify_incoming_https' },
 })
 
-/** No field of the configuration uses these. */
+/** The xDS server has the field for these. */
 export const grpcTlsSettings = block('grpc', {
   purpose: 'on the gRPC port',
   without: ['verify_outgoing', 'verify_server_hostname'],
-  idle: true,
+})
+
+export const grpcRules = (resolver: Resolver): TlsRules => resolveRules(resolver, grpcTlsSettings, defaults)
+
+export const useAutoCert = setting('tls.grpc.use_auto_cert', {
+  kind: 'any',
+  default: false,
+  help: 'Use the certificate of auto_encrypt on the gRPC port, unless cert_file is set: `true` or `false`',
+  example: 'true',
+  convert: (value): boolean => value === true || value === 'true',
 })
 
 const https = rule({ defaults, httpsBlock }, (_, resolver) => resolveRules(resolver, httpsBlock, defaults), {
@@ -196,7 +203,8 @@ function autoEncrypt(values: Resolved<typeof autoEncryptSettings>, resolver: Res
       'auto_encrypt.allow_tls can only be used on a server. A client gets a certificate with auto_encrypt.tls',
     )
   }
-  return { ...values, forHttps: values.tls && resolver.get(ports.https) > 0 && !resolver.get(https).certFile }
+  const lacksCertificate = resolver.get(ports.https) > 0 && !resolver.get(https).certFile
+  return { ...values, forHttps: values.tls && (lacksCertificate || resolver.get(useAutoCert)) }
 }
 
 function dnsSan(names: readonly string[], resolver: Resolver): readonly string[] {

@@ -30,7 +30,7 @@ export interface AutoEncrypt {
   readonly tls: boolean
   /** A server issues certificates to clients. */
   readonly allowTls: boolean
-  /** The client also uses its certificate for HTTPS, for which none is configured. */
+  /** The client also uses its certificate for HTTPS or gRPC, for which none is configured. */
   readonly forHttps: boolean
   /** Further names and addresses in the certificate of a client. */
   readonly dnsSan: readonly string[]

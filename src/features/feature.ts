@@ -19,6 +19,7 @@ import type { ConditionSink } from '../ports/conditions.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { ClassifiedHandler, Layer } from '../ports/route.ts'
+import type { TlsSettings } from '../ports/tls.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { ServerTasks } from '../server/tasks.ts'
 import type { Table } from '../state/index.ts'
@@ -72,6 +73,10 @@ export interface FeatureOnAgent {
   stats?(): Readonly<Record<string, Readonly<Record<string, string>>>>
   /** Runs when the agent is in its gossip pool and has its local services, before it serves HTTP. */
   start?(agent: AgentPorts): Stop
+  /** Runs when the agent serves HTTP and DNS. It opens further ports for programs on the host. */
+  serve?(agent: ServingPorts): Promise<Stop>
+  /** Further fields of `/v1/agent/self`. */
+  selfFields?(): Readonly<Record<string, unknown>>
   /** Takes over a reloaded configuration, which is valid. It must not throw. */
   readonly reconfigure?: (config: AgentConfig) => void
 }
@@ -85,6 +90,13 @@ export interface AgentPorts {
   /** Both are undefined if access control is disabled. */
   readonly tokens: AgentTokens | undefined
   readonly callers: Callers | undefined
+}
+
+export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
+  /** The whole API of this agent, as its watches see it. Requests without a token get the default one. */
+  readonly api: ApiHandler
+  /** The certificate of `auto_encrypt`, once a server has issued it. */
+  issuedCertificate(): Pick<TlsSettings, 'certificate' | 'key'> | undefined
 }
 
 export interface ClientPorts {

@@ -14,6 +14,8 @@ export interface AgentSelf {
   coordinate(): Coordinate | undefined
   /** The effective configuration without secrets. */
   readonly debugConfig: Readonly<Record<string, unknown>>
+  /** What features add to `/v1/agent/self`. */
+  selfFields?(): Readonly<Record<string, unknown>>
   /** Sections of `key = value`, as `info` prints them. */
   stats(): Readonly<Record<string, Readonly<Record<string, string>>>>
   /**

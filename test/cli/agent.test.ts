@@ -120,7 +120,7 @@ test('an agent that leaves through the API exits with code 0', async () => {
 
 test('the output starts with the identity and addresses of the agent, then the log', async () => {
   const nodeId = 'adf4238a-882b-9ddc-4a9d-5b6758e4159e'
-  const { stdout } = await run([...server, `-node-id=${nodeId}`, '-grpc-port=53'], undefined, {
+  const { stdout } = await run([...server, `-node-id=${nodeId}`, '-protocol=3'], undefined, {
     ended: Promise.resolve(),
   })
   const [banner = '', log = ''] = stdout.split('\n\n==> Log data will now stream in as it occurs:\n\n')
@@ -138,7 +138,7 @@ test('the output starts with the identity and addresses of the agent, then the l
     '       WAN address: 127.0.0.1:8302 (not encrypted)',
   ])
   expect(log).toMatch(
-    /^.{24} \[WARN\]  agent: these settings have no effect in this version: -grpc-port\n.{24} \[INFO\]  agent: Consul agent running! Ready after /,
+    /^.{24} \[WARN\]  agent: these settings have no effect in this version: -protocol\n.{24} \[INFO\]  agent: Consul agent running! Ready after /,
   )
 })
 

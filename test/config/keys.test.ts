@@ -355,6 +355,7 @@ test('the files of testing kits start an agent', () => {
     ports: { http: 2, server: 6, gossipLan: 4 },
   })
   expect(warnings).toEqual([
+    expect.stringMatching(/^ports\.grpc_tls stays closed/),
     expect.stringMatching(/^ports\.https is set/),
     expect.stringMatching(/^these settings have no effect/),
   ])

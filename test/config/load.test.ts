@@ -384,7 +384,7 @@ describe('problems', () => {
     ])
   })
 
-  test.each([{ tls: { grpc: { tls_min_version: 'TLSv1_3' } } }])(
+  test.each([{ tls: { https: { use_auto_cert: true } } }])(
     '%j protects nothing, so the agent starts',
     (content) => {
       const { problems, warnings } = load(`${client} -config-file=${write('harmless.json', content)}`)
@@ -423,8 +423,8 @@ describe('warnings', () => {
         'Valid characters include all alpha-numerics and dashes.',
     ],
     [
-      '-grpc-port=53 -grpc-tls-port=8503 -syslog=false',
-      'these settings have no effect in this version: -grpc-port, -grpc-tls-port',
+      '-protocol=3 -raft-protocol=3 -syslog=false',
+      'these settings have no effect in this version: -protocol, -raft-protocol',
     ],
   ])('%s starts all the same', (line, warning) => {
     expect(load(`${client} ${line}`)).toMatchObject({ warnings: [warning], problems: [] })

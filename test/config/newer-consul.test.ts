@@ -8,7 +8,6 @@ const loadText = (text: string): ReturnType<typeof load> =>
   load(`${client} -config-file=${write('a.hcl', text)}`)
 
 test.each([
-  ['tls.grpc.use_auto_cert', 'tls { grpc { use_auto_cert = true } }'],
   ['partition', 'partition = "default"'],
   ['raft_prevote_disabled', 'raft_prevote_disabled = true'],
   ['telemetry.certificate', 'telemetry { certificate { enabled = true, cache_duration = "5m" } }'],

@@ -42,7 +42,10 @@ test('a server reports every documented metric when it becomes the leader', asyn
   onTestFailed(() => console.log(agent.output))
   // A dev agent keeps its log in memory, and this one has no container engine.
   const absent = ['raft.disk_free_bytes', 'docker.containers', 'docker.problems', ...clientGauges]
-  const expected = Object.keys(metricTable).filter((name) => !absent.includes(name))
+  // Those of xDS exist after the first stream.
+  const expected = Object.keys(metricTable).filter(
+    (name) => !absent.includes(name) && !name.startsWith('xds.'),
+  )
   const manual = readFileSync(join(import.meta.dirname, '../../docs/metrics.md'), 'utf8')
   const ofCatalog = Array.from(manual.matchAll(/^\| `(consul_\w+)`/gm), ([, name]) => name)
   const documented = [...expected.map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`), ...ofCatalog]

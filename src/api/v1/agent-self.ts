@@ -31,6 +31,7 @@ export function readSelf({ self, membership }: AgentContext): ApiReply {
     Member: member ? memberJson(member) : null,
     Stats: self.stats(),
     Meta: self.meta,
+    ...self.selfFields?.(),
   })
 }
 

@@ -41,10 +41,12 @@ export const validate: Command = {
     }
     if (values.quiet) return 0
     // Only warnings: the files may be on another host.
-    const { tls } = loaded.config
+    const { config } = loaded
+    const { tls } = config
     const trust = await trustWarnings(tls, readTlsFiles(tls.internalRpc).settings)
     const certificates = [...tlsWarnings(tls, Date.now()), ...trust]
-    for (const warning of [...loaded.warnings, ...certificates]) world.complain(warning)
+    const notes = schema.features.flatMap((feature) => feature.notes?.(config) ?? [])
+    for (const warning of [...loaded.warnings, ...certificates, ...notes]) world.complain(warning)
     world.print('Configuration is valid!\n')
     return 0
   },

@@ -1,0 +1,68 @@
+/** The resources of an Envoy whose node ID is a proxy or gateway of this agent. */
+import { tokenHeader } from '../../../api/rights.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
+import { envoyResources } from '../envoy/resources.ts'
+import { WatchEnded, type MeshWatch, type ProxyState } from '../watch/proxy-state.ts'
+import {
+  StreamError,
+  type Client,
+  type Configuration,
+  type ResourceSource,
+  type StatusName,
+} from './source.ts'
+
+interface Parts {
+  readonly watch: Pick<MeshWatch, 'watchProxy'>
+  readonly api: ApiHandler
+  readonly log: Logger
+  readonly nodeName: string
+}
+
+const statusOf: Readonly<Record<WatchEnded['reason'], StatusName>> = {
+  denied: 'PERMISSION_DENIED',
+  deregistered: 'ABORTED',
+  unsupported: 'FAILED_PRECONDITION',
+}
+
+export function envoySource(parts: Parts): ResourceSource {
+  return (client) => (client.node.id === '' ? undefined : { configurations: follow(client, parts) })
+}
+
+async function* follow(client: Client, parts: Parts): AsyncGenerator<Configuration> {
+  const { node, token, cancellation } = client
+  const nodeName = node.metadata['node_name'] ?? parts.nodeName
+  if (nodeName.toLowerCase() !== parts.nodeName.toLowerCase()) {
+    const reason = `this agent configures only its own proxies; connect to the agent of the node ${JSON.stringify(nodeName)}`
+    throw new StreamError('FAILED_PRECONDITION', reason)
+  }
+  await noteIfUnknown(client, parts)
+  try {
+    for await (const state of parts.watch.watchProxy({ proxy: node.id, token, cancellation }))
+      yield configurationOf(state)
+  } catch (error) {
+    throw error instanceof WatchEnded ? new StreamError(statusOf[error.reason], error.message) : error
+  }
+}
+
+function configurationOf(state: ProxyState): Configuration {
+  const { kind, name, proxy } = state.registration
+  const service = kind === 'connect-proxy' ? proxy.destinationServiceName : name
+  return {
+    service,
+    permission: { resource: 'service', access: 'write', name: service },
+    resources: () => envoyResources(state),
+  }
+}
+
+async function noteIfUnknown({ node, token }: Client, { api, log }: Parts): Promise<void> {
+  const request = apiRequest('GET', `/v1/agent/service/${encodeURIComponent(node.id)}`)
+  const { status } = await api({ ...request, headers: token === undefined ? {} : { [tokenHeader]: token } })
+  if (status === 404)
+    log.warn(
+      'Envoy waits for a proxy that is not registered; register it with this agent, or correct -proxy-id',
+      {
+        proxy: node.id.slice(0, 256),
+      },
+    )
+}

@@ -1,0 +1,100 @@
+/** Opens the gRPC ports. The server behind them is loaded at the first connection. */
+import { once } from 'node:events'
+import { createServer, type Server, type Socket } from 'node:net'
+import { clearSocketFile, giveRights } from '../../../api/http/socket-file.ts'
+import { descriptors } from '../../../base/files/descriptors.ts'
+import { formatAddress, type Address } from '../../../base/net/address.ts'
+import type { AgentConfig } from '../../../config/config.ts'
+import { settingsOf } from '../../../config/feature-settings.ts'
+import { Refusals } from '../../../rpc/refusals.ts'
+import type { AgentBasics, ServingPorts } from '../../feature.ts'
+import type { XdsServer } from './server.ts'
+import { exposureOf, xdsSettings, type GrpcPort } from './settings.ts'
+import type { StreamStatus } from './stream.ts'
+import { openTlsPort } from './tls-port.ts'
+
+export interface XdsListeners {
+  /** -1 for a port that is not open, so that no proxy is sent to another program. */
+  readonly ports: { readonly Plaintext: number; readonly TLS: number }
+  streams(): readonly StreamStatus[]
+  reconfigure(config: AgentConfig): void
+  stop(): void
+}
+
+const connectionsMax = 16_384
+
+/** Never rejects: a port that cannot be opened had no effect in 0.3.0, and must not stop the agent now. */
+export async function openListeners(agent: AgentBasics, ports: ServingPorts): Promise<XdsListeners> {
+  const { config, tools } = agent
+  const log = tools.log.child({ area: 'xds' })
+  const { plain, secure } = settingsOf(config, xdsSettings)
+  const refusals = new Refusals(log, 'the gRPC port')
+  const listeners: Server[] = []
+  const sockets = new Set<Socket>()
+  let server: XdsServer | undefined
+  let loading: Promise<XdsServer> | undefined
+
+  const serve = (socket: Socket): void => {
+    loading ??= import('./server.ts').then(
+      ({ startXds }) => (server = startXds({ ...agent, tools: { ...tools, log } }, ports)),
+    )
+    loading
+      .then((loaded) => loaded.take(socket))
+      .catch((error: Error) => {
+        log.error('cannot serve xDS', { error: error.message })
+        socket.destroy()
+      })
+  }
+  const accept = (socket: Socket, take: (socket: Socket) => void): void => {
+    socket.on('error', () => {})
+    if (sockets.size >= connectionsMax || !descriptors.admit(socket, 'http')) {
+      refusals.add(socket.remoteAddress ?? '', 'too many connections are open')
+      return void socket.destroy()
+    }
+    sockets.add(socket.on('close', () => sockets.delete(socket)))
+    take(socket)
+  }
+  const open = async ({ port, hosts, files }: GrpcPort, take: (socket: Socket) => void): Promise<number> => {
+    const before = listeners.length
+    for (const place of [...hosts.map((host) => ({ host, port })), ...files]) {
+      const listener = createServer({ noDelay: true }, (socket) => accept(socket, take))
+      try {
+        await listen(listener, place, config)
+        listeners.push(listener.on('error', (error) => refusals.add('', error.message)))
+      } catch (error) {
+        listener.close()
+        log.error(
+          'cannot open a gRPC port, so Envoy gets NO configuration there; free it, or choose another with -grpc-port or -grpc-tls-port',
+          {
+            address: typeof place === 'string' ? place : formatAddress(place),
+            error: (error as Error).message,
+          },
+        )
+      }
+    }
+    return listeners.length > before ? port : -1
+  }
+
+  const tls = secure.port > 0 ? openTlsPort(config, { ports, log, refusals, serve }) : undefined
+  const opened = { Plaintext: await open(plain, serve), TLS: tls ? await open(secure, tls.take) : -1 }
+  for (const warning of exposureOf(config)) log.warn(warning)
+  return {
+    ports: opened,
+    streams: () => server?.streams() ?? [],
+    reconfigure: (next) => tls?.reconfigure(next),
+    stop() {
+      for (const listener of listeners) listener.close()
+      for (const socket of sockets) socket.destroy()
+      server?.stop()
+    },
+  }
+}
+
+async function listen(listener: Server, place: Address | string, { http }: AgentConfig): Promise<void> {
+  if (typeof place === 'string') {
+    if (http.sockets.includes(place)) throw new Error('addresses.http has the same socket')
+    clearSocketFile(place)
+  }
+  await once(listener.listen(typeof place === 'string' ? { path: place } : place), 'listening')
+  if (typeof place === 'string') giveRights(place, http.socketRights)
+}

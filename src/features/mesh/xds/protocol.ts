@@ -1,0 +1,238 @@
+/**
+ * The state machine of one ADS stream, for both dialects: delta and state of the world. It remembers what the client
+ * wants and has, and computes the next response from the newest snapshot. So nothing queues up for a slow client.
+ */
+import type { EncodedResource } from './encode.ts'
+import type { ResourceType } from './resource.ts'
+
+export type Dialect = 'delta' | 'state-of-the-world'
+
+export interface Snapshot {
+  readonly resources: Readonly<Record<ResourceType, ReadonlyMap<string, EncodedResource>>>
+  /** True if a name is absent only because its resource has not been loaded yet. */
+  readonly isLoading?: ((type: ResourceType, name: string) => boolean) | undefined
+}
+
+export interface Request {
+  readonly type: ResourceType
+  /** Of the response that this request acknowledges or rejects. */
+  readonly nonce: string
+  /** Why the client rejected that response. */
+  readonly error?: string | undefined
+  /** Delta: further names. State of the world: all names. */
+  readonly subscribe: readonly string[]
+  readonly unsubscribe: readonly string[]
+  /** What a client of delta has from an earlier stream. */
+  readonly initialVersions: Readonly<Record<string, string>>
+}
+
+export interface Response {
+  readonly type: ResourceType
+  readonly nonce: string
+  readonly resources: readonly EncodedResource[]
+  /** Only delta sends them. */
+  readonly removed: readonly string[]
+}
+
+export interface Rejection {
+  readonly type: ResourceType
+  readonly names: readonly string[]
+  readonly message: string
+}
+
+type Versioned = Pick<EncodedResource, 'name' | 'version'>
+
+interface Subscription {
+  isWildcard: boolean
+  readonly names: Set<string>
+  /** What was sent, accepted or not: a rejected version is not sent again. */
+  readonly sent: Map<string, Versioned | EncodedResource>
+  /** The client waits for these names, even if they are unchanged or do not exist. */
+  readonly awaited: Set<string>
+  readonly rejected: Set<string>
+  unanswered: Response | undefined
+  hasResponse: boolean
+}
+
+export const namesMax = 100_000
+
+export class TooManyNames extends Error {}
+
+/** Only these types have a wildcard, and in the state of the world each response lists all of their resources. */
+const isListed = (type: ResourceType): boolean => type === 'listener' || type === 'cluster'
+
+export class Protocol {
+  readonly #dialect: Dialect
+  readonly #subscriptions = new Map<ResourceType, Subscription>()
+  #nonces = 0
+
+  constructor(dialect: Dialect) {
+    this.#dialect = dialect
+  }
+
+  namesOf(type: ResourceType): ReadonlySet<string> {
+    return this.#subscriptions.get(type)?.names ?? new Set()
+  }
+
+  /** Throws `TooManyNames`. */
+  receive(request: Request): Rejection | undefined {
+    const known = this.#subscriptions.get(request.type)
+    const subscription = known ?? this.#begin(request)
+    const rejection = settle(subscription, request)
+    if (this.#dialect === 'delta') changeNames(subscription, request, { isFirst: !known })
+    else replaceNames(subscription, request)
+    if (Math.max(subscription.names.size, Object.keys(request.initialVersions).length) > namesMax)
+      throw new TooManyNames(
+        `a stream can subscribe to at most ${namesMax} resources of the type ${request.type}`,
+      )
+    return rejection
+  }
+
+  /**
+   * Call it until it returns undefined, after each request and each new snapshot. What is referred to goes before what
+   * refers to it, and is removed after it.
+   */
+  next(snapshot: Snapshot): Response | undefined {
+    // Envoy acknowledges a cluster only when it has its secrets and endpoints, so those never wait. Nor does a deny.
+    for (const type of ['secret', 'extension', 'cluster', 'endpoints'] as const) {
+      const response = this.#respond(type, snapshot, { removes: false })
+      if (response) return response
+    }
+    if (this.#isUnanswered('cluster') || this.#isUnanswered('endpoints')) return undefined
+    return (
+      this.#respond('listener', snapshot, { removes: true }) ??
+      this.#respond('route', snapshot, { removes: false }) ??
+      this.#removeUnused(snapshot)
+    )
+  }
+
+  /** Whether the client still lacks a resource of this type because it rejected it. */
+  isRejecting(type: ResourceType): boolean {
+    return (this.#subscriptions.get(type)?.rejected.size ?? 0) > 0
+  }
+
+  #begin({ type, subscribe, initialVersions }: Request): Subscription {
+    const subscription: Subscription = {
+      isWildcard: isListed(type) && subscribe.length === 0,
+      names: new Set(),
+      sent: new Map(Object.entries(initialVersions).map(([name, version]) => [name, { name, version }])),
+      awaited: new Set(),
+      rejected: new Set(),
+      unanswered: undefined,
+      hasResponse: false,
+    }
+    this.#subscriptions.set(type, subscription)
+    return subscription
+  }
+
+  #isUnanswered(type: ResourceType): boolean {
+    return this.#subscriptions.get(type)?.unanswered !== undefined
+  }
+
+  /** An old listener or route stays in use until its successor is complete, or for good if that is rejected. */
+  #removeUnused(snapshot: Snapshot): Response | undefined {
+    if (this.#isUnanswered('listener') || this.#isUnanswered('route')) return undefined
+    const isRejecting = this.isRejecting('listener') || this.isRejecting('route')
+    const isComplete = (['listener', 'route'] as const).every((type) => {
+      const sent = this.#subscriptions.get(type)?.sent
+      return [...snapshot.resources[type].keys()].every((name) => sent?.has(name))
+    })
+    // Access rules that no longer get updates must not stay.
+    const types: readonly ResourceType[] = isRejecting
+      ? ['extension']
+      : isComplete
+        ? ['route', 'cluster', 'endpoints', 'extension', 'secret']
+        : []
+    for (const type of types) {
+      const response = this.#respond(type, snapshot, { removes: true })
+      if (response) return response
+    }
+    return undefined
+  }
+
+  #respond(type: ResourceType, snapshot: Snapshot, { removes }: { removes: boolean }): Response | undefined {
+    const subscription = this.#subscriptions.get(type)
+    if (!subscription || subscription.unanswered) return undefined
+    const { isWildcard, names, sent, awaited, rejected } = subscription
+    const current = snapshot.resources[type]
+    const changed = [...current.values()].filter(
+      ({ name, version }) =>
+        (isWildcard || names.has(name)) && (awaited.has(name) || sent.get(name)?.version !== version),
+    )
+    // A client that waits for an absent resource would hold back its acknowledgements until a timeout.
+    const candidates = removes ? [...awaited, ...sent.keys()] : [...awaited].filter((name) => !sent.has(name))
+    const removed = [...new Set(candidates)].filter(
+      (name) => !current.has(name) && !snapshot.isLoading?.(type, name),
+    )
+    for (const name of [...removed, ...changed.map((resource) => resource.name)])
+      for (const set of [sent, awaited, rejected]) set.delete(name)
+    for (const resource of changed) sent.set(resource.name, resource)
+
+    const isDelta = this.#dialect === 'delta'
+    const hasRemovals = removed.length > 0 && (isDelta || isListed(type))
+    const isFirstOfWildcard = isWildcard && !subscription.hasResponse
+    if (changed.length === 0 && !hasRemovals && !isFirstOfWildcard) return undefined
+    this.#resendDependents(type, changed, snapshot)
+    const resources =
+      isDelta || !isListed(type) ? changed : [...sent.values()].filter((each) => 'bytes' in each)
+    subscription.hasResponse = true
+    subscription.unanswered = { type, nonce: String(++this.#nonces), resources, removed }
+    return subscription.unanswered
+  }
+
+  /** A changed cluster waits for its endpoints and a changed listener for its routes, and neither asks for them. */
+  #resendDependents(type: ResourceType, changed: readonly EncodedResource[], { resources }: Snapshot): void {
+    if (!isListed(type) || changed.length === 0) return
+    const dependent = type === 'cluster' ? 'endpoints' : 'route'
+    const subscription = this.#subscriptions.get(dependent)
+    const names = type === 'cluster' ? changed.map(({ name }) => name) : resources.route.keys()
+    for (const name of names)
+      if (subscription?.names.has(name) && resources[dependent].has(name) && !subscription.rejected.has(name))
+        subscription.awaited.add(name)
+  }
+}
+
+function settle(subscription: Subscription, { type, nonce, error }: Request): Rejection | undefined {
+  const { unanswered } = subscription
+  if (unanswered?.nonce !== nonce) return undefined
+  subscription.unanswered = undefined
+  if (error === undefined) return undefined
+  // Clients apply the valid listeners and clusters of a response, and name the others.
+  const named = unanswered.resources.filter(({ name }) => error.includes(name))
+  const names = (named.length > 0 ? named : unanswered.resources).map(({ name }) => name)
+  for (const name of names) subscription.rejected.add(name)
+  return { type, names, message: error }
+}
+
+function changeNames(subscription: Subscription, request: Request, { isFirst }: { isFirst: boolean }): void {
+  for (const name of request.unsubscribe) drop(subscription, name)
+  for (const name of request.subscribe) {
+    // The last stream may have ended between a changed cluster and its endpoints.
+    const isAtClient = isFirst && subscription.sent.has(name) && request.type !== 'endpoints'
+    add(subscription, name, request.type)
+    if (isAtClient) subscription.awaited.delete(name)
+  }
+}
+
+function replaceNames(subscription: Subscription, { type, subscribe, nonce }: Request): void {
+  if (subscribe.length === 0 && subscription.isWildcard && subscription.names.size === 0) return
+  const wanted = new Set(subscribe)
+  for (const name of [...subscription.names, '*']) if (!wanted.has(name)) drop(subscription, name)
+  for (const name of wanted) if (!subscription.names.has(name)) add(subscription, name, type)
+  // A client that has dropped all names forgets the nonce, and ignores a response that is under way.
+  if (wanted.size === 0 || nonce === '') subscription.unanswered = undefined
+}
+
+function add(subscription: Subscription, name: string, type: ResourceType): void {
+  subscription.names.add(name)
+  if (name === '*' && isListed(type)) subscription.isWildcard = true
+  else subscription.awaited.add(name)
+}
+
+function drop(subscription: Subscription, name: string): void {
+  const { names, sent, awaited, rejected } = subscription
+  for (const set of [names, sent, awaited, rejected]) set.delete(name)
+  if (name !== '*' || !subscription.isWildcard) return
+  subscription.isWildcard = false
+  for (const other of sent.keys()) if (!names.has(other)) drop(subscription, other)
+}

@@ -1,0 +1,11 @@
+import { answeredHere, featureRoutes, type FeatureRoute } from '../../../api/routing/route.ts'
+import type * as handlers from './handlers.ts'
+
+const { get } = featureRoutes<typeof handlers, handlers.XdsContext>()
+
+export const xdsRoutes: readonly FeatureRoute<typeof handlers, handlers.XdsContext>[] = answeredHere([
+  get('/v1/agent/connect/xds', (api) => api.listStreams, {
+    permission: 'by-record',
+    exposes: ['/v1/agent/services'],
+  }),
+])

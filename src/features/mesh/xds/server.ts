@@ -1,0 +1,110 @@
+/** The gRPC service `AggregatedDiscoveryService`. */
+import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
+import { Server, ServerCredentials, status, type ServerDuplexStream } from '@grpc/grpc-js'
+import { tokenHeader } from '../../../api/rights.ts'
+import { relay } from '../../../consul-rpc/relay.ts'
+import type { AgentBasics, ServingPorts } from '../../feature.ts'
+import { createMeshWatch } from '../watch/mesh-watch.ts'
+import { envoySource } from './envoy-source.ts'
+import { decodeRequest, encodeResponse, methodPath, type Received } from './messages.ts'
+import type { Dialect, Response } from './protocol.ts'
+import { SharedEncoder } from './shared-encoder.ts'
+import { Stream, type StreamParts, type StreamStatus } from './stream.ts'
+
+export interface XdsServer {
+  take(socket: Socket): void
+  streams(): readonly StreamStatus[]
+  stop(): void
+}
+
+type Call = ServerDuplexStream<Received, Response>
+
+export const streamsMax = 16_384
+
+const options = {
+  // After a reconnection, one request lists the name and version of every cluster.
+  'grpc.max_receive_message_length': 16 * 1_048_576,
+  'grpc.max_send_message_length': -1,
+  'grpc.max_concurrent_streams': streamsMax,
+  'grpc.keepalive_time_ms': 30_000,
+  'grpc.keepalive_timeout_ms': 20_000,
+  'grpc.max_connection_idle_ms': 60_000,
+  'grpc.enable_channelz': 0,
+}
+
+export function startXds({ config, tools }: AgentBasics, { api, callers, tokens }: ServingPorts): XdsServer {
+  const { clock, log } = tools
+  const dnsDomains = [config.dns.domain, config.dns.altDomain].flatMap((domain) =>
+    domain ? domain.replace(/\.$/, '') : [],
+  )
+  const watch = createMeshWatch({ handler: api, log, clock, dnsDomains })
+  return createXdsServer({
+    sources: [envoySource({ watch, api, log, nodeName: config.nodeName })],
+    encoder: new SharedEncoder(),
+    callers,
+    defaultToken: () => tokens?.get('default') ?? '',
+    tools,
+    wallNowMs: Date.now,
+  })
+}
+
+export function createXdsServer(parts: StreamParts): XdsServer {
+  const streams = new Set<Stream>()
+  const grpc = new Server(options)
+  for (const dialect of ['delta', 'state-of-the-world'] as const) {
+    const handle = (call: Call): void => {
+      if (streams.size < streamsMax) return serve(call, dialect, { parts, streams })
+      call.emit('error', {
+        code: status.RESOURCE_EXHAUSTED,
+        details: `an agent serves at most ${streamsMax} streams`,
+      })
+    }
+    const encode = (response: Response): Buffer => encodeResponse(dialect, response)
+    grpc.register(methodPath(dialect), handle, encode, (bytes) => decodeRequest(dialect, bytes), 'bidi')
+  }
+  parts.tools.metrics.gauge('xds.server.streams', () => streams.size)
+  const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure())
+  return {
+    take(socket) {
+      if (!socket.destroyed) injector.injectConnection(socket instanceof TLSSocket ? relay(socket) : socket)
+    },
+    streams: () => [...streams].flatMap((stream) => stream.status ?? []),
+    stop() {
+      for (const stream of streams) stream.close()
+      grpc.forceShutdown()
+    },
+  }
+}
+
+function serve(
+  call: Call,
+  dialect: Dialect,
+  { parts, streams }: { parts: StreamParts; streams: Set<Stream> },
+): void {
+  const stream = new Stream(
+    {
+      dialect,
+      token: call.metadata.get(tokenHeader)[0]?.toString() || undefined,
+      isFull: () => call.writableNeedDrain,
+      write: (response) => void call.write(response),
+      end(error) {
+        streams.delete(stream)
+        call.emit('error', { code: status[error.status], details: error.message.slice(0, 1_024) })
+      },
+    },
+    parts,
+  )
+  const close = (): void => {
+    streams.delete(stream)
+    stream.close()
+  }
+  streams.add(stream)
+  call.on('data', (received: Received) => stream.receive(received))
+  call.on('drain', () => stream.flush())
+  call.on('cancelled', close).on('close', close)
+  call.on('end', () => {
+    close()
+    call.end()
+  })
+}

@@ -1,0 +1,151 @@
+/** The gRPC ports. Release 0.3.0 started with any value in these settings, so a bad one is a warning and opens nothing. */
+import { formatAddress } from '../../../base/net/address.ts'
+import { isLoopback, isSocket, readAddresses } from '../../../config/addresses.ts'
+import type { AgentConfig } from '../../../config/config.ts'
+import { needsToken } from '../../../config/exposure.ts'
+import { featureSettings, settingsOf } from '../../../config/feature-settings.ts'
+import { clientListeners } from '../../../config/listeners.ts'
+import type { Resolver } from '../../../config/resolver.ts'
+import { rule, setting, type Setting } from '../../../config/setting.ts'
+import { grpcRules, grpcTlsSettings, tlsSettings, useAutoCert } from '../../../config/tls-settings.ts'
+import type { TlsRules } from '../../../config/tls.ts'
+
+export interface GrpcPort {
+  /** -1 if it is disabled. */
+  readonly port: number
+  readonly hosts: readonly string[]
+  /** Unix domain sockets. */
+  readonly files: readonly string[]
+}
+
+const disabled: GrpcPort = { port: -1, hosts: [], files: [] }
+
+const plain = {
+  port: setting('ports.grpc', {
+    kind: 'number',
+    default: -1,
+    inDev: 8502,
+    flag: 'grpc-port',
+    value: 'PORT',
+    help: 'Port on which Envoy gets its configuration (xDS), usually 8502; -1 disables it',
+    example: '8502',
+  }),
+  addresses: setting('addresses.grpc', {
+    kind: 'any',
+    defaultMeans: 'client_addr',
+    help: 'Addresses and Unix domain sockets for ports.grpc',
+    example: '"127.0.0.1"',
+  }),
+}
+
+const secure = {
+  port: setting('ports.grpc_tls', {
+    kind: 'number',
+    default: -1,
+    inDev: 8503,
+    flag: 'grpc-tls-port',
+    value: 'PORT',
+    help: 'Port for xDS with TLS, usually 8503; it needs a certificate; -1 disables it',
+    example: '8503',
+  }),
+  addresses: setting('addresses.grpc_tls', {
+    kind: 'any',
+    defaultMeans: 'client_addr',
+    help: 'Addresses and Unix domain sockets for ports.grpc_tls',
+    example: '"127.0.0.1"',
+  }),
+}
+
+const tls = rule({ grpcTlsSettings }, (_, resolver): TlsRules | undefined => {
+  const { problems, warnings } = resolver
+  const known = problems.length
+  const rules = grpcRules(resolver)
+  const found = problems.splice(known)
+  warnings.push(...found.map((problem) => `${problem}; ports.grpc_tls stays closed`))
+  return found.length === 0 ? rules : undefined
+})
+
+export const xdsSettings = featureSettings({
+  name: 'xds',
+  title: 'Envoy and xDS',
+  fields: {
+    plain: rule(plain, (_, resolver) => portOf(plain, resolver), {
+      debug: (port) => ({ GRPCPort: port.port, GRPCAddrs: urlsOf(port) }),
+    }),
+    secure: rule(secure, (_, resolver) => securePort(resolver), {
+      debug: (port) => ({ GRPCTLSPort: port.port, GRPCTLSAddrs: urlsOf(port) }),
+    }),
+    tls,
+    useAutoCert,
+  },
+  notes: (config): readonly string[] => [...openPorts(config), ...exposureOf(config)],
+})
+
+function portOf(
+  settings: { readonly port: Setting<'number', number>; readonly addresses: Setting<'any'> },
+  resolver: Resolver,
+): GrpcPort {
+  const port = resolver.get(settings.port)
+  if (port <= 0) return disabled
+  const closed = (problem: string): GrpcPort => {
+    resolver.warnings.push(`${problem}; the port stays closed, and Envoy gets NO configuration there`)
+    return disabled
+  }
+  if (port > 65_535 || !Number.isInteger(port))
+    return closed(`${settings.port.key} cannot be ${port}. Must be between 1 and 65535`)
+  const text = resolver.given(settings.addresses) ?? ''
+  const found = typeof text === 'string' ? readAddresses(text, resolver.host) : { problem: 'expected a text' }
+  if ('problem' in found) return closed(`${settings.addresses.key}: ${found.problem}`)
+  const all = text === '' ? resolver.get(clientListeners).filter((each) => !isSocket(each)) : found.ips
+  if (all.length === 0) return closed(`${settings.addresses.key} has no address of this host`)
+  const files = all.filter(isSocket).map((socket) => socket.replace(/^unix:(\/\/)?/, ''))
+  return { port, hosts: all.filter((each) => !isSocket(each)), files }
+}
+
+function securePort(resolver: Resolver): GrpcPort {
+  const port = portOf(secure, resolver)
+  const rules = resolver.get(tls)
+  if (port.port < 0 || !rules) return disabled
+  const isIssued = resolver.get(useAutoCert) && resolver.get(tlsSettings.autoEncrypt).tls
+  const missing =
+    !isIssued && !(rules.certFile && rules.keyFile)
+      ? 'there is no certificate. Set cert_file and key_file in tls.grpc or tls.defaults'
+      : rules.verifyIncoming && !rules.caFile && !rules.caPath
+        ? 'verify_incoming needs ca_file or ca_path in tls.grpc or tls.defaults'
+        : undefined
+  if (missing === undefined) return port
+  if (resolver.given(secure.port) !== undefined)
+    resolver.warnings.push(`ports.grpc_tls stays closed: ${missing}`)
+  return disabled
+}
+
+function urlsOf({ port, hosts, files }: GrpcPort): string[] {
+  return [
+    ...hosts.map((host) => `tcp://${formatAddress({ host, port })}`),
+    ...files.map((file) => `unix://${file}`),
+  ]
+}
+
+function openPorts(config: AgentConfig): string[] {
+  const values = settingsOf(config, xdsSettings)
+  return (['plain', 'secure'] as const)
+    .filter((kind) => values[kind].port > 0)
+    .map(
+      (kind) =>
+        `${{ plain, secure }[kind].port.key} opens ${urlsOf(values[kind]).join(' and ')} for Envoy (xDS)`,
+    )
+}
+
+/** Proxies get their private keys through these ports. */
+export function exposureOf(config: AgentConfig): string[] {
+  const values = settingsOf(config, xdsSettings)
+  const ports = values.tls?.verifyIncoming ? [values.plain] : [values.plain, values.secure]
+  const open = ports.flatMap(({ port, hosts }) =>
+    hosts.filter((host) => !isLoopback(host)).map((host) => formatAddress({ host, port })),
+  )
+  if (open.length === 0 || needsToken(config)) return []
+  return [
+    `anyone who can connect to ${open.join(' or ')} gets the private keys of this host's proxies: enable access ` +
+      'control (acl), or set addresses.grpc and addresses.grpc_tls to 127.0.0.1',
+  ]
+}

@@ -1,0 +1,53 @@
+/** Where the resources of a stream come from. */
+import type { Cancellation } from '../../../base/cancellation.ts'
+import type { Permission } from '../../../ports/access.ts'
+import type { ClientNode } from './messages.ts'
+import type { Snapshot } from './protocol.ts'
+import type { Resource, ResourceType } from './resource.ts'
+
+export interface Client {
+  readonly node: ClientNode
+  /** Undefined for the agent's default token. */
+  readonly token: string | undefined
+  /** Cancelled when the stream ends. */
+  readonly cancellation: Cancellation
+}
+
+/** Returns undefined for a kind of client that it does not serve. The server asks its sources in order. */
+export type ResourceSource = (client: Client) => Feed | undefined
+
+export interface Feed {
+  /** Each value is complete: a client that reconnects drops what is missing. Throws `StreamError` to end the stream. */
+  readonly configurations: AsyncIterable<Configuration>
+  /** Called after each request with all names of its type that the client wants. They may be unchanged. */
+  subscribe?(type: ResourceType, names: ReadonlySet<string>): void
+}
+
+export interface Configuration extends Pick<Snapshot, 'isLoading'> {
+  /** The service that the client acts for, or empty. Those who may read it see the stream. */
+  readonly service: string
+  /** What the token needs for as long as the stream lasts, beyond what the source checks itself. */
+  readonly permission?: Permission
+  /** If it throws, the client keeps what it has. A resource that is the same object as before costs nothing. */
+  resources(): readonly Resource[]
+}
+
+/** gRPC's names for the reasons to end a stream. */
+export type StatusName =
+  | 'ABORTED'
+  | 'DEADLINE_EXCEEDED'
+  | 'FAILED_PRECONDITION'
+  | 'INTERNAL'
+  | 'INVALID_ARGUMENT'
+  | 'PERMISSION_DENIED'
+  | 'RESOURCE_EXHAUSTED'
+  | 'UNAUTHENTICATED'
+
+export class StreamError extends Error {
+  readonly status: StatusName
+
+  constructor(status: StatusName, message: string) {
+    super(message)
+    this.status = status
+  }
+}

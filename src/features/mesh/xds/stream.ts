@@ -1,0 +1,228 @@
+/** One ADS stream: connects a client to its source of resources, for as long as its token allows that. */
+import { Cancellation } from '../../../base/cancellation.ts'
+import { failure, isFailure } from '../../../base/failure.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Callers } from '../../../ports/access.ts'
+import type { Tools } from '../../../ports/tools.ts'
+import type { ClientNode, Received } from './messages.ts'
+import {
+  Protocol,
+  TooManyNames,
+  type Dialect,
+  type Rejection,
+  type Response,
+  type Snapshot,
+} from './protocol.ts'
+import type { SharedEncoder } from './shared-encoder.ts'
+import { StreamError, type Configuration, type Feed, type ResourceSource } from './source.ts'
+
+export interface StreamParts {
+  readonly sources: readonly ResourceSource[]
+  readonly encoder: SharedEncoder
+  /** Undefined if access control is disabled. */
+  readonly callers: Callers | undefined
+  readonly defaultToken: () => string
+  readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics'>
+  readonly wallNowMs: () => number
+}
+
+/** The way to the client. */
+export interface Transport {
+  readonly dialect: Dialect
+  readonly token: string | undefined
+  /** While this is true, nothing is written. The transport calls `flush` when it ends. */
+  isFull(): boolean
+  write(response: Response): void
+  end(error: StreamError): void
+}
+
+export interface StreamStatus {
+  readonly node: ClientNode
+  readonly dialect: Dialect
+  readonly startMs: number
+  /** Empty until the first configuration. */
+  readonly service: string
+  readonly isConfigured: boolean
+  /** Why the newest configuration could not be built. */
+  readonly problem: string | undefined
+  readonly rejection: (Rejection & { readonly atMs: number; readonly isCurrent: boolean }) | undefined
+}
+
+/** A check only reads the agent's cache of tokens, unless the entry has expired. */
+export const tokenCheckEveryMs = 5_000
+export const firstRequestMs = 30_000
+const messageLengthMax = 4_096
+
+export class Stream {
+  readonly #parts: StreamParts
+  readonly #transport: Transport
+  readonly #protocol: Protocol
+  readonly #cancellation = new Cancellation()
+  readonly #startMs: number
+  #log: Logger
+  #cancelTimer: () => void
+  #node: ClientNode | undefined
+  #feed: Feed | undefined
+  #newest: Configuration | undefined
+  /** The newest configuration that the token was allowed to get. */
+  #admitted: Configuration | undefined
+  #snapshot: Snapshot | undefined
+  #problem: string | undefined
+  #rejection: (Rejection & { readonly atMs: number }) | undefined
+
+  constructor(transport: Transport, parts: StreamParts) {
+    this.#parts = parts
+    this.#transport = transport
+    this.#protocol = new Protocol(transport.dialect)
+    this.#startMs = parts.wallNowMs()
+    this.#log = parts.tools.log
+    this.#cancelTimer = parts.tools.clock.after(firstRequestMs, () =>
+      this.#fail(new StreamError('DEADLINE_EXCEEDED', 'the stream began without a request')),
+    )
+  }
+
+  /** Undefined before the first request. */
+  get status(): StreamStatus | undefined {
+    const rejection = this.#rejection
+    return (
+      this.#node && {
+        node: this.#node,
+        dialect: this.#transport.dialect,
+        startMs: this.#startMs,
+        service: this.#admitted?.service ?? '',
+        isConfigured: this.#snapshot !== undefined,
+        problem: this.#problem,
+        rejection: rejection && { ...rejection, isCurrent: this.#protocol.isRejecting(rejection.type) },
+      }
+    )
+  }
+
+  receive({ node, request }: Received): void {
+    if (this.#cancellation.cancelled) return
+    try {
+      if (!this.#node) this.#begin(node)
+      if (!request) return
+      const rejection = this.#protocol.receive(request)
+      if (rejection) this.#noteRejection(rejection)
+      this.#feed?.subscribe?.(request.type, this.#protocol.namesOf(request.type))
+      this.flush()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  flush(): void {
+    while (this.#snapshot && !this.#cancellation.cancelled && !this.#transport.isFull()) {
+      const response = this.#protocol.next(this.#snapshot)
+      if (!response) return
+      this.#parts.tools.metrics.meter('xds.server.responses').add(1)
+      this.#transport.write(response)
+    }
+  }
+
+  close(): void {
+    this.#cancelTimer()
+    this.#cancellation.cancel()
+  }
+
+  #begin(node: ClientNode | undefined): void {
+    if (!node) throw new StreamError('INVALID_ARGUMENT', 'the first request of a stream needs a node')
+    this.#cancelTimer()
+    this.#node = node
+    this.#log = this.#log.child({ proxy: node.id.slice(0, 256) })
+    const client = { node, token: this.#transport.token, cancellation: this.#cancellation }
+    for (const source of this.#parts.sources) this.#feed ??= source(client)
+    if (!this.#feed)
+      throw new StreamError(
+        'INVALID_ARGUMENT',
+        'set node.id to the ID of a proxy that is registered with this agent',
+      )
+    this.#follow(this.#feed).catch((error: unknown) => this.#fail(error))
+  }
+
+  async #follow({ configurations }: Feed): Promise<void> {
+    await this.#admit()
+    this.#checkLater()
+    for await (const configuration of configurations) {
+      this.#newest = configuration
+      await this.#admit()
+    }
+  }
+
+  #checkLater(): void {
+    if (!this.#parts.callers || this.#cancellation.cancelled) return
+    this.#cancelTimer = this.#parts.tools.clock.after(tokenCheckEveryMs, () => {
+      this.#admit().then(
+        () => this.#checkLater(),
+        (error: unknown) => this.#fail(error),
+      )
+    })
+  }
+
+  /** Sends the newest configuration if the token allows it. While its rights are unknown, the client keeps what it has. */
+  async #admit(): Promise<void> {
+    const configuration = this.#newest
+    if (!(await this.#isAllowed(configuration))) return
+    if (!configuration || configuration !== this.#newest || configuration === this.#admitted) return
+    this.#admitted = configuration
+    try {
+      const resources = this.#parts.encoder.encodeAll(configuration.resources())
+      this.#snapshot = { resources, isLoading: configuration.isLoading }
+      this.#problem = undefined
+    } catch (error) {
+      this.#problem = (error as Error).message
+      this.#log.error('cannot build the configuration of a proxy; it keeps the last one', {
+        error: this.#problem,
+      })
+    }
+    this.flush()
+  }
+
+  /** False if no server can tell. Throws if the token is unknown or lacks the permission. */
+  async #isAllowed(configuration: Configuration | undefined): Promise<boolean> {
+    const { callers, defaultToken } = this.#parts
+    if (!callers) return true
+    let caller
+    try {
+      caller = await callers.of(this.#transport.token ?? defaultToken())
+    } catch (error) {
+      if (!isFailure(error, 'access.unknown-token')) return false
+      throw new StreamError('UNAUTHENTICATED', `unauthenticated: ${(error as Error).message}`)
+    }
+    if (caller.isUnresolved) return false
+    if (!configuration?.permission) return true
+    const { resource, access, name } = configuration.permission
+    if (caller.authorizer.allows(resource, access, name)) return true
+    const denial = failure('access.denied', {
+      token: caller.accessorId,
+      permission: `${resource}:${access}`,
+      name,
+    })
+    throw new StreamError('PERMISSION_DENIED', denial.message)
+  }
+
+  #noteRejection({ type, names, message }: Rejection): void {
+    this.#rejection = {
+      type,
+      names,
+      message: message.slice(0, messageLengthMax),
+      atMs: this.#parts.wallNowMs(),
+    }
+    this.#parts.tools.metrics.meter('xds.server.rejections').add(1)
+    this.#log.error('a proxy rejected its configuration', {
+      type,
+      resources: names.slice(0, 10).join(', '),
+      error: this.#rejection.message,
+    })
+  }
+
+  #fail(error: unknown): void {
+    if (this.#cancellation.cancelled) return
+    this.close()
+    const { message } = error as Error
+    const status = error instanceof TooManyNames ? 'RESOURCE_EXHAUSTED' : 'INTERNAL'
+    const reason = error instanceof StreamError ? error : new StreamError(status, message)
+    this.#log.warn('ended the stream of a proxy', { reason: message.slice(0, messageLengthMax) })
+    this.#transport.end(reason)
+  }
+}
