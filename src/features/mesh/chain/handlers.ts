@@ -8,8 +8,6 @@ import { failure } from '../../../base/failure.ts'
 import { encodeJson } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { decodeBody, duration, object, text } from '../../../records/decode.ts'
-import type { Query, StateReader } from '../../../state/reader.ts'
-import { metadataTopic } from '../../../state/topics.ts'
 import { virtualIpQuery } from '../catalog/virtual-ips.ts'
 import type { Entries } from '../entries/entry.ts'
 import { selectEntries } from '../entries/table.ts'
@@ -18,6 +16,7 @@ import { compileChain, type ChainRequest } from './compile.ts'
 import { resolvedDefaults } from './defaults.ts'
 import { resolveDefaults } from './resolve-defaults.ts'
 import { ChainError } from './targets.ts'
+import { trustDomainQuery } from './trust-domain.ts'
 
 /** Of one proxy. */
 const upstreamsMax = 10_000
@@ -91,14 +90,6 @@ function answerChain(
       return encodeJson({ Chain: { ...chain.toJson(found), ...addresses } })
     },
   })
-}
-
-function trustDomainQuery(state: StateReader): Query<string | undefined> {
-  const run = () => {
-    const id = state.metadata('cluster-id')
-    return { index: 1, value: id && `${id}.consul` }
-  }
-  return { key: 'trust-domain', topics: [metadataTopic], run }
 }
 
 /** A query must not throw. Replicated or restored entries may not fit together, and an override may lead to unchecked ones. */

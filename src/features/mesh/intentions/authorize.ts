@@ -6,7 +6,7 @@ import { tokenHeader, tokenOf } from '../../../api/rights.ts'
 import { failure } from '../../../base/failure.ts'
 import { decodeJson } from '../../../follow/follow.ts'
 import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
-import { decodeBody, membersOf, object, onlyDefault, text } from '../../../records/decode.ts'
+import { decodeBody, object, onlyDefault, text } from '../../../records/decode.ts'
 import { parseServiceUri, type ServiceIdentity } from '../names.ts'
 import { meshDisabled } from '../settings.ts'
 import { decideConnection } from './decision.ts'
@@ -17,6 +17,7 @@ import {
   type DefaultPolicy,
   type Intention,
 } from './intention.ts'
+import { trustDomainHeader } from './routes.ts'
 
 export interface AuthorizeContext {
   /** Sends a request to the registry. A client agent answers stale reads from its copy, also without servers. */
@@ -41,20 +42,15 @@ export async function authorize(context: AuthorizeContext, { request, rights }: 
   if (!context.isEnabled) throw failure('api.failed', { reason: meshDisabled })
   // Without a token, the request would get that of the agent.
   const headers = rights.authorizer ? { [tokenHeader]: tokenOf(request) || anonymousSecret } : {}
-  const get = (target: string): Promise<ApiReply> =>
-    context.ask({ ...apiRequest('GET', target), headers, cancellation: request.cancellation })
-  const [roots, matches] = await Promise.all([
-    get('/v1/connect/ca/roots?stale'),
-    get(`${matchPath(destination)}&stale`),
-  ])
-  const failed = [roots, matches].find(({ status }) => status !== 200)
-  if (failed) return failed
-  const trustDomain = text(membersOf(decodeJson(roots))['TrustDomain']).toLowerCase()
+  const question = apiRequest('GET', `${matchPath(destination)}&stale`)
+  const matches = await context.ask({ ...question, headers, cancellation: request.cancellation })
+  if (matches.status !== 200) return matches
+  const trustDomain = headerOf(matches, trustDomainHeader)
   if (caller.trustDomain !== trustDomain) {
     const Reason = `Identity from an external trust domain: ${JSON.stringify(caller.trustDomain)} is not ${JSON.stringify(trustDomain)}`
     return jsonReply({ Authorized: false, Reason })
   }
-  const policy = context.ownPolicy ?? policyIn(matches)
+  const policy = context.ownPolicy ?? (headerOf(matches, defaultPolicyHeader) === 'allow' ? 'allow' : 'deny')
   const intentions = intentionsIn(matches, destination)
   const { isAllowed, intention } = decideConnection(
     { source: caller.service, destination },
@@ -75,10 +71,11 @@ function identityIn(uri: string): ServiceIdentity {
   })
 }
 
-function policyIn({ headers }: ApiReply): DefaultPolicy {
-  const policy = headers[defaultPolicyHeader]
-  if (policy === 'allow' || policy === 'deny') return policy
-  throw failure('api.failed', { reason: 'the servers have no service mesh; upgrade them to this release' })
+function headerOf({ headers }: ApiReply, name: string): string {
+  const value = headers[name]
+  if (value) return value
+  const reason = 'The servers have no service mesh yet; wait for a leader, or upgrade them to this release'
+  throw failure('api.failed', { reason })
 }
 
 /** An unchanged answer comes as the same bytes, so a long list is not parsed for each connection. */

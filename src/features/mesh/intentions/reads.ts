@@ -2,6 +2,7 @@
 import type { Call } from '../../../api/call.ts'
 import type { Fields } from '../../../api/filter/fields.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
+import { joined } from '../../../api/reading/narrowing.ts'
 import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import { visibleToAll, type Visibility } from '../../../api/reading/visibility.ts'
 import { errorReply } from '../../../api/replies.ts'
@@ -11,12 +12,14 @@ import { forEachInSteps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { Authorizer, Permission } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
+import { trustDomainQuery } from '../chain/trust-domain.ts'
 import type { Entries } from '../entries/entry.ts'
 import type { IntentionSource, ServiceIntentions } from '../entries/kinds/service-intentions.ts'
 import { entryListQuery, selectEntries } from '../entries/table.ts'
 import { decideConnection } from './decision.ts'
 import { byPrecedence, defaultPolicyHeader, intention, wildcard, type Intention } from './intention.ts'
 import { connectionIn, localName, parameter, parseName, refusal } from './parameters.ts'
+import { trustDomainHeader } from './routes.ts'
 import {
   entriesGuarding,
   entriesNaming,
@@ -102,10 +105,11 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
     const found = intentionsOf(entries, by === 'source' ? isFrom : undefined)
     return found.length > 0 ? found.map(intention.toJson) : none
   }
+  const matches = selectEntries(state, `match ${by} ${JSON.stringify(given)}`, (entries) =>
+    names.map((name) => find(entries, name)),
+  )
   return read(context, call, {
-    query: selectEntries(state, `match ${by} ${JSON.stringify(given)}`, (entries) =>
-      names.map((name) => find(entries, name)),
-    ),
+    query: joined('', [matches, trustDomainQuery(state)], (both) => both),
     form: none ? 'empty' : '',
     cacheable: true,
     visible: visibleToAll,
@@ -113,8 +117,11 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
       none
         ? undefined
         : readOf(names.find((name) => !rights.allows('intention', 'read', name)) ?? (names[0] as string)),
-    headers: () => ({ [defaultPolicyHeader]: context.defaultPolicy }),
-    encode: (found) =>
+    headers: ([, domain = '']) => ({
+      [defaultPolicyHeader]: context.defaultPolicy,
+      [trustDomainHeader]: domain,
+    }),
+    encode: ([found]) =>
       encodeJson(
         Object.fromEntries(given.map((key, at) => [key, listOf(found[at] ?? [], names[at] as string)])),
       ),

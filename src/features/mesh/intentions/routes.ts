@@ -14,6 +14,9 @@ export const checkPattern = '/v1/connect/intentions/check'
 /** On replies of `/match`, so that a proxy learns the default together with the intentions. */
 export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
 
+/** The same for the trust domain, whose services alone the intentions are about. */
+export const trustDomainHeader = 'X-Proconsul-Trust-Domain'
+
 export const intentionRoutes: readonly FeatureRoute<IntentionApi, RegistryContext>[] = sharing(
   { permission: 'by-record' },
   [
