@@ -37,9 +37,15 @@ async function* follow(client: Client, parts: Parts): AsyncGenerator<Configurati
     throw new StreamError('FAILED_PRECONDITION', reason)
   }
   await noteIfUnknown(client, parts)
+  let logged: readonly string[] = []
   try {
-    for await (const state of parts.watch.watchProxy({ proxy: node.id, token, cancellation }))
+    for await (const state of parts.watch.watchProxy({ proxy: node.id, token, cancellation })) {
+      for (const problem of state.problems)
+        if (!logged.includes(problem))
+          parts.log.warn('the configuration of a proxy is incomplete', { proxy: node.id, problem })
+      logged = state.problems
       yield configurationOf(state)
+    }
   } catch (error) {
     throw error instanceof WatchEnded ? new StreamError(statusOf[error.reason], error.message) : error
   }

@@ -155,10 +155,13 @@ export class Protocol {
     if (!subscription || subscription.unanswered) return undefined
     const { isWildcard, names, sent, awaited, rejected } = subscription
     const current = snapshot.resources[type]
-    const changed = [...current.values()].filter(
+    const due = [...current.values()].filter(
       ({ name, version }) =>
         (isWildcard || names.has(name)) && (awaited.has(name) || sent.get(name)?.version !== version),
     )
+    // A changed cluster may aggregate new ones. It is in use at once, and would fail while they are incomplete.
+    const added = type === 'cluster' ? due.filter(({ name }) => !sent.has(name)) : []
+    const changed = added.length > 0 ? added : due
     // A client that waits for an absent resource would hold back its acknowledgements until a timeout.
     const candidates = removes ? [...awaited, ...sent.keys()] : [...awaited].filter((name) => !sent.has(name))
     const removed = [...new Set(candidates)].filter(

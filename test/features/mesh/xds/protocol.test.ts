@@ -114,6 +114,17 @@ describe('delta', () => {
     expect(runningEnvoy().change({ cluster: 'db@2' })).toEqual(['cluster db@2', 'endpoints db@1'])
   })
 
+  test('a cluster changes only when the new clusters that it may aggregate are complete', () => {
+    const envoy = runningEnvoy()
+    expect(envoy.change({ cluster: 'db@2 member@1', endpoints: '' })).toEqual(['cluster member@1'])
+    expect(envoy.ack('cluster')).toEqual(['cluster db@2'])
+    expect(envoy.ack('cluster')).toEqual(['endpoints -db'])
+  })
+
+  test('a listener that replaces another comes with its removal, so that it can take the port', () => {
+    expect(runningEnvoy().change({ listener: 'renamed@1' })[0]).toBe('listener renamed@1 -out')
+  })
+
   test('a changed listener is followed by its unchanged routes', () => {
     expect(runningEnvoy().change({ listener: 'out@2' })).toEqual(['listener out@2', 'route db@1'])
   })
