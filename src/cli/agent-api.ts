@@ -223,7 +223,7 @@ function withScheme(address: string, ssl: string | undefined): string {
 }
 
 /** Flags override the environment, and a token file overrides a token. */
-function tokenOf({ token, 'token-file': file }: Reach['flags'], environment: Reach['environment']) {
+export function tokenOf({ token, 'token-file': file }: Reach['flags'], environment: Reach['environment']) {
   if (file) return readToken(file)
   if (token) return token
   const { CONSUL_HTTP_TOKEN_FILE: usualFile, CONSUL_HTTP_TOKEN: usual } = environment

@@ -6,6 +6,10 @@ export const connectCommands: Readonly<Record<string, Entry>> = {
     purpose: 'Run the built-in proxy of the service mesh',
     load: async () => (await import('./proxy.ts')).proxy,
   },
+  'connect envoy': {
+    purpose: 'Run Envoy as a sidecar or a gateway',
+    load: async () => (await import('./envoy/envoy.ts')).envoy,
+  },
   'connect ca get-config': {
     purpose: 'Print the configuration of the certificate authority',
     load: async () => (await import('./ca.ts')).getConfig,

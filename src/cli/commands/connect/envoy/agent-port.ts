@@ -1,0 +1,94 @@
+/** Finds the gRPC port of the agent. */
+import { lookup } from 'node:dns/promises'
+import { resolve } from 'node:path'
+import { isAnyAddress, parseAddress, type Address } from '../../../../base/net/address.ts'
+import { readAuthorities, UnusableFile } from '../../../../config/tls-files.ts'
+import type { AgentApi } from '../../../agent-api.ts'
+import { Refusal } from '../../../refusal.ts'
+import type { World } from '../../../world.ts'
+import type { AgentPort } from './bootstrap.ts'
+import type { EnvoyFlags } from './flags.ts'
+
+interface Self {
+  readonly xDS?: { readonly Ports?: { readonly Plaintext: number; readonly TLS: number } }
+  readonly DebugConfig?: Readonly<Partial<Record<'GRPCAddrs' | 'GRPCTLSAddrs', readonly string[]>>>
+}
+
+export async function findAgentPort(flags: EnvoyFlags, api: AgentApi, world: World): Promise<AgentPort> {
+  const { environment } = world
+  const own = {
+    file: flags['grpc-ca-file'] || environment['CONSUL_GRPC_CACERT'],
+    folder: flags['grpc-ca-path'] || environment['CONSUL_GRPC_CAPATH'],
+  }
+  const hasOwn = Boolean(own.file || own.folder)
+  const trusted = hasOwn
+    ? own
+    : {
+        file: flags['ca-file'] || environment['CONSUL_CACERT'],
+        folder: flags['ca-path'] || environment['CONSUL_CAPATH'],
+      }
+  const hasAuthorities = Boolean(trusted.file || trusted.folder)
+  const url =
+    flags['grpc-addr'] || environment['CONSUL_GRPC_ADDR'] || (await askAgent(api, world, hasAuthorities))
+  const [, scheme = 'http', rest = url] = /^(https?|unix):\/\/(.*)$/i.exec(url) ?? []
+  const isSocket = scheme.toLowerCase() === 'unix'
+  const place = isSocket ? { path: rest } : await resolveAddress('-grpc-addr', rest)
+  if (!(isSocket ? hasOwn : scheme.toLowerCase() === 'https')) return { place, tls: undefined }
+  if (!hasAuthorities)
+    throw new Refusal(
+      `The gRPC port ${url} uses TLS: name the authority of its certificate with -grpc-ca-file or CONSUL_GRPC_CACERT`,
+    )
+  const certFile = flags['client-cert'] || environment['CONSUL_CLIENT_CERT']
+  const keyFile = flags['client-key'] || environment['CONSUL_CLIENT_KEY']
+  // A printed configuration is often for a container, which lacks these files.
+  const client =
+    certFile && keyFile && !flags.bootstrap
+      ? { certFile: resolve(certFile), keyFile: resolve(keyFile) }
+      : undefined
+  return { place, tls: { authorities: authoritiesIn(trusted, hasOwn ? '-grpc-ca' : '-ca'), client } }
+}
+
+/** PEM. `flag` is the beginning of the names of both flags. */
+export function authoritiesIn(place: Parameters<typeof readAuthorities>[0], flag: string): string {
+  try {
+    return readAuthorities(place, { file: `${flag}-file`, folder: `${flag}-path` }).join('')
+  } catch (error) {
+    throw error instanceof UnusableFile ? new Refusal(`Error loading TLS files: ${error.message}`) : error
+  }
+}
+
+/** Envoy takes only IP addresses here. */
+export async function resolveAddress(flag: string, text: string): Promise<Address> {
+  const address = parseAddress(text.replace(/^:(?=\d+$)/, '127.0.0.1:'), -1)
+  if (!address || address.port < 0)
+    throw new Refusal(`${flag}=${text}: expected a host and a port, such as 127.0.0.1:8502`)
+  try {
+    return { host: (await lookup(address.host, { order: 'ipv4first' })).address, port: address.port }
+  } catch (error) {
+    throw new Refusal(
+      `${flag}=${text}: cannot find the address of ${address.host}: ${(error as Error).message}`,
+    )
+  }
+}
+
+async function askAgent(api: AgentApi, world: World, hasAuthorities: boolean): Promise<string> {
+  // The token of a service usually lacks agent:read.
+  const { status, body } = await api.send('GET', '/v1/agent/self', { accept: 403 })
+  const { xDS, DebugConfig } = status === 200 ? api.read<Self>(body) : ({} as Self)
+  const { Plaintext = -1, TLS = -1 } = xDS?.Ports ?? {}
+  if (TLS > 0 && (hasAuthorities || Plaintext <= 0)) return urlOf('https', TLS, DebugConfig?.GRPCTLSAddrs)
+  if (Plaintext > 0) return urlOf('http', Plaintext, DebugConfig?.GRPCAddrs)
+  const reason =
+    status === 200
+      ? 'The agent has no open gRPC port; start it with -grpc-port=8502'
+      : 'The token may not ask the agent for its gRPC port; name it with -grpc-addr'
+  world.complain(`${reason}. Envoy will try localhost:8502`)
+  return 'localhost:8502'
+}
+
+function urlOf(scheme: string, port: number, [first = '']: readonly string[] = []): string {
+  if (first.startsWith('unix://')) return first
+  const address = first.replace('tcp://', '')
+  const host = parseAddress(address, port)?.host
+  return `${scheme}://${host === undefined || isAnyAddress(host) ? `localhost:${port}` : address}`
+}

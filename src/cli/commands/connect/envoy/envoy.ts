@@ -1,0 +1,182 @@
+import { formatAddress, type Address } from '../../../../base/net/address.ts'
+import { thisHost } from '../../../../config/host.ts'
+import { entryFromJson } from '../../../../features/mesh/entries/entry.ts'
+import { accessLogs } from '../../../../features/mesh/envoy/access-logs.ts'
+import type { EnvoyJson } from '../../../../features/mesh/xds/resource.ts'
+import { tokenOf, type AgentApi } from '../../../agent-api.ts'
+import { agentCommand } from '../../../command.ts'
+import { Refusal } from '../../../refusal.ts'
+import type { World } from '../../../world.ts'
+import { sidecarFor } from '../sidecar-for.ts'
+import { authoritiesIn, findAgentPort, resolveAddress } from './agent-port.ts'
+import { bootstrapJson, fileAccessLog, type Bootstrap } from './bootstrap.ts'
+import { envoyFlags, type EnvoyFlags } from './flags.ts'
+import { gatewayAddress, gatewayKind, gatewayRegistration } from './gateway.ts'
+import { becomeEnvoy, checkVersion, findEnvoy } from './launch.ts'
+import { readBootstrapConfig } from './proxy-config.ts'
+
+interface Service {
+  readonly Kind?: string
+  readonly ID: string
+  readonly Service: string
+  readonly Datacenter?: string
+  readonly Proxy?: {
+    readonly DestinationServiceName?: string
+    readonly Config?: EnvoyJson | null
+  }
+}
+
+interface Context {
+  readonly flags: EnvoyFlags
+  readonly api: AgentApi
+  readonly world: World
+}
+
+export const envoy = agentCommand({
+  purpose: 'Runs Envoy as the sidecar of a service or as a gateway, configured by the agent.',
+  usage: '[flags] [-- ENVOY_OPTIONS]',
+  examples: [
+    ['Run the sidecar of a registered service', '-sidecar-for=web'],
+    ['Register and run an ingress gateway', '-gateway=ingress -register -address=10.0.0.4:8888'],
+    ['Print the configuration for an Envoy in a container', '-sidecar-for=web -bootstrap'],
+  ],
+  flags: envoyFlags,
+  trouble: 'Error configuring Envoy',
+  async run({ flags, args, api, world }) {
+    const context: Context = { flags, api, world }
+    const kind = gatewayKind(flags)
+    const program = flags.bootstrap
+      ? undefined
+      : findEnvoy(flags['envoy-binary'] || 'envoy', world.environment)
+    const bootstrap = await describe(kind, context)
+    if (flags['enable-config-gen-logging']) world.complain(summary(bootstrap))
+    const text = `${JSON.stringify(bootstrapJson(bootstrap), undefined, 2)}\n`
+    if (program === undefined) return world.print(text)
+    const warning = flags['ignore-envoy-compatibility'] ? undefined : checkVersion(program)
+    if (warning) world.complain(warning)
+    return becomeEnvoy(program, args, text)
+  },
+})
+
+function summary({ proxyId, agent: { place, tls }, admin }: Bootstrap): string {
+  const port = `${'path' in place ? place.path : formatAddress(place)}${tls ? ' with TLS' : ''}`
+  return `Proxy ${proxyId}, gRPC port ${port}, admin port ${formatAddress(admin)}`
+}
+
+async function describe(kind: string | undefined, context: Context): Promise<Bootstrap> {
+  const { flags, api, world } = context
+  // Bad flags must not leave a registration behind.
+  const prometheus = prometheusOf(flags)
+  const admin = await resolveAddress('-admin-bind', flags['admin-bind'] ?? 'localhost:19000')
+  const agent = await findAgentPort(flags, api, world)
+  const proxy = await readProxy(await chooseId(kind, context), api)
+  return {
+    proxyId: proxy.ID,
+    nodeName: flags['node-name'] || undefined,
+    service: proxy.Proxy?.DestinationServiceName || proxy.Service,
+    datacenter: proxy.Datacenter ?? '',
+    token: tokenOf(flags, world.environment) ?? '',
+    agent,
+    admin,
+    adminAccessLogs: await adminAccessLogs(context),
+    ready: await readyAddress(flags, proxy),
+    config: readBootstrapConfig(
+      flags['no-central-config'] ? {} : (proxy.Proxy?.Config ?? {}),
+      world.environment,
+    ),
+    omitsDeprecatedTags: flags['omit-deprecated-tags'] ?? false,
+    prometheus,
+  }
+}
+
+/** Registers the gateway if the flags ask for that. */
+async function chooseId(kind: string | undefined, { flags, api, world }: Context): Promise<string> {
+  const id = flags['proxy-id'] || (flags['sidecar-for'] ? '' : world.environment['CONNECT_PROXY_ID'])
+  const serviceId = flags['sidecar-for'] || world.environment['CONNECT_SIDECAR_FOR']
+  if (flags['node-name'] && (!id || flags.register))
+    throw new Refusal('-node-name needs -proxy-id, and excludes -register')
+  if (flags.register) {
+    if (!kind)
+      throw new Refusal(
+        '-register is only for gateways; add -gateway, or register the sidecar with its service',
+      )
+    const name = flags.service || kind
+    const registration = gatewayRegistration(flags, { kind, id: id || name, name }, thisHost())
+    await api.send('PUT', '/v1/agent/service/register', { body: JSON.stringify(registration) })
+    if (!flags.bootstrap) world.print(`Registered service: ${name}\n`)
+    return id || name
+  }
+  if (id) return id
+  if (serviceId) return sidecarFor(api, serviceId)
+  if (!kind)
+    throw new Refusal('No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required')
+  const ids = Object.values(await api.get<Record<string, Service>>('/v1/agent/services'))
+    .filter(({ Kind, Service }) => Kind === kind && (!flags.service || Service === flags.service))
+    .map(({ ID }) => ID)
+  if (ids[0] === undefined)
+    throw new Refusal(`The agent has no ${kind} that this token may read; add -register`)
+  if (ids.length === 1) return ids[0]
+  throw new Refusal(`The agent has more than one ${kind}: ${ids.join(', ')}; choose one with -proxy-id`)
+}
+
+async function readProxy(id: string, api: AgentApi): Promise<Service> {
+  const { status, body } = await api.send('GET', `/v1/agent/service/${encodeURIComponent(id)}`, {
+    accept: 404,
+  })
+  if (status === 404)
+    throw new Refusal(
+      `The agent at ${api.address} has no service with the ID ${JSON.stringify(id)}; register the proxy there first`,
+    )
+  const service = api.read<Service>(body)
+  if (['connect-proxy', 'ingress-gateway', 'terminating-gateway'].includes(service.Kind ?? '')) return service
+  const is = service.Kind
+    ? `has the kind ${service.Kind}, which is not supported`
+    : `is no proxy; use -sidecar-for=${id}`
+  throw new Refusal(`The service ${JSON.stringify(id)} ${is}`)
+}
+
+async function adminAccessLogs({ flags, api }: Context): Promise<readonly EnvoyJson[]> {
+  if (!flags['no-central-config']) {
+    const { status, body } = await api.send('GET', '/v1/config/proxy-defaults/global', {
+      query: { stale: true },
+      accept: 404,
+    })
+    const logs = status === 404 ? [] : accessLogs(entryFromJson('proxy-defaults', api.read(body)).accessLogs)
+    if (logs.length > 0) return logs
+  }
+  const path = flags['admin-access-log-path']
+  return path ? [fileAccessLog(path)] : []
+}
+
+/** The listeners of an ingress gateway come and go, so its check uses this one. */
+async function readyAddress(flags: EnvoyFlags, { Kind }: Service): Promise<Address | undefined> {
+  const { 'envoy-ready-bind-address': host, 'envoy-ready-bind-port': port } = flags
+  if (host && port) return resolveAddress('-envoy-ready-bind-address', formatAddress({ host, port }))
+  if (Kind !== 'ingress-gateway') return undefined
+  const address = gatewayAddress('-address', flags.address, thisHost())
+  return resolveAddress('-address', formatAddress(address))
+}
+
+function prometheusOf(flags: EnvoyFlags): Bootstrap['prometheus'] {
+  const {
+    'prometheus-cert-file': certFile,
+    'prometheus-key-file': keyFile,
+    'prometheus-backend-port': port,
+  } = flags
+  const trusted = { file: flags['prometheus-ca-file'], folder: flags['prometheus-ca-path'] }
+  const given = [certFile, keyFile, trusted.file || trusted.folder].filter(Boolean).length
+  if (given > 0 && given < 3)
+    throw new Refusal(
+      'Metrics with TLS need -prometheus-cert-file, -prometheus-key-file, and -prometheus-ca-file or -prometheus-ca-path',
+    )
+  if (port && !(/^\d+$/.test(port) && Number(port) <= 65_535))
+    throw new Refusal(`-prometheus-backend-port=${port}: expected a port such as 20100`)
+  return {
+    path: flags['prometheus-scrape-path'] || '/metrics',
+    backendPort: port ? Number(port) : undefined,
+    tls:
+      certFile && keyFile
+        ? { certFile, keyFile, authorities: authoritiesIn(trusted, '-prometheus-ca') }
+        : undefined,
+  }
+}

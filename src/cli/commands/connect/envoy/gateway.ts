@@ -1,0 +1,94 @@
+/** The flags of gateways, and their registration. */
+import { isIP } from 'node:net'
+import { formatAddress, isAnyAddress, parseAddress, type Address } from '../../../../base/net/address.ts'
+import { isLoopback, readWords } from '../../../../config/addresses.ts'
+import type { Host } from '../../../../config/host.ts'
+import { Refusal } from '../../../refusal.ts'
+import type { EnvoyFlags } from './flags.ts'
+
+const defaultPort = 8443
+
+const refused: Readonly<Record<string, string>> = {
+  mesh: 'Mesh gateways are not supported: proxies reach other datacenters directly',
+  api: 'API gateways are not supported; use -gateway=ingress',
+}
+
+/** The kind of service, such as `ingress-gateway`. Undefined without `-gateway`. */
+export function gatewayKind(flags: EnvoyFlags): string | undefined {
+  const name = flags['mesh-gateway'] || flags['expose-servers'] ? 'mesh' : flags.gateway
+  if (!name) return undefined
+  if (name === 'ingress' || name === 'terminating') return `${name}-gateway`
+  throw new Refusal(
+    Object.hasOwn(refused, name)
+      ? (refused[name] as string)
+      : `-gateway=${name}: expected ingress or terminating`,
+  )
+}
+
+/** Reads `IP`, `HOST:PORT` or `:PORT`, also with a template. The host may be empty. */
+export function gatewayAddress(flag: string, text: string | undefined, host: Host): Address {
+  if (!text) return { host: '', port: defaultPort }
+  const found = readWords(text, host)
+  if ('problem' in found) throw new Refusal(`${flag}: ${found.problem}`)
+  const word = found.words.join(' ')
+  const isPortOnly = /^:\d+$/.test(word)
+  const address = parseAddress(isPortOnly ? `any${word}` : word, defaultPort)
+  if (!address || found.words.length !== 1)
+    throw new Refusal(`${flag}=${word}: expected one address, such as 10.0.0.4:8443`)
+  return isPortOnly ? { ...address, host: '' } : address
+}
+
+const json = ({ host, port }: Address) => ({ Address: host, Port: port })
+
+/** The body for `/v1/agent/service/register`. */
+export function gatewayRegistration(
+  flags: EnvoyFlags,
+  { kind, id, name }: Record<'kind' | 'id' | 'name', string>,
+  host: Host,
+): object {
+  const lan = gatewayAddress('-address', flags.address, host)
+  const wan = gatewayAddress('-wan-address', flags['wan-address'], host)
+  const config = bindConfig(flags['bind-address'] ?? [], { lan, wan }, host)
+  return {
+    Kind: kind,
+    ID: id,
+    Name: name,
+    ...json(lan),
+    TaggedAddresses: { ...(lan.host && { lan: json(lan) }), ...(wan.host && { wan: json(wan) }) },
+    ...(config && { Proxy: { Config: config } }),
+    Check: {
+      Name: `${kind} listening`,
+      TCP: formatAddress({ ...lan, host: lan.host || '127.0.0.1' }),
+      Interval: '10s',
+      DeregisterCriticalServiceAfter: flags['deregister-after-critical'] ?? '6h',
+    },
+  }
+}
+
+function bindConfig(
+  binds: readonly string[],
+  { lan, wan }: Record<'lan' | 'wan', Address>,
+  host: Host,
+): object | undefined {
+  if (binds.length > 0) {
+    const addresses = binds.map((bind) => {
+      const [, name, address] = /^([^=]+)=(.+)$/.exec(bind) ?? []
+      if (name === undefined)
+        throw new Refusal(`-bind-address=${bind}: expected NAME=ADDRESS, such as lan=0.0.0.0:8443`)
+      return [name, json(gatewayAddress('-bind-address', address, host))] as const
+    })
+    return {
+      envoy_gateway_no_default_bind: true,
+      envoy_gateway_bind_addresses: Object.fromEntries(addresses),
+    }
+  }
+  const canBind = ({ host: ip }: Address): boolean =>
+    isIP(ip) !== 0 && !isAnyAddress(ip) && (isLoopback(ip) || host.addresses.some((own) => own.ip === ip))
+  if (lan.host && !canBind(lan))
+    throw new Refusal(
+      `-address=${lan.host} is not an address of this host; correct it, or say with -bind-address where the gateway listens`,
+    )
+  return canBind(lan) && canBind(wan)
+    ? { envoy_gateway_no_default_bind: true, envoy_gateway_bind_tagged_addresses: true }
+    : undefined
+}

@@ -1,0 +1,81 @@
+/** Replaces this process with Envoy, so that signals and the exit code are Envoy's, and no Node.js stays in memory. */
+import { spawnSync } from 'node:child_process'
+import { accessSync, closeSync, constants, openSync, statSync, unlinkSync, writeSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, join, resolve } from 'node:path'
+import { envoyVersions } from '../../../../features/mesh/xds/versions.ts'
+import { Refusal } from '../../../refusal.ts'
+import type { World } from '../../../world.ts'
+
+export function findEnvoy(name: string, environment: World['environment']): string {
+  if (process.platform === 'win32')
+    throw new Refusal('Envoy cannot be started on this system; print its configuration with -bootstrap')
+  const folders = name.includes('/') ? [''] : (environment['PATH'] ?? '').split(delimiter).filter(Boolean)
+  const found = folders.map((folder) => resolve(folder, name)).find(isProgram)
+  if (found) return found
+  throw new Refusal(
+    `Cannot find the program ${JSON.stringify(name)}: install Envoy, name it with -envoy-binary, or use 'connect proxy', which needs no Envoy`,
+  )
+}
+
+function isProgram(file: string): boolean {
+  try {
+    accessSync(file, constants.X_OK)
+    return statSync(file).isFile()
+  } catch {
+    return false
+  }
+}
+
+/** Returns a warning unless the version is among those that we have tried. */
+export function checkVersion(program: string): string | undefined {
+  const { stdout, error } = spawnSync(program, ['--version'], { encoding: 'utf8', timeout: 30_000 })
+  if (error) throw new Refusal(`Cannot run ${program}: ${error.message}`)
+  const version = /\/(\d+\.\d+\.\d+)/.exec(stdout)?.[1]
+  if (version === undefined) return `${program} does not tell its version; starting it anyway`
+  const minor = (text = ''): number => text.split('.', 2).reduce((sum, part) => sum * 1_000 + Number(part), 0)
+  const [newest, oldest] = [envoyVersions[0], envoyVersions.at(-1)]
+  if (minor(version) >= minor(oldest) && minor(version) <= minor(newest)) return undefined
+  return `Envoy ${version} is outside the tested range, ${oldest} to ${newest}; starting it anyway`
+}
+
+/** Envoy's shared memory for hot restarts allows only one Envoy on a host. */
+export function envoyArguments(own: readonly string[]): string[] {
+  const decides = own.some((word) =>
+    /^--(restart-epoch|hot-restart-version|disable-hot-restart)(=|$)/.test(word),
+  )
+  return ['--config-path', '/dev/fd/0', ...(decides ? [] : ['--disable-hot-restart']), ...own]
+}
+
+export async function becomeEnvoy(
+  program: string,
+  args: readonly string[],
+  bootstrap: string,
+): Promise<never> {
+  for (const stream of [process.stdout, process.stderr]) {
+    await new Promise((done) => stream.write('', done))
+    // Node.js makes pipes non-blocking, and Envoy would lose lines of its log.
+    ;(stream as { _handle?: { setBlocking?(isOn: boolean): void } })._handle?.setBlocking?.(true)
+  }
+  setStandardInput(bootstrap)
+  if (!process.execve)
+    throw new Refusal('This Node.js cannot start Envoy; print its configuration with -bootstrap')
+  return process.execve(program, [program, ...envoyArguments(args)], process.env)
+}
+
+/** The bootstrap contains the token, so its file loses its name before it gets its content. */
+function setStandardInput(text: string): void {
+  const file = join(tmpdir(), `envoy-${crypto.randomUUID()}`)
+  try {
+    // Only the standard streams survive, and a new file gets the lowest free descriptor.
+    closeSync(0)
+    const descriptor = openSync(file, 'wx+', 0o600)
+    unlinkSync(file)
+    if (descriptor !== 0 || writeSync(descriptor, text, 0) !== Buffer.byteLength(text))
+      throw new Error('it is incomplete')
+  } catch (error) {
+    throw new Refusal(
+      `Cannot pass the configuration to Envoy: ${(error as Error).message}; set TMPDIR to a writable folder`,
+    )
+  }
+}
