@@ -185,8 +185,7 @@ export const onPurpose: readonly Difference[] = [
     ours(theirs, { target }) {
       if (theirs.body === null && target.startsWith('/v1/catalog/gateway-services/'))
         return { ...theirs, body: [] }
-      if (!target.startsWith('/v1/connect/intentions/match')) return theirs
-      return withMembers(theirs, (found) => Object.fromEntries(Object.keys(found).map((name) => [name, []])))
+      return theirs
     },
   },
   {

@@ -361,10 +361,14 @@ test('the files of testing kits start an agent', () => {
   ])
 })
 
-test('settings of the service mesh are known, and cause a warning that they have no effect', () => {
+test('settings of the service mesh are known', () => {
   const { problems, warnings } = load('connect { enabled = true } default_intention_policy = "deny"')
-  expect(problems).toEqual([])
-  expect(warnings).toEqual([expect.stringMatching(/effect.*: connect in .*, default_intention_policy in /)])
+  expect([problems, warnings]).toEqual([[], []])
+})
+
+test('an unknown default for intentions is a warning, because release 0.3.0 started with it', () => {
+  const { problems, warnings } = load('default_intention_policy = "Deny"')
+  expect([problems, warnings]).toEqual([[], [expect.stringContaining('it counts as "deny"')]])
 })
 
 describe('when it is read again', () => {

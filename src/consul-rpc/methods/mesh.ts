@@ -22,5 +22,4 @@ export const meshMethods: Methods = {
   'Internal.ServiceTopology': read('/v1/config/service-defaults', () => ({
     ServiceTopology: { MetricsProtocol: 'tcp', TransparentProxy: false },
   })),
-  'Internal.GatewayIntentions': read('/v1/connect/intentions', (Intentions) => ({ Intentions })),
 }

@@ -10,7 +10,7 @@ export const chainRoutes: readonly FeatureRoute<typeof handlers, RegistryContext
   [
     get('/v1/discovery-chain/', (api) => api.getChain, { isCopied: true }),
     // A read, whose body has the overrides.
-    { ...post('/v1/discovery-chain/', (api) => api.postChain, { answeredBy: 'any-server' }), isWrite: false },
+    post('/v1/discovery-chain/', (api) => api.postChain, { answeredBy: 'any-server', isRepeatable: true }),
     get('/v1/internal/mesh/defaults/', (api) => api.getDefaults, {
       isCopied: true,
       exposes: ['/v1/config/service-defaults/*'],

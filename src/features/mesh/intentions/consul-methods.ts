@@ -87,6 +87,13 @@ export const intentionMethods: Methods = {
       (args) => ({ by: textOf(fieldsOf(args['Match'])['Type']), name: matchedNames(args) }),
     ),
   ),
+  'Internal.GatewayIntentions': strict(
+    read(
+      ({ Match }) =>
+        pathOf('/v1/internal/ui/gateway-intentions/{Name}', fieldsOf(listOf(fieldsOf(Match)['Entries'])[0])),
+      (json) => ({ Intentions: packed(json) }),
+    ),
+  ),
   'Intention.Check': strict(
     read(
       `${root}/check`,

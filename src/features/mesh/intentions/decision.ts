@@ -72,13 +72,13 @@ export function decideRequest(
   return { isAllowed: (permission?.action ?? defaultPolicy) === 'allow', intention, permission }
 }
 
-function matchesRequest(match: HttpPermission, { method, path, headers }: HttpRequest): boolean {
+function matchesRequest(match: HttpPermission, { method, path: requested, headers }: HttpRequest): boolean {
   const valueOf = (name: string): string | undefined =>
     Object.hasOwn(headers, name) ? headers[name] : undefined
   return (
-    (match.pathExact === '' || path === match.pathExact) &&
-    path.startsWith(match.pathPrefix) &&
-    (match.pathRegex === '' || matchesWhole(match.pathRegex, path)) &&
+    (match.pathExact === '' || requested === match.pathExact) &&
+    requested.startsWith(match.pathPrefix) &&
+    (match.pathRegex === '' || matchesWhole(match.pathRegex, requested)) &&
     (match.methods.length === 0 || match.methods.includes(method)) &&
     match.header.every((header) => matchesHeader(header, valueOf(header.name.toLowerCase())))
   )

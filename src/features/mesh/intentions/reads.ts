@@ -12,10 +12,11 @@ import { forEachInSteps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { Authorizer, Permission } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
+import { gatewayLinks } from '../catalog/queries.ts'
 import { trustDomainQuery } from '../chain/trust-domain.ts'
 import type { Entries } from '../entries/entry.ts'
 import type { IntentionSource, ServiceIntentions } from '../entries/kinds/service-intentions.ts'
-import { entryListQuery, selectEntries } from '../entries/table.ts'
+import { entriesOf, entryListQuery, selectEntries } from '../entries/table.ts'
 import { decideConnection } from './decision.ts'
 import { byPrecedence, defaultPolicyHeader, intention, wildcard, type Intention } from './intention.ts'
 import { connectionIn, localName, parameter, parseName, refusal } from './parameters.ts'
@@ -82,6 +83,20 @@ export function listIntentions(context: RegistryContext, call: Call): Promise<Ap
         return filter.keep(json) ? JSON.stringify(json) : undefined
       })
     },
+  })
+}
+
+/** Those that guard the services behind a gateway. */
+export function listForGateway(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { state } = context.registry
+  const both = [gatewayLinks(state, call.rest), entryListQuery(state, 'service-intentions')] as const
+  return read(context, call, {
+    query: joined('intentions', both, ([links]) => [
+      ...new Set(links.flatMap(({ service }) => entriesGuarding(entriesOf(state), service))),
+    ]),
+    form: '',
+    visible: visibleSources,
+    encode: (entries) => encodeRows(intentionsOf(entries), (row) => JSON.stringify(intention.toJson(row))),
   })
 }
 

@@ -25,6 +25,9 @@ export const intentionRoutes: readonly FeatureRoute<IntentionApi, RegistryContex
     get(checkPattern, (api) => api.checkIntention),
     get('/v1/connect/intentions/exact', (api) => api.getByNames),
     get('/v1/connect/intentions/', (api) => api.getById),
+    get('/v1/internal/ui/gateway-intentions/', (api) => api.listForGateway, {
+      permission: { resource: 'service', access: 'read', on: 'name-in-path' },
+    }),
     ...sharing({}, [
       put('/v1/connect/intentions/exact', (api) => api.putByNames),
       del('/v1/connect/intentions/exact', (api) => api.deleteByNames),
