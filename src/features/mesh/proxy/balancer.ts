@@ -7,7 +7,7 @@ export interface Choice {
 }
 
 const attemptsPerTargetMax = 3
-export const avoidedMs = 10_000
+const avoidedMs = 10_000
 
 interface Score {
   /** Grows by the weight at every choice, and falls when it is chosen: smooth weighted round robin. */

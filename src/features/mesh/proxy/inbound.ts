@@ -4,7 +4,7 @@ import { createServer, type Server, type TLSSocket } from 'node:tls'
 import { decideConnection } from '../intentions/decision.ts'
 import type { SidecarState } from '../watch/proxy-state.ts'
 import { formatSocket, type InboundPlan } from './plan.ts'
-import { abort, ignore, relay, socketOptions, type Ends } from './relay.ts'
+import { abort, ignore, relay, resetSecure, socketOptions, type Ends } from './relay.ts'
 import type { Tally } from './tally.ts'
 import { contextOptions, peerOf, reasonOf, sameCredentials } from './tls.ts'
 
@@ -51,6 +51,8 @@ export class Inbound {
     const name = nameOf(socket)
     this.#transports.set(name, socket)
     socket.on('close', () => this.#transports.get(name) === socket && this.#transports.delete(name))
+    // Otherwise a caller that leaves before its handshake would stay until the timeout.
+    socket.allowHalfOpen = false
     this.#setup.server.emit('connection', socket)
   }
 
@@ -72,7 +74,7 @@ export class Inbound {
 
   /** Runs for resumed sessions too: their certificate may have expired, and intentions may have changed. */
   #authorize(secure: TLSSocket): void {
-    secure.on('error', ignore)
+    secure.on('error', ignore).allowHalfOpen = true
     const transport = this.#transports.get(nameOf(secure))
     if (!transport) return void secure.destroy()
     const from = secure.remoteAddress
@@ -85,13 +87,13 @@ export class Inbound {
     ) {
       const expected = `a certificate of a service in ${trustDomain} that has not expired`
       this.tally.fail('identity', { names, expected }, { from })
-      return void secure.destroy()
+      return resetSecure({ secure, transport })
     }
     const source = identity.service
     const reason = this.#denial(source)
     if (reason === undefined) return this.#pass({ secure, transport }, source)
     this.tally.fail('denied', { source, reason }, { from })
-    secure.destroy()
+    resetSecure({ secure, transport })
   }
 
   #denial(source: string): string | undefined {

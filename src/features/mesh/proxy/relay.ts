@@ -57,17 +57,23 @@ function copy(from: Socket, to: Socket, count: (bytes: number) => void): void {
 }
 
 /** Resets both sides, so that no application takes a part of a stream for the whole. */
-export function abort({ plain, secure, transport }: Ends): void {
-  reset(plain)
-  reset(transport)
+export function abort(ends: Ends): void {
+  reset(ends.plain)
+  resetSecure(ends)
+}
+
+export function resetSecure({ secure, transport }: Omit<Ends, 'plain'>): void {
+  if (!isEnding(secure)) reset(transport)
   secure.destroy()
 }
 
 export function reset(socket: Socket): void {
-  // Unix sockets have no reset, and libuv refuses one while it sends the end of a stream.
-  const canReset = !socket.destroyed && !socket.connecting && !socket.writableEnded && socket.remotePort
-  if (canReset) socket.resetAndDestroy()
+  // Unix sockets have no port, and no reset.
+  if (!socket.destroyed && !isEnding(socket) && socket.remotePort) socket.resetAndDestroy()
   else socket.destroy()
 }
+
+/** libuv refuses a reset while it waits to send the end of a stream, and the descriptor would stay open. */
+const isEnding = (socket: Socket): boolean => socket.writableEnded && !socket.writableFinished
 
 export function ignore(): void {}

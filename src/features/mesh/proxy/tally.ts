@@ -1,7 +1,7 @@
 /** Counts the connections of one direction, and logs why they fail. */
 import type { Socket } from 'node:net'
 import type { Fields, Logger } from '../../../base/logger.ts'
-import type { Traffic } from './relay.ts'
+import { reset, type Traffic } from './relay.ts'
 
 /** Why a connection fails: the label of the metric, and the message. */
 const failures = {
@@ -54,7 +54,7 @@ export class Tally implements Traffic {
     if (refusal !== undefined || this.open.size >= limit) {
       if (refusal === undefined) this.fail('limit', { limit })
       else this.fail('refused', { reason: refusal })
-      socket.destroy()
+      reset(socket)
       return false
     }
     this.#track(this.open, socket)

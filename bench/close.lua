@@ -1,0 +1,2 @@
+-- Every request opens a new connection.
+wrk.headers["Connection"] = "close"
