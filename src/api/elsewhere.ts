@@ -1,5 +1,7 @@
 /** Finds the datacenter that a request is for. */
-import type { ClassifiedRequest } from '../ports/route.ts'
+import type { OtherServers } from '../ports/registry.ts'
+import { withoutCaller, type ApiReply } from '../ports/request.ts'
+import { routedHeader, type ClassifiedRequest } from '../ports/route.ts'
 import { RegistryError } from '../base/failure.ts'
 import { decodeBody, object, text } from '../records/decode.ts'
 import { QueryString } from './query-string.ts'
@@ -27,4 +29,27 @@ function namedInBody(body: Buffer, usual: string): string | undefined {
   const found = body.toString('latin1').match(/"datacenter"\s*:\s*"[^"]+"/gi)
   const isUsual = (field: string): boolean => field.endsWith(`"${usual}"`)
   return found && !found.every(isUsual) ? decodeBody(body, readDatacenter).Datacenter : undefined
+}
+
+/** Has the primary datacenter answer a request for records that all datacenters share. */
+export async function askInPrimary(
+  servers: OtherServers,
+  primary: string,
+  request: ClassifiedRequest,
+): Promise<ApiReply> {
+  const { status, headers, body } = await servers.inDatacenter(primary, withoutCaller(fromHere(request)))
+  // Removes the index of the write, which belongs to another log.
+  return { status, headers, body }
+}
+
+/**
+ * The same request, without the datacenter for which it was sent here. Requests that name none are not changed, so that
+ * two datacenters that take each other for the primary one do not forward them forever.
+ */
+function fromHere(request: ClassifiedRequest): ClassifiedRequest {
+  const parts = request.query.split('&')
+  const others = parts.filter((part) => !part.startsWith('dc='))
+  if (others.length === parts.length) return request
+  const { [routedHeader]: _, ...headers } = request.headers
+  return { ...request, headers, query: others.join('&') }
 }

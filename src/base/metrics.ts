@@ -43,12 +43,14 @@ export const metricTable = {
   'catalog.deregister': { kind: 'sample', help: 'Time to deregister nodes, services or checks' },
   'session.apply': { kind: 'sample', help: 'Time to create or end sessions' },
   'override.apply': { kind: 'sample', help: 'Time to set or remove overrides' },
+  'config_entry.apply': { kind: 'sample', help: 'Time to write or delete configuration entries' },
   'prepared-query.apply': { kind: 'sample', help: 'Time to write a prepared query' },
 
   'state.nodes': { kind: 'gauge', help: 'Nodes in the catalog; on all servers, as for all of `state`' },
   'state.services': { kind: 'gauge', help: 'Services in the catalog, by name' },
   'state.service_instances': { kind: 'gauge', help: 'Instances of all services' },
   'state.overrides': { kind: 'gauge', help: 'Instances and nodes with an override' },
+  'state.config_entries': { kind: 'gauge', help: 'Configuration entries of all kinds' },
   'state.kv_entries': { kind: 'gauge', help: 'Keys in the key/value store' },
   'state.kv_expiring': { kind: 'gauge', help: 'Keys that expire unless they are written again' },
   'state.used_bytes': {

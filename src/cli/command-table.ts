@@ -1,5 +1,6 @@
 import type { Command } from './command.ts'
 import { aclCommands } from './commands/acl/table.ts'
+import { configCommands } from './commands/config/table.ts'
 import { connectCommands } from './commands/connect/table.ts'
 import { intentionCommands } from './commands/intention/table.ts'
 import { kvCommands } from './commands/kv-table.ts'
@@ -123,6 +124,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
   ...operatorCommands,
   ...aclCommands,
   ...snapshotCommands,
+  ...configCommands,
   ...connectCommands,
   ...intentionCommands,
   migrate: {

@@ -17,6 +17,8 @@ export interface ValueOf {
   readonly pairs: Readonly<Record<string, string>>
   /** Objects, such as services. Repeated values are added. Only in files. */
   readonly blocks: readonly Block[]
+  /** Any JSON values. Repeated values are added. Only in files. */
+  readonly items: unknown
   /** Any JSON value. */
   readonly any: unknown
 }
@@ -35,6 +37,7 @@ export const expected: Readonly<Record<Kind, string>> = {
   list: 'a list of texts',
   pairs: 'pairs of texts such as { rack = "a1" }',
   blocks: 'an object, or a list of them',
+  items: 'a list',
   any: 'a value',
 }
 
@@ -91,7 +94,7 @@ export function readJson(kind: Kind, json: unknown): Value | undefined {
 /** A later value replaces an earlier one, except for lists and pairs, which are combined. */
 export function combine(kind: Kind, before: Value | undefined, after: Value): Value {
   if (before === undefined) return after
-  if (kind === 'list' || kind === 'blocks') return [before, after].flat() as Value
+  if (kind === 'list' || kind === 'blocks' || kind === 'items') return [before, after].flat() as Value
   if (kind === 'pairs') return { ...(before as ValueOf['pairs']), ...(after as ValueOf['pairs']) }
   return after
 }

@@ -26,7 +26,7 @@ const used = `
   ID Node Address TaggedAddresses NodeMeta Locality SkipNodeUpdate Service Check Checks ServiceID CheckID State
   ServiceName ServiceTag ServiceTags TagFilter ServiceAddress ServiceKind UseServiceKind Connect Ingress HealthFilterType
   Op Ops DirEnt Key Prefix Seperator Session SessionID Query QueryID QueryIDOrName Limit Agent Name Payload Segment Coord
-  Config CAS Global Operation RelayFactor LocalOnly Kind IntentionID Match
+  Config CAS Global Operation RelayFactor LocalOnly Kind Entry IntentionID Match
   ACLToken Create TokenID TokenIDType Expanded Policy PolicyID PolicyIDs PolicyName Role RoleID RoleIDs RoleName
   BindingRule BindingRuleID AuthMethod AuthMethodName BootstrapSecret Auth Requests`
 
@@ -81,7 +81,7 @@ function unread(fields: Fields, expected: ReadonlySet<string>): readonly string[
 
 /** Users choose the names in the first ones. The others refer to records elsewhere, without being there. */
 const opaque = new Set(
-  'Meta NodeMeta ServiceMeta NodeMetaFilters TaggedAddresses Config Header Proxy Match'.split(' '),
+  'Meta NodeMeta ServiceMeta NodeMetaFilters TaggedAddresses Config Header Proxy Match Entry'.split(' '),
 )
 
 /** The first peer, sameness group, partition or namespace that the arguments or a record in them belong to. */

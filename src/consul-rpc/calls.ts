@@ -1,7 +1,15 @@
 /** Answers the calls on one stream, one after the other, as Consul's servers do. */
 import { Malformed } from '../base/msgpack/malformed.ts'
 import { Cancellation } from '../base/cancellation.ts'
-import { encodeValues, fieldsOf, numberOf, textOf, type Fields, type Value } from '../base/msgpack/value.ts'
+import {
+  encodeValues,
+  fieldsOf,
+  kindAndFieldsOf,
+  numberOf,
+  textOf,
+  type Fields,
+  type Value,
+} from '../base/msgpack/value.ts'
 import type { Arriving } from '../base/body.ts'
 import type { Peer } from '../ports/request.ts'
 import { ValueReader } from './value-reader.ts'
@@ -17,7 +25,7 @@ export interface Call {
 
 export function callOf([head, args]: readonly Value[]): Call {
   const { ServiceMethod, Seq } = fieldsOf(head)
-  return { method: textOf(ServiceMethod), sequence: numberOf(Seq), args: fieldsOf(args) }
+  return { method: textOf(ServiceMethod), sequence: numberOf(Seq), args: kindAndFieldsOf(args) }
 }
 
 export interface Outcome {

@@ -32,10 +32,17 @@ export function decodeBody<T>(body: Buffer, read: Reader<T>, trouble = 'Request 
 
 /** The same without limits, for configuration files and stored data, which must stay usable. */
 export function decodeTrusted<T>(body: Buffer, read: Reader<T>, trouble: string): T {
-  try {
+  return refusing(trouble, () => {
     if (looksLikeUtf16(body)) throw new Refusal('this is UTF-16 text; send UTF-8')
     const json = body.toString()
     return read(parse(json.startsWith('\uFEFF') ? json.slice(1) : json), '')
+  })
+}
+
+/** Turns the refusal of a reader, or a `SyntaxError`, into `api.bad-request`. */
+export function refusing<T>(trouble: string, read: () => T): T {
+  try {
+    return read()
   } catch (error) {
     if (!(error instanceof Refusal || error instanceof SyntaxError)) throw error
     throw failure('api.bad-request', { reason: `${trouble}: ${error.message}` })

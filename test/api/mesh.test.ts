@@ -74,8 +74,6 @@ test('blocking queries for the mesh wait for their whole time', async () => {
 })
 
 test.each([
-  ['PUT /v1/config', 'configuration entries'],
-  ['DELETE /v1/config/service-defaults/web', 'configuration entries'],
   ['POST /v1/peering/token', 'peering'],
   ['POST /v1/peering/establish', 'peering'],
   ['DELETE /v1/peering/x', 'peering'],

@@ -9,6 +9,7 @@ import { Conversion, isConsulSnapshot, type Omission } from '../../src/archive/c
 import { writeValue, type Fields } from '../../src/base/msgpack/value.ts'
 import { type StateStore } from '../../src/state/index.ts'
 import { allTables, newStore } from '../support/new-store.ts'
+import { entriesOf } from '../../src/features/mesh/entries/table.ts'
 import { preparedQueries } from '../../src/features/queries/table.ts'
 
 const samples = join(import.meta.dirname, '../releases/consul')
@@ -76,9 +77,12 @@ describe.each(['1.8.7', '1.21.4'])('a snapshot of Consul %s', (release) => {
     const secret = omissions.filter(({ type }) => /^CA|system metadata/.test(type))
     expect(secret.length).toBeGreaterThan(2)
     expect(secret.filter(({ data }) => data !== undefined)).toEqual([])
-    expect(omissions.filter(({ type }) => type === 'service-router')).toMatchObject([
-      { name: 'invented-web' },
-    ])
+  })
+
+  test('keeps config entries, and names those of kinds that we lack', () => {
+    expect(entriesOf(restored(state)).list('service-router')).toMatchObject([{ name: 'invented-web' }])
+    const gateways = omissionsOf(state).filter(({ type }) => type === 'api-gateway')
+    expect(gateways.map(({ name }) => name)).toEqual(release === '1.8.7' ? [] : ['invented-gateway'])
   })
 })
 

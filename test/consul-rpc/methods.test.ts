@@ -67,9 +67,7 @@ test('the central configuration of a service is empty', async () => {
   expect(plain(readValue(new Reader(result as Buffer)))).toMatchObject({ ProxyConfig: {}, Index: 1 })
 })
 
-test('configuration entries are refused with the reason', async () => {
-  const { error } = await call('ConfigEntry.Apply', { Op: 'upsert', Entry: {} })
-  expect(error).toContain('configuration entries')
+test('a gateway has no intentions', async () => {
   expect((await call('Internal.GatewayIntentions', {})).result).toMatchObject({ Intentions: [] })
 })
 

@@ -20,6 +20,7 @@ import { meshCatalogHandlers } from '../../src/features/mesh/catalog/server.ts'
 import { caHandlers } from '../../src/features/mesh/ca/server.ts'
 import { chainHandlers } from '../../src/features/mesh/chain/server.ts'
 import { intentionHandlers } from '../../src/features/mesh/intentions/server.ts'
+import { entryHandlers } from '../../src/features/mesh/entries/server.ts'
 import { notificationHandlers } from '../../src/features/notifications/server.ts'
 import { webUiHandlers } from '../../src/features/web-ui/server.ts'
 import { overrideHandlers } from '../../src/features/overrides/server.ts'
@@ -114,6 +115,7 @@ export function registryWorld(
       chainHandlers,
       intentionHandlers(),
       meshCatalogHandlers,
+      entryHandlers(),
       consumersWithoutPool(clock),
       ...(acl ? [aclHandlers(acl)] : []),
     ],

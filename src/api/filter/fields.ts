@@ -37,7 +37,7 @@ function fieldOf(shape: Shape): Field | undefined {
 /** Consul has no selectors for these fields. */
 const hidden = new Set(['CreateIndex', 'ModifyIndex', 'Locality', 'Definition'])
 
-function selectorsOf(shape: Shape): Fields {
+export function selectorsOf(shape: Shape): Fields {
   const selectors = Object.entries(shape.kind === 'object' ? shape.fields : {}).flatMap(([name, each]) => {
     const field = hidden.has(name) ? undefined : fieldOf(each)
     return field ? [[name, field] as const] : []

@@ -133,13 +133,6 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     ]),
   ]),
 
-  // There is no service mesh: nothing can be seen or changed here, whoever asks.
-  ...sharing({ permission: 'none' }, [
-    get('/v1/exported-services', noMesh.listNothing),
-    get('/v1/config/', noMesh.readEntries),
-    put('/v1/config', noMesh.refuseEntry),
-    del('/v1/config/', noMesh.refuseEntry),
-  ]),
   ...sharing({ permission: peeringWrite }, [
     get('/v1/peerings', noMesh.listNothing, { permission: peeringRead }),
     get('/v1/peering/', noMesh.readPeering, { permission: peeringRead }),

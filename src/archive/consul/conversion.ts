@@ -2,7 +2,6 @@
 import { failure } from '../../base/failure.ts'
 import { newestLevel } from '../../base/format-level.ts'
 import { Malformed } from '../../base/msgpack/malformed.ts'
-import { Reader } from '../../base/msgpack/reader.ts'
 import { encodeFrames, type Frame } from '../../state/snapshot/frames.ts'
 import {
   kinds,
@@ -24,7 +23,6 @@ import {
   listOf,
   numberOf,
   plain,
-  readValue,
   textOf,
   type Fields,
   type Value,
@@ -49,7 +47,7 @@ export function isConsulSnapshot(chunk: Buffer): boolean {
 }
 
 export class Conversion {
-  readonly #stream = new RecordStream((type, value) => this.#convert(type, fieldsOf(value), value))
+  readonly #stream = new RecordStream((type, value) => this.#convert(type, value))
   readonly #schema: Schema
   readonly #tools: ConversionTools
   readonly #omit: (omission: Omission) => void
@@ -66,7 +64,11 @@ export class Conversion {
   ) {
     this.#schema = new Schema(tables)
     this.#topics = new Set(this.#schema.permanentTopics)
-    this.#tools = { hashOf, add: ({ name }, record) => this.#addDeclared(this.#schema.table(name), record) }
+    this.#tools = {
+      hashOf,
+      omit,
+      add: ({ name }, record) => this.#addDeclared(this.#schema.table(name), record),
+    }
     this.#omit = omit
   }
 
@@ -113,8 +115,10 @@ export class Conversion {
     return encodeFrames(frames)
   }
 
-  #convert(type: number, fields: Fields, value: Value): void {
+  #convert(type: number, value: Value): void {
     const table = this.#schema.tables.find(({ consul }) => consul !== 'none' && consul.type === type)
+    const form = table?.consul === 'none' ? undefined : table?.consul
+    const fields = (form?.unwrap ?? fieldsOf)(value)
     const foreign = asForeign(table ?? type, fields)
     if (foreign) return this.#omit(foreign)
     for (const omission of lostFields(table ?? type, fields)) this.#omit(omission)
@@ -122,8 +126,9 @@ export class Conversion {
     if (type === types.coordinates) return this.#addCoordinates(value)
     if (!table && internalTypes[type] !== undefined) return this.#omitInternal(internalTypes[type])
     this.#releaseHosts()
-    if (table && table.consul !== 'none') {
-      return this.#addDeclared(table, table.consul.convert?.(fields, this.#tools) ?? table.record.read(value))
+    if (table && form) {
+      const record = form.convert ? form.convert(fields, this.#tools) : table.record.read(fields)
+      return record && this.#addDeclared(table, record)
     }
     switch (type) {
       case types.key:
@@ -136,8 +141,6 @@ export class Conversion {
         return this.#addIndex(fields)
       case types.tombstone:
         return
-      case types.configEntry:
-        return this.#omitEntry(value)
       case types.intention: {
         const name = `${textOf(fields['SourceName'])} to ${textOf(fields['DestinationName'])}`
         return this.#omit({ type: 'intention', name, data: plain(value) })
@@ -219,15 +222,6 @@ export class Conversion {
 
   #omitInternal(type: string): void {
     this.#omit({ type, name: '', data: undefined })
-  }
-
-  /** Its content is msgpack once more: the kind, then the entry. */
-  #omitEntry(value: Value): void {
-    const reader = new Reader(Buffer.isBuffer(value) ? value : Buffer.alloc(0))
-    const kind = textOf(readValue(reader))
-    const { Entry } = fieldsOf(readValue(reader))
-    const entry = Buffer.isBuffer(Entry) ? readValue(new Reader(Entry)) : Entry
-    this.#omit({ type: kind, name: textOf(fieldsOf(entry)['Name']), data: plain(entry) })
   }
 }
 

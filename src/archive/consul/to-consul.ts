@@ -85,7 +85,7 @@ type Lose = (what: string) => void
 function writeDeclared({ table, mark }: TableKind, body: unknown, write: Write, lose: Lose): void {
   if (mark) write(types.index, { Key: mark.consulKey, Value: (body as MarkRow).index })
   else if (table.consul === 'none') lose(lossOf(table))
-  else write(table.consul.type, table.record.write(body as Stamped))
+  else write(table.consul.type, table.consul.wrap?.(body as Stamped) ?? table.record.write(body as Stamped))
 }
 
 /** Undefined for what Consul does not store. */

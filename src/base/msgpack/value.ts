@@ -1,6 +1,6 @@
 /** Values in Consul's snapshots. Text and binary data have the same form there, so both are read as bytes. */
 import { Malformed } from './malformed.ts'
-import type { Reader } from './reader.ts'
+import { Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
 /** Only values to write contain strings. */
@@ -148,6 +148,14 @@ export function fieldsOf(value: Value): Fields {
   return typeof value === 'object' && !Buffer.isBuffer(value) && !Array.isArray(value)
     ? (value as Fields)
     : {}
+}
+
+/** The same for a request with a configuration entry, which is bytes: msgpack of its kind, and then of its fields. */
+export function kindAndFieldsOf(value: Value): Fields {
+  if (!Buffer.isBuffer(value)) return fieldsOf(value)
+  const reader = new Reader(value)
+  const Kind = readValue(reader)
+  return { ...fieldsOf(readValue(reader)), Kind }
 }
 
 /** False for Go's zero values, and for lists and structures that contain nothing else. */

@@ -6,17 +6,6 @@ import { done, freshnessOf, put, read, type Methods } from './method.ts'
 const entries = (...values: readonly unknown[]): Buffer => encodeValues(...values)
 
 export const meshMethods: Methods = {
-  'ConfigEntry.Get': {
-    ...read('/v1/config/{Kind}/{Name}', () => ({})),
-    result: (_, reply) => entries('', freshnessOf(reply)),
-  },
-  'ConfigEntry.List': {
-    ...read('/v1/config/{Kind}', () => ({})),
-    result: (_, reply, { Kind }) => entries(0, textOf(Kind), { Kind, Entries: [], ...freshnessOf(reply) }),
-  },
-  // These are refused, with the reason.
-  'ConfigEntry.Apply': { request: () => put('/v1/config'), result: done },
-  'ConfigEntry.Delete': { request: () => put('/v1/config'), result: done },
 
   // Agents require the structure, even if it is empty.
   'Internal.ServiceTopology': read('/v1/config/service-defaults', () => ({

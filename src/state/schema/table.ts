@@ -1,6 +1,6 @@
 /** A feature declares each of its tables once. The state, snapshots, archives and `migrate` iterate over the declarations. */
 import type { MeterName } from '../../base/metrics.ts'
-import type { Fields } from '../../base/msgpack/value.ts'
+import type { Fields, Value } from '../../base/msgpack/value.ts'
 import type { RecordType } from '../../records/record.ts'
 import type { Catalog } from '../catalog/catalog.ts'
 import type { Overlay } from '../catalog/overlay.ts'
@@ -86,11 +86,15 @@ type Writes<Row> =
   | { readonly command: readonly CommandDeclaration[] }
 
 /** How Consul's snapshots contain the records. */
-interface ConsulForm<Row> {
+export interface ConsulForm<Row> {
   /** The number of the record type there. */
   readonly type: number
-  /** Replaces `record.read` where a record needs more than its fields. */
-  readonly convert?: (fields: Fields, tools: ConversionTools) => Row
+  /** Replaces `record.read` where a record needs more than its fields. Undefined leaves the record out. */
+  readonly convert?: (fields: Fields, tools: ConversionTools) => Row | undefined
+  /** Finds the fields, if Consul stores them inside something else. */
+  readonly unwrap?: (value: Value) => Fields
+  /** The reverse. It replaces `record.write`. */
+  readonly wrap?: (record: Row) => Value
   /** What users lose with a field that `record.unread` reports, if that is not obvious. */
   readonly consequenceOf?: (path: string, fields: Fields) => string | undefined
 }
@@ -100,6 +104,8 @@ export interface ConversionTools {
   hashOf(text: string): string
   /** Adds a further record to the converted snapshot. */
   add<Row extends Stamped>(table: TableRef<Row>, record: Row): void
+  /** Tells the user about something that the converted snapshot lacks. `data` is JSON. */
+  readonly omit: (omission: { readonly type: string; readonly name: string; readonly data: unknown }) => void
 }
 
 /** One log index that a table keeps beside its records, as `Rows.mark`. */

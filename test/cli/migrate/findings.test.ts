@@ -59,7 +59,8 @@ test('the report says what stays behind, what is different, and what to type nex
   expect(text).toMatch(
     /^Consul 1\.21\.4 at http:\/\/old:8500: datacenter dc1, 1 server, 1 client\n\nStays behind:\n/,
   )
-  expect(text).toContain('  * service-defaults: invented-api, invented-web\n')
+  expect(text).toContain('  * api-gateway: invented-gateway\n')
+  expect(text).not.toContain('  * service-defaults')
   expect(text).toMatch(/\n\nWill be copied:\n {2}14 keys, 3 locks, 8 services, /)
   expect(text).toMatch(/\n {2}proconsul migrate …\n$/)
   expect(JSON.parse(reportJson(report))).toMatchObject({

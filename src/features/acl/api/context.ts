@@ -1,10 +1,10 @@
 /** Shared parts of the access control endpoints. */
 import type { AclSettings } from '../../../ports/acl.ts'
-import { withoutCaller, type ApiReply } from '../../../ports/request.ts'
-import { routedHeader } from '../../../ports/route.ts'
+import type { ApiReply } from '../../../ports/request.ts'
 import { failure, type RegistryError } from '../../../base/failure.ts'
 import type { AccessData, AccessKind, AccessRecord, ChangeAccessCommand } from '../../../state/access.ts'
 import type { Call } from '../../../api/call.ts'
+import { askInPrimary } from '../../../api/elsewhere.ts'
 import { doneReply, errorReply, jsonReply } from '../../../api/replies.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Run } from '../../../api/routing/route.ts'
@@ -27,26 +27,8 @@ export function inPrimary(run: Run<AclContext>): Run<AclContext> {
   return (context, call) => (isPrimary(context) ? run(context, call) : askPrimary(context, call))
 }
 
-export async function askPrimary(context: AclContext, { request }: Call): Promise<ApiReply> {
-  const { primaryDatacenter } = context.acl
-  const { status, headers, body } = await context.registry.inDatacenter(
-    primaryDatacenter,
-    withoutCaller(fromHere(request)),
-  )
-  // Removes the index of the write, which belongs to another log.
-  return { status, headers, body }
-}
-
-/**
- * The same request, without the datacenter for which it was sent here. Requests that name none are not changed, so that
- * two datacenters that take each other for the primary one do not forward them forever.
- */
-function fromHere(request: Call['request']): Call['request'] {
-  const parts = request.query.split('&')
-  const others = parts.filter((part) => !part.startsWith('dc='))
-  if (others.length === parts.length) return request
-  const { [routedHeader]: _, ...headers } = request.headers
-  return { ...request, headers, query: others.join('&') }
+export function askPrimary({ registry, acl }: AclContext, { request }: Call): Promise<ApiReply> {
+  return askInPrimary(registry, acl.primaryDatacenter, request)
 }
 
 /** Consul returns status 500 for invalid requests here, and clients rely on it. */

@@ -29,14 +29,12 @@ declare module '../../../state/commands/command.ts' {
   }
 }
 
+export const entriesLevel = 4
 export const entriesMax = 100_000
 
 export function changeEntries(changes: readonly EntryChange[]): ChangeEntriesCommand {
   return { type: 'change-entries', changes, countMax: entriesMax }
 }
-
-/** Runs when the table has all changes of a command. */
-const onEntriesChange = (_changed: readonly ChangedEntry[], _state: StateWriter, _index: number): void => {}
 
 /** The result is `done: false` if a `cas` does not match. Writing the same entry or deleting an absent one changes nothing. */
 export function applyEntryChanges(
@@ -52,6 +50,12 @@ export function applyEntryChanges(
     const { kind, name } = idOf(change)
     const before = rows.get(entryLabel({ kind, name }))
     if (change.cas !== undefined && change.cas !== (before?.modifyIndex ?? 0)) return { done: false }
+    // Policies tell `db` from `DB`, so the right to write one must not change the other.
+    if (before && before.name !== name && !isReplicated) {
+      return {
+        refused: `${entryLabel({ kind, name })} exists as ${entryLabel(before)}; write the name like that`,
+      }
+    }
     const after = 'put' in change ? rows.stamped(change.put, index) : undefined
     if (!sameContent(before && { ...before, modifyIndex: index }, after))
       changed.push({ kind, name, before, after })
@@ -67,7 +71,6 @@ export function applyEntryChanges(
     if (change.after) rows.put(change.after, index)
     else rows.delete(entryLabel(change), index)
   }
-  onEntriesChange(changed, state, index)
   return { done: true }
 }
 

@@ -2,11 +2,10 @@
  * Reads an entry as users write it. Consul is lenient here, for the sake of HCL: names in any case or with underscores,
  * `"7"` for 7, a list of one object for an object, and one item for a list. Pure.
  */
-import { failure } from '../../../base/failure.ts'
 import { exactText } from '../../../base/syntax/exact-json.ts'
 import { nearest } from '../../../base/syntax/nearest.ts'
 import { parseFlag } from '../../../base/syntax/parse-flag.ts'
-import { decodeTrusted, membersOf, onlyDefault } from '../../../records/decode.ts'
+import { membersOf, onlyDefault, refusing } from '../../../records/decode.ts'
 import type { Shape } from '../../../records/types.ts'
 import { entryKinds, isEntryKind, recordOf, type ConfigEntry, type EntryKind } from './entry.ts'
 import { unsupportedKind } from './unsupported.ts'
@@ -19,17 +18,20 @@ const numberMax = 2 ** 32 - 1
 const assigned = new Set(['createindex', 'modifyindex', 'hash'])
 const scopes = new Set(['namespace', 'partition'])
 
-/** Throws `api.bad-request` with the field and the value. The entry is neither normalized nor validated. */
-export function decodeEntry(json: unknown): ConfigEntry {
-  const kind = kindNamed(memberOf(json, 'kind'))
-  const record = recordOf(kind)
-  const read = (): ConfigEntry => record.fromJson(conform(json, record.shape, ''), '')
-  // Only this function turns the refusals of records into failures.
-  return decodeTrusted(Buffer.from('0'), read, trouble)
+/** Throws `api.bad-request` with `label`, the field and the value. The entry is neither normalized nor validated. */
+export function decodeEntry(json: unknown, label?: string): ConfigEntry {
+  return refusing(label === undefined ? trouble : `${trouble}: ${label}`, () => {
+    const record = recordOf(knownKind(memberOf(json, 'kind')))
+    return record.fromJson(conform(json, record.shape, ''), '')
+  })
 }
 
 /** Throws `api.bad-request` for any other kind. */
 export function kindNamed(kind: unknown): EntryKind {
+  return refusing(trouble, () => knownKind(kind))
+}
+
+function knownKind(kind: unknown): EntryKind {
   if (isEntryKind(kind)) return kind
   if (kind === undefined) refuse('Payload does not contain a kind/Kind key at the top level')
   const name = typeof kind === 'string' ? kind : shown(kind)
@@ -44,7 +46,7 @@ export function memberOf(json: unknown, name: string): unknown {
 }
 
 function refuse(reason: string): never {
-  throw failure('api.bad-request', { reason: `${trouble}: ${reason}` })
+  throw new SyntaxError(reason)
 }
 
 const fold = (key: string): string => key.replaceAll('_', '').toLowerCase()

@@ -108,7 +108,10 @@ export const configEntry: RecordType<ConfigEntry> = {
   shape: { kind: 'anything' },
   read: (value) => recordNamed(textOf(fieldsOf(value)['Kind'])).read(value),
   write: (entry) => recordOf(entry.kind).write(entry),
-  unread: (value) => recordNamed(textOf(fieldsOf(value)['Kind'])).unread?.(value) ?? [],
+  unread(value) {
+    const kind = textOf(fieldsOf(value)['Kind'])
+    return (isEntryKind(kind) ? recordOf(kind).unread?.(value) : undefined) ?? []
+  },
   toJson: entryJson,
   fromJson: (json, at) => recordNamed(membersOf(json)['Kind']).fromJson(json, at),
   accepts(value) {

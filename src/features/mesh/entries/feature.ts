@@ -1,4 +1,13 @@
 /** Configuration entries: protocols, routing, intentions and gateways. */
 import type { Feature } from '../../feature.ts'
+import { entryRoutes } from './routes.ts'
+import { entrySettings } from './settings.ts'
 
-export const configEntries: Feature = { name: 'mesh/entries', tables: () => import('./tables.ts') }
+export const configEntries: Feature = {
+  name: 'mesh/entries',
+  settings: entrySettings,
+  routes: entryRoutes,
+  tables: () => import('./tables.ts'),
+  findings: () => import('./consul/findings.ts'),
+  server: () => import('./server.ts'),
+}

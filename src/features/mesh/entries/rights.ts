@@ -43,10 +43,11 @@ export function seesEntry(authorizer: Authorizer, id: EntryId): boolean {
   return !needed || authorizer.allows(needed.resource, needed.access, needed.name)
 }
 
-export function visibleEntries(kind: EntryKind): Visibility<readonly ConfigEntry[]> {
-  const needed = readPermission({ kind, name: '' })
+export function visibleEntries(kinds: readonly EntryKind[]): Visibility<readonly ConfigEntry[]> {
+  const needed = kinds.flatMap((kind) => readPermission({ kind, name: '' }) ?? [])
   return {
-    isOpenTo: (authorizer) => !needed || authorizer.allowsAllBelow(needed.resource, needed.access, ''),
+    isOpenTo: (authorizer) =>
+      needed.every(({ resource, access }) => authorizer.allowsAllBelow(resource, access, '')),
     partFor: (all, authorizer) => filterInSteps(all, (entry) => seesEntry(authorizer, entry)),
   }
 }

@@ -2,14 +2,16 @@
 import { table, type CommandDeclaration, type Table } from '../../../state/schema/table.ts'
 import { referencesOf } from '../chain/references.ts'
 import { changeIntention } from '../intentions/change.ts'
-import { applyEntryChanges, entryGrowth, type ChangeEntriesCommand } from './apply.ts'
+import { applyEntryChanges, entriesLevel, entryGrowth, type ChangeEntriesCommand } from './apply.ts'
+import { consulForm } from './consul/snapshot.ts'
 import { configEntry, entryLabel, type EntryData } from './entry.ts'
 import { entryTable } from './table.ts'
 
 const changeEntries: CommandDeclaration<ChangeEntriesCommand> = {
   type: 'change-entries',
   number: 100,
-  level: 4,
+  level: entriesLevel,
+  meter: 'config_entry.apply',
   apply: applyEntryChanges,
   growth: ({ changes }, state) => entryGrowth(changes, state),
 }
@@ -23,9 +25,8 @@ export const tables: readonly Table[] = [
     groups: { kind: ({ kind }) => kind, reference: (entry) => referencesOf(entry as EntryData) },
     command: [changeEntries, changeIntention],
     snapshotKind: 100,
-    level: 4,
-    consul: 'none',
-    lostAs: 'config entries',
+    level: entriesLevel,
+    consul: consulForm,
     decodedAs: 'ConfigEntry',
   }),
 ]

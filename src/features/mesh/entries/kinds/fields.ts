@@ -43,6 +43,7 @@ export function foreignObject(name: string): Optional<FreeForm> {
   return foreign(name, {
     ...anything,
     read: (value) => unlessEmpty(anything.read(value)),
+    write: (value) => (Object.keys(value).length > 0 ? anything.write(value) : undefined),
     fromJson: (value, at) => unlessEmpty(anything.fromJson(value, at)),
   })
 }

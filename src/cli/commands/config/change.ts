@@ -1,0 +1,116 @@
+import type { ApiResponse } from '../../../api/client/client.ts'
+import { exactText } from '../../../base/syntax/exact-json.ts'
+import { printable } from '../../../base/syntax/printable.ts'
+import type { FlagValues } from '../../../config/flags.ts'
+import { decodeEntry } from '../../../features/mesh/entries/decode.ts'
+import { entryLabel } from '../../../features/mesh/entries/entry.ts'
+import { defaultPolicyHeader, openPathWarnings } from '../../../features/mesh/entries/open-paths.ts'
+import { clusterFlags, type AgentApi } from '../../agent-api.ts'
+import { agentCommand } from '../../command.ts'
+import { Refusal } from '../../refusal.ts'
+import { entryPath, readEntryFiles, type EntryFile, type EntryName } from './files.ts'
+
+const commonFlags = {
+  cas: { kind: 'boolean', help: 'Change one entry only if it still has the index of -modify-index' },
+  'modify-index': {
+    kind: 'number',
+    value: 'INDEX',
+    help: 'For -cas: the ModifyIndex of the entry, or 0 if it must not exist',
+  },
+  datacenter: clusterFlags.datacenter,
+} as const
+
+const labelOf = (entry: EntryName): string => printable(entryLabel(entry))
+
+export const write = agentCommand({
+  purpose:
+    'Creates or replaces configuration entries from files in HCL or JSON: all of them in one step, or none.',
+  usage: '[flags] FILE|FOLDER|- ...',
+  examples: [
+    ['Write one entry', 'web.hcl'],
+    ['Write all entries in a folder, whatever their order', 'mesh/'],
+  ],
+  flags: commonFlags,
+  trouble: 'Error writing config entry',
+  async run({ flags, args, api, world }) {
+    if (args.length === 0) throw new Refusal("Must provide a file, a folder, or '-' for standard input")
+    const entries = await readEntryFiles(args, world)
+    const cas = casOf(flags, entries)
+    const [only, second] = entries as readonly [EntryFile, ...EntryFile[]]
+    const response = second
+      ? await sendBatch(
+          api,
+          entries.map(({ json }) => ({ Set: json })),
+        )
+      : await api.send('PUT', '/v1/config', { query: { cas }, body: exactText(only.json) })
+    if (api.read(response.body) !== true)
+      throw new Refusal(`Config entry not updated: ${labelOf(only)}; ${casRemedy(cas)}`)
+    for (const entry of entries) world.print(`Config entry written: ${labelOf(entry)}\n`)
+    // Only our servers send the header, and they have just decoded the same entries.
+    if (response.headers[defaultPolicyHeader.toLowerCase()] !== 'allow') return
+    for (const warning of entries.flatMap(({ json }) => openPathWarnings(decodeEntry(json))))
+      world.complain(`Warning: ${printable(warning)}`)
+  },
+})
+
+export const remove = agentCommand({
+  purpose: 'Deletes configuration entries: all of them in one step, or none.',
+  usage: '[flags] -kind=KIND -name=NAME | FILE|FOLDER ...',
+  examples: [
+    ['Delete one entry', '-kind=service-router -name=web'],
+    ['Delete the entries that the files in a folder define', 'mesh/'],
+  ],
+  flags: {
+    kind: { kind: 'text', value: 'KIND', help: 'The kind, such as service-defaults' },
+    name: { kind: 'list', value: 'NAME', help: 'The name of an entry; can be repeated' },
+    filename: {
+      kind: 'list',
+      value: 'FILE',
+      help: 'A file or folder with entries, instead of -kind and -name; can be repeated',
+    },
+    ...commonFlags,
+  },
+  trouble: 'Error deleting config entry',
+  async run({ flags, args, api, world }) {
+    const { kind, name: names = [], filename = [] } = flags
+    const places = [...filename, ...args]
+    if (places.length > 0 && (kind || names.length > 0))
+      throw new Refusal("filename can't be used with kind or name")
+    if (places.length === 0 && !kind) throw new Refusal('Must specify the -kind parameter, or files')
+    if (kind && (names.length === 0 || names.includes('')))
+      throw new Refusal('Must specify the -name parameter')
+    const entries: readonly EntryName[] = kind ? names.map((name) => ({ kind, name })) : await readEntryFiles(places, world)
+    const cas = casOf(flags, entries)
+    if (cas === 0) throw new Refusal('Must specify a -modify-index greater than 0 with -cas')
+    const [only, second] = entries as readonly [EntryName, ...EntryName[]]
+    const response = second
+      ? await sendBatch(
+          api,
+          entries.map((entry) => ({ Delete: { Kind: entry.kind, Name: entry.name } })),
+        )
+      : await api.send('DELETE', entryPath(only), { query: { cas } })
+    if (api.read(response.body) === false)
+      throw new Refusal(`Config entry not deleted: ${labelOf(only)}; ${casRemedy(cas)}`)
+    for (const entry of entries) world.print(`Config entry deleted: ${labelOf(entry)}\n`)
+  },
+})
+
+function casOf(flags: FlagValues<typeof commonFlags>, entries: readonly EntryName[]): number | undefined {
+  if (!flags.cas && flags['modify-index']) throw new Refusal('Cannot specify -modify-index without -cas')
+  if (flags.cas && entries.length > 1)
+    throw new Refusal(`-cas applies to one entry, and there are ${entries.length}`)
+  return flags.cas ? (flags['modify-index'] ?? 0) : undefined
+}
+
+function casRemedy(cas: number | undefined): string {
+  return `${cas ? `its ModifyIndex is not ${cas}` : 'it exists'}; 'config read' shows the current one`
+}
+
+async function sendBatch(api: AgentApi, operations: readonly object[]): Promise<ApiResponse> {
+  const response = await api.send('PUT', '/v1/config-batch', { body: exactText(operations), accept: 404 })
+  if (response.status === 200) return response
+  throw new Refusal(
+    'Nothing was changed: the agent or its servers run Consul or an older Proconsul, which take one entry at a time. ' +
+      'Give one file, or upgrade them.',
+  )
+}

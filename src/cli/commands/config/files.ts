@@ -1,0 +1,66 @@
+/** Reads configuration entries from files. The agent decodes them, so that kinds of Consul reach Consul unchanged. */
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseExact } from '../../../base/syntax/exact-json.ts'
+import { parseHcl } from '../../../base/syntax/hcl.ts'
+import { withoutTrailingCommas } from '../../../base/syntax/members.ts'
+import { decodeText } from '../../../base/text.ts'
+import { memberOf } from '../../../features/mesh/entries/decode.ts'
+import { Refusal } from '../../refusal.ts'
+import type { World } from '../../world.ts'
+
+export interface EntryName {
+  readonly kind: string
+  readonly name: string
+}
+
+export interface EntryFile extends EntryName {
+  readonly json: unknown
+}
+
+const onlyNames: Readonly<Record<string, string>> = { mesh: 'mesh', 'proxy-defaults': 'global' }
+
+export function entryPath({ kind, name }: EntryName): string {
+  return `/v1/config/${encodeURIComponent(kind)}/${encodeURIComponent(name)}`
+}
+
+/** `-` is standard input. A folder stands for the `.hcl` and `.json` files in it. */
+export async function readEntryFiles(places: readonly string[], world: World): Promise<readonly EntryFile[]> {
+  const entries: EntryFile[] = []
+  for (const file of places.flatMap(filesAt)) {
+    const bytes = file === '-' ? await world.readInput() : loading(() => readFileSync(file))
+    entries.push(entryIn(bytes, file === '-' ? 'standard input' : file))
+  }
+  return entries
+}
+
+function filesAt(place: string): readonly string[] {
+  if (place === '-' || !loading(() => statSync(place)).isDirectory()) return [place]
+  const names = loading(() => readdirSync(place)).filter((name) => /^[^.].*\.(?:hcl|json)$/i.test(name))
+  if (names.length === 0)
+    throw new Refusal(`Failed to load data: the folder ${place} has no .hcl or .json files`)
+  return names.toSorted().map((name) => join(place, name))
+}
+
+function loading<T>(load: () => T): T {
+  try {
+    return load()
+  } catch (error) {
+    throw new Refusal(`Failed to load data: ${(error as Error).message}`)
+  }
+}
+
+function entryIn(bytes: Buffer, source: string): EntryFile {
+  try {
+    const text = decodeText(bytes)
+    const json = /^\s*[{[]/.test(text)
+      ? parseExact(withoutTrailingCommas(text))
+      : parseHcl(text, { refusesRepeats: true })
+    const [kind, name] = [memberOf(json, 'kind'), memberOf(json, 'name')]
+    if (typeof kind !== 'string') throw new SyntaxError('it must be one entry, with a Kind at the top level')
+    const given = typeof name === 'string' || typeof name === 'number' ? String(name) : ''
+    return { kind, name: given || (Object.hasOwn(onlyNames, kind) ? (onlyNames[kind] as string) : ''), json }
+  } catch (error) {
+    throw new Refusal(`Failed to decode config entry input: ${source}: ${(error as Error).message}`)
+  }
+}

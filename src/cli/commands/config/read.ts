@@ -1,0 +1,52 @@
+import { exactText } from '../../../base/syntax/exact-json.ts'
+import { printable } from '../../../base/syntax/printable.ts'
+import { clusterFlags } from '../../agent-api.ts'
+import { agentCommand } from '../../command.ts'
+import { Refusal } from '../../refusal.ts'
+import { entryPath } from './files.ts'
+
+const kindFlag = {
+  kind: 'text',
+  value: 'KIND',
+  help: 'The kind, such as service-defaults; required',
+} as const
+
+export const read = agentCommand({
+  purpose: 'Prints a configuration entry as JSON.',
+  usage: '[flags] -kind=KIND -name=NAME',
+  examples: [['Show the defaults of a service', '-kind=service-defaults -name=web']],
+  flags: {
+    kind: kindFlag,
+    name: { kind: 'text', value: 'NAME', help: 'The name of the entry; required' },
+    ...clusterFlags,
+  },
+  trouble: 'Error reading config entry',
+  async run({ flags: { kind, name }, api, world }) {
+    if (!kind) throw new Refusal('Must specify the -kind parameter')
+    if (!name) throw new Refusal('Must specify the -name parameter')
+    world.print(`${exactText(await api.get(entryPath({ kind, name })), 4)}\n`)
+  },
+})
+
+export const list = agentCommand({
+  purpose: 'Prints the names of the configuration entries of one kind.',
+  usage: '[flags] -kind=KIND',
+  examples: [
+    ['List the services with routes', '-kind=service-router'],
+    ['List the services that speak HTTP', `-kind=service-defaults -filter='Protocol == "http"'`],
+  ],
+  flags: {
+    kind: kindFlag,
+    filter: { kind: 'text', value: 'EXPRESSION', help: 'Only the entries that match' },
+    ...clusterFlags,
+  },
+  trouble: 'Error listing config entries',
+  async run({ flags: { kind, filter }, api, world }) {
+    if (!kind) throw new Refusal('Must specify the -kind parameter')
+    const entries = await api.get<readonly { readonly Name?: string }[]>(
+      `/v1/config/${encodeURIComponent(kind)}`,
+      { filter },
+    )
+    world.print(entries.map(({ Name = kind }) => `${printable(Name)}\n`).join(''))
+  },
+})

@@ -1,0 +1,21 @@
+import type { Entry } from '../../command-table.ts'
+
+/** The commands below `config`. */
+export const configCommands: Readonly<Record<string, Entry>> = {
+  'config write': {
+    purpose: 'Create or replace configuration entries, all in one step',
+    load: async () => (await import('./change.ts')).write,
+  },
+  'config read': {
+    purpose: 'Print a configuration entry',
+    load: async () => (await import('./read.ts')).read,
+  },
+  'config list': {
+    purpose: 'List the configuration entries of a kind',
+    load: async () => (await import('./read.ts')).list,
+  },
+  'config delete': {
+    purpose: 'Delete configuration entries, all in one step',
+    load: async () => (await import('./change.ts')).remove,
+  },
+}

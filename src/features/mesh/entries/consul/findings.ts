@@ -1,0 +1,29 @@
+/** What `migrate` reports about the entries of a Consul cluster. Pure. */
+import { about, type Findings } from '../../../../archive/finding.ts'
+import { entryLabel } from '../entry.ts'
+import { entryTable } from '../table.ts'
+import { unsupportedIn } from '../unsupported.ts'
+import { problemIn } from '../validation/validate.ts'
+
+export const findings: Findings = (recordsOf) => {
+  const entries = recordsOf(entryTable)
+  const unsupported = entries.flatMap((entry) =>
+    unsupportedIn(entry).map((reason) => `${entryLabel(entry)}: ${reason}`),
+  )
+  const invalid = entries.flatMap((entry) => {
+    const problem = problemIn(entry)
+    return problem === undefined ? [] : `${entryLabel(entry)}: ${problem}`
+  })
+  return [
+    ...about(
+      unsupported,
+      'lost',
+      "These fields of config entries are copied, but have no effect on proxies of Proconsul's agents",
+    ),
+    ...about(
+      invalid,
+      'different',
+      'These config entries are copied, but must be corrected before they can be saved again',
+    ),
+  ]
+}

@@ -1,0 +1,182 @@
+/** Reads and writes configuration entries. */
+import type { Call } from '../../../api/call.ts'
+import { selectorsOf, type Fields } from '../../../api/filter/fields.ts'
+import { filterOf } from '../../../api/filter/filter.ts'
+import { refuseForeign } from '../../../api/reading/read-options.ts'
+import { read, write } from '../../../api/reading/registry-context.ts'
+import { visibleToAll } from '../../../api/reading/visibility.ts'
+import { errorReply } from '../../../api/replies.ts'
+import { failure } from '../../../base/failure.ts'
+import { TimeSlice } from '../../../base/steps.ts'
+import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import * as decode from '../../../records/decode.ts'
+import { changeEntries, type EntryChange } from './apply.ts'
+import { decodeEntry, kindNamed, memberOf } from './decode.ts'
+import { entryJson, entryKinds, isEntryKind, recordOf } from './entry.ts'
+import type { ConfigEntry, EntryId, EntryKind } from './entry.ts'
+import { defaultPolicyHeader } from './open-paths.ts'
+import { inPrimary, type MeshContext } from './primary.ts'
+import { putPermissions, readPermission, visibleEntries, writePermission } from './rights.ts'
+import { entryQuery, entryTable, selectEntries } from './table.ts'
+import { unsupportedKind } from './unsupported.ts'
+import { acceptedEntry } from './validation/validate.ts'
+
+export { readChanges } from './replication.ts'
+
+const trouble = 'Request decoding failed'
+const batchLimits = { changes: 1_000, bytes: 4 * 1_048_576 }
+const raw: decode.Reader<unknown> = (value) => value
+
+/** The name is undefined if the path has only a kind. */
+function pathOf({ rest }: Call): { readonly kind: string; readonly name: string | undefined } {
+  const slash = rest.indexOf('/')
+  return slash < 0
+    ? { kind: rest, name: undefined }
+    : { kind: rest.slice(0, slash), name: rest.slice(slash + 1) }
+}
+
+/** Consul's kinds that we lack have no entries. Its agents ask for them. */
+export function readEntries(context: MeshContext, call: Call): Promise<ApiReply> {
+  const { kind, name } = pathOf(call)
+  if (kind !== '' && !isEntryKind(kind) && unsupportedKind(kind) === undefined) {
+    throw failure('api.failed', { reason: `invalid config entry kind: ${kind}` })
+  }
+  return name === undefined ? listEntries(context, call, kind) : readEntry(context, call, { kind, name })
+}
+
+const selectors = new Map<string, Fields>(entryKinds.map((kind) => [kind, selectorsOf(recordOf(kind).shape)]))
+const commonSelectors: Fields = { Kind: { kind: 'text' }, Name: { kind: 'text' } }
+
+function listEntries(context: MeshContext, call: Call, kind: string): Promise<ApiReply> {
+  const table = context.registry.state.table(entryTable)
+  const filter = filterOf(call.query, selectors.get(kind) ?? commonSelectors)
+  const isKept = (entry: ConfigEntry): boolean => filter.form === '' || filter.keep(entryJson(entry))
+  return read(context, call, {
+    query: kind === '' ? table.all() : table.where('kind', kind),
+    form: filter.form,
+    visible: visibleEntries(isEntryKind(kind) ? [kind] : entryKinds),
+    encode: (all) =>
+      encodeRows(all, (entry) => (isKept(entry) ? JSON.stringify(entryJson(entry)) : undefined)),
+  })
+}
+
+async function readEntry(
+  context: MeshContext,
+  call: Call,
+  { kind, name }: { readonly kind: string; readonly name: string },
+): Promise<ApiReply> {
+  const reply = await read(context, call, {
+    query: entryQuery(context.registry.state, kind as EntryKind, name),
+    form: '',
+    visible: visibleToAll,
+    // Names match in any case, and rules of policies do not.
+    permission: ({ value }) => (isEntryKind(kind) ? readPermission(value ?? { kind, name }) : undefined),
+    encode: (entry) => entry && encodeJson(entryJson(entry)),
+  })
+  if (reply.status !== 404) return reply
+  const reason = `Config entry not found for ${JSON.stringify(kind)} / ${JSON.stringify(name)}`
+  return errorReply(failure('api.not-found', { reason }), reply.headers)
+}
+
+export const putEntry = inPrimary((context, call) => {
+  const put = acceptedEntry(decodeEntry(decode.decodeBody(call.request.body, raw, trouble)))
+  return applyChanges(context, call, [{ put, cas: casOf(call) }])
+})
+
+export const deleteEntry = inPrimary(async (context, call) => {
+  const { kind, name } = pathOf(call)
+  if (name === undefined)
+    throw failure('api.not-found', { reason: 'Must provide both a kind and name to delete' })
+  const cas = casOf(call)
+  const reply = await applyChanges(context, call, [{ delete: idToDelete(kind, name), cas }])
+  return cas === undefined ? { ...reply, body: Buffer.from('{}') } : reply
+})
+
+function idToDelete(given: unknown, name: string): EntryId {
+  const kind = kindNamed(given)
+  if (kind === 'mesh') return { kind, name: 'mesh' }
+  if (kind === 'proxy-defaults' || name !== '') return { kind, name: name || 'global' }
+  throw failure('api.bad-request', { reason: `Must provide the name of the ${kind} entry to delete` })
+}
+
+function casOf({ query }: Call): number | undefined {
+  const text = query.first('cas')
+  if (!text) return undefined
+  if (/^\d+$/.test(text)) return Number(text)
+  throw failure('api.failed', {
+    reason: `?cas=${JSON.stringify(text)} is invalid; give the ModifyIndex of the entry, or 0`,
+  })
+}
+
+const readBatch = decode.list(decode.object({ Set: raw, Delete: raw, CAS: decode.optional(decode.count) }))
+
+/** Answers `false`, and changes nothing, if one `CAS` does not match. */
+export const applyBatch = inPrimary(async (context, call) => {
+  const { body } = call.request
+  const operations = body.length > batchLimits.bytes ? undefined : decode.decodeBody(body, readBatch, trouble)
+  if (!operations || operations.length > batchLimits.changes) {
+    const reason = `a batch may have ${batchLimits.changes} changes and ${batchLimits.bytes} bytes; send several`
+    throw failure('api.too-large', { reason })
+  }
+  if (operations.length === 0)
+    throw failure('api.bad-request', { reason: 'the batch is empty; give at least one Set or Delete' })
+  const slice = new TimeSlice()
+  const changes: EntryChange[] = []
+  for (const [at, operation] of operations.entries()) {
+    changes.push(changeOf(operation, at))
+    if (slice.isUsedUp) await slice.renew()
+  }
+  return applyChanges(context, call, changes)
+})
+
+function changeOf({ Set, Delete, CAS: cas }: ReturnType<typeof readBatch>[number], at: number): EntryChange {
+  if (!Set === !Delete)
+    throw failure('api.bad-request', { reason: `${trouble}: [${at}] needs either Set or Delete` })
+  const name = decode.text(memberOf(Set ?? Delete, 'name'))
+  if (Delete) return { delete: idToDelete(memberOf(Delete, 'kind'), name), cas }
+  return {
+    put: acceptedEntry(
+      decodeEntry(Set, `[${at}] ${decode.text(memberOf(Set, 'kind'))}/${name}`.slice(0, 200)),
+    ),
+    cas,
+  }
+}
+
+async function applyChanges(
+  context: MeshContext,
+  { query, rights }: Call,
+  changes: readonly EntryChange[],
+): Promise<ApiReply> {
+  refuseForeign(query, context.registry.datacenter)
+  for (const change of changes) {
+    const needed = 'put' in change ? putPermissions(change.put) : [writePermission(change.delete)]
+    for (const { resource, access, name } of needed) rights.require(resource, access, name)
+  }
+  const reply = await write(context, changeEntries(changes))
+  return { ...reply, headers: { ...reply.headers, [defaultPolicyHeader]: context.defaultPolicy } }
+}
+
+/** Without an entry, anybody gets the empty list. `*` stays as it is written, because there are no peers to resolve it for. */
+export function listExported(context: MeshContext, call: Call): Promise<ApiReply> {
+  const query = selectEntries(context.registry.state, 'exported', (entries) =>
+    entries.get('exported-services', 'default'),
+  )
+  return read(context, call, {
+    query,
+    form: '',
+    visible: visibleToAll,
+    permission: ({ value }) => value && readPermission(value),
+    encode(entry) {
+      const byName = [...Map.groupBy(entry?.services ?? [], ({ name }) => name)].toSorted(([a], [b]) =>
+        a < b ? -1 : 1,
+      )
+      return encodeJson(
+        byName.map(([Service, all]) => {
+          const peers = new Set(all.flatMap(({ consumers }) => consumers.map(({ peer }) => peer)))
+          return { Service, Consumers: { Peers: [...peers].toSorted() } }
+        }),
+      )
+    },
+  })
+}

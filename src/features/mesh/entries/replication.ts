@@ -1,0 +1,184 @@
+/** How the leaders of other datacenters copy the entries of the primary one: the endpoint, and the loop that follows it. */
+import type { Call } from '../../../api/call.ts'
+import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { visibleToAll } from '../../../api/reading/visibility.ts'
+import { tokenHeader, type Rights } from '../../../api/rights.ts'
+import { Cancellation } from '../../../base/cancellation.ts'
+import type { Stop } from '../../../base/stop.ts'
+import { encodeJson } from '../../../consul-json/encode.ts'
+import { createFollow, decodeJson, exponentialBackoff, type Retry } from '../../../follow/follow.ts'
+import type { AgentTokens } from '../../../ports/agent-tokens.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
+import type { Tools } from '../../../ports/tools.ts'
+import { foldCase } from '../../../state/topics.ts'
+import { changeEntries, type EntryChange } from './apply.ts'
+import { entryFromJson, entryJson, entryKinds, entryLabel, isEntryKind, type ConfigEntry } from './entry.ts'
+import { visibleEntries } from './rights.ts'
+import { entryTable } from './table.ts'
+
+const path = '/v1/internal/config-changes'
+/** Of a page and of a log entry. A batch fits into one, so other datacenters apply it in one step too. */
+const pageBytes = 8 * 1_048_576
+const waitMs = 60_000
+/** Changes within this time are copied together. */
+const roundMs = 250
+const backoff = exponentialBackoff({ min: 1_000, max: 30_000 })
+
+interface Page {
+  /** The pages have all entries, so others must be deleted. */
+  readonly isWhole: boolean
+  readonly entries: readonly Readonly<Record<string, unknown>>[]
+  /** The labels of deleted entries. */
+  readonly removed: readonly string[]
+  /** The value of `?after=` for the next page, if there is one. */
+  readonly next?: string
+}
+
+/**
+ * The entries that changed after `?since=`, and those that were deleted. The caller sees all or gets an error, so a copy
+ * never takes a hidden entry for a deleted one.
+ */
+export function readChanges(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const table = context.registry.state.table(entryTable)
+  const query = table.all()
+  const [since, after] = [Number(call.query.first('since')) || 0, call.query.first('after') ?? '']
+  return read(context, call, {
+    query,
+    form: `changes ${since} ${after}`,
+    visible: visibleToAll,
+    // A token with this permission could give itself all others. The replication token of access control has it.
+    permission: ({ value }) =>
+      value.length === 0 || seesAll(call.rights) ? undefined : { resource: 'acl', access: 'write', name: '' },
+    encode(all) {
+      // Indexes may go back when a snapshot is restored.
+      const removed = since > 0 && since <= query.run().index ? table.removedAfter(since) : undefined
+      const wanted = all.filter(
+        (entry) => (!removed || entry.modifyIndex > since) && (after === '' || keyOf(entry) > after),
+      )
+      const [entries = []] = inPieces(wanted)
+      const last = entries.length < wanted.length ? entries.at(-1) : undefined
+      const page = { isWhole: !removed, entries: entries.map(entryJson), removed: removed ?? [] }
+      return encodeJson({ ...page, ...(last && { next: keyOf(last) }) } satisfies Page)
+    },
+  })
+}
+
+const seesAll = ({ authorizer }: Rights): boolean =>
+  !authorizer || visibleEntries(entryKinds).isOpenTo(authorizer)
+const keyOf = (entry: ConfigEntry): string => foldCase(entryLabel(entry))
+
+function* inPieces<T>(items: readonly T[]): Iterable<readonly T[]> {
+  let [start, bytes] = [0, 0]
+  for (const [at, item] of items.entries()) {
+    bytes += JSON.stringify(item).length
+    if (bytes < pageBytes && at < items.length - 1) continue
+    yield items.slice(start, at + 1)
+    start = at + 1
+    bytes = 0
+  }
+}
+
+export interface ReplicationParts {
+  readonly registry: Pick<Registry, 'state' | 'inDatacenter' | 'write'>
+  readonly tokens: Pick<AgentTokens, 'get'> | undefined
+  readonly tools: Pick<Tools, 'clock' | 'log'>
+}
+
+/** Runs while this server leads a datacenter that is not the primary one. */
+export function replicateEntries(parts: ReplicationParts, primary: string): Stop {
+  const { registry, tokens, tools } = parts
+  const cancellation = new Cancellation()
+  const handler: ApiHandler = (request) => registry.inDatacenter(primary, request)
+  const token = (): string => tokens?.get('replication') ?? ''
+  /** A restore here replaces the copies. */
+  let copied = { index: 0, restores: registry.state.restores }
+  let asked = copied
+  const since = (): number => (copied.restores === registry.state.restores ? copied.index : 0)
+  const target = (): string => {
+    asked = { index: since(), restores: registry.state.restores }
+    return `${path}?since=${asked.index}`
+  }
+  const askAfter = async (after: string, isWhole: boolean): Promise<Page> => {
+    const request = apiRequest(
+      'GET',
+      `${path}?since=${isWhole ? 0 : asked.index}&after=${encodeURIComponent(after)}`,
+    )
+    return pageOf(await handler({ ...request, headers: { [tokenHeader]: token() }, cancellation }))
+  }
+  const copy = async (reply: ApiReply): Promise<void> => {
+    const first = pageOf(reply)
+    const pages = [first]
+    for (let { next } = first; next !== undefined; next = pages.at(-1)?.next)
+      pages.push(await askAfter(next, first.isWhole))
+    await store(registry, { ...first, entries: pages.flatMap(({ entries }) => entries) })
+    // The next round includes what changed since the first page.
+    copied = { ...asked, index: Number(reply.headers['X-Consul-Index']) }
+  }
+  const request = {
+    target,
+    token,
+    knownIndex: since,
+    waitMs,
+    intervalMs: roundMs,
+    retry: retryOf(parts),
+    cancellation,
+  }
+  void (async () => {
+    for await (const _ of createFollow({ handler, clock: tools.clock })(request, copy));
+  })()
+  return () => cancellation.cancel()
+}
+
+class OlderPrimary extends Error {}
+
+function pageOf(reply: ApiReply): Page {
+  if (reply.status === 404) throw new OlderPrimary('its servers run an older release; upgrade them')
+  if (reply.status !== 403) return decodeJson(reply) as Page
+  throw new Error(
+    `${reply.body.toString()}; give acl.tokens.replication acl = "write", or read access to mesh and all services`,
+  )
+}
+
+function retryOf({ registry, tools: { log } }: ReplicationParts): Retry {
+  return {
+    delayMs: backoff,
+    onFailure(error, { delayMs: retryMs }) {
+      const isUnused = error instanceof OlderPrimary && registry.state.table(entryTable).rows().size === 0
+      log[isUnused ? 'debug' : 'warn'](
+        'config entries are not copied from the primary datacenter, trying again',
+        { reason: error.message, retryMs },
+      )
+    },
+  }
+}
+
+async function store(
+  registry: ReplicationParts['registry'],
+  { isWhole, entries, removed }: Page,
+): Promise<void> {
+  const rows = registry.state.table(entryTable).rows()
+  // Kinds of a newer release have no effect here.
+  const given = entries.flatMap((json) =>
+    isEntryKind(json['Kind']) ? entryFromJson(json['Kind'], json) : [],
+  )
+  const keys = new Set(given.map(keyOf))
+  const candidates = isWhole ? rows.all() : new Set(removed.flatMap((label) => rows.get(label) ?? []))
+  const changes: readonly EntryChange[] = [
+    ...given
+      .filter((entry) => contentOf(entry) !== contentOf(rows.get(entryLabel(entry))))
+      .map((put) => ({ put })),
+    ...[...candidates]
+      .filter((entry) => !keys.has(keyOf(entry)))
+      .map(({ kind, name }) => ({ delete: { kind, name } })),
+  ]
+  for (const piece of inPieces(changes)) {
+    const { result } = await registry.write({ ...changeEntries(piece), isReplicated: true })
+    if ('refused' in result) throw new Error(result.refused)
+  }
+}
+
+/** Without the indexes, which belong to another log. */
+function contentOf(entry: ConfigEntry | undefined): string {
+  return entry ? JSON.stringify(entryJson({ ...entry, createIndex: 0, modifyIndex: 0 })) : ''
+}

@@ -1,0 +1,18 @@
+/** The endpoints of configuration entries. */
+import { featureRoutes, sharing, type FeatureRoute } from '../../../api/routing/route.ts'
+import type * as handlers from './handlers.ts'
+import type { MeshContext } from './primary.ts'
+
+const { get, put, del } = featureRoutes<typeof handlers, MeshContext>()
+
+export const entryRoutes: readonly FeatureRoute<typeof handlers, MeshContext>[] = sharing(
+  { permission: 'by-record' },
+  [
+    get('/v1/config/', (api) => api.readEntries, { isCopied: true, isShareable: true }),
+    put('/v1/config', (api) => api.putEntry),
+    del('/v1/config/', (api) => api.deleteEntry),
+    put('/v1/config-batch', (api) => api.applyBatch, { exposes: ['/v1/config', '/v1/config/'] }),
+    get('/v1/exported-services', (api) => api.listExported),
+    get('/v1/internal/config-changes', (api) => api.readChanges, { exposes: ['/v1/config/'] }),
+  ],
+)

@@ -1,0 +1,39 @@
+/** What servers need of configuration entries. See `ServerFeature`. */
+import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
+import { settingsOf } from '../../../config/feature-settings.ts'
+import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
+import { bootstrapEntries, usableEntries } from './bootstrap.ts'
+import * as handlers from './handlers.ts'
+import { replicateEntries } from './replication.ts'
+import { entryRoutes } from './routes.ts'
+import { entrySettings } from './settings.ts'
+import { entryTable } from './table.ts'
+
+export { entryMethods as consulMethods } from './consul/methods.ts'
+
+/** Without an argument, this datacenter is the primary one. */
+export function entryHandlers(primary?: string): Handlers<RegistryContext> {
+  return (core) =>
+    bindFeatureRoutes(entryRoutes, handlers, {
+      ...core,
+      primaryDatacenter: primary ?? core.registry.datacenter,
+    })
+}
+
+export async function open(server: ServerPorts): Promise<FeatureOnServer> {
+  const { config, registry, tools } = server
+  const { primaryDatacenter: primary } = config
+  const entries = usableEntries(settingsOf(config, entrySettings).bootstrap, tools.log)
+  const isPrimary = primary === config.datacenter
+  if (!isPrimary && entries.length > 0) {
+    tools.log.warn('config_entries.bootstrap has no effect here; entries come from the primary datacenter', {
+      primary,
+    })
+  }
+  tools.metrics.gauge('state.config_entries', () => registry.state.table(entryTable).rows().size)
+  return {
+    handlers: entryHandlers(primary),
+    whileLeader: () => (isPrimary ? bootstrapEntries(server, entries) : replicateEntries(server, primary)),
+  }
+}

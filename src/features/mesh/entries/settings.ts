@@ -1,0 +1,17 @@
+/** The block `config_entries`. Release 0.3.0 started with any value in it, so a bad value is a warning and not an error. */
+import { featureSettings } from '../../../config/feature-settings.ts'
+import { setting } from '../../../config/setting.ts'
+
+export const entrySettings = featureSettings({
+  name: 'configEntries',
+  title: 'Configuration entries',
+  fields: {
+    bootstrap: setting('config_entries.bootstrap', {
+      kind: 'items',
+      only: 'servers',
+      help: 'Configuration entries that each new leader of the primary datacenter creates if they are missing',
+      convert: (value): readonly unknown[] => [value ?? []].flat(),
+      example: '[{ kind = "proxy-defaults", name = "global", config { protocol = "http" } }]',
+    }),
+  },
+})
