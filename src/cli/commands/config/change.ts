@@ -79,7 +79,9 @@ export const remove = agentCommand({
     if (places.length === 0 && !kind) throw new Refusal('Must specify the -kind parameter, or files')
     if (kind && (names.length === 0 || names.includes('')))
       throw new Refusal('Must specify the -name parameter')
-    const entries: readonly EntryName[] = kind ? names.map((name) => ({ kind, name })) : await readEntryFiles(places, world)
+    const entries: readonly EntryName[] = kind
+      ? names.map((name) => ({ kind, name }))
+      : await readEntryFiles(places, world)
     const cas = casOf(flags, entries)
     if (cas === 0) throw new Refusal('Must specify a -modify-index greater than 0 with -cas')
     const [only, second] = entries as readonly [EntryName, ...EntryName[]]

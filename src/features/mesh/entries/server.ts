@@ -3,8 +3,10 @@ import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
+import { ownDefaultPolicy } from '../intentions/settings.ts'
 import { bootstrapEntries, usableEntries } from './bootstrap.ts'
 import * as handlers from './handlers.ts'
+import type { MeshContext } from './primary.ts'
 import { replicateEntries } from './replication.ts'
 import { entryRoutes } from './routes.ts'
 import { entrySettings } from './settings.ts'
@@ -12,12 +14,15 @@ import { entryTable } from './table.ts'
 
 export { entryMethods as consulMethods } from './consul/methods.ts'
 
-/** Without an argument, this datacenter is the primary one. */
-export function entryHandlers(primary?: string): Handlers<RegistryContext> {
+/** By default, this datacenter is the primary one. `defaultPolicy` is that of intentions, if it differs from access control's. */
+export function entryHandlers(
+  settings: Partial<Pick<MeshContext, 'primaryDatacenter' | 'defaultPolicy'>> = {},
+): Handlers<RegistryContext> {
   return (core) =>
     bindFeatureRoutes(entryRoutes, handlers, {
       ...core,
-      primaryDatacenter: primary ?? core.registry.datacenter,
+      primaryDatacenter: core.registry.datacenter,
+      ...settings,
     })
 }
 
@@ -33,7 +38,10 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   }
   tools.metrics.gauge('state.config_entries', () => registry.state.table(entryTable).rows().size)
   return {
-    handlers: entryHandlers(primary),
+    handlers: entryHandlers({
+      primaryDatacenter: primary,
+      defaultPolicy: ownDefaultPolicy(config) ?? 'allow',
+    }),
     whileLeader: () => (isPrimary ? bootstrapEntries(server, entries) : replicateEntries(server, primary)),
   }
 }
