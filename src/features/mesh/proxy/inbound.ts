@@ -19,6 +19,9 @@ interface Setup {
 const nameOf = ({ remoteAddress, remotePort, localAddress, localPort }: Socket): string =>
   `${remoteAddress}:${remotePort} ${localAddress}:${localPort}`
 
+/** Node.js crashes if the socket below is closed first while OpenSSL is still in its handshake callback. */
+const turnAway = (ends: Omit<Ends, 'plain'>): void => void setImmediate(resetSecure, ends)
+
 export class Inbound {
   readonly tally: Tally
   #setup: Setup
@@ -87,13 +90,13 @@ export class Inbound {
     ) {
       const expected = `a certificate of a service in ${trustDomain} that has not expired`
       this.tally.fail('identity', { names, expected }, { from })
-      return resetSecure({ secure, transport })
+      return turnAway({ secure, transport })
     }
     const source = identity.service
     const reason = this.#denial(source)
     if (reason === undefined) return this.#pass({ secure, transport }, source)
     this.tally.fail('denied', { source, reason }, { from })
-    resetSecure({ secure, transport })
+    turnAway({ secure, transport })
   }
 
   #denial(source: string): string | undefined {
