@@ -36,12 +36,20 @@ async function told(): Promise<ReadonlyMap<string, number>> {
 }
 
 const cacheGauges = ['age', 'bytes', 'entries_count', 'evicted', 'queries_blocking']
+/** An agent reports them from the first request for a leaf on. */
+const leafMetrics = ['mesh.leaf.expiry', 'mesh.leaf.failures', 'leaf-certs.entries_count']
 const clientGauges = ['client.rpc.kept_bytes', ...cacheGauges.map((name) => `cache.${name}`)]
 
 test('a server reports every documented metric when it becomes the leader', async () => {
   onTestFailed(() => console.log(agent.output))
   // A dev agent keeps its log in memory, and this one has no container engine.
-  const absent = ['raft.disk_free_bytes', 'docker.containers', 'docker.problems', ...clientGauges]
+  const absent = [
+    'raft.disk_free_bytes',
+    'docker.containers',
+    'docker.problems',
+    ...leafMetrics,
+    ...clientGauges,
+  ]
   // Those of xDS exist after the first stream.
   const expected = Object.keys(metricTable).filter(
     (name) => !absent.includes(name) && !name.startsWith('xds.'),

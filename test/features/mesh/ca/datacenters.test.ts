@@ -1,0 +1,60 @@
+import { expect, test } from 'vitest'
+import { tokens } from '../../../support/access-control.ts'
+import { handshake, verdictOf } from '../../../support/mesh-certificates.ts'
+import { CaWorld, clusterId, hourMs } from './world.ts'
+
+const initial = { provider: 'consul', config: { leaf_cert_ttl: '1h', intermediate_cert_ttl: '10h' } }
+
+test('a secondary datacenter shares the trust domain, and follows a rotation without a refused handshake', async () => {
+  const primary = await CaWorld.founded()
+  const secondary = await CaWorld.founded({ primary })
+  const old = [await primary.identity('web'), await secondary.identity('db')] as const
+  expect(old[1].leaf.serviceUri).toBe(`spiffe://${clusterId}.consul/ns/default/dc/dc2/svc/db`)
+  await primary.configure({ PrivateKeyBits: 384 })
+  await secondary.until(() => secondary.root?.id === primary.root?.id)
+  const all = [...old, await primary.identity('api'), await secondary.identity('shop')]
+  for (const caller of all) {
+    expect(verdictOf(caller)).toBe('OK')
+    for (const receiver of all) expect(await handshake(caller, receiver)).toContain(caller.leaf.serviceUri)
+  }
+})
+
+test('its intermediate is renewed after half of its life, with a warning while the primary does not answer', async () => {
+  const primary = await CaWorld.founded({ initial })
+  const secondary = await CaWorld.founded({ primary, initial })
+  const first = secondary.root?.signingKeyId
+  await secondary.pass(4.9 * hourMs, 60_000)
+  expect(secondary.root?.signingKeyId).toBe(first)
+  await secondary.pass(0.2 * hourMs, 60_000)
+  await secondary.until(() => secondary.root?.signingKeyId !== first)
+  expect(secondary.conditions).toEqual([])
+  secondary.registry.others.clear()
+  await secondary.pass(6.5 * hourMs, 60_000)
+  expect(secondary.conditions.map(({ code }) => code)).toEqual([
+    'mesh-authority',
+    'mesh-intermediate-expiring',
+  ])
+  const { leaf } = await secondary.identity('db')
+  expect(verdictOf({ leaf, roots: await primary.roots() }, primary.nowMs())).toBe('OK')
+  secondary.registry.others.set('dc1', primary.server)
+  await secondary.until(() => secondary.conditions.length === 0, 100)
+})
+
+test('it needs a replication token with operator:write, and says so', async () => {
+  const { access, set } = tokens({ replication: 'acl = "write"' })
+  const secondary = new CaWorld({
+    primary: await CaWorld.founded({ access }),
+    replicationToken: 'replication',
+  })
+  await secondary.until(() => secondary.keeper.problem !== undefined)
+  expect((await secondary.askLeaf('db')).text).toContain(
+    'give acl.tokens.replication a token with operator = "write"',
+  )
+  set('replication', 'operator = "write"')
+  await secondary.until(() => secondary.root !== undefined, 100)
+})
+
+test('it takes no root of its own', async () => {
+  const secondary = await CaWorld.founded({ primary: await CaWorld.founded() })
+  expect((await secondary.configure({ PrivateKey: 'key' })).text).toContain('only the primary datacenter')
+})

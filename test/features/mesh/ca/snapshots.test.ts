@@ -1,0 +1,97 @@
+/** The authority in snapshots that real Consul wrote, and on the way back. */
+import { hash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { expect, test } from 'vitest'
+import { Conversion, inConsulFormat } from '../../../../src/archive/consul/index.ts'
+import { openArchive } from '../../../../src/archive/read-archive.ts'
+import {
+  authorityIn,
+  keyIdOf,
+  versionIn,
+  type StoredAuthority,
+} from '../../../../src/features/mesh/ca/authority.ts'
+import { settingsIn } from '../../../../src/features/mesh/ca/configuration.ts'
+import { findings } from '../../../../src/features/mesh/ca/findings.ts'
+import { configurationTable, keyTable } from '../../../../src/features/mesh/ca/tables.ts'
+import { ask } from '../../../support/api-world.ts'
+import { verdictOf } from '../../../support/mesh-certificates.ts'
+import { allTables } from '../../../support/new-store.ts'
+import { CaWorld, clusterId } from './world.ts'
+
+async function restoredFrom(state: Buffer): Promise<CaWorld> {
+  const world = await CaWorld.founded()
+  const conversion = new Conversion(
+    allTables,
+    (text) => hash('sha256', text, 'base64'),
+    () => {},
+  )
+  const restore = world.registry.state.restore()
+  for (const chunk of [...conversion.add(state), ...conversion.end()]) restore.add(chunk)
+  restore.finish((world.registry.index += 100_000))
+  world.registry.apply({ type: 'set-metadata', key: 'cluster-id', value: clusterId })
+  return world
+}
+
+const authorityOf = (world: CaWorld): StoredAuthority => authorityIn(world.registry.state) as StoredAuthority
+
+async function consulState(release: string): Promise<Buffer> {
+  const file = readFileSync(join(import.meta.dirname, `../../../releases/consul/${release}.snap`))
+  return buffer((await openArchive([file])).state)
+}
+
+test.each(['1.8.7', '1.21.4'])(
+  'after a snapshot of Consul %s, its root signs in its trust domain',
+  async (release) => {
+    const world = await restoredFrom(await consulState(release))
+    await world.pass(Math.max(1, (world.root?.notBeforeMs ?? 0) - world.nowMs()))
+    const web = await world.identity('web')
+    expect(web.roots.roots).toMatchObject([{ name: expect.stringMatching(/^Consul CA/) }])
+    expect(web.leaf.serviceUri).toContain(`//${authorityOf(world).configuration.clusterId}.consul/`)
+    expect(web.roots.trustDomain).not.toContain(clusterId)
+    expect(verdictOf(web, world.nowMs())).toBe('OK')
+  },
+)
+
+test('our ID of a key is the one that Consul looks for', async () => {
+  const { keys, configuration } = authorityOf(await restoredFrom(await consulState('1.21.4')))
+  expect(keys.map(({ id }) => id)).toEqual([keyIdOf(settingsIn(configuration.config), true)])
+})
+
+test('a rotated authority survives the way to Consul and back', async () => {
+  const world = await CaWorld.founded()
+  await world.configure({ PrivateKeyBits: 384, CSRMaxPerSecond: 2.5 })
+  const back = await restoredFrom(
+    Buffer.concat([...inConsulFormat(allTables, world.registry.state.snapshot(), 'dc1')]),
+  )
+  expect(authorityOf(back)).toEqual(authorityOf(world))
+})
+
+test('with Vault as provider, migrate reports it, no secret is shown, and the roots stay until an operator rotates', async () => {
+  const world = await CaWorld.founded()
+  const { roots, configuration, keys } = authorityOf(world)
+  const config = {
+    Token: 's.secret',
+    AuthMethod: { Params: { password: 'secret' } },
+    PrivateKey: 'secret',
+    LeafCertTTL: '72h',
+  }
+  const vault = { ...configuration, provider: 'vault', config }
+  world.registry.apply({
+    type: 'set-authority',
+    version: versionIn(world.registry.state),
+    roots,
+    keys: [],
+    configuration: vault,
+  })
+  expect(findings(() => [vault] as never)).toMatchObject([{ importance: 'solve', names: ['vault'] }])
+  const shown = [configurationTable.decode?.(vault), keyTable.decode?.(keys[0] as never)]
+  const { text } = await ask(world.server, 'GET /v1/connect/ca/configuration')
+  expect(JSON.stringify(shown) + text).not.toMatch(/secret|PRIVATE KEY/)
+  expect((await world.askLeaf('web')).text).toContain('in the provider "vault"')
+  expect(world.conditions).toMatchObject([{ code: 'mesh-authority' }])
+  expect((await world.configure({})).text).toContain('does not have its private key')
+  await world.configure({}, { ForceWithoutCrossSigning: true })
+  expect((await world.identity('web')).roots.roots).toHaveLength(2)
+})
