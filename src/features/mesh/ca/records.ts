@@ -1,5 +1,5 @@
 /** The answers of the authority. `roots.fromJson(json)` reads one, and `roots.toJson(value)` writes it. */
-import { field, record, stamps } from '../../../records/record.ts'
+import { field, record } from '../../../records/record.ts'
 import {
   count,
   flag,
@@ -18,6 +18,9 @@ const moment: Type<number> = {
   read: (value) => time.read(value) ?? 0,
   fromJson: (value, at) => time.fromJson(value, at) ?? 0,
 }
+
+/** Unlike `stamps`, reading JSON keeps them. */
+const indexes = { createIndex: field('CreateIndex', count), modifyIndex: field('ModifyIndex', count) }
 
 export const rootFields = {
   /** SHA-1 of the certificate, as `aa:bb:…`. */
@@ -39,7 +42,7 @@ export const rootFields = {
   privateKeyBits: field('PrivateKeyBits', number),
 }
 
-export const root = record({ ...rootFields, ...stamps })
+export const root = record({ ...rootFields, ...indexes })
 export interface Root extends TypeOf<typeof root> {}
 
 /** `GET /v1/agent/connect/ca/roots`. Trust all of `roots`, not only the active one. */
@@ -63,7 +66,7 @@ export const leaf = record({
   serviceUri: field('ServiceURI', text),
   validAfterMs: field('ValidAfter', moment),
   validBeforeMs: field('ValidBefore', moment),
-  ...stamps,
+  ...indexes,
 })
 export interface Leaf extends TypeOf<typeof leaf> {}
 

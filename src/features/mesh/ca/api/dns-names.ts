@@ -21,7 +21,8 @@ export function refusalOfNames(
     if (!gateway) return 'only ingress gateways have such names; write an ingress-gateway entry for it'
     if (!hosts.has(name) && !name.startsWith('*.ingress.'))
       return 'add it to Hosts in its ingress-gateway entry'
-    return whyNotForClients(name, domain)
+    // That wildcard stands for services, and not for the servers of a datacenter.
+    return whyNotForClients(name.replace(/^\*(?=\.ingress\.)/, 'service'), domain)
   }
   for (const name of names) {
     const why = whyNot(name)
