@@ -1,4 +1,5 @@
 /** A client agent of Consul that gets its certificate from our servers, which refuse everybody without one. */
+import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -92,4 +93,23 @@ test('it gets a new certificate before the old one ends', async () => {
   const first = await serialNumber()
   await eventually('it uses another certificate', async () => (await serialNumber()) !== first)
   expect(await client.put('/v1/kv/colour', 'red')).toBe('true')
+})
+
+test('it gets leaves too, and its own certificate names the key of the active root, so that it keeps both', async () => {
+  const { ActiveRootID, Roots } = await client.get<{
+    ActiveRootID: string
+    Roots: { ID: string; SigningKeyID: string }[]
+  }>('/v1/agent/connect/ca/roots')
+  const keyId = Buffer.from(
+    Roots.find(({ ID }) => ID === ActiveRootID)?.SigningKeyID.replaceAll(':', '') ?? '',
+    'hex',
+  )
+  const { CertPEM } = await client.get<{ CertPEM: string }>('/v1/agent/connect/ca/leaf/shop')
+  const socket = connect({ host: client.host, port: 8501, rejectUnauthorized: false })
+  await once(socket, 'secureConnect')
+  const own = socket.getPeerCertificate().raw
+  socket.destroy()
+  expect([Roots.length, keyId.length]).toEqual([2, 20])
+  for (const certificate of [own, new X509Certificate(CertPEM).raw])
+    expect(certificate.includes(keyId)).toBe(true)
 })

@@ -8,6 +8,10 @@ import type { AccessControl } from '../../src/api/rights.ts'
 import { createAgentApi, joinApis } from '../../src/api/index.ts'
 import { type LogFeed, silentLogger as log } from '../../src/base/logger.ts'
 import { aclAgentHandlers } from '../../src/features/acl/agent-token.ts'
+import { AgentCertificates } from '../../src/features/mesh/ca/agent/certificates.ts'
+import { agentRoutes as certificateRoutes } from '../../src/features/mesh/ca/routes.ts'
+import { bindFeatureRoutes } from '../../src/api/routing/route.ts'
+import { silentMetrics } from '../../src/base/metrics.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { nothingDefined, usualChecks } from '../agent/local/builders.ts'
 import { memoryTokens } from './agent-tokens.ts'
@@ -78,13 +82,20 @@ export async function guardedWorld({
   }
   const membership = { members: () => members, join: async () => 1, forceLeave: done }
   const report = () => ({ beganMs: 0, intervalMs: 1, gauges: [], meters: [] })
+  const certificates = new AgentCertificates(
+    { clock, random: seededRandom(1), log, metrics: silentMetrics, ask: api, wallNowMs: () => 0 },
+    { isEnabled: true, datacenter: node.datacenter },
+  )
   const agent = createAgentApi({
     routes,
     self,
     membership,
     wan: undefined,
     local,
-    features: [aclAgentHandlers(memoryTokens())],
+    features: [
+      (core) => bindFeatureRoutes(certificateRoutes, certificates, core),
+      aclAgentHandlers(memoryTokens()),
+    ],
     events: { recent: () => events, onUserEvent: () => () => {} },
     clock,
     log,

@@ -4,8 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { leaf, roots } from '../../../src/features/mesh/ca/records.ts'
-import { AgentProcess, proconsul } from '../../support/agent-process.ts'
-import { endOf } from '../../interop/program.ts'
+import { AgentProcess, run as runProconsul } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
 import { handshake, verdictOf, type Identity } from '../../support/mesh-certificates.ts'
@@ -38,8 +37,8 @@ async function identity(agent: AgentProcess, service: string): Promise<Identity>
   return { leaf: found, roots: roots.fromJson(await agent.get('/v1/agent/connect/ca/roots')) }
 }
 
-const run = (...args: string[]): ReturnType<typeof endOf> =>
-  endOf(proconsul, args, { CONSUL_HTTP_ADDR: `${client.host}:8500` })
+const run = (...args: string[]): ReturnType<typeof runProconsul> =>
+  runProconsul(args, { CONSUL_HTTP_ADDR: `${client.host}:8500` })
 
 test('the configured key signs, and appears in no answer, log or decoded snapshot', async () => {
   const web = await identity(client, 'web')

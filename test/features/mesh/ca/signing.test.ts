@@ -25,7 +25,7 @@ test('a leaf takes only the key and the service from a request, and spells the U
   const { json } = await sign(await CaWorld.founded(), requestFor(`${own}/%77eb`))
   const { subject, subjectAltName, ca } = new X509Certificate((json as { CertPEM: string }).CertPEM)
   expect({ subject, subjectAltName, ca }).toEqual({
-    subject: undefined,
+    subject: '',
     subjectAltName: `${own}/web`,
     ca: false,
   })
