@@ -6,6 +6,7 @@ import { failure } from '../base/failure.ts'
 import { each, membersOf, object, onlyDefault, optional, type WholeJson } from '../records/decode.ts'
 import {
   emptyProxy,
+  exposePath,
   gatewayKinds,
   proxyKind,
   serviceConnect,
@@ -144,18 +145,23 @@ export function agentServiceJson(service: ServiceData, datacenter: string, conte
   }
 }
 
-/** Unlike the catalog, agents omit all empty texts. */
+/** Agents omit other empty fields than the catalog does. */
 function agentProxyJson({ kind, proxy }: ServiceData): object | undefined {
   if (!proxy && kind !== proxyKind && !gatewayKinds.includes(kind)) return undefined
-  const { mode, upstreams } = proxy ?? emptyProxy
+  const { mode, upstreams, expose } = proxy ?? emptyProxy
   const upstreamsJson = upstreams.map((each) => ({
     ...upstream.toJson(each),
     DestinationType: each.destinationType || undefined,
     Datacenter: each.datacenter || undefined,
   }))
+  const paths = expose.paths.map((each) => ({
+    ...exposePath.toJson(each),
+    ParsedFromCheck: each.parsedFromCheck,
+  }))
   return {
     ...serviceProxy.toJson(proxy ?? emptyProxy),
     Mode: mode || undefined,
+    Expose: { Checks: expose.checks || undefined, Paths: paths.length > 0 ? paths : undefined },
     Upstreams: upstreams.length > 0 ? upstreamsJson : undefined,
   }
 }

@@ -97,6 +97,14 @@ export type UpdateOutcome = (typeof updateOutcomes)[number]
 /** What one run of a check found. */
 export type RunResult = Pick<CheckData, 'status' | 'output'>
 
+/** What the mesh has done with the services of an agent. */
+export interface ProxyProgress {
+  /** By ID: why a proxy lacks its defaults so far. */
+  readonly incomplete: ReadonlyMap<string, string>
+  /** The port at which a proxy exposes a check, or 0. */
+  exposedPort(checkId: string): number
+}
+
 export interface LocalAgent {
   services(): ReadonlyMap<string, ServiceData>
   checks(): ReadonlyMap<string, CheckData>
@@ -117,8 +125,8 @@ export interface LocalAgent {
     token?: string,
     sidecar?: ServiceRegistration,
   ): Promise<void>
-  /** Why a proxy lacks its defaults so far. Undefined if the service is complete. */
-  whyIncomplete?(id: string): string | undefined
+  /** Only an agent has this. */
+  readonly table?: ProxyProgress
   /** Also removes its sidecar. Resolves with false if the service does not exist. */
   deregisterService(id: string): Promise<boolean>
   registerCheck(check: CheckDefinition, token?: string): Promise<void>

@@ -447,9 +447,9 @@ test.each([
   ],
   [
     'service/register',
-    { Name: 'x', Connect: { SidecarService: {} } },
+    { Name: 'x', Connect: { SidecarService: { ID: 'y' } } },
     400,
-    'Request decode failed: Connect.SidecarService is not supported by this version: there is no service mesh; leave it out',
+    'Validation failed: A SidecarService cannot specify an ID as this is managed by the agent; remove ID',
   ],
   [
     'service/register',

@@ -82,3 +82,45 @@ test('a check beside a service hints at service_id, if that service has no check
   const [one, other] = [write('service.hcl', service), write('check.hcl', check())]
   expect(load(`${client} -config-file=${one} -config-file=${other}`).warnings).toEqual([])
 })
+
+test('a sidecar in a file follows the rules of files, and the keys in its config stay as they are', () => {
+  const sidecar = `weights { passing = 2 }
+    proxy {
+      config { timeout = 5, paths { a = 1 } }
+      upstreams { destination_name = "db", local_bind_port = 1 }
+      upstreams { destination_name = "cache", local_bind_port = 2 }
+      expose { checks = true }
+    }`
+  const { definitions, problems } = loadFile(
+    'sidecar.hcl',
+    `service { name = "a", connect { sidecar_service { ${sidecar} } } }`,
+  )
+  expect(problems).toEqual([])
+  expect(definitions?.services[0]?.sidecar?.service).toMatchObject({
+    weights: { passing: 2, warning: 1 },
+    proxy: {
+      config: { timeout: 5, paths: { a: 1 } },
+      upstreams: [{ destinationName: 'db' }, { destinationName: 'cache' }],
+      expose: { checks: true },
+    },
+  })
+})
+
+test.each([
+  ['service { name = "a", kind = "connect-proxy" }', 'CANNOT WORK'],
+  ['service { name = "a", kind = "mesh-gateway", proxy { upstreams = [{}], other = "" } }', 'CANNOT WORK'],
+  ['ports { sidecar_min_port = 30000 }', 'are no range of ports (30000 to 21255)'],
+  ['ports { expose_max_port = "many" }', 'are no range of ports (21500 to "many")'],
+])('%s started with release 0.3.0, so it is only a warning', (content, warning) => {
+  expect(loadFile('old.hcl', content)).toMatchObject({
+    problems: [],
+    warnings: [expect.stringContaining(warning)],
+  })
+})
+
+test('a proxy that an agent cannot serve keeps it from starting', () => {
+  const content = 'service { name = "a", connect { sidecar_service { proxy { mode = "transparent" } } } }'
+  expect(loadFile('transparent.hcl', content).problems).toEqual([
+    expect.stringContaining('no transparent proxies'),
+  ])
+})

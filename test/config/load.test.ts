@@ -44,6 +44,7 @@ describe('defaults', () => {
           tokens: {},
         },
         audit: [],
+        sidecarPorts: { min: 21_000, max: 21_255 },
         server: false,
         dev: false,
         ui: false,

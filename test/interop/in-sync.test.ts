@@ -33,6 +33,22 @@ const services = [
   { id: 'no-sidecar', name: 'no-sidecar', port: 83, connect: {} },
   { id: 'native', name: 'native', port: 84, connect: { native: true } },
   {
+    id: 'proxy',
+    name: 'proxy',
+    kind: 'connect-proxy',
+    port: 86,
+    proxy: {
+      destination_service_name: 'empty',
+      mesh_gateway: { mode: 'local' },
+      config: { protocol: 'http', envoy_stats_tags: ['a=b'], local_connect_timeout_ms: 500 },
+      upstreams: [
+        { destination_name: 'db', local_bind_port: 9191, config: { limits: { max_connections: 5 } } },
+      ],
+      expose: { paths: [{ path: '/metrics', listener_port: 9102, local_path_port: 81 }] },
+    },
+  },
+  { id: 'ingress', name: 'ingress', kind: 'ingress-gateway' },
+  {
     id: 'checked',
     name: 'checked',
     tags: [],
@@ -110,4 +126,19 @@ test('it shows overrides to programs, and does not see them when it compares', a
     expect(await client.get(`/v1/health/service/empty${query}`)).toMatchObject([{ Service, Checks }])
   }
   expect(await client.get('/v1/catalog/node/web-1?stale')).toMatchObject({ Services: { empty: Service } })
+})
+
+test('its proxies are part of the mesh, also in the events that it subscribes to', async () => {
+  const Proxy = {
+    DestinationServiceName: 'empty',
+    Config: { protocol: 'http', envoy_stats_tags: ['a=b'], local_connect_timeout_ms: 500 },
+    Upstreams: [{ DestinationName: 'db', LocalBindPort: 9191, Config: { limits: { max_connections: 5 } } }],
+    Expose: { Paths: [{ Path: '/metrics', ListenerPort: 9102 }] },
+  }
+  expect(await server.get('/v1/health/connect/empty')).toMatchObject([{ Service: { Proxy } }])
+  for (const query of ['', '?index=1']) {
+    expect(await client.get(`/v1/health/connect/empty${query}`)).toMatchObject([{ Service: { Proxy } }])
+    const native = [{ Service: { Connect: { Native: true } } }]
+    expect(await client.get(`/v1/health/connect/native${query}`)).toMatchObject(native)
+  }
 })

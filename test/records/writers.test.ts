@@ -84,7 +84,7 @@ test('the hand-written JSON of keys and health is that of the records', () => {
     expect(sent(instanceJson({ ...each, checks: [each.check] }, 'dc1'))).toEqual(
       sent({
         Node: { ...node.toJson(each.node), Datacenter: 'dc1' },
-        Service: { ...service.toJson(each.service), ...noMesh, PeerName: '' },
+        Service: { ...noMesh, ...sent(service.toJson(each.service)), PeerName: '' },
         Checks: [Check],
       }),
     )
@@ -102,7 +102,10 @@ test('the catalog and the agent show every field of a service', () => {
   forAll((sample) => {
     const each = instanceOf(sample)
     const { CreateIndex, ModifyIndex, ...own } = service.toJson(each.service)
-    expect(sent(agentServiceJson(sample.service, 'dc1'))).toMatchObject(filled(own))
+    // Within `Proxy`, agents omit other empty fields than the catalog.
+    const shown = sent(agentServiceJson(sample.service, 'dc1'))
+    expect(shown).toMatchObject(filled({ ...own, Proxy: undefined }))
+    expect(service.fromJson(shown).proxy).toEqual(sample.service.proxy)
     const { Meta: NodeMeta, ...place } = node.toJson(each.node)
     const prefixed = Object.entries(own).map(([name, value]) => [
       `Service${name === 'Service' ? 'Name' : name}`,
@@ -168,8 +171,9 @@ test("the events for Consul's agents have every field", () => {
     ...missing(check.shape, 'Check'),
   ]
   // Indexes travel in `RaftIndex`. `TTL` only arrives with a snapshot of Consul, and events leave it out.
-  // Consul's contract has no field for what an external check expects.
+  // Consul's contract has no field for what an external check expects, and none for the mode of mutual TLS.
   expect(lacking.filter((name) => !/\.(Create|Modify)Index$/.test(name))).toEqual([
+    'Proxy.MutualTLSMode',
     'Definition.PassingStatuses',
     'Definition.BodyContains',
     'Definition.TTL',

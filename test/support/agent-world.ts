@@ -13,7 +13,7 @@ import { agentRoutes as certificateRoutes } from '../../src/features/mesh/ca/rou
 import { bindFeatureRoutes } from '../../src/api/routing/route.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { seededRandom } from '../../src/base/random.ts'
-import { nothingDefined, usualChecks } from '../agent/local/builders.ts'
+import { nothingDefined, sidecarPorts, usualChecks } from '../agent/local/builders.ts'
 import { memoryTokens } from './agent-tokens.ts'
 import type { LocalRegistry } from './local-registry.ts'
 import { registryWorld } from './api-world.ts'
@@ -66,7 +66,7 @@ export async function guardedWorld({
   registry.newId = () => `00000000-0000-4000-8000-${String(++ids).padStart(12, '0')}`
   const local = await openLocalAgent(
     { clock, random: seededRandom(1), log, wallNowMs: () => 0, catalog: api, clusterSize: () => 1 },
-    { ...node, dataDir: undefined, checks: usualChecks, definitions: nothingDefined },
+    { ...node, dataDir: undefined, checks: usualChecks, definitions: nothingDefined, sidecarPorts },
   )
   const done = async (): Promise<void> => {}
   const self = {

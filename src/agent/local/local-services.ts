@@ -194,10 +194,6 @@ export class LocalServices implements LocalAgent {
     return new Map([...this.#entropy.denials(), ...this.table.reasons()])
   }
 
-  whyIncomplete(id: string): string | undefined {
-    return this.table.incomplete.get(id)
-  }
-
   /** The secret with which a service is sent to the catalog. Empty for that of the agent. */
   tokenOf(serviceId: string): string {
     return this.#tokens.forService(serviceId)
@@ -363,7 +359,7 @@ export class LocalServices implements LocalAgent {
         random,
         probe: probeFor(this.#settings, held, {
           isAllowed: () => mayRun(this.#settings, held, this.#defined.checks.has(id)),
-          redirected: () => this.table.completer?.redirect(id),
+          redirected: () => this.table.completer?.redirect(id)?.action,
           ownTls: this.#parts.ownTls,
         }),
         ...(action?.kind === 'alias' && {

@@ -1,6 +1,6 @@
 /** The services of this agent, as they were registered and as they are shown. The two differ for proxies and gateways. */
 import type { Clock } from '../../base/clock.ts'
-import type { CheckAction, ServiceRegistration } from '../../ports/local-services.ts'
+import type { CheckAction, ProxyProgress, ServiceRegistration } from '../../ports/local-services.ts'
 import { isProxy } from '../../records/proxy.ts'
 import type { ServiceData } from '../../state/records.ts'
 import type { LocalService } from './sidecars.ts'
@@ -13,14 +13,20 @@ export interface Completer {
   forget(id: string): void
   /** A check of this service was added, replaced or removed. */
   checksChanged(serviceId: string): void
-  /** What a check does instead of its own action, if anything. */
-  redirect(checkId: string): CheckAction | undefined
+  redirect(checkId: string): Redirect | undefined
+}
+
+/** A check that goes through a port of a proxy. */
+export interface Redirect {
+  readonly port: number
+  /** Replaces that of the check. */
+  readonly action: CheckAction
 }
 
 /** Maximum time that a registration waits for its completion. */
 const completionMsMax = 2_000
 
-export class ServiceTable {
+export class ServiceTable implements ProxyProgress {
   readonly #registered = new Map<string, LocalService>()
   readonly #shown = new Map<string, ServiceData>()
   readonly #incomplete = new Map<string, string>()
@@ -52,6 +58,10 @@ export class ServiceTable {
 
   get completer(): Completer | undefined {
     return this.#completer
+  }
+
+  exposedPort(checkId: string): number {
+    return this.#completer?.redirect(checkId)?.port ?? 0
   }
 
   completeWith(completer: Completer): void {

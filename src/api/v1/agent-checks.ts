@@ -25,7 +25,8 @@ export function list(context: AgentContext, { query, rights }: Call): ApiReply {
   const checks = rows.toSorted(([a], [b]) => (a < b ? -1 : 1))
   const denials = local.denials()
   const shown = checks.map(([id, check]) => {
-    const json = agentCheckJson(check, self.nodeName, services.get(check.serviceId))
+    const own = agentCheckJson(check, self.nodeName, services.get(check.serviceId))
+    const json = { ...own, ExposedPort: local.table?.exposedPort(id) ?? 0 }
     return [id, withSyncError(json, denials.get(`check ${id}`))] as const
   })
   return jsonReply(Object.fromEntries(shown.filter(([, check]) => keep(check))), 200, headers)

@@ -67,7 +67,7 @@ export async function read(
     return service
   }
   const isNews = (service: ServiceData): boolean =>
-    local.whyIncomplete?.(id) === undefined && (known === undefined || contentHash(service) !== known)
+    !local.table?.incomplete.has(id) && (known === undefined || contentHash(service) !== known)
   const askedMs = waitOf(query)
   const waitMs = known ? askedMs : completionMsMax
   if (!isNews(look()) && !request.cancellation.cancelled) {
@@ -88,7 +88,7 @@ export async function read(
     await rights.renew()
   }
   const service = look()
-  const reason = local.whyIncomplete?.(id)
+  const reason = local.table?.incomplete.get(id)
   if (reason !== undefined)
     return textReply(503, `the proxy ${id} cannot be shown yet, because ${reason}; try again`)
   const hash = contentHash(service)
@@ -176,5 +176,8 @@ async function maintain(
 }
 
 function contentHash(service: ServiceData): string {
-  return createHash('sha256').update(JSON.stringify(service)).digest('hex').slice(0, 16)
+  return createHash('sha256')
+    .update(JSON.stringify(agentServiceJson(service, '')))
+    .digest('hex')
+    .slice(0, 16)
 }

@@ -113,16 +113,17 @@ export function register(context: RegistryContext, { request, rights }: Call): P
     throw refusal('Must provide service name (Service.Service) when service ID is provided')
   if (service) refuseAnyAddress(service, 'api.failed')
   if (service && !isExact) refuseBadPorts(service, 'api.failed')
+  const sent = service && serviceOf(service)
+  if (sent && !isExact) refuseBadProxy(sent)
   const registration: RegisterCommand = {
     type: 'register',
     node,
     skipNodeUpdate: body.SkipNodeUpdate,
-    service: service && storable(serviceOf(service), isExact, state.formatLevel),
+    service: sent && storable(sent, isExact, state.formatLevel),
     checks: (single ? [...several, single] : several).map((check) => checkOfNode(check, node.name)),
   }
-  if (registration.service && !isExact) refuseBadProxy(registration.service)
   const command = withAsSent(registration, body, state.formatLevel)
-  requireRegistration(rights, state, command)
+  requireRegistration(rights, state, { ...command, service: sent })
   return write(context, command)
 }
 

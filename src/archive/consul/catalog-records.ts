@@ -1,7 +1,7 @@
 /** Nodes, services, checks, keys and sessions of Consul, and the records of our state. */
 import { nodeFields } from '../../records/node.ts'
 import * as records from '../../records/record.ts'
-import { service as declaredService, withDefaultPort } from '../../records/service.ts'
+import { service as declaredService, withDefaultPort, withSentProxy } from '../../records/service.ts'
 
 export { autopilot } from '../../records/autopilot.ts'
 export { check } from '../../records/check.ts'
@@ -20,7 +20,12 @@ export const service: typeof declaredService = {
   ...declaredService,
   read: (value) => withDefaultPort(declaredService.read(value)),
   write(record) {
-    const { Ports, ...others } = declaredService.write(record)
-    return record.ports ? { ...others, Ports } : others
+    const { Ports, Proxy: proxy, Connect, ...others } = declaredService.write(withSentProxy(record))
+    return {
+      ...others,
+      ...(record.ports && { Ports }),
+      ...(proxy !== undefined && { Proxy: proxy }),
+      ...(Connect !== undefined && { Connect }),
+    }
   },
 }

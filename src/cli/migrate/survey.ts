@@ -18,7 +18,6 @@ export class Survey {
   readonly #ofFeatures: readonly Findings[]
   /** By the name of their table. */
   readonly #declared: ReadonlyMap<string, Stamped[]>
-  readonly #sidecars: string[] = []
   readonly #refusedServices: string[] = []
   readonly #longValues: string[] = []
   readonly #aliasChecks: string[] = []
@@ -48,11 +47,6 @@ export class Survey {
     const recordsOf = <Row extends Stamped>({ name }: TableRef<Row>): readonly Row[] =>
       (this.#declared.get(name) ?? []) as Row[]
     return [
-      ...about(
-        this.#sidecars,
-        'lost',
-        'proxies and gateways of the service mesh, which are in the catalog, but without configuration',
-      ),
       ...about(this.#refusedServices, 'different', 'Agents refuse these services when they register again'),
       ...this.#ofFeatures.flatMap((findings) => findings(recordsOf)),
       ...about(
@@ -70,7 +64,6 @@ export class Survey {
 
   #addService(service: ServiceRecord): void {
     const name = `${service.id} on ${service.node}`
-    if (service.kind !== '') return void this.#sidecars.push(name)
     const register = (): unknown => serviceRegistration(readServiceBody(agentServiceJson(service, '')))
     this.#refusedServices.push(...refusalsOf(name, register))
   }

@@ -4,6 +4,8 @@ import type { Event } from '../../gen/subscribe/Event.ts'
 import type { Instance } from '../../gen/subscribe/Instance.ts'
 import { check } from '../../records/check.ts'
 import { converter, type Rule } from '../../records/convert.ts'
+import { isVoid } from '../../records/decode.ts'
+import { serviceProxy } from '../../records/proxy.ts'
 import { nanosecondsOf } from '../methods/records.ts'
 import { objectsIn } from './rows.ts'
 
@@ -40,14 +42,38 @@ function durationMessage(duration: unknown): Json {
   return { Seconds: Math.floor(nanoseconds / second), Nanos: nanoseconds % second }
 }
 
-/** Protobuf has messages for durations, and for lists within a map. */
+const structMessage = (members: unknown): Json => ({ Fields: mapFields(members as Json, valueMessage) })
+
+function valueMessage(value: unknown): Json {
+  if (value === null) return { Null: 0 }
+  if (Array.isArray(value)) return { List: { Values: value.map(valueMessage) } }
+  if (typeof value === 'object') return { Members: structMessage(value) }
+  return typeof value === 'number'
+    ? { Number: value }
+    : { [typeof value === 'string' ? 'Text' : 'Flag']: value }
+}
+
+/** Protobuf has messages for durations, for free-form objects, and for lists within a map. */
 const asMessages: Rule = (shape) => {
   if (shape.kind === 'duration') return durationMessage
+  if (shape.kind === 'anything') return structMessage
   if (shape.kind !== 'dictionary' || shape.item.kind !== 'list') return undefined
   return (lists) => mapFields(lists as Json, (Value) => ({ Value }))
 }
 
 const withMessages = converter(check.shape, asMessages)
+
+const proxyMessage = converter(serviceProxy.shape, asMessages)
+
+/** Most services are outside the mesh, and their events carry nothing of it. */
+function serviceMessage(json: Json): Json {
+  const { Proxy: proxy, Connect } = json
+  return {
+    ...withIndexes(json),
+    Proxy: json['Kind'] || !isVoid(proxy) ? proxyMessage(proxy) : undefined,
+    Connect: isVoid(Connect) ? undefined : Connect,
+  }
+}
 
 function checkMessage(json: Json): Json {
   const { Definition, ...others } = withMessages(json) as Json
@@ -70,7 +96,7 @@ const instancesAt = (base: string): Topic => ({
     const { Node: node, Service: service, Checks: checks } = parseInstance(row)
     const instance = {
       Node: withIndexes(node),
-      Service: withIndexes(service),
+      Service: serviceMessage(service),
       Checks: checks.map(checkMessage),
     }
     return { ServiceHealth: { Op: Number(isGone), CheckServiceNode: instance as Instance } }

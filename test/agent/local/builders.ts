@@ -70,6 +70,8 @@ export const usualChecks: ChecksConfig = {
   discardOutput: false,
 }
 
+export const sidecarPorts = { min: 21_000, max: 21_002 }
+
 export const nothingDefined: Definitions = { services: [], checks: [] }
 
 export interface World {
@@ -106,6 +108,7 @@ export async function aWorld(
     taggedAddresses: { lan: '127.0.14.1' },
     nodeMeta: { rack: 'r1' },
     dataDir,
+    sidecarPorts,
     checks: { ...usualChecks, ...changes.checks },
     definitions: changes.definitions ?? nothingDefined,
   })

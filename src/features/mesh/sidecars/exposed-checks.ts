@@ -1,5 +1,6 @@
 /** `Expose.Checks`: gives each HTTP and gRPC check of a service a port of its proxy, and sends the check there. */
 import type { HeldCheck } from '../../../agent/local/checks/held-check.ts'
+import type { Redirect } from '../../../agent/local/service-table.ts'
 import { formatAddress, parseAddress } from '../../../base/net/address.ts'
 import type { PortRange } from '../../../config/converters.ts'
 import { loopback } from '../../../consul-json/proxy-rules.ts'
@@ -12,10 +13,8 @@ interface Target extends Pick<ExposePath, 'path' | 'localPathPort' | 'protocol'>
   readonly at: (address: string) => CheckAction
 }
 
-interface Exposed {
+interface Exposed extends Redirect {
   readonly proxyId: string
-  readonly port: number
-  readonly action: CheckAction
 }
 
 export interface Exposure {
@@ -33,8 +32,8 @@ export class ExposedChecks {
     this.#range = range
   }
 
-  actionOf(checkId: string): CheckAction | undefined {
-    return this.#exposed.get(checkId)?.action
+  get(checkId: string): Redirect | undefined {
+    return this.#exposed.get(checkId)
   }
 
   /** Replaces what the proxy exposed before. A check keeps its port and its proxy. `taken`: the ports of all services. */

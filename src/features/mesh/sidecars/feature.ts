@@ -5,6 +5,7 @@ import { sidecarSettings } from './settings.ts'
 
 export const sidecars: Feature = {
   name: 'mesh/sidecars',
+  server: () => import('./server.ts'),
   settings: sidecarSettings,
   open: (agent) => Promise.resolve({ start: (ports) => loadAtFirstProxy(agent, ports) }),
 }

@@ -1,12 +1,11 @@
 /** Completes the proxies of this agent with their defaults, and with the paths of the checks that they expose. */
 import type { LocalServices } from '../../../agent/local/local-services.ts'
-import type { Completer } from '../../../agent/local/service-table.ts'
+import type { Completer, Redirect } from '../../../agent/local/service-table.ts'
 import { portsOf } from '../../../agent/local/sidecars.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import { unsupportedSetting } from '../../../consul-json/proxy-rules.ts'
 import { createFollow } from '../../../follow/follow.ts'
-import type { CheckAction } from '../../../ports/local-services.ts'
 import { isZero, type ServiceProxy } from '../../../records/proxy.ts'
 import type { ServiceData } from '../../../records/service.ts'
 import type { AgentBasics, AgentPorts } from '../../feature.ts'
@@ -136,8 +135,8 @@ export class Proxies implements Completer {
       if (destination === serviceId) this.#parts.local.table.refresh(id)
   }
 
-  redirect(checkId: string): CheckAction | undefined {
-    return this.#parts.exposed.actionOf(checkId)
+  redirect(checkId: string): Redirect | undefined {
+    return this.#parts.exposed.get(checkId)
   }
 
   async stop(): Promise<void> {

@@ -1,7 +1,8 @@
 import { portRangeOf } from '../../../config/converters.ts'
+import { featureSettings } from '../../../config/feature-settings.ts'
 import { rule, setting } from '../../../config/setting.ts'
 
-export const sidecarSettings = {
+export const sidecarSettings = featureSettings({
   name: 'sidecars',
   title: 'Sidecars',
   fields: {
@@ -25,4 +26,4 @@ export const sidecarSettings = {
       { debug: (range) => ({ ExposeMinPort: range?.min ?? 0, ExposeMaxPort: range?.max ?? 0 }) },
     ),
   },
-}
+})

@@ -26,7 +26,7 @@ async function write(folder: string, id: string, record: object): Promise<void> 
   await writeFile(pathOf(folder, id), JSON.stringify(record))
 }
 
-const service = (id: string, more: object = {}): Promise<void> =>
+const service = (id: string, more: object = {}, beside: object = {}): Promise<void> =>
   write('services', id, {
     Token: '',
     Service: {
@@ -46,6 +46,7 @@ const service = (id: string, more: object = {}): Promise<void> =>
       ...more,
     },
     Source: 'remote',
+    ...beside,
   })
 
 const check = (id: string, type: object | null, more: object = {}): Promise<void> =>
@@ -231,15 +232,14 @@ test('the log lists imported and rejected registrations', async () => {
 
 test('a proxy that Consul registered with a service stays, and goes with it', async () => {
   await service('web-1')
-  await service('web-1-sidecar-proxy', { Kind: 'connect-proxy' })
+  const Proxy = { DestinationServiceName: 'web', Upstreams: [{ DestinationName: 'db', LocalBindPort: 1 }] }
+  await service('web-1-sidecar-proxy', { Kind: 'connect-proxy', Proxy }, { LocallyRegisteredAsSidecar: true })
   await check('listening', { TCP: '127.0.14.2:1', Interval: 10e9 }, { ServiceID: 'web-1-sidecar-proxy' })
-  const { log, lines } = listener()
-  const { agent } = await aWorld(dataDir, { log })
-  expect(agent.services().get('web-1-sidecar-proxy')?.kind).toBe('connect-proxy')
-  expect(lines).toContainEqual([
-    'imported proxies, which have no effect without a service mesh; deregister them',
-    { services: ['web-1-sidecar-proxy'] },
-  ])
+  const { agent } = await aWorld(dataDir)
+  expect(agent.services().get('web-1-sidecar-proxy')).toMatchObject({
+    kind: 'connect-proxy',
+    proxy: { destinationServiceName: 'web', upstreams: [{ destinationName: 'db', localBindPort: 1 }] },
+  })
   await agent.deregisterService('web-1')
   expect([...agent.services().keys(), ...agent.checks().keys()]).toEqual([])
   await agent.stop()

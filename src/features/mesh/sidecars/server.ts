@@ -1,0 +1,62 @@
+/** Gives `proxy` and `connect` to the services that Consul's agents registered below format level 4. */
+import { TimeSlice } from '../../../base/steps.ts'
+import type { Stop } from '../../../base/stop.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import { withSentProxy } from '../../../records/service.ts'
+import { onChange } from '../../../server/leader/passes.ts'
+import { leaderMoved } from '../../../server/registry.ts'
+import { serviceFieldsLevel } from '../../../state/commands/core-commands.ts'
+import { formatLevelTopic, type Command, type ServiceRecord } from '../../../state/index.ts'
+import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
+
+const retryMs = 30_000
+
+export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
+  whileLeader: () => upgradeAtLevel(server),
+})
+
+/** Those agents find their services unchanged, so they would never register them again. */
+function upgradeAtLevel({ registry, tools: { clock, log } }: ServerPorts): Stop {
+  const { state } = registry
+  let isStopped = false
+  let cancelRetry = (): void => {}
+  const run = (): void => {
+    if (state.formatLevel < serviceFieldsLevel) return
+    upgradeProxies(registry, () => isStopped).catch((error: unknown) => {
+      if (isStopped) return
+      if (!leaderMoved(error))
+        log.warn("could not add the proxies of Consul's agents to the mesh; retrying", { error })
+      cancelRetry = clock.after(retryMs, run)
+    })
+  }
+  const unwatch = onChange(state, [formatLevelTopic], () => clock.soon(run))
+  run()
+  return () => {
+    isStopped = true
+    cancelRetry()
+    unwatch()
+  }
+}
+
+export async function upgradeProxies(
+  registry: Pick<Registry, 'state' | 'write'>,
+  isStopped: () => boolean,
+): Promise<void> {
+  const { state } = registry
+  const slice = new TimeSlice()
+  for (const { name } of state.nodes().run().value) {
+    if (slice.isUsedUp) await slice.renew()
+    if (isStopped()) return
+    const services = state.registeredNode(name).run().value?.services ?? []
+    const commands = services.flatMap((service) => upgradeOf(service) ?? [])
+    if (commands.length > 0) await Promise.all(commands.map((command) => registry.write(command)))
+  }
+}
+
+/** It fails if the service has changed in the meantime, and then needs no upgrade. */
+function upgradeOf(record: ServiceRecord): Command | undefined {
+  const upgraded = withSentProxy(record)
+  if (upgraded === record) return undefined
+  const { node, createIndex: _, modifyIndex: index, ...service } = upgraded
+  return { type: 'transaction', operations: [{ on: 'service', verb: 'cas', node, service, index }] }
+}

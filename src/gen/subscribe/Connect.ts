@@ -1,0 +1,10 @@
+// Original file: proto/consul/subscribe.proto
+
+
+export interface Connect {
+  'Native'?: (boolean);
+}
+
+export interface Connect__Output {
+  'Native'?: (boolean);
+}

@@ -1,0 +1,153 @@
+/** An agent merges defaults into its proxies, and exposes checks through them. */
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { silentLogger as log } from '../../../../src/base/logger.ts'
+import { readServiceBody, serviceRegistration } from '../../../../src/consul-json/agent-service-body.ts'
+import { ExposedChecks } from '../../../../src/features/mesh/sidecars/exposed-checks.ts'
+import { Proxies } from '../../../../src/features/mesh/sidecars/proxies.ts'
+import { SavedDefaults } from '../../../../src/features/mesh/sidecars/saved-defaults.ts'
+import { createFollow } from '../../../../src/follow/follow.ts'
+import type { ApiReply, ApiRequest } from '../../../../src/ports/request.ts'
+import { aWorld } from '../../../agent/local/builders.ts'
+import { MemoryCatalog } from '../../../agent/local/memory-catalog.ts'
+import { eventually } from '../../../support/eventually.ts'
+
+const id = 'web-sidecar-proxy'
+
+/** The test answers the queries for defaults by hand. */
+async function start(dataDir?: string, memory = new MemoryCatalog()) {
+  const { agent, clock, catalog } = await aWorld(dataDir, { memory })
+  const queries: { request: ApiRequest; resolve: (reply: ApiReply) => void }[] = []
+  const handler = (request: ApiRequest) =>
+    new Promise<ApiReply>((resolve) => queries.push({ request, resolve }))
+  const saved = new SavedDefaults(dataDir, log)
+  await saved.load((each) => agent.services().has(each))
+  const exposed = new ExposedChecks({ min: 21_500, max: 21_501 })
+  const proxies = new Proxies({
+    local: agent,
+    saved,
+    exposed,
+    follow: createFollow({ handler, clock }),
+    clock,
+    log,
+  })
+  agent.table.completeWith(proxies)
+  const stop = () => Promise.all([proxies.stop(), agent.stop()])
+  onTestFinished(async () => void (await stop()))
+  let index = 0
+  async function answer(json: object, status = 200): Promise<ApiRequest> {
+    const { request, resolve } = await eventually('the agent asks for defaults', () => queries.shift())
+    resolve({
+      status,
+      headers: { 'X-Consul-Index': String(++index) },
+      body: Buffer.from(JSON.stringify(json)),
+    })
+    await new Promise(setImmediate)
+    return request
+  }
+  function register(Proxy: object, Checks: readonly object[] = [], token = ''): Promise<void> {
+    const body = {
+      Name: 'web',
+      Port: 80,
+      Checks,
+      Connect: { SidecarService: { Proxy, Check: { TTL: '1h' } } },
+    }
+    const { service, checks, sidecar } = serviceRegistration(readServiceBody(body))
+    return agent.registerService(service, checks, true, token, sidecar)
+  }
+  const shown = () => agent.services().get(id)?.proxy
+  return { agent, clock, catalog, queries, answer, register, shown, stop }
+}
+
+const http = { ProxyConfig: { protocol: 'http', own: 'default' } }
+const db = { DestinationName: 'db', LocalBindPort: 1 }
+
+test('it follows the defaults with the token of the registration, and merges them into the original', async () => {
+  const { agent, answer, register, shown } = await start()
+  const registered = register({ Config: { own: 1 }, Upstreams: [db] }, [], 'secret')
+  expect(await answer(http)).toMatchObject({
+    path: '/v1/internal/mesh/defaults/web',
+    query: 'upstream=db',
+    headers: { 'x-consul-token': 'secret' },
+  })
+  await registered
+  expect(shown()?.config).toEqual({ own: 1, protocol: 'http' })
+  const last = await answer({})
+  expect(shown()?.config).toEqual({ own: 1 })
+  await agent.deregisterService('web')
+  expect([last.query, agent.table.incomplete.size]).toEqual(['upstream=db&index=1', 0])
+})
+
+test('the catalog gets a proxy only with its defaults, and only once', async () => {
+  const { agent, clock, catalog, answer, register } = await start()
+  agent.start()
+  void register({ Config: { nested: { list: [1.5, null] } } })
+  await clock.advanceUntil(() => clock.nowMs() >= 500)
+  expect([[...catalog.services.keys()], agent.denials().get(`service ${id}`)]).toEqual([
+    ['web'],
+    'its defaults have not been read',
+  ])
+  await answer(http)
+  await clock.advanceUntil(() => catalog.services.has(id))
+  expect(catalog.services.get(id)).toMatchObject({ Proxy: { Config: { protocol: 'http' } } })
+  const { length } = catalog.writes
+  await agent.syncAll()
+  expect([catalog.reads > 2, catalog.writes.length]).toEqual([true, length])
+})
+
+test('after a restart the saved defaults count when no server answers, but not for other upstreams', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'proconsul-sidecars-'))
+  onTestFinished(() => rmSync(dataDir, { recursive: true }))
+  const first = await start(dataDir)
+  await Promise.all([first.register({}), first.answer(http)])
+  await first.stop()
+  const { agent, answer, register, shown, stop } = await start(dataDir)
+  expect(agent.table.incomplete.has(id)).toBe(true)
+  await answer({}, 500)
+  expect([agent.table.incomplete.has(id), shown()?.config['protocol']]).toEqual([false, 'http'])
+  void register({ Upstreams: [db] })
+  await answer({}, 500)
+  expect(agent.table.incomplete.has(id)).toBe(true)
+  await agent.deregisterService('web')
+  await stop()
+  expect([agent.services().size, readdirSync(join(dataDir, 'proxy-defaults'))]).toEqual([0, []])
+})
+
+test('servers without the route have no defaults', async () => {
+  const { agent, answer, register } = await start()
+  await Promise.all([register({}), answer({}, 404)])
+  expect(agent.table.incomplete.size).toBe(0)
+})
+
+test('exposed checks get ports while there are some, keep them, and return to their own address', async () => {
+  const { agent, answer, register, shown } = await start()
+  const check = (CheckID: string, target: object) => ({ CheckID, Interval: '10s', ...target })
+  const page = check('page', { HTTP: 'http://10.0.0.1:81/health?full' })
+  const grpc = check('grpc', { GRPC: 'localhost:82/shop' })
+  const late = check('late', { HTTP: 'http://10.0.0.1/' })
+  const others = [check('tls', { HTTP: 'https://10.0.0.1/' }), check('tcp', { TCP: '10.0.0.1:1' })]
+  await Promise.all([register({}, [...others, page, grpc, late]), answer({ Expose: { Checks: true } })])
+  const redirect = (checkId: string) => agent.table.completer?.redirect(checkId)?.action
+  expect(shown()?.expose.paths).toEqual([
+    { listenerPort: 21_500, path: '/health', localPathPort: 81, protocol: 'http', parsedFromCheck: true },
+    {
+      listenerPort: 21_501,
+      path: '/grpc.health.v1.Health/Check',
+      localPathPort: 82,
+      protocol: 'http2',
+      parsedFromCheck: true,
+    },
+  ])
+  expect(['page', 'grpc', 'late', 'tls'].map(redirect)).toMatchObject([
+    { url: 'http://127.0.0.1:21500/health?full' },
+    { address: '127.0.0.1:21501/shop' },
+    undefined,
+    undefined,
+  ])
+  await agent.deregisterCheck('page')
+  expect(['page', 'grpc', 'late'].map((each) => agent.table.exposedPort(each))).toEqual([0, 21_501, 21_500])
+  await answer({})
+  expect([shown()?.expose.paths, redirect('grpc')]).toEqual([[], undefined])
+})
