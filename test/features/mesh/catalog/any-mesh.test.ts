@@ -102,7 +102,7 @@ test('an answer that changes gets the index of the entry and wakes its readers, 
       const assigned = store.table(virtualIps).rows().all()
       const free = store.table(freeIps).rows().all()
       const offsets = [...assigned, ...free.filter(({ isCounter }) => !isCounter)].map(({ offset }) => offset)
-      expect(offsets.toSorted()).toEqual(
+      expect(offsets.toSorted((a, b) => a - b)).toEqual(
         Array.from({ length: free.at(-1)?.offset ?? 0 }, (_, each) => each + 1),
       )
     })
