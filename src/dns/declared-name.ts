@@ -21,7 +21,7 @@ export interface DeclaredResult {
   readonly ttl: number | undefined
   /** The datacenter of the instances, if it may differ from the one in the name. */
   readonly datacenter?: string | undefined
-  /** DNS returns only the healthy rows, with the TTL of the service `NAME`. */
+  /** DNS returns only the healthy rows, with the TTL of the service `NAME`. Without rows, it reads the name as `TAG.NAME`. */
   readonly isLikeService?: boolean
   /** Replaces the rows: one IP address, which is only valid in its own datacenter. Empty if the name has none. */
   readonly localAddress?: string

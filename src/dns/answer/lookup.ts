@@ -164,7 +164,7 @@ export class Lookup {
     return this.#nothing(asked, exists ? rcode.none : rcode.noSuchName)
   }
 
-  #declared(declaration: DeclaredName, name: string, asked: Request): Answer {
+  #declared(declaration: DeclaredName, name: string, asked: Request, tag = ''): Answer {
     const { datacenter } = asked
     const { onlyPassing, serviceTtl: ttls, nodeTtl } = this.#settings
     const found = this.#read(
@@ -175,7 +175,13 @@ export class Lookup {
       return this.#addresses(addresses, nodeTtl, asked) ?? this.#nothing(asked, rcode.none)
     }
     const all = found?.instances ?? []
-    const usable = found?.isLikeService ? all.filter((each) => isHealthy(each, onlyPassing)) : all
+    const dot = name.lastIndexOf('.')
+    if (found?.isLikeService && all.length === 0 && dot > 0) {
+      return this.#declared(declaration, name.slice(dot + 1), asked, name.slice(0, dot))
+    }
+    const isUsable = (each: Instance): boolean =>
+      isHealthy(each, onlyPassing) && (tag === '' || hasTag(each, (own) => own === tag))
+    const usable = found?.isLikeService ? all.filter(isUsable) : all
     this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
     if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)
     const { isOrdered, isForCaller } = found

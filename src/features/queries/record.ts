@@ -68,6 +68,10 @@ export function foreignFieldOf(value: Value): string | undefined {
  */
 export const search: Type<Search> = {
   ...localSearch,
+  write(value) {
+    const { Connect, ...others } = localSearch.write(value)
+    return value.connect ? { ...others, Connect } : others
+  },
   read(value) {
     const read = localSearch.read(value)
     const foreign = foreignFieldOf(value)

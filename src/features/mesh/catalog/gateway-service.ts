@@ -21,7 +21,7 @@ export const gatewayService = record({
   sni: field('SNI', text, omitted),
   /** The entry of the gateway names `*`, and not this service. */
   fromWildcard: field('FromWildcard', flag, omitted),
-  /** `service` if it has instances, `destination` if its defaults have a `Destination`, else empty. */
+  /** `service` if the service of a terminating gateway has instances, else empty. */
   serviceKind: field('ServiceKind', text, omitted),
   autoHostRewrite: field('AutoHostRewrite', flag, omitted),
   ...stamps,

@@ -82,6 +82,7 @@ export function allLinks(entry: Gateway, names: ServiceNames, entries: Entries):
     .flatMap(([folded, name]) => {
       const [isInMesh, isPlain] = [() => inMesh.has(folded), () => plain.has(folded)]
       const links = linksTo(entry, { name, isInMesh, isPlain, protocol: () => protocolOf(entries, name) })
-      return isInMesh() || isPlain() ? links.map((link) => ({ ...link, serviceKind: 'service' })) : links
+      const isRegistered = entry.kind === 'terminating-gateway' && (isInMesh() || isPlain())
+      return isRegistered ? links.map((link) => ({ ...link, serviceKind: 'service' })) : links
     })
 }

@@ -1,20 +1,20 @@
 /** The endpoints that show the mesh in the catalog. */
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import { serviceRead } from '../../../api/routing/permissions.ts'
 import { featureRoutes, sharing, type FeatureRoute } from '../../../api/routing/route.ts'
 import type * as handlers from './handlers.ts'
 
 const { get } = featureRoutes<typeof handlers, RegistryContext>()
 
-/** As in Consul, a caller who may not read the service gets no row, and also no error. */
-const ofService = { hasAddresses: true, permission: 'by-record', consumes: { kind: 'service' } } as const
-const serviceRead = { resource: 'service', access: 'read', on: 'name-in-path' } as const
+const ofService = { hasAddresses: true, permission: serviceRead, consumes: { kind: 'service' } } as const
 
 export const meshCatalogRoutes: readonly FeatureRoute<typeof handlers, RegistryContext>[] = sharing(
   { isDiscovery: true, isShareable: true, isCopied: true },
   [
     get('/v1/health/connect/', (api) => api.readConnectHealth, ofService),
     get('/v1/health/ingress/', (api) => api.readIngressHealth, ofService),
-    get('/v1/catalog/connect/', (api) => api.readConnectCatalog, ofService),
+    // As in Consul, a caller who may not read the service gets no row here, and also no error.
+    get('/v1/catalog/connect/', (api) => api.readConnectCatalog, { ...ofService, permission: 'by-record' }),
     get('/v1/catalog/gateway-services/', (api) => api.readGatewayServices, { permission: serviceRead }),
     get('/v1/internal/mesh/virtual-ip/', (api) => api.readVirtualIp, {
       permission: serviceRead,

@@ -118,7 +118,7 @@ test('a caller must be allowed to read both the service and its proxy', async ()
   const { get } = meshWorld([...web, linking('out', 'web', 'db')], access)
   expect(idsIn(await get('health/connect/web', 'both'))).toEqual(['n1/web-proxy'])
   expect(idsIn(await get('health/connect/web', 'service'))).toEqual([])
-  expect((await get('health/connect/web', 'proxy')).text).not.toContain('web-proxy')
+  expect((await get('health/connect/web', 'proxy')).status).toBe(403)
   expect((await get('catalog/connect/web', 'proxy')).json).toEqual([])
   expect((await get('catalog/gateway-services/out', 'both')).json).toMatchObject([
     { Service: { Name: 'web' } },
@@ -168,6 +168,8 @@ test('DNS answers the names connect, ingress and virtual', async () => {
   const world = meshWorld([
     ...web,
     register(sidecarOf('web'), 'n2', 'critical'),
+    register({ ...sidecarOf('api'), tags: ['Blue'] }, 'n4'),
+    register(sidecarOf('api'), 'n5'),
     register(gateway('in', 'ingress'), 'n3'),
     listening('in', 'tcp', 'web'),
   ])
@@ -176,6 +178,7 @@ test('DNS answers the names connect, ingress and virtual', async () => {
     decodeReply(await responder.answerLater(encodeQuestion({ name: `${name}.consul`, type }), false))
   expect((await dig('web.connect')).answers).toMatchObject([{ data: '10.0.0.1', ttl: 7 }])
   expect(addressesIn(await dig('web.connect.dc1', 'SRV'))).toEqual(['1 1 21000 n1.node.dc1.consul.'])
+  expect(addressesIn(await dig('blue.api.connect'))).toEqual(['10.0.0.4'])
   expect(addressesIn(await dig('web.ingress'))).toEqual(['10.0.0.3'])
   expect(addressesIn(await dig('web.virtual'))).toEqual(['240.0.0.1'])
   const empty = [await dig('db.connect'), await dig('db.virtual'), await dig('web.virtual', 'AAAA')]
@@ -184,4 +187,17 @@ test('DNS answers the names connect, ingress and virtual', async () => {
     [0, []],
     [0, []],
   ])
+})
+
+test('DNS finds the proxies of another datacenter, but not its virtual IPs', async () => {
+  const [here, there] = [meshWorld([]), meshWorld([register(sidecarOf('web'), 'n7')])]
+  const api: typeof here.api = (request) =>
+    request.query.includes('dc=west')
+      ? there.api({ ...request, query: request.query.replace('dc=west', '') })
+      : here.api(request)
+  const { responder } = dnsWorld({}, { world: { ...here, api } })
+  const dig = async (name: string, type: 'A' | 'SRV') =>
+    addressesIn(decodeReply(await responder.answerLater(encodeQuestion({ name, type }), false)))
+  expect(await dig('web.connect.west.consul', 'SRV')).toEqual(['1 1 21000 n7.node.west.consul.'])
+  expect([await dig('web.connect.consul', 'A'), await dig('web.virtual.west.consul', 'A')]).toEqual([[], []])
 })
