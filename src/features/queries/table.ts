@@ -21,6 +21,8 @@ declare module '../../state/commands/command.ts' {
   }
 }
 
+const connectLevel = 4
+
 const setPreparedQuery: CommandDeclaration<SetPreparedQueryCommand> = {
   type: 'set-prepared-query',
   number: 41,
@@ -52,9 +54,13 @@ export const preparedQueries: Table<PreparedQueryRecord, 'name', 'session' | 'te
     session: ({ session }) => foldCase(session) || undefined,
     template: ({ template }) => template.type || undefined,
   },
-  command: [setPreparedQuery, { ...setPreparedQuery, type: 'set-connect-query', number: 122, level: 4 }],
+  command: [
+    setPreparedQuery,
+    { ...setPreparedQuery, type: 'set-connect-query', number: 122, level: connectLevel },
+  ],
   snapshotKind: 41,
   level: 1,
+  levelOf: ({ search }) => (search.connect ? connectLevel : 1),
   consul: {
     type: 7,
     consequenceOf: (path, { Service }) =>

@@ -140,6 +140,8 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly snapshotKind: number
   /** The format level that introduced the table. */
   readonly level: number
+  /** For records with a field of a later level. A cluster below it refuses to restore them. */
+  readonly levelOf?: (record: Row) => number
   /** With `none`, snapshots for Consul leave the records out, and count them for the user. */
   readonly consul: ConsulForm<Row> | 'none'
   /** What users lose with the records, in the plural, if the name of the table does not say it. */

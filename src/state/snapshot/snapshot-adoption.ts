@@ -66,8 +66,9 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     // The offset of this cluster follows the head instead, so the records are counted anew.
     if (kind === kinds.indexOffset) return
     if (kind === kinds.end) return add(kind, { records: count } satisfies End)
-    const needed = schema.levelOfKind(kind) ?? Infinity
     const declared = schema.kind(kind)
+    const ofRecord = declared && !declared.mark ? declared.table.levelOf?.(body as Stamped) : undefined
+    const needed = ofRecord ?? schema.levelOfKind(kind) ?? Infinity
     if (needed > owner.formatLevel) {
       // Without history, a backup can still be restored in a cluster with an older level.
       if (kind === kinds.versionLimits) return

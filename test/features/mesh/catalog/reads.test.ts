@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { Command } from '../../../../src/state/index.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { ask, registryWorld } from '../../../support/api-world.ts'
+import { newStore } from '../../../support/new-store.ts'
 import { decodeReply, encodeQuestion } from '../../../support/dns-client.ts'
 import { addressesIn, dnsWorld } from '../../../dns/dns-world.ts'
 import {
@@ -138,7 +139,7 @@ test.each([
 })
 
 test('a prepared query finds proxies with Connect or ?connect', async () => {
-  const { api, get } = meshWorld(web)
+  const { api, get, registry } = meshWorld(web)
   const found = async (query: string) =>
     idsIn({ json: ((await get(`query/q/execute${query}`)).json as { Nodes: unknown }).Nodes })
   const created = await ask(api, 'POST /v1/query', { body: { Name: 'q', Service: { Service: 'web' } } })
@@ -146,6 +147,10 @@ test('a prepared query finds proxies with Connect or ?connect', async () => {
   const body = { Name: 'q', Service: { Service: 'web', Connect: true } }
   await ask(api, `PUT /v1/query/${(created.json as { ID: string }).ID}`, { body })
   expect(await found('')).toEqual(['n1/web-proxy'])
+  // Older servers would answer it with the instances outside the mesh.
+  registry.apply(deregister(''))
+  const adoption = newStore().adoption(100)
+  expect(() => adoption.add(Buffer.concat([...registry.state.snapshot()]))).toThrow('format level 4')
 })
 
 test('a name keeps its virtual IP while anything of it is left, and agents never see it on their node', async () => {
