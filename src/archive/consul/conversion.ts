@@ -27,6 +27,8 @@ import {
   type Fields,
   type Value,
 } from '../../base/msgpack/value.ts'
+import type { Stamped } from '../../state/records.ts'
+import { storedKey } from '../../state/schema/rows.ts'
 import { Schema } from '../../state/schema/schema.ts'
 import type { ConversionTools, Table } from '../../state/schema/table.ts'
 import { tableTopic } from '../../state/schema/table-topics.ts'
@@ -54,6 +56,11 @@ export class Conversion {
   /** Nodes with everything on them, until their coordinates have arrived. By case-folded name. */
   #hosts = new Map<string, Frame[]>()
   readonly #topics: Set<string>
+  /** For the tables whose data Consul once stored in another type: those records, and the keys of the others. */
+  readonly #older = new Map<
+    Table,
+    { readonly type: number; readonly all: Fields[]; readonly keys: Set<string> }
+  >()
   #frames: Frame[] = []
   #count = 0
 
@@ -70,6 +77,10 @@ export class Conversion {
       add: ({ name }, record) => this.#addDeclared(this.#schema.table(name), record),
     }
     this.#omit = omit
+    for (const table of this.#schema.tables) {
+      const older = table.consul === 'none' ? undefined : table.consul.older
+      if (older) this.#older.set(table, { type: older.type, all: [], keys: new Set() })
+    }
   }
 
   /** Throws `snapshot.damaged`, like `end`. */
@@ -83,6 +94,7 @@ export class Conversion {
   end(): Iterable<Buffer> {
     guarded(() => this.#stream.end())
     this.#releaseHosts()
+    this.#addOlder()
     const index = this.#lastIndex
     for (const topic of this.#topics) this.#frames.push([kinds.scope, [topic, index] satisfies IndexRow])
     this.#frames.push([kinds.end, { records: this.#count + this.#frames.length } satisfies End])
@@ -130,6 +142,7 @@ export class Conversion {
       const record = form.convert ? form.convert(fields, this.#tools) : table.record.read(fields)
       return record && this.#addDeclared(table, record)
     }
+    for (const older of this.#older.values()) if (older.type === type) return void older.all.push(fields)
     switch (type) {
       case types.key:
         return this.#addKey(fields)
@@ -141,10 +154,6 @@ export class Conversion {
         return this.#addIndex(fields)
       case types.tombstone:
         return
-      case types.intention: {
-        const name = `${textOf(fields['SourceName'])} to ${textOf(fields['DestinationName'])}`
-        return this.#omit({ type: 'intention', name, data: plain(value) })
-      }
       case types.peering:
         return this.#omit({ type: 'peering', name: '', data: plain(value) })
     }
@@ -158,7 +167,19 @@ export class Conversion {
 
   #addDeclared(table: Table, record: unknown): void {
     this.#topics.add(tableTopic(table))
+    this.#older.get(table)?.keys.add(storedKey(table, table.key(record as Stamped)))
     this.#add(table.snapshotKind, record)
+  }
+
+  #addOlder(): void {
+    for (const [table, { all, keys }] of this.#older) {
+      const records = table.consul === 'none' ? [] : (table.consul.older?.convert(all, this.#tools) ?? [])
+      for (const record of records) {
+        const name = table.key(record)
+        if (!keys.has(storedKey(table, name))) this.#addDeclared(table, record)
+        else this.#omit({ type: `older form of ${table.name}`, name, data: table.record.toJson(record) })
+      }
+    }
   }
 
   /** Only a key written with unusual programs has a name that is not valid UTF-8. */

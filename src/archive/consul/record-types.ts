@@ -1,4 +1,4 @@
 import { coreConsulTypes } from '../../records/consul-types.ts'
 
-/** Numbers of log commands in Consul, which its snapshots use as record types. The last two are left out, unless a table has them. */
-export const types = { ...coreConsulTypes, intention: 12, peering: 35 } as const
+/** Numbers of log commands in Consul, which its snapshots use as record types. Peerings are left out. */
+export const types = { ...coreConsulTypes, peering: 35 } as const

@@ -95,6 +95,11 @@ export interface ConsulForm<Row> {
   readonly unwrap?: (value: Value) => Fields
   /** The reverse. It replaces `record.write`. */
   readonly wrap?: (record: Row) => Value
+  /** A type in which earlier releases of Consul had the same data. A record of `type` with the same key wins. */
+  readonly older?: {
+    readonly type: number
+    readonly convert: (all: readonly Fields[], tools: ConversionTools) => readonly Row[]
+  }
   /** What users lose with a field that `record.unread` reports, if that is not obvious. */
   readonly consequenceOf?: (path: string, fields: Fields) => string | undefined
 }

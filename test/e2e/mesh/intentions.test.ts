@@ -16,7 +16,14 @@ const policy = (value: string): string => `-hcl=default_intention_policy = "${va
 const server = agent(1, '-server', '-bootstrap-expect=1', policy('deny'))
 const client = agent(2, `-retry-join=${net}.1`)
 const open = agent(3, `-retry-join=${net}.1`, policy('allow'))
-const far = agent(4, '-server', '-bootstrap-expect=1', '-datacenter=dc2', '-hcl=primary_datacenter = "dc1"', `-retry-join-wan=${net}.1`)
+const far = agent(
+  4,
+  '-server',
+  '-bootstrap-expect=1',
+  '-datacenter=dc2',
+  '-hcl=primary_datacenter = "dc1"',
+  `-retry-join-wan=${net}.1`,
+)
 const all = [server, client, open, far]
 let trustDomain = ''
 
@@ -24,9 +31,14 @@ const intention = (line: string, at = client): Promise<Outcome> =>
   runWith(['intention', ...line.split(' ')], { environment: { CONSUL_HTTP_ADDR: `${at.host}:8500` } })
 
 async function isAuthorized(at: AgentProcess, source: string): Promise<unknown> {
-  const body = JSON.stringify({ Target: 'db', ClientCertURI: `spiffe://${trustDomain}/ns/default/dc/dc1/svc/${source}` })
+  const body = JSON.stringify({
+    Target: 'db',
+    ClientCertURI: `spiffe://${trustDomain}/ns/default/dc/dc1/svc/${source}`,
+  })
   const reply = await at.api.request('POST', '/v1/agent/connect/authorize', { body })
-  return reply.status === 200 ? (JSON.parse(reply.body.toString()) as { Authorized: boolean }).Authorized : reply.body.toString()
+  return reply.status === 200
+    ? (JSON.parse(reply.body.toString()) as { Authorized: boolean }).Authorized
+    : reply.body.toString()
 }
 
 beforeAll(async () => {
@@ -44,8 +56,13 @@ afterAll(async () => {
 })
 
 test('an agent takes the default of the servers, unless it has its own', async () => {
-  for (const [at, expected] of [[client, 'deny'], [open, 'allow']] as const) {
-    const { headers } = await at.api.request('GET', '/v1/connect/intentions/match', { query: 'by=destination&name=db&stale' })
+  for (const [at, expected] of [
+    [client, 'deny'],
+    [open, 'allow'],
+  ] as const) {
+    const { headers } = await at.api.request('GET', '/v1/connect/intentions/match', {
+      query: 'by=destination&name=db&stale',
+    })
     expect(headers['x-proconsul-default-intention-policy']).toBe(expected)
     expect((await intention('check web db', at)).code).toBe(expected === 'allow' ? 0 : 1)
     expect(await isAuthorized(at, 'web')).toBe(expected === 'allow')
@@ -54,12 +71,17 @@ test('an agent takes the default of the servers, unless it has its own', async (
 
 test('the commands have the output and exit codes of Consul', async () => {
   expect(await intention('list')).toEqual({ code: 2, stdout: '', stderr: 'There are no intentions.\n' })
-  expect((await intention('create -deny -meta a=b default/web db')).stdout).toBe('Created: web => db (deny)\n')
+  expect((await intention('create -deny -meta a=b default/web db')).stdout).toBe(
+    'Created: web => db (deny)\n',
+  )
   expect(await intention('check web db')).toMatchObject({ code: 1, stdout: 'Denied\n' })
   expect((await intention('get web db')).stdout).toMatch(
     /^Source: {7}web\nDestination: {2}db\nAction: {7}deny\nID: {11}[\da-f-]{36}\nMeta\[a]: {6}b\nCreated At: {3}\w+day, \d\d-\w{3}-\d\d \d\d:\d\d:\d\d \S+\n$/,
   )
-  expect(await intention('create web db')).toMatchObject({ code: 1, stderr: expect.stringContaining('more than once') })
+  expect(await intention('create web db')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('more than once'),
+  })
   expect(await intention('create -replace web db')).toEqual({ code: 0, stdout: '', stderr: '' })
   expect(await intention('check web db')).toMatchObject({ code: 0, stdout: 'Allowed\n' })
   const file = join(folder, 'all.json')
@@ -69,7 +91,9 @@ test('the commands have the output and exit codes of Consul', async () => {
   const [head, , last = ''] = (await intention('list')).stdout.split('\n')
   expect(head).toMatch(/^ID +Source {2}Action {2}Destination {2}Precedence$/)
   expect((await intention(`delete ${last.slice(0, 36)}`)).stdout).toBe('Intention deleted.\n')
-  expect((await intention('get * db')).stderr).toBe('Intention not found with source "*" and destination "db"\n')
+  expect((await intention('get * db')).stderr).toBe(
+    'Intention not found with source "*" and destination "db"\n',
+  )
   for (const line of ['check web', 'check -http-addr=127.0.0.1:1 web db', 'check -wrong web db']) {
     expect((await intention(line.replace('127.0.0.1', client.host))).code).toBe(2)
   }
@@ -82,7 +106,9 @@ test('another datacenter writes in the primary one, and gets the intention back'
 })
 
 test('a client passes on the overrides in the body of a request for a chain', async () => {
-  const { body } = await client.api.request('POST', '/v1/discovery-chain/db', { body: '{"OverrideProtocol": "http"}' })
+  const { body } = await client.api.request('POST', '/v1/discovery-chain/db', {
+    body: '{"OverrideProtocol": "http"}',
+  })
   expect(JSON.parse(body.toString())).toMatchObject({ Chain: { Protocol: 'http' } })
 })
 

@@ -1,6 +1,6 @@
 /** The log command that changes one source of an entry, so that writers of different sources never overwrite each other. Pure. */
 import type { CommandDeclaration } from '../../../state/schema/table.ts'
-import { applyEntryChanges, type EntryChange } from '../entries/apply.ts'
+import { applyEntryChanges, entriesLevel, type EntryChange } from '../entries/apply.ts'
 import {
   serviceIntentions,
   type IntentionSource,
@@ -35,7 +35,8 @@ declare module '../../../state/commands/command.ts' {
 export const changeIntention: CommandDeclaration<ChangeIntentionCommand> = {
   type: 'change-intention',
   number: 105,
-  level: 4,
+  level: entriesLevel,
+  meter: 'config_entry.apply',
   apply(command, state, index) {
     const change = entryChangeOf(command, entriesOf(state).get('service-intentions', command.destination))
     if (typeof change === 'string') return { refused: change }

@@ -47,7 +47,7 @@ function change({ Datacenter, Op, Intention }: Fields): Target {
   const given = intention.read(Intention)
   const body = intention.toJson(given)
   const dc = textOf(Datacenter)
-  const byId = { path: pathOf(`${root}/{ID}`, { ID: given.id }), query: queryOf({ dc }) }
+  const byId = { path: pathOf(`${root}/{ID}`, fieldsOf(Intention)), query: queryOf({ dc }) }
   const byNames = { path: `${root}/exact`, query: queryOf({ dc, ...namesIn(Intention) }) }
   switch (textOf(Op)) {
     case 'create':

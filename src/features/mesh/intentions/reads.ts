@@ -14,6 +14,7 @@ import type { Authorizer, Permission } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { gatewayLinks } from '../catalog/queries.ts'
 import { trustDomainQuery } from '../chain/trust-domain.ts'
+import { entriesLevel } from '../entries/apply.ts'
 import type { Entries } from '../entries/entry.ts'
 import type { IntentionSource, ServiceIntentions } from '../entries/kinds/service-intentions.ts'
 import { entriesOf, entryListQuery, selectEntries } from '../entries/table.ts'
@@ -112,7 +113,7 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
   const names = given.map((name) => localName('name', name))
   const { state } = context.registry
   // The answers of release 0.3.0 stay while a server may still run it.
-  const none = state.formatLevel < 4 ? [] : null
+  const none = state.formatLevel < entriesLevel ? [] : null
   const find = by === 'source' ? entriesNaming : entriesGuarding
   const listOf = (entries: readonly ServiceIntentions[], name: string): unknown => {
     const isFrom = (source: IntentionSource): boolean =>
@@ -129,9 +130,7 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
     cacheable: true,
     visible: visibleToAll,
     permission: () =>
-      none
-        ? undefined
-        : readOf(names.find((name) => !rights.allows('intention', 'read', name)) ?? (names[0] as string)),
+      readOf(names.find((name) => !rights.allows('intention', 'read', name)) ?? (names[0] as string)),
     headers: ([, domain = '']) => ({
       [defaultPolicyHeader]: context.defaultPolicy,
       [trustDomainHeader]: domain,
@@ -157,8 +156,7 @@ export function checkIntention(context: RegistryContext, call: Call): Promise<Ap
     query: selectEntries(state, `guards ${destination}`, (entries) => entriesGuarding(entries, destination)),
     form: `check ${policy} ${JSON.stringify(source)}`,
     visible: visibleToAll,
-    permission: () =>
-      state.formatLevel < 4 ? undefined : { resource: 'service', access: 'read', name: destination },
+    permission: () => ({ resource: 'service', access: 'read', name: destination }),
     encode(entries) {
       const candidates = intentionsOf(entries, ({ name }) => name === source || name === wildcard)
       return encodeJson({ Allowed: decideConnection(connection, candidates, policy).isAllowed })
@@ -175,7 +173,7 @@ export function getByNames(context: RegistryContext, call: Call): Promise<ApiRep
 
 export function getById(context: RegistryContext, call: Call): Promise<ApiReply> {
   const id = call.rest
-  if (id !== '' && !isUuid(id) && context.registry.state.formatLevel >= 4) {
+  if (id !== '' && !isUuid(id) && context.registry.state.formatLevel >= entriesLevel) {
     const reason = `UUID must be 36 characters, got ${JSON.stringify(id)}; to give names, use /v1/connect/intentions/exact`
     throw failure('api.bad-request', { reason })
   }

@@ -3,10 +3,10 @@ import type { AgentContext } from '../../../api/agent-context.ts'
 import { answeredHere, featureRoutes, sharing, type FeatureRoute } from '../../../api/routing/route.ts'
 import type { Call } from '../../../api/call.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import type { RegistryContext } from '../../../api/reading/registry-context.ts'
+import type { MeshContext } from '../entries/primary.ts'
 import type { IntentionApi } from './server.ts'
 
-const { get, put, post, del } = featureRoutes<IntentionApi, RegistryContext>()
+const { get, put, post, del } = featureRoutes<IntentionApi, MeshContext>()
 
 export const matchPattern = '/v1/connect/intentions/match'
 export const checkPattern = '/v1/connect/intentions/check'
@@ -17,7 +17,7 @@ export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
 /** The same for the trust domain, whose services alone the intentions are about. */
 export const trustDomainHeader = 'X-Proconsul-Trust-Domain'
 
-export const intentionRoutes: readonly FeatureRoute<IntentionApi, RegistryContext>[] = sharing(
+export const intentionRoutes: readonly FeatureRoute<IntentionApi, MeshContext>[] = sharing(
   { permission: 'by-record' },
   [
     get('/v1/connect/intentions', (api) => api.listIntentions),
@@ -28,13 +28,11 @@ export const intentionRoutes: readonly FeatureRoute<IntentionApi, RegistryContex
     get('/v1/internal/ui/gateway-intentions/', (api) => api.listForGateway, {
       permission: { resource: 'service', access: 'read', on: 'name-in-path' },
     }),
-    ...sharing({}, [
-      put('/v1/connect/intentions/exact', (api) => api.putByNames),
-      del('/v1/connect/intentions/exact', (api) => api.deleteByNames),
-      post('/v1/connect/intentions', (api) => api.createWithId),
-      put('/v1/connect/intentions/', (api) => api.updateById),
-      del('/v1/connect/intentions/', (api) => api.deleteById),
-    ]),
+    put('/v1/connect/intentions/exact', (api) => api.putByNames),
+    del('/v1/connect/intentions/exact', (api) => api.deleteByNames),
+    post('/v1/connect/intentions', (api) => api.createWithId),
+    put('/v1/connect/intentions/', (api) => api.updateById),
+    del('/v1/connect/intentions/', (api) => api.deleteById),
   ],
 )
 

@@ -2,6 +2,7 @@
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
+import { inPrimary } from '../entries/primary.ts'
 import { isMeshEnabled, meshDisabled } from '../settings.ts'
 import type { DefaultPolicy } from './intention.ts'
 import { refusal } from './parameters.ts'
@@ -12,21 +13,35 @@ import * as writes from './writes.ts'
 
 export { intentionMethods as consulMethods } from './consul-methods.ts'
 
-export type IntentionApi = typeof reads & typeof writes
+const api = {
+  ...reads,
+  putByNames: inPrimary(writes.putByNames),
+  deleteByNames: inPrimary(writes.deleteByNames),
+  createWithId: inPrimary(writes.createWithId),
+  updateById: inPrimary(writes.updateById),
+  deleteById: inPrimary(writes.deleteById),
+}
 
-/** The `defaultPolicy` that the handlers see is that of intentions. Without one of their own, it is that of access control. */
-export function intentionHandlers(defaultPolicy?: DefaultPolicy): Handlers<RegistryContext> {
-  return (core) =>
-    bindFeatureRoutes(
-      intentionRoutes,
-      { ...reads, ...writes },
-      { ...core, ...(defaultPolicy && { defaultPolicy }) },
-    )
+export type IntentionApi = typeof api
+
+interface IntentionOptions {
+  /** Without it, this datacenter is the primary one. */
+  readonly primaryDatacenter?: string
+  /** Without it, the default of access control holds for intentions too. */
+  readonly defaultPolicy?: DefaultPolicy | undefined
+}
+
+export function intentionHandlers(options: IntentionOptions = {}): Handlers<RegistryContext> {
+  return (core) => {
+    const { primaryDatacenter = core.registry.datacenter, defaultPolicy = core.defaultPolicy } = options
+    return bindFeatureRoutes(intentionRoutes, api, { ...core, primaryDatacenter, defaultPolicy })
+  }
 }
 
 const disabled: Handlers<RegistryContext> = () =>
   intentionRoutes.map((route) => [route, () => Promise.reject(refusal(meshDisabled))])
 
 export async function open({ config }: ServerPorts): Promise<FeatureOnServer> {
-  return { handlers: isMeshEnabled(config) ? intentionHandlers(ownDefaultPolicy(config)) : disabled }
+  const options = { primaryDatacenter: config.primaryDatacenter, defaultPolicy: ownDefaultPolicy(config) }
+  return { handlers: isMeshEnabled(config) ? intentionHandlers(options) : disabled }
 }

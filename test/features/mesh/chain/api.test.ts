@@ -14,7 +14,9 @@ test('GET takes in its query the overrides that POST takes in its body', async (
   expect((await ask(api, `GET ${path}`)).json).toEqual(posted.json)
   expect(readChain(posted.json)).toMatchObject({
     protocol: 'http',
-    targets: { 'a b.default.default.dc2': { connectTimeoutMs: 1_500, sni: 'a b.default.dc2.internal.td.consul' } },
+    targets: {
+      'a b.default.default.dc2': { connectTimeoutMs: 1_500, sni: 'a b.default.dc2.internal.td.consul' },
+    },
   })
 })
 
@@ -25,7 +27,10 @@ test.each([
   ['POST /v1/discovery-chain/a', 'Request decoding failed: EOF'],
   ['GET /v1/internal/mesh/defaults/', 'Missing service name'],
 ])('%s is a bad request', async (line, message) => {
-  expect(await ask(meshWorld().api, line)).toMatchObject({ status: 400, text: expect.stringContaining(message) })
+  expect(await ask(meshWorld().api, line)).toMatchObject({
+    status: 400,
+    text: expect.stringContaining(message),
+  })
 })
 
 test.each([
@@ -57,8 +62,14 @@ test('the defaults of the named upstreams are in the answer', async () => {
 
 test('replicated entries that do not fit together give an error, and no default chain', async () => {
   const { api, registry } = meshWorld()
-  registry.apply({ ...changeEntries([{ put: redirect('a', 'b') }, { put: redirect('b', 'a') }]), isReplicated: true })
-  expect(await ask(api, 'GET /v1/discovery-chain/a')).toMatchObject({ status: 500, text: expect.stringContaining('circular') })
+  registry.apply({
+    ...changeEntries([{ put: redirect('a', 'b') }, { put: redirect('b', 'a') }]),
+    isReplicated: true,
+  })
+  expect(await ask(api, 'GET /v1/discovery-chain/a')).toMatchObject({
+    status: 500,
+    text: expect.stringContaining('circular'),
+  })
 })
 
 test('chains and defaults need service:read', async () => {

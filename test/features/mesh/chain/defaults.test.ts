@@ -18,7 +18,9 @@ const entries = entriesFrom([
     Expose: { Paths: [{ Path: '/metrics', LocalPathPort: 1, ListenerPort: 2 }] },
     UpstreamConfig: {
       Defaults: { ConnectTimeoutMs: 100, Limits: { MaxConnections: 10, MaxPendingRequests: 0 } },
-      Overrides: [{ Name: 'cache', Protocol: 'tcp', ConnectTimeoutMs: 200, PassiveHealthCheck: { Interval: '2s' } }],
+      Overrides: [
+        { Name: 'cache', Protocol: 'tcp', ConnectTimeoutMs: 200, PassiveHealthCheck: { Interval: '2s' } },
+      ],
     },
   }),
   speaks('api', 'grpc'),
@@ -34,7 +36,12 @@ function merged(fields: object): ServiceProxy {
 
 test('the registration wins over the defaults of the service, and those over the global ones', () => {
   const { config, expose, accessLogs } = merged({ Config: { max_inbound_connections: 3 } })
-  expect(config).toEqual({ protocol: 'http2', local_connect_timeout_ms: 2, max_inbound_connections: 3, bind_port: 1 })
+  expect(config).toEqual({
+    protocol: 'http2',
+    local_connect_timeout_ms: 2,
+    max_inbound_connections: 3,
+    bind_port: 1,
+  })
   expect([expose.checks, expose.paths.length, accessLogs.enabled]).toEqual([true, 1, true])
 })
 
@@ -53,11 +60,16 @@ test('an upstream gets the global protocol, its own, the defaults of the caller 
 })
 
 test('a limit in the registration replaces its default in any spelling, and leaves the others', () => {
-  const { upstreams } = merged({ Upstreams: [{ DestinationName: 'db', Config: { limits: { max_connections: 5 } } }] })
+  const { upstreams } = merged({
+    Upstreams: [{ DestinationName: 'db', Config: { limits: { max_connections: 5 } } }],
+  })
   expect(upstreams[0]?.config['limits']).toEqual({ max_connections: 5, MaxPendingRequests: 0 })
 })
 
 test('a gateway gets its own defaults, and an ordinary service none', () => {
-  expect(defaultsRequestOf({ name: 'edge', kind: 'ingress-gateway' })).toMatchObject({ service: 'edge', upstreams: [] })
+  expect(defaultsRequestOf({ name: 'edge', kind: 'ingress-gateway' })).toMatchObject({
+    service: 'edge',
+    upstreams: [],
+  })
   expect(defaultsRequestOf({ name: 'web', kind: '' })).toBeUndefined()
 })

@@ -1,4 +1,5 @@
 /** Entries for tests of chains, as users write them. */
+import { newestLevel } from '../../../../src/base/format-level.ts'
 import { changeEntries } from '../../../../src/features/mesh/entries/apply.ts'
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import type { ConfigEntry } from '../../../../src/features/mesh/entries/entry.ts'
@@ -10,9 +11,11 @@ export const entry = (Kind: string, Name: string, fields: object = {}): ConfigEn
   normalizeEntry(decodeEntry({ Kind, Name, ...fields }))
 
 export const allHttp = entry('proxy-defaults', 'global', { Config: { protocol: 'http' } })
-export const speaks = (name: string, Protocol: string): ConfigEntry => entry('service-defaults', name, { Protocol })
+export const speaks = (name: string, Protocol: string): ConfigEntry =>
+  entry('service-defaults', name, { Protocol })
 export const resolver = (name: string, fields: object): ConfigEntry => entry('service-resolver', name, fields)
-export const redirect = (name: string, Service: string): ConfigEntry => resolver(name, { Redirect: { Service } })
+export const redirect = (name: string, Service: string): ConfigEntry =>
+  resolver(name, { Redirect: { Service } })
 export const splitter = (name: string, ...Splits: readonly object[]): ConfigEntry =>
   entry('service-splitter', name, { Splits })
 export const router = (name: string, ...destinations: readonly object[]): ConfigEntry =>
@@ -30,9 +33,10 @@ export function meshWorld(access?: AccessControl): MeshWorld {
   const { registry } = world
   let ids = 0
   registry.newId = () => `00000000-0000-4000-8000-${String(++ids).padStart(12, '0')}`
+  registry.apply({ type: 'raise-format-level', level: newestLevel })
   registry.apply({ type: 'set-metadata', key: 'cluster-id', value: 'td' })
   const change = (changes: Parameters<typeof changeEntries>[0]): string | undefined => {
-    const result = registry.apply(changeEntries(changes))
+    const { result } = registry.apply(changeEntries(changes))
     return 'refused' in result ? result.refused : undefined
   }
   return {

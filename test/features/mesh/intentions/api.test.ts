@@ -10,13 +10,15 @@ import { classify } from '../../../support/routes.ts'
 import { entry, meshWorld } from '../chain/world.ts'
 
 const root = '/v1/connect/intentions'
-const exact = (source: string, destination: string): string => `${root}/exact?source=${source}&destination=${destination}`
+const exact = (source: string, destination: string): string =>
+  `${root}/exact?source=${source}&destination=${destination}`
 const [allow, deny] = [{ body: { Action: 'allow' } }, { body: { Action: 'deny' } }]
 const to = (destination: string, ...sources: readonly string[]) =>
   entry('service-intentions', destination, { Sources: sources.map((Name) => ({ Name, Action: 'allow' })) })
 const pairsIn = (json: unknown): readonly string[] =>
   (json as readonly Record<string, string>[]).map((row) => `${row['SourceName']}>${row['DestinationName']}`)
-const pairs = async (api: ApiHandler, query = ''): Promise<readonly string[]> => pairsIn((await ask(api, `GET ${root}${query}`)).json)
+const pairs = async (api: ApiHandler, query = ''): Promise<readonly string[]> =>
+  pairsIn((await ask(api, `GET ${root}${query}`)).json)
 const as = (token: string): { headers: Record<string, string> } => ({ headers: { 'x-consul-token': token } })
 
 test('writers of different sources never overwrite each other, and the entry goes with its last source', async () => {
@@ -27,7 +29,9 @@ test('writers of different sources never overwrite each other, and the entry goe
   const { ModifyIndex } = (await ask(api, `GET ${exact('s1', 'default/db')}`)).json as { ModifyIndex: number }
   await ask(api, `PUT ${exact('s1', 'db')}`, allow)
   expect((await ask(api, `GET ${exact('s1', 'db')}`)).json).toMatchObject({ ModifyIndex, Precedence: 9 })
-  const deleted = await Promise.all([...names, 'absent'].map((name) => ask(api, `DELETE ${exact(name, 'db')}`)))
+  const deleted = await Promise.all(
+    [...names, 'absent'].map((name) => ask(api, `DELETE ${exact(name, 'db')}`)),
+  )
   expect(deleted.every(({ json }) => json === true)).toBe(true)
   expect(registry.state.table({ name: 'config entry' }).rows().size).toBe(0)
 })
@@ -40,7 +44,10 @@ test('lists are sorted by precedence, source and destination, and can be filtere
   const match = async (query: string): Promise<unknown> =>
     Object.values((await ask(api, `GET ${root}/match?${query}`)).json as object).map(pairsIn)
   expect(await match('by=source&name=api')).toEqual([['api>db', '*>db', '*>*']])
-  expect(await match('by=destination&name=cache&name=*')).toEqual([['web>cache', 'web>*', '*>*'], ['web>*', '*>*']])
+  expect(await match('by=destination&name=cache&name=*')).toEqual([
+    ['web>cache', 'web>*', '*>*'],
+    ['web>*', '*>*'],
+  ])
 })
 
 test('a match tells the default, keeps its index when others change, and can name any service', async () => {
@@ -52,7 +59,9 @@ test('a match tells the default, keeps its index when others change, and can nam
   put(to('other', 'web'))
   expect((await ask(api, `GET ${matchPath('a/b')}`)).headers).toEqual(first.headers)
   put(to('*', 'api'))
-  expect((await ask(api, `GET ${matchPath('a/b')}`)).headers['X-Consul-Index']).not.toBe(first.headers['X-Consul-Index'])
+  expect((await ask(api, `GET ${matchPath('a/b')}`)).headers['X-Consul-Index']).not.toBe(
+    first.headers['X-Consul-Index'],
+  )
 })
 
 test('the old API finds an intention by its ID, which survives writes of other sources', async () => {
@@ -63,7 +72,9 @@ test('the old API finds an intention by its ID, which survives writes of other s
   const created = (await ask(api, `GET ${root}/${ID}`)).json as { CreatedAt: string; Hash: string }
   expect(created).toMatchObject({ ...body, ID })
   await ask(api, `PUT ${exact('api', 'db')}`, allow)
-  expect((await ask(api, `POST ${root}`, { body: { ...body, SourceName: 'x' } })).text).toContain('cannot use legacy')
+  expect((await ask(api, `POST ${root}`, { body: { ...body, SourceName: 'x' } })).text).toContain(
+    'cannot use legacy',
+  )
   const update = async (fields: object) => ask(api, `PUT ${root}/${ID}`, { body: { ...created, ...fields } })
   expect((await update({ SourceName: 'api' })).text).toContain('more than once')
   expect((await update({ DestinationName: 'x' })).text).toContain('Cannot modify Destination')
@@ -82,7 +93,11 @@ test.each<[string, object, string]>([
   [`PUT ${exact('a*', 'db')}`, allow.body, 'SourceName "a*" is invalid'],
   [`PUT ${exact('a', 'db')}`, { Action: 'maybe' }, `'allow' or 'deny', not "maybe"`],
   [`PUT ${exact('a', 'db')}`, { Permissions: permissions }, 'set Protocol in service-defaults/db'],
-  [`PUT ${exact('a', 'db')}`, { Permissions: [{ ...permissions[0], JWT: { Providers: [{ Name: 'p' }] } }] }, 'JWT'],
+  [
+    `PUT ${exact('a', 'db')}`,
+    { Permissions: [{ ...permissions[0], JWT: { Providers: [{ Name: 'p' }] } }] },
+    'JWT',
+  ],
   [`PUT ${exact('a', 'db')}`, { ...allow.body, JWT: { Providers: [{ Name: 'p' }] } }, 'JWT is not supported'],
   [`PUT ${exact('a', 'db')}`, { ...allow.body, Meta: { a: 'b' } }, 'set it in service-intentions/db'],
   [`PUT ${exact('a', 'db')}`, { ...allow.body, SourcePeer: 'p' }, 'there is no peering'],
@@ -90,7 +105,11 @@ test.each<[string, object, string]>([
   [`PUT ${exact('a', 'DB')}`, allow.body, 'give the destination as "db"'],
   [`PUT ${root}/exact?source=a`, allow.body, "'destination' not set"],
   [`POST ${root}`, { SourceName: 'a', DestinationName: 'x', Permissions: permissions }, 'legacy APIs'],
-  [`POST ${root}`, { SourceName: 'a', DestinationName: 'x', Action: 'allow', SourceNS: 'team' }, 'SourceNS(team)'],
+  [
+    `POST ${root}`,
+    { SourceName: 'a', DestinationName: 'x', Action: 'allow', SourceNS: 'team' },
+    'SourceNS(team)',
+  ],
 ])('%s with %j is refused, and changes nothing', async (line, body, message) => {
   const { api, put } = meshWorld()
   put(to('db', 'web'))
@@ -109,7 +128,10 @@ test('a gateway has the intentions of its services', async () => {
   const { api, put } = meshWorld()
   put(entry('terminating-gateway', 'out', { Services: [{ Name: 'db' }, { Name: 'mail' }] }))
   put(to('db', 'web'), to('*', 'admin'), to('api', 'web'))
-  expect(pairsIn((await ask(api, 'GET /v1/internal/ui/gateway-intentions/out')).json)).toEqual(['web>db', 'admin>*'])
+  expect(pairsIn((await ask(api, 'GET /v1/internal/ui/gateway-intentions/out')).json)).toEqual([
+    'web>db',
+    'admin>*',
+  ])
 })
 
 const policies = {
@@ -122,7 +144,10 @@ test('both ends may read an intention, and only the owner of the destination may
   const { api, put } = meshWorld(tokens(policies).access)
   put(to('db', 'web', 'api'), to('cache', 'api'))
   const listed = await ask(api, `GET ${root}`, as('web'))
-  expect([pairsIn(listed.json), listed.headers['X-Consul-Results-Filtered-By-Acls']]).toEqual([['web>db'], 'true'])
+  expect([pairsIn(listed.json), listed.headers['X-Consul-Results-Filtered-By-Acls']]).toEqual([
+    ['web>db'],
+    'true',
+  ])
   const expected: readonly [string, string, number][] = [
     [`GET ${exact('web', 'db')}`, 'web', 200],
     [`GET ${exact('api', 'db')}`, 'web', 403],
@@ -137,7 +162,11 @@ test('both ends may read an intention, and only the owner of the destination may
     [`PUT ${exact('web', 'db')}`, 'owner', 200],
   ]
   for (const [line, token, status] of expected) {
-    expect([line, token, (await ask(api, line, { ...deny, ...as(token) })).status]).toEqual([line, token, status])
+    expect([line, token, (await ask(api, line, { ...deny, ...as(token) })).status]).toEqual([
+      line,
+      token,
+      status,
+    ])
   }
 })
 
@@ -145,19 +174,28 @@ test('authorize checks the token each time, the trust domain, the intentions, an
   const { access, set } = tokens(policies)
   const { api, put } = meshWorld(access)
   put(to('db', 'web'))
-  const decide = async (service: string, { domain = 'td.consul', token = 'db', isDenying = false } = {}): Promise<string> => {
+  const decide = async (
+    service: string,
+    { domain = 'td.consul', token = 'db', isDenying = false } = {},
+  ): Promise<string> => {
     const body = { Target: 'db', ClientCertURI: `spiffe://${domain}/ns/default/dc/dc2/svc/${service}` }
     const request = classify({ ...apiRequest('POST', '/v1/agent/connect/authorize', body), ...as(token) })
     const context = { ask: api, isEnabled: true, ownPolicy: isDenying ? ('deny' as const) : undefined }
     const reply = await authorize(context, callOf(request, await rightsOf(access, request))).catch(replyOf)
     return reply.body.toString()
   }
-  expect(await decide('web', { isDenying: true })).toContain('true,"Reason":"Matched L4 intention: default/web => default/db')
-  expect(await decide('web', { domain: 'other.consul' })).toContain('false,"Reason":"Identity from an external trust domain')
+  expect(await decide('web', { isDenying: true })).toContain(
+    'true,"Reason":"Matched L4 intention: default/web => default/db',
+  )
+  expect(await decide('web', { domain: 'other.consul' })).toContain(
+    'false,"Reason":"Identity from an external trust domain',
+  )
   expect(await decide('api')).toContain('true,"Reason":"Default')
   expect(await decide('api', { isDenying: true })).toContain('false,"Reason":"Default')
   expect(await decide('web/x')).toContain('not a valid Service identifier')
   expect(await decide('web', { token: 'owner' })).toContain("lacks permission 'service:write'")
   set('db', 'service "db" { policy = "write" intentions = "deny" }')
+  // A server keeps rights until the next log entry, which a real change of a token is.
+  put(to('other', 'web'))
   expect(await decide('web')).toContain("lacks permission 'intention:read'")
 })

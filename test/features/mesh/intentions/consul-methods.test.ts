@@ -19,14 +19,26 @@ function call(method: string, args: object): ReturnType<typeof answer> {
 
 test('intentions are written, found, matched, checked and deleted', async () => {
   const ends = { SourceNS: 'default', SourceName: 'web', DestinationName: 'db' }
-  const { result: ID } = await call('Intention.Apply', { Op: 'create', Intention: { ...ends, Action: 'allow' } })
-  await call('Intention.Apply', { Op: 'update', Intention: { ...ends, ID, Action: 'deny' } })
-  await call('Intention.Apply', { Op: 'upsert', Intention: { ...ends, DestinationName: '*', Action: 'allow' } })
+  const { result: ID } = await call('Intention.Apply', {
+    Op: 'create',
+    Intention: { ...ends, Action: 'allow' },
+  })
+  const updated = await call('Intention.Apply', { Op: 'update', Intention: { ...ends, ID, Action: 'deny' } })
+  expect(updated).toEqual({ result: ID })
+  await call('Intention.Apply', {
+    Op: 'upsert',
+    Intention: { ...ends, DestinationName: '*', Action: 'allow' },
+  })
   const found = { Intentions: [{ ID, Action: 'deny', Precedence: 9, Hash: expect.any(Buffer) }] }
   expect((await call('Intention.Get', { IntentionID: ID })).result).toMatchObject(found)
   expect((await call('Intention.Get', { Exact: ends })).result).toMatchObject(found)
-  expect((await call('Intention.Check', { Check: { ...ends, SourceType: 'consul' } })).result).toMatchObject({ Allowed: false })
-  const Match = { Type: 'source', Entries: ['web', 'api', 'web'].map((Name) => ({ Namespace: 'default', Name })) }
+  expect((await call('Intention.Check', { Check: { ...ends, SourceType: 'consul' } })).result).toMatchObject({
+    Allowed: false,
+  })
+  const Match = {
+    Type: 'source',
+    Entries: ['web', 'api', 'web'].map((Name) => ({ Namespace: 'default', Name })),
+  }
   const both = [{ DestinationName: 'db' }, { DestinationName: '*' }]
   expect((await call('Intention.Match', { Match })).result).toMatchObject({ Matches: [both, null, both] })
   await call('Intention.Apply', { Op: 'delete', Intention: { ID } })
@@ -40,7 +52,11 @@ test('chains have their durations in nanoseconds, and defaults come as bytes', a
   put(speaks('db', 'http'), resolver('db', { RequestTimeout: '3s' }))
   const overrides = { EvaluateInDatacenter: 'dc2', OverrideConnectTimeout: 2e9 }
   expect((await call('DiscoveryChain.Get', { Name: 'db', ...overrides })).result).toMatchObject({
-    Chain: { Nodes: { 'resolver:db.default.default.dc2': { Resolver: { ConnectTimeout: 2e9, RequestTimeout: 3e9 } } } },
+    Chain: {
+      Nodes: {
+        'resolver:db.default.default.dc2': { Resolver: { ConnectTimeout: 2e9, RequestTimeout: 3e9 } },
+      },
+    },
   })
   const Upstream = { ServiceName: { Name: 'db' } }
   const args = { Name: 'web', UpstreamServiceNames: [Upstream], MeshGateway: { Mode: 'local' } }

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import { precedenceOf } from '../../../../src/features/mesh/entries/kinds/service-intentions.ts'
-import { decideConnection, decideRequest, type HttpRequest } from '../../../../src/features/mesh/intentions/decision.ts'
+import {
+  decideConnection,
+  decideRequest,
+  type HttpRequest,
+} from '../../../../src/features/mesh/intentions/decision.ts'
 import { intention, type Intention } from '../../../../src/features/mesh/intentions/intention.ts'
 
 function between(SourceName: string, DestinationName: string, fields: object): Intention {
@@ -9,11 +13,26 @@ function between(SourceName: string, DestinationName: string, fields: object): I
 }
 
 const [allow, deny] = [{ Action: 'allow' }, { Action: 'deny' }]
-const request = { source: 'web', destination: 'db', method: 'GET', path: '/a/b', headers: { 'x-user': 'Ann Lee' } }
+const request = {
+  source: 'web',
+  destination: 'db',
+  method: 'GET',
+  path: '/a/b',
+  headers: { 'x-user': 'Ann Lee' },
+}
 
 test('only the intention of the highest precedence counts, in any order', () => {
-  const ranked = [between('web', 'db', allow), between('*', 'db', deny), between('web', '*', allow), between('*', '*', deny)]
-  const others = [between('api', 'db', deny), between('web', 'api', deny), between('web', 'db', { ...deny, SourcePeer: 'p' })]
+  const ranked = [
+    between('web', 'db', allow),
+    between('*', 'db', deny),
+    between('web', '*', allow),
+    between('*', '*', deny),
+  ]
+  const others = [
+    between('api', 'db', deny),
+    between('web', 'api', deny),
+    between('web', 'db', { ...deny, SourcePeer: 'p' }),
+  ]
   const decided = [0, 1, 2, 3, 4].map(
     (from) => decideConnection(request, [...others, ...ranked.slice(from).toReversed()], 'allow').isAllowed,
   )
@@ -27,10 +46,19 @@ test('a source must match exactly, and a destination in any case', () => {
 })
 
 test('the first matching permission decides, else the default, and a connection alone is denied', () => {
-  const Permissions = [{ ...deny, HTTP: { PathExact: '/a/secret' } }, { ...allow, HTTP: { PathPrefix: '/a' } }]
+  const Permissions = [
+    { ...deny, HTTP: { PathExact: '/a/secret' } },
+    { ...allow, HTTP: { PathPrefix: '/a' } },
+  ]
   const all = [between('web', 'db', { Permissions }), between('*', 'db', deny)]
-  const decide = (path: string, policy: 'allow' | 'deny'): boolean => decideRequest({ ...request, path }, all, policy).isAllowed
-  expect([decide('/a/secret', 'allow'), decide('/a/b', 'deny'), decide('/c', 'deny'), decide('/c', 'allow')]).toEqual([false, true, false, true])
+  const decide = (path: string, policy: 'allow' | 'deny'): boolean =>
+    decideRequest({ ...request, path }, all, policy).isAllowed
+  expect([
+    decide('/a/secret', 'allow'),
+    decide('/a/b', 'deny'),
+    decide('/c', 'deny'),
+    decide('/c', 'allow'),
+  ]).toEqual([false, true, false, true])
   expect(decideConnection(request, all, 'allow').isAllowed).toBe(false)
 })
 
