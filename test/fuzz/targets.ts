@@ -1,5 +1,6 @@
 /** Everything that reads bytes from outside. To have a new reader tried, add it here. */
 import { apiTargets } from './api-targets.ts'
+import { certificateTargets } from './certificate-targets.ts'
 import { consulTargets } from './consul-targets.ts'
 import { consumerTargets } from './consumer-targets.ts'
 import { gossipTargets } from './gossip-targets.ts'
@@ -20,4 +21,5 @@ export const targets: readonly Target[] = [
   ...apiTargets,
   ...consulTargets,
   ...consumerTargets,
+  ...certificateTargets,
 ]

@@ -19,7 +19,7 @@ const consulServer = (number: number): AgentProcess =>
     '-server',
     '-bootstrap',
     `-data-dir=${file(`server-${number}`)}`,
-    '-hcl=performance { raft_multiplier = 1 } ports { grpc_tls = -1 }',
+    '-hcl=performance { raft_multiplier = 1 }',
     connect,
   ])
 const [first, last] = [consulServer(1), consulServer(4)]

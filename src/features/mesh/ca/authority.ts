@@ -37,16 +37,35 @@ export const trustDomainOf = ({ configuration }: Authority): string =>
 
 export const withColons = (hex: string): string => hex.toLowerCase().replace(/..(?!$)/g, '$&:')
 
-/** Consul finds the key of a configuration by this hash, so it must be the same in a snapshot that goes back. */
-export function keyIdOf(settings: Settings, isPrimary: boolean): string {
-  const { PrivateKey, RootCert, PrivateKeyType, PrivateKeyBits } = settings
-  const identity = [PrivateKey, RootCert, PrivateKeyType, PrivateKeyBits, isPrimary].join(',')
-  return withColons(createHash('sha256').update(identity).digest('hex'))
+/**
+ * Consul finds the key of a configuration by this hash, so it must be the same in a snapshot that goes back. Newer releases of Consul
+ * hash more fields, and also look for this form.
+ */
+export function keyIdOf({ PrivateKey, RootCert }: Settings, isPrimary: boolean): string {
+  return withColons(createHash('sha256').update([PrivateKey, RootCert, isPrimary].join(',')).digest('hex'))
+}
+
+const curveBits: ReadonlyMap<string | undefined, number> = new Map([
+  ['secp224r1', 224],
+  ['prime256v1', 256],
+  ['secp384r1', 384],
+  ['secp521r1', 521],
+])
+
+export const supportedKeys = 'EC with P-224, P-256, P-384 or P-521, or RSA with 2048 to 8192 bits'
+
+/** Undefined unless the key is one of `supportedKeys`. */
+export function bitsOf({
+  asymmetricKeyType: type,
+  asymmetricKeyDetails: details,
+}: KeyObject): number | undefined {
+  const bits = details?.modulusLength ?? 0
+  if (type === 'rsa') return bits >= 2048 && bits <= 8192 ? bits : undefined
+  return type === 'ec' ? curveBits.get(details?.namedCurve) : undefined
 }
 
 /** What signs the leaves of this datacenter: the active root, or an intermediate below it. */
 export interface Signer {
-  readonly id: string
   readonly certificate: X509Certificate
   readonly key: KeyObject
   readonly isRoot: boolean
@@ -71,17 +90,12 @@ export function signerOf(authority: Authority | undefined): Signer | undefined {
 }
 
 /** Consul may store a new key before its certificate, so the two do not always match. */
-function parseSigner({
-  id,
-  privateKey,
-  rootCert,
-  intermediateCert,
-}: Unstamped<StoredKey>): Signer | undefined {
+function parseSigner({ privateKey, rootCert, intermediateCert }: Unstamped<StoredKey>): Signer | undefined {
   try {
     const certificate = new X509Certificate(intermediateCert || rootCert)
     const key = createPrivateKey(privateKey)
     return certificate.checkPrivateKey(key)
-      ? { id, certificate, key, isRoot: intermediateCert === '' }
+      ? { certificate, key, isRoot: intermediateCert === '' }
       : undefined
   } catch {
     return undefined

@@ -10,7 +10,7 @@ import {
 import { promisify } from 'node:util'
 import { createCertificate, ownIdOf, pathLengthOf } from '../../../rpc/certificate.ts'
 import type { Unstamped } from '../../../state/index.ts'
-import { withColons, type Signer } from './authority.ts'
+import { bitsOf, supportedKeys, withColons, type Signer } from './authority.ts'
 import { invalid, type Settings } from './configuration.ts'
 import { joinPem } from './records.ts'
 import type { StoredRoot } from './tables.ts'
@@ -30,25 +30,6 @@ export async function newKey({ PrivateKeyType, PrivateKeyBits }: Settings): Prom
 
 export const pemOf = (key: KeyObject): string =>
   key.export({ type: key.type === 'private' ? 'pkcs8' : 'spki', format: 'pem' }).toString()
-
-const curveBits: ReadonlyMap<string | undefined, number> = new Map([
-  ['secp224r1', 224],
-  ['prime256v1', 256],
-  ['secp384r1', 384],
-  ['secp521r1', 521],
-])
-
-export const supportedKeys = 'EC with P-224, P-256, P-384 or P-521, or RSA with 2048 to 8192 bits'
-
-/** Undefined unless the key is one of `supportedKeys`. */
-export function bitsOf({
-  asymmetricKeyType: type,
-  asymmetricKeyDetails: details,
-}: KeyObject): number | undefined {
-  const bits = details?.modulusLength ?? 0
-  if (type === 'rsa') return bits >= 2048 && bits <= 8192 ? bits : undefined
-  return type === 'ec' ? curveBits.get(details?.namedCurve) : undefined
-}
 
 /** As leaves name it. */
 export function signingKeyIdOf(certificate: X509Certificate): string {

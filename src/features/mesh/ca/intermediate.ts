@@ -1,6 +1,6 @@
 /** A secondary datacenter shares the roots of the primary one, and signs with an intermediate from there. */
 import { X509Certificate, createPublicKey } from 'node:crypto'
-import { activeRootOf, crossCertsOf, keyIdOf, signerOf, withActiveRoot } from './authority.ts'
+import { activeRootOf, bitsOf, crossCertsOf, keyIdOf, signerOf, withActiveRoot } from './authority.ts'
 import { settingsIn } from './configuration.ts'
 import { joinPem, type Roots } from './records.ts'
 import type { Authority } from './tables.ts'
@@ -9,7 +9,7 @@ import type { Authority } from './tables.ts'
 export function needsIntermediate(authority: Authority, primary: Roots, nowMs: number): boolean {
   const [signer, root] = [signerOf(authority), activeRootOf(authority)]
   if (!signer || signer.isRoot || root?.id !== primary.activeRootId) return true
-  if (signer.id !== keyIdOf(settingsIn(authority.configuration.config), false)) return true
+  if (bitsOf(signer.key) !== settingsIn(authority.configuration.config).PrivateKeyBits) return true
   const [fromMs, toMs] = [
     signer.certificate.validFromDate.getTime(),
     signer.certificate.validToDate.getTime(),

@@ -28,6 +28,7 @@ export interface Place {
 
 /** Each rotation adds one for two lifetimes of a leaf, and every proxy holds them all. */
 export const rootsMax = 64
+const keyFields = ['PrivateKey', 'RootCert', 'PrivateKeyType', 'PrivateKeyBits'] as const
 const weekMs = 7 * 24 * 3_600_000
 
 /** Throws if the configuration is invalid. A secondary datacenter only stores it, and its leader gets the intermediate. */
@@ -43,8 +44,8 @@ export async function configured(
     throw invalid('only the primary datacenter has a root; set PrivateKey and RootCert there')
   }
   const old = signerOf(before)
-  const isSameKey =
-    before && keyIdOf(settingsIn(before.configuration.config), true) === keyIdOf(settings, true)
+  const earlier = settingsIn(before?.configuration.config ?? {})
+  const isSameKey = keyFields.every((name) => earlier[name] === settings[name])
   return old?.isRoot && isSameKey ? next : withNewRoot(before, next, place.nowMs)
 }
 

@@ -54,8 +54,8 @@ test.each(['1.8.7', '1.21.4'])(
   },
 )
 
-test('our ID of a key is the one that Consul looks for', async () => {
-  const { keys, configuration } = authorityOf(await restoredFrom(await consulState('1.21.4')))
+test('our ID of a key is the one that old and new releases of Consul look for', async () => {
+  const { keys, configuration } = authorityOf(await restoredFrom(await consulState('1.8.7')))
   expect(keys.map(({ id }) => id)).toEqual([keyIdOf(settingsIn(configuration.config), true)])
 })
 

@@ -11,8 +11,10 @@ import { parseServiceUri, serviceUri, type ServiceIdentity } from '../../names.t
 import {
   activeRootOf,
   authorityIn,
+  bitsOf,
   crossCertsOf,
   signerOf,
+  supportedKeys,
   trustDomainOf,
   withColons,
   type Signer,
@@ -118,7 +120,6 @@ function bodyOf(context: CaContext, { request: { body } }: Call): Body {
 }
 
 async function requestIn({ CSR, PublicKey, DNSNames: dnsNames }: Body): Promise<SigningRequest> {
-  const { bitsOf, supportedKeys } = await import('../certificates.ts')
   const { readSigningRequest } = await import('../../../../rpc/signing-request.ts')
   let request: SigningRequest
   try {
