@@ -145,9 +145,9 @@ export function agentServiceJson(service: ServiceData, datacenter: string, conte
   }
 }
 
-/** Agents omit other empty fields than the catalog does. */
+/** Agents omit other empty fields than the catalog does, and the `Proxy` of an ordinary service. */
 function agentProxyJson({ kind, proxy }: ServiceData): object | undefined {
-  if (!proxy && kind !== proxyKind && !gatewayKinds.includes(kind)) return undefined
+  if (kind !== proxyKind && !gatewayKinds.includes(kind)) return undefined
   const { mode, upstreams, expose } = proxy ?? emptyProxy
   const upstreamsJson = upstreams.map((each) => ({
     ...upstream.toJson(each),

@@ -40,10 +40,9 @@ const services = [
     proxy: {
       destination_service_name: 'empty',
       mesh_gateway: { mode: 'local' },
-      config: { protocol: 'http', envoy_stats_tags: ['a=b'], local_connect_timeout_ms: 500 },
-      upstreams: [
-        { destination_name: 'db', local_bind_port: 9191, config: { limits: { max_connections: 5 } } },
-      ],
+      // Consul's agents never find a number in `config` unchanged, not even with Consul's servers.
+      config: { protocol: 'http', envoy_stats_tags: ['a=b', 'c=d'] },
+      upstreams: [{ destination_name: 'db', local_bind_port: 9191, config: { protocol: 'grpc' } }],
       expose: { paths: [{ path: '/metrics', listener_port: 9102, local_path_port: 81 }] },
     },
   },
@@ -131,13 +130,17 @@ test('it shows overrides to programs, and does not see them when it compares', a
 test('its proxies are part of the mesh, also in the events that it subscribes to', async () => {
   const Proxy = {
     DestinationServiceName: 'empty',
-    Config: { protocol: 'http', envoy_stats_tags: ['a=b'], local_connect_timeout_ms: 500 },
-    Upstreams: [{ DestinationName: 'db', LocalBindPort: 9191, Config: { limits: { max_connections: 5 } } }],
+    Config: { protocol: 'http', envoy_stats_tags: ['a=b', 'c=d'] },
+    Upstreams: [{ DestinationName: 'db', LocalBindPort: 9191, Config: { protocol: 'grpc' } }],
     Expose: { Paths: [{ Path: '/metrics', ListenerPort: 9102 }] },
   }
+  const other = { DestinationServiceName: 'db', Config: { limits: { max: 5, on: false }, none: null } }
+  const Service = { Service: 'other', Kind: 'connect-proxy', Port: 1, Proxy: other }
+  await server.put('/v1/catalog/register', { Node: 'db-1', Address: '10.0.0.9', Service })
   expect(await server.get('/v1/health/connect/empty')).toMatchObject([{ Service: { Proxy } }])
   for (const query of ['', '?index=1']) {
     expect(await client.get(`/v1/health/connect/empty${query}`)).toMatchObject([{ Service: { Proxy } }])
+    expect(await client.get(`/v1/health/connect/db${query}`)).toMatchObject([{ Service }])
     const native = [{ Service: { Connect: { Native: true } } }]
     expect(await client.get(`/v1/health/connect/native${query}`)).toMatchObject(native)
   }

@@ -105,7 +105,8 @@ test('the catalog and the agent show every field of a service', () => {
     // Within `Proxy`, agents omit other empty fields than the catalog.
     const shown = sent(agentServiceJson(sample.service, 'dc1'))
     expect(shown).toMatchObject(filled({ ...own, Proxy: undefined }))
-    expect(service.fromJson(shown).proxy).toEqual(sample.service.proxy)
+    const asProxy = sent(agentServiceJson({ ...sample.service, kind: 'connect-proxy' }, 'dc1'))
+    expect(service.fromJson(asProxy).proxy).toEqual(sample.service.proxy)
     const { Meta: NodeMeta, ...place } = node.toJson(each.node)
     const prefixed = Object.entries(own).map(([name, value]) => [
       `Service${name === 'Service' ? 'Name' : name}`,

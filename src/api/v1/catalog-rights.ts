@@ -1,6 +1,7 @@
 /** The permissions needed to change the catalog. All functions throw `access.denied`. */
 import { failure } from '../../base/failure.ts'
 import { reservedFor } from '../../base/rules/check-ids.ts'
+import { proxyKind } from '../../records/proxy.ts'
 import type { CheckData, NodeData, ServiceData } from '../../state/records.ts'
 import type { StateReader } from '../../state/reader.ts'
 import { sameContent } from '../../state/tables/same-content.ts'
@@ -56,7 +57,7 @@ export function requireNode(
   if (before) rights.require('node', 'write', before.name)
 }
 
-type Service = Pick<ServiceData, 'id' | 'name' | 'proxy'>
+type Service = Pick<ServiceData, 'id' | 'name' | 'kind' | 'proxy'>
 
 /** Returns the services of a node that have this id, before or after the write. */
 type ServicesById = (id: string) => readonly Service[]
@@ -76,9 +77,9 @@ export function requireService(rights: Rights, services: ServicesById, service: 
 }
 
 /** A proxy receives the connections to its destination, so it needs the permission of that service too. */
-export function requireOwnNames(rights: Rights, { name, proxy }: Service): void {
+export function requireOwnNames(rights: Rights, { name, kind, proxy }: Service): void {
   rights.require('service', 'write', name)
-  if (proxy?.destinationServiceName) rights.require('service', 'write', proxy.destinationServiceName)
+  if (kind === proxyKind && proxy?.destinationServiceName) rights.require('service', 'write', proxy.destinationServiceName)
 }
 
 export interface CheckOnNode {
