@@ -25,7 +25,11 @@ const freeValue: Reader<unknown> = (value, at) => {
   return Number.isFinite(Number(value)) ? Number(value) : null
 }
 const freeList = listOf(freeValue)
-const freeMembers = dictionary(freeValue)
+const anyMembers = dictionary(freeValue)
+
+/** Without members that are null: they mean nothing, and Consul's agents fail when they show them. */
+const freeMembers: typeof anyMembers = (value, at) =>
+  Object.fromEntries(Object.entries(anyMembers(value, at) ?? {}).filter(([, member]) => member !== null))
 
 /** Free-form settings. Consul has nil for none. */
 const config: typeof anything = {

@@ -134,9 +134,10 @@ test('its proxies are part of the mesh, also in the events that it subscribes to
     Upstreams: [{ DestinationName: 'db', LocalBindPort: 9191, Config: { protocol: 'grpc' } }],
     Expose: { Paths: [{ Path: '/metrics', ListenerPort: 9102 }] },
   }
-  const other = { DestinationServiceName: 'db', Config: { limits: { max: 5, on: false }, none: null } }
+  const other = { DestinationServiceName: 'db', Config: { limits: { max: 5, on: false } } }
   const Service = { Service: 'other', Kind: 'connect-proxy', Port: 1, Proxy: other }
-  await server.put('/v1/catalog/register', { Node: 'db-1', Address: '10.0.0.9', Service })
+  const withNull = { ...Service, Proxy: { ...other, Config: { ...other.Config, none: null } } }
+  await server.put('/v1/catalog/register', { Node: 'db-1', Address: '10.0.0.9', Service: withNull })
   expect(await server.get('/v1/health/connect/empty')).toMatchObject([{ Service: { Proxy } }])
   for (const query of ['', '?index=1']) {
     expect(await client.get(`/v1/health/connect/empty${query}`)).toMatchObject([{ Service: { Proxy } }])

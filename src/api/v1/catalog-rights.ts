@@ -79,7 +79,8 @@ export function requireService(rights: Rights, services: ServicesById, service: 
 /** A proxy receives the connections to its destination, so it needs the permission of that service too. */
 export function requireOwnNames(rights: Rights, { name, kind, proxy }: Service): void {
   rights.require('service', 'write', name)
-  if (kind === proxyKind && proxy?.destinationServiceName) rights.require('service', 'write', proxy.destinationServiceName)
+  if (kind === proxyKind && proxy?.destinationServiceName)
+    rights.require('service', 'write', proxy.destinationServiceName)
 }
 
 export interface CheckOnNode {

@@ -15,9 +15,10 @@ function loadAtFirstProxy(agent: AgentBasics, ports: AgentPorts): Stop {
   const load = (): Promise<Stop | undefined> =>
     import('./proxies.ts')
       .then(({ completeProxies }) => completeProxies(agent, ports))
-      .catch(
-        (error: unknown) => void agent.tools.log.error('cannot serve proxies; restart the agent', { error }),
-      )
+      .catch((error: unknown) => {
+        agent.tools.log.error('cannot serve proxies; restart the agent', { error })
+        return undefined
+      })
   ports.local.table.completeWith({
     complete() {
       started ??= load()

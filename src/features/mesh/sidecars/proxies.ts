@@ -4,7 +4,7 @@ import type { Completer, Redirect } from '../../../agent/local/service-table.ts'
 import { portsOf } from '../../../agent/local/sidecars.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
-import { unsupportedSetting } from '../../../consul-json/proxy-rules.ts'
+import { meshFault, unsupportedSetting } from '../../../consul-json/proxy-rules.ts'
 import { createFollow } from '../../../follow/follow.ts'
 import { isZero, type ServiceProxy } from '../../../records/proxy.ts'
 import type { ServiceData } from '../../../records/service.ts'
@@ -62,7 +62,10 @@ export class Proxies implements Completer {
     if (!defaults) return `its defaults have not been read${trouble === undefined ? '' : `: ${trouble}`}`
     const { proxy, ...others } = mergeDefaults(service, defaults)
     const { shown, warning } = this.#withExposedChecks(service, proxy)
-    this.#warn(id, unsupportedSetting(proxy) ?? warning)
+    // The catalog would refuse it. A definition in a file of release 0.3.0 may have a fault of its own.
+    const fault = meshFault({ ...others, proxy: shown })
+    this.#warn(id, fault ?? unsupportedSetting(proxy) ?? warning)
+    if (fault && !meshFault(service)) return `its defaults are invalid: ${fault}`
     // The catalog has no `proxy` for one without values either.
     return isZero(shown) ? others : { ...others, proxy: shown }
   }

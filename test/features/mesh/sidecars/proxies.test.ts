@@ -34,8 +34,10 @@ async function start(dataDir?: string, memory = new MemoryCatalog()) {
     log,
   })
   agent.table.completeWith(proxies)
-  const stop = () => Promise.all([proxies.stop(), agent.stop()])
-  onTestFinished(async () => void (await stop()))
+  async function stop(): Promise<void> {
+    await Promise.all([proxies.stop(), agent.stop()])
+  }
+  onTestFinished(stop)
   let index = 0
   async function answer(json: object, status = 200): Promise<ApiRequest> {
     const { request, resolve } = await eventually('the agent asks for defaults', () => queries.shift())
@@ -113,6 +115,15 @@ test('after a restart the saved defaults count when no server answers, but not f
   await agent.deregisterService('web')
   await stop()
   expect([agent.services().size, readdirSync(join(dataDir, 'proxy-defaults'))]).toEqual([0, []])
+})
+
+test('defaults that the catalog would refuse leave the proxy incomplete, with the reason', async () => {
+  const { agent, answer, register } = await start()
+  void register({})
+  await answer({ Expose: { Paths: [{ Path: '/metrics' }] } })
+  expect(agent.table.incomplete.get(id)).toMatch(/^its defaults are invalid: .*invalid listener port/)
+  await answer(http)
+  expect(agent.table.incomplete.size).toBe(0)
 })
 
 test('servers without the route have no defaults', async () => {
