@@ -1,9 +1,7 @@
 import type { Command } from './command.ts'
 import { aclCommands } from './commands/acl/table.ts'
-import { configCommands } from './commands/config/table.ts'
-import { connectCommands } from './commands/connect/table.ts'
-import { intentionCommands } from './commands/intention/table.ts'
 import { kvCommands } from './commands/kv-table.ts'
+import { meshCommands } from './commands/mesh-table.ts'
 import { operatorCommands } from './commands/operator-table.ts'
 import { snapshotCommands } from './commands/snapshot-table.ts'
 
@@ -124,9 +122,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
   ...operatorCommands,
   ...aclCommands,
   ...snapshotCommands,
-  ...configCommands,
-  ...connectCommands,
-  ...intentionCommands,
+  ...meshCommands,
   migrate: {
     purpose: 'Move a Consul cluster to this one',
     load: async () => (await import('./commands/migrate.ts')).migrate,

@@ -10,6 +10,10 @@ import { parseHcl } from '../../src/base/syntax/hcl.ts'
 import { loadConfig } from '../../src/config/load.ts'
 import { parseStreamRequest } from '../../src/features/cache/server/publisher.ts'
 import { schema } from '../../src/features/features.ts'
+import { decodeEntry } from '../../src/features/mesh/entries/decode.ts'
+import { acceptedEntry } from '../../src/features/mesh/entries/validation/validate.ts'
+import { decodeBody } from '../../src/records/decode.ts'
+import { accepted } from '../features/mesh/entries/recorded.ts'
 import { formats } from '../../src/features/notifications/formats.ts'
 import { checkJson, parseTemplate } from '../../src/features/notifications/template.ts'
 import { exampleViews } from '../../src/features/notifications/view.ts'
@@ -129,6 +133,12 @@ const consulStates = ['1.8.7', '1.21.4'].map((release) => {
 })
 
 export const apiTargets: readonly Target[] = [
+  {
+    name: 'config entries',
+    samples: bytesOf(accepted.map(({ given }) => JSON.stringify(given))),
+    open: () => (input) =>
+      refusing(() => acceptedEntry(decodeEntry(decodeBody(input, (json) => json))), RegistryError),
+  },
   {
     name: 'templates of notifications',
     samples: bytesOf(Object.values(formats).flatMap(({ template }) => template ?? [])),

@@ -49,6 +49,7 @@ export function applyEntryChanges(
   for (const change of changes) {
     const { kind, name } = idOf(change)
     const before = rows.get(entryLabel({ kind, name }))
+    if (!before && 'delete' in change) continue
     if (change.cas !== undefined && change.cas !== (before?.modifyIndex ?? 0)) return { done: false }
     // Policies tell `db` from `DB`, so the right to write one must not change the other.
     if (before && before.name !== name && !isReplicated) {

@@ -18,10 +18,11 @@ import type { ConfigEntry, EntryId, EntryKind } from './entry.ts'
 import { defaultPolicyHeader } from './open-paths.ts'
 import { inPrimary, type MeshContext } from './primary.ts'
 import { putPermissions, readPermission, visibleEntries, writePermission } from './rights.ts'
-import { entryQuery, entryTable, selectEntries } from './table.ts'
+import { entryQuery, entryTable } from './table.ts'
 import { unsupportedKind } from './unsupported.ts'
 import { acceptedEntry } from './validation/validate.ts'
 
+export { listExported } from './exported.ts'
 export { readChanges } from './replication.ts'
 
 const trouble = 'Request decoding failed'
@@ -155,28 +156,4 @@ async function applyChanges(
   }
   const reply = await write(context, changeEntries(changes))
   return { ...reply, headers: { ...reply.headers, [defaultPolicyHeader]: context.defaultPolicy } }
-}
-
-/** Without an entry, anybody gets the empty list. `*` stays as it is written, because there are no peers to resolve it for. */
-export function listExported(context: MeshContext, call: Call): Promise<ApiReply> {
-  const query = selectEntries(context.registry.state, 'exported', (entries) =>
-    entries.get('exported-services', 'default'),
-  )
-  return read(context, call, {
-    query,
-    form: '',
-    visible: visibleToAll,
-    permission: ({ value }) => value && readPermission(value),
-    encode(entry) {
-      const byName = [...Map.groupBy(entry?.services ?? [], ({ name }) => name)].toSorted(([a], [b]) =>
-        a < b ? -1 : 1,
-      )
-      return encodeJson(
-        byName.map(([Service, all]) => {
-          const peers = new Set(all.flatMap(({ consumers }) => consumers.map(({ peer }) => peer)))
-          return { Service, Consumers: { Peers: [...peers].toSorted() } }
-        }),
-      )
-    },
-  })
 }

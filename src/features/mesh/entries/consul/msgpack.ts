@@ -1,14 +1,27 @@
 /** Entries in Consul's msgpack, which its snapshots and its agents share. Pure. */
 import { Reader } from '../../../../base/msgpack/reader.ts'
-import { encodeValues, fieldsOf, readValue, type Fields, type Value } from '../../../../base/msgpack/value.ts'
+import {
+  encodeValues,
+  fieldsOf,
+  mapFields,
+  readValue,
+  type Fields,
+  type Value,
+} from '../../../../base/msgpack/value.ts'
 import { configEntry, type ConfigEntry } from '../entry.ts'
 
 /** Consul encodes proxy-defaults once more, as bytes. */
 export function packedEntry(entry: ConfigEntry): Value {
   const fields = configEntry.write(entry)
-  if (entry.kind !== 'proxy-defaults') return fields
+  if (entry.kind !== 'proxy-defaults') return withNil(fields)
   const { protocol } = entry.config
   return encodeValues({ ...fields, Protocol: typeof protocol === 'string' ? protocol : '' })
+}
+
+/** Consul has nil for an empty list, and shows the difference in JSON. */
+function withNil(value: Value): Value {
+  if (Array.isArray(value)) return value.length > 0 ? value.map(withNil) : undefined
+  return fieldsOf(value) === value ? mapFields(value, withNil) : value
 }
 
 /** The fields of the entry in a request, with its `Kind`, which some entries lack themselves. */

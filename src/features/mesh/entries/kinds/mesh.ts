@@ -8,10 +8,10 @@ const meshTls = block(tlsParameters)
 export type MeshTls = TypeOf<typeof meshTls>
 
 const requestNormalization = block({
-  insecureDisablePathNormalization: omitted('InsecureDisablePathNormalization', flag),
-  mergeSlashes: omitted('MergeSlashes', flag),
-  pathWithEscapedSlashesAction: omitted('PathWithEscapedSlashesAction', text),
-  headersWithUnderscoresAction: omitted('HeadersWithUnderscoresAction', text),
+  insecureDisablePathNormalization: field('InsecureDisablePathNormalization', flag),
+  mergeSlashes: field('MergeSlashes', flag),
+  pathWithEscapedSlashesAction: field('PathWithEscapedSlashesAction', text),
+  headersWithUnderscoresAction: field('HeadersWithUnderscoresAction', text),
 })
 export type RequestNormalization = TypeOf<typeof requestNormalization>
 

@@ -14,8 +14,8 @@ export function* matchProblems(match: Match): Problems {
   const { pathExact, pathPrefix, pathRegex } = match
   if ([pathExact, pathPrefix, pathRegex].filter(Boolean).length > 1)
     yield `${pathExact ? 'PathExact' : 'PathPrefix'} is not the only path; give at most one of PathExact, PathPrefix and PathRegex`
-  for (const [field, path] of Object.entries({ PathExact: pathExact, PathPrefix: pathPrefix })) {
-    if (path !== '' && !path.startsWith('/')) yield `${field} ${quoted(path)} must begin with "/"`
+  for (const [field, value] of Object.entries({ PathExact: pathExact, PathPrefix: pathPrefix })) {
+    if (value !== '' && !value.startsWith('/')) yield `${field} ${quoted(value)} must begin with "/"`
   }
   yield* regexProblems('PathRegex', pathRegex)
   yield* inEach('Header', match.header, headerProblems)
