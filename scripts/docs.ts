@@ -12,14 +12,15 @@ import { failures, type FailureCode } from '../src/base/failure.ts'
 import { metricTable } from '../src/base/metrics.ts'
 import { clusterFlags, reachFlags } from '../src/cli/agent-api.ts'
 import { backupMetrics } from '../src/cli/backup/metrics.ts'
+import { proxyMetrics } from '../src/features/mesh/proxy/metrics.ts'
 import { commandTable } from '../src/cli/command-table.ts'
 import type { Help } from '../src/cli/command.ts'
 import { remedies } from './remedies.ts'
 import { settingSections } from './settings-table.ts'
 
 /** Pages with generated parts. */
-export const pages = ['backups', 'cli', 'configuration', 'errors', 'filters', 'metrics'].map((name) =>
-  join(import.meta.dirname, `../docs/${name}.md`),
+export const pages = ['backups', 'cli', 'configuration', 'errors', 'filters', 'mesh/proxy', 'metrics'].map(
+  (name) => join(import.meta.dirname, `../docs/${name}.md`),
 )
 
 const filtered: readonly (readonly [endpoints: string, fields: rows.Fields])[] = [
@@ -50,6 +51,10 @@ const generated: Readonly<Record<string, string>> = {
   'backup metrics': table(
     ['Name', 'Kind', 'Meaning'],
     Object.entries(backupMetrics).map(([name, { kind, help }]) => [code(name), kind, help]),
+  ),
+  'proxy metrics': table(
+    ['Name', 'Kind', 'Meaning'],
+    Object.entries(proxyMetrics).map(([name, { kind, help }]) => [code(name), kind, help]),
   ),
   selectors: listSelectors(),
 }

@@ -49,6 +49,7 @@ export function closed(socket: Socket): Promise<void> {
 /** Resolves with a connection that the service has greeted. */
 export async function openCall(address: NetConnectOpts): Promise<Socket> {
   const socket = connect(address).on('error', () => {})
-  await once(socket, 'data')
+  const isGreeted = await Promise.race([once(socket, 'data'), closed(socket)])
+  if (!isGreeted) throw new Error('the connection was closed without a greeting')
   return socket
 }

@@ -62,7 +62,9 @@ beforeAll(async () => {
   await eventually('the authority is ready', () => agent.get('/v1/agent/connect/ca/leaf/web'))
   await allow('web')
   await register('db', 8001)
-  await register('web', 8000, { Upstreams: [{ DestinationName: 'db', LocalBindAddress: host, LocalBindPort: 9191 }] })
+  await register('web', 8000, {
+    Upstreams: [{ DestinationName: 'db', LocalBindAddress: host, LocalBindPort: 9191 }],
+  })
   db = startProxy('-sidecar-for=db')
   web = startProxy('-proxy-id=web-sidecar-proxy', `-metrics-addr=${host}:9102`)
   await answers('v1:hello')
@@ -88,7 +90,11 @@ test("a caller without a certificate, with another authority's or with another s
   const real = await leafOf('web')
   const forged = new OpensslAuthority(folder).issue('web', { names: `URI:${real.uri}` })
   const before = services.v1.reached
-  for (const own of [{}, { cert: readFileSync(forged.cert), key: readFileSync(forged.key) }, await leafOf('other')]) {
+  for (const own of [
+    {},
+    { cert: readFileSync(forged.cert), key: readFileSync(forged.key) },
+    await leafOf('other'),
+  ]) {
     expect(await ask(own)).not.toContain('v1:')
   }
   expect([await ask(real), services.v1.reached]).toEqual(['v1:hello', before + 1])
@@ -111,7 +117,13 @@ test('a resolver leads to a proxy that registered itself, which drains and leave
   await next.logs('registered the proxy')
   const Failover = { '*': { Service: 'next' } }
   const Subsets = { none: { Filter: 'Service.Meta.version == none' } }
-  await agent.put('/v1/config', { Kind: 'service-resolver', Name: 'db', DefaultSubset: 'none', Subsets, Failover })
+  await agent.put('/v1/config', {
+    Kind: 'service-resolver',
+    Name: 'db',
+    DefaultSubset: 'none',
+    Subsets,
+    Failover,
+  })
   await answers('v2:hello')
   const open = await openCall(upstream)
   void next.kill('SIGTERM')
@@ -125,7 +137,10 @@ test('a resolver leads to a proxy that registered itself, which drains and leave
 
 test('an unknown instance is refused with the reason', async () => {
   const outcome = await run(['connect', 'proxy', `-http-addr=${host}:8500`, '-sidecar-for=nobody'])
-  expect(outcome).toMatchObject({ code: 1, stderr: expect.stringContaining('No sidecar proxy registered for nobody') })
+  expect(outcome).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('No sidecar proxy registered for nobody'),
+  })
 })
 
 test('no call fails through a root rotation, a killed leader, and the renewals that follow', async () => {

@@ -107,7 +107,9 @@ export class LiveQueries {
     let lastError = 'no answer'
     let index = 0
     const stopTimer = this.#clock.after(patienceMs, () => {
-      if (live.answer.is === 'pending') publish(live, { is: 'late', problem: problemOf(lastError) })
+      if (live.answer.is !== 'pending') return
+      this.#noteFailure(live, query, lastError)
+      publish(live, { is: 'late', problem: problemOf(lastError) })
     })
     cancellation.onCancel(stopTimer)
     const onFailure = (error: Error): void => {

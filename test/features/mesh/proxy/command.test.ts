@@ -28,14 +28,26 @@ test.each([
   ['-service=a -upstream=db:1 -upstream=mq:1', 'two upstreams use 127.0.0.1:1'],
   ['-service=a -log-level=loud', '-log-level=loud: expected trace'],
 ])('the flags "%s" are refused with the reason', async (flags, reason) => {
-  const outcome = await runWith(['connect', 'proxy', `-http-addr=${host}:8500`, ...flags.split(' ').filter(Boolean)])
+  const outcome = await runWith([
+    'connect',
+    'proxy',
+    `-http-addr=${host}:8500`,
+    ...flags.split(' ').filter(Boolean),
+  ])
   expect(outcome).toMatchObject({ code: 1, stderr: expect.stringContaining(reason) })
 })
 
 test('an upstream in a flag has a type, a host and a port', () => {
   const upstream = ['db:1', 'db.service:10.0.0.1:2', 'near.query:[::1]:3', 'api.v2:4']
   const { upstreams } = registrationOf({ service: 'web', upstream }).proxy
-  expect(upstreams.map((each) => [each.destinationType, each.destinationName, each.localBindAddress, each.localBindPort])).toEqual([
+  expect(
+    upstreams.map((each) => [
+      each.destinationType,
+      each.destinationName,
+      each.localBindAddress,
+      each.localBindPort,
+    ]),
+  ).toEqual([
     ['service', 'db', '127.0.0.1', 1],
     ['service', 'db', '10.0.0.1', 2],
     ['prepared_query', 'near', '::1', 3],
@@ -49,17 +61,34 @@ async function startSidecar() {
   const service = await new EchoService('db').listen(local)
   const agent = new FakeAgent()
   const Upstreams = [{ DestinationName: 'db', LocalBindAddress: host, LocalBindPort: upstream.port }]
-  const Proxy = { DestinationServiceName: 'db', LocalServiceAddress: host, LocalServicePort: local.port, Upstreams }
+  const Proxy = {
+    DestinationServiceName: 'db',
+    LocalServiceAddress: host,
+    LocalServicePort: local.port,
+    Upstreams,
+  }
   const register = (Kind = 'connect-proxy'): void =>
-    agent.set('/v1/agent/service/proxy', { ID: 'proxy', Kind, Datacenter: 'dc1', Address: host, Port: own.port, Proxy })
+    agent.set('/v1/agent/service/proxy', {
+      ID: 'proxy',
+      Kind,
+      Datacenter: 'dc1',
+      Address: host,
+      Port: own.port,
+      Proxy,
+    })
   const setDefault = (policy: string): void =>
-    agent.set('/v1/connect/intentions/match?by=destination&name=db', {}, { headers: { [defaultPolicyHeader]: policy } })
+    agent.set(
+      '/v1/connect/intentions/match?by=destination&name=db',
+      {},
+      { headers: { [defaultPolicyHeader]: policy } },
+    )
   const setLeaf = (): void => agent.set('/v1/agent/connect/ca/leaf/db', leaf.toJson(world.leaves.db))
   register()
   setDefault('allow')
   setLeaf()
   agent.set('/v1/agent/connect/ca/roots', roots.toJson(world.rootsOf(world.authority)))
-  for (const entry of ['mesh/mesh', 'proxy-defaults/global']) agent.set(`/v1/config/${entry}`, '', { status: 404 })
+  for (const entry of ['mesh/mesh', 'proxy-defaults/global'])
+    agent.set(`/v1/config/${entry}`, '', { status: 404 })
   agent.set('/v1/discovery-chain/db', chainJson('db', { service: 'db' }))
   agent.set('/v1/health/connect/db', [rowJson(own.port, 'passing', { Address: host })])
   const [proxy, cancellation] = [new RunningProxy(), new Cancellation()]
