@@ -4,6 +4,7 @@ import { TLSSocket } from 'node:tls'
 import { Server, ServerCredentials, status, type ServerDuplexStream } from '@grpc/grpc-js'
 import { tokenHeader } from '../../../api/rights.ts'
 import { relay } from '../../../consul-rpc/relay.ts'
+import { ConnectionWarnings } from '../../../rpc/refusals.ts'
 import type { AgentBasics, ServingPorts } from '../../feature.ts'
 import { createMeshWatch } from '../watch/mesh-watch.ts'
 import { envoySource } from './envoy-source.ts'
@@ -20,7 +21,7 @@ export interface XdsServer {
 
 type Call = ServerDuplexStream<Received, Response>
 
-export const streamsMax = 16_384
+const streamsMax = 16_384
 
 const options = {
   // After a reconnection, one request lists the name and version of every cluster.
@@ -51,10 +52,17 @@ export function startXds({ config, tools }: AgentBasics, { api, callers, tokens 
 
 export function createXdsServer(parts: StreamParts): XdsServer {
   const streams = new Set<Stream>()
+  // Envoy tries again for ever.
+  const texts = {
+    one: 'ended the stream of a proxy',
+    more: 'ended the streams of more proxies',
+    peer: 'proxy',
+  }
+  const warnings = new ConnectionWarnings(parts.tools.log, texts)
   const grpc = new Server(options)
   for (const dialect of ['delta', 'state-of-the-world'] as const) {
     const handle = (call: Call): void => {
-      if (streams.size < streamsMax) return serve(call, dialect, { parts, streams })
+      if (streams.size < streamsMax) return serve(call, dialect, { parts, streams, warnings })
       call.emit('error', {
         code: status.RESOURCE_EXHAUSTED,
         details: `an agent serves at most ${streamsMax} streams`,
@@ -77,11 +85,13 @@ export function createXdsServer(parts: StreamParts): XdsServer {
   }
 }
 
-function serve(
-  call: Call,
-  dialect: Dialect,
-  { parts, streams }: { parts: StreamParts; streams: Set<Stream> },
-): void {
+interface Shared {
+  readonly parts: StreamParts
+  readonly streams: Set<Stream>
+  readonly warnings: ConnectionWarnings
+}
+
+function serve(call: Call, dialect: Dialect, { parts, streams, warnings }: Shared): void {
   const stream = new Stream(
     {
       dialect,
@@ -90,7 +100,9 @@ function serve(
       write: (response) => void call.write(response),
       end(error) {
         streams.delete(stream)
-        call.emit('error', { code: status[error.status], details: error.message.slice(0, 1_024) })
+        const details = error.message.slice(0, 1_024).toWellFormed()
+        warnings.add(stream.status?.node.id.slice(0, 256) ?? '', details)
+        call.emit('error', { code: status[error.status], details })
       },
     },
     parts,

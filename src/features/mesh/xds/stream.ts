@@ -50,7 +50,7 @@ export interface StreamStatus {
 
 /** A check only reads the agent's cache of tokens, unless the entry has expired. */
 export const tokenCheckEveryMs = 5_000
-export const firstRequestMs = 30_000
+const firstRequestMs = 30_000
 const messageLengthMax = 4_096
 
 export class Stream {
@@ -222,7 +222,6 @@ export class Stream {
     const { message } = error as Error
     const status = error instanceof TooManyNames ? 'RESOURCE_EXHAUSTED' : 'INTERNAL'
     const reason = error instanceof StreamError ? error : new StreamError(status, message)
-    this.#log.warn('ended the stream of a proxy', { reason: message.slice(0, messageLengthMax) })
     this.#transport.end(reason)
   }
 }

@@ -42,6 +42,9 @@ const addressOf = (place: Place): EnvoyJson =>
 export const fileAccessLog = (path: string): EnvoyJson =>
   extension('envoy.access_loggers.file', 'access_loggers.file.v3.FileAccessLog', { path })
 
+/** By default, Envoy misses changes for up to 30 seconds after its agent is back. */
+const reconnection = { retry_back_off: { base_interval: '0.25s', max_interval: '3s' } }
+
 export function bootstrapJson(bootstrap: Bootstrap): EnvoyJson {
   const { proxyId, nodeName, service, datacenter, token, config } = bootstrap
   const { clusters, listeners } = adminGateways(bootstrap)
@@ -89,7 +92,7 @@ export function bootstrapJson(bootstrap: Bootstrap): EnvoyJson {
         grpc_services: [
           {
             initial_metadata: [{ key: 'x-consul-token', value: token }],
-            envoy_grpc: { cluster_name: 'local_agent' },
+            envoy_grpc: { cluster_name: 'local_agent', retry_policy: reconnection },
           },
         ],
       },

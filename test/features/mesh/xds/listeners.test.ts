@@ -1,0 +1,109 @@
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createServer, type AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { connect } from 'node:tls'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { silentLogger, type Logger } from '../../../../src/base/logger.ts'
+import { silentMetrics } from '../../../../src/base/metrics.ts'
+import type { AgentConfig } from '../../../../src/config/config.ts'
+import type { AgentBasics } from '../../../../src/features/feature.ts'
+import { openListeners } from '../../../../src/features/mesh/xds/listeners.ts'
+import { client, load, write } from '../../../config/loading.ts'
+import { claimNet } from '../../../support/loopback-net.ts'
+import { ManualClock } from '../../../support/manual-clock.ts'
+import { OpensslAuthority, type Pair } from '../../../support/openssl.ts'
+
+const net = await claimNet()
+const folder = mkdtempSync(join(tmpdir(), 'proconsul-xds-'))
+const authority = new OpensslAuthority(folder)
+const [first, second] = [authority.issue('first'), authority.issue('second')]
+const pem = ({ cert, key }: Pair) => ({ cert: readFileSync(cert, 'utf8'), key: readFileSync(key, 'utf8') })
+
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+function configOf(host: string, settings: object): AgentConfig {
+  const { config, problems } = load(`${client} -client=${host} -config-file=${write('xds.json', settings)}`)
+  if (!config) throw new Error(problems.join('\n'))
+  return config
+}
+
+const withTls = (host: string, grpc: object, more = {}) =>
+  configOf(host, { ports: { grpc_tls: 8503 }, tls: { grpc }, ...more })
+const files = ({ cert, key }: Pair) => ({ cert_file: cert, key_file: key })
+
+async function open(config: AgentConfig) {
+  const errors: string[] = []
+  const log: Logger = { ...silentLogger, error: (text) => void errors.push(text), child: () => log }
+  const agent = {
+    config,
+    tools: { clock: new ManualClock(), log, metrics: silentMetrics },
+  } as unknown as AgentBasics
+  const listeners = await openListeners(agent, {
+    api: () => Promise.reject(new Error('no stream begins in these tests')),
+    tokens: undefined,
+    callers: undefined,
+    issuedCertificate: () => ({ certificate: pem(second).cert, key: pem(second).key }),
+  })
+  onTestFinished(() => listeners.stop())
+  return { listeners, errors }
+}
+
+/** Resolves with the name in the certificate once the server speaks HTTP/2. */
+async function nameAt(host: string, own?: Pair): Promise<unknown> {
+  const socket = connect({
+    host,
+    port: 8503,
+    servername: 'localhost',
+    ca: authority.pem,
+    ALPNProtocols: ['h2'],
+    ...(own && pem(own)),
+  })
+  try {
+    await once(socket, 'data')
+    return socket.getPeerCertificate().subject.CN
+  } finally {
+    socket.destroy()
+  }
+}
+
+test('a port that another program has is logged and reported as closed', async () => {
+  const other = createServer().listen(0, `${net}.1`)
+  await once(other, 'listening')
+  onTestFinished(() => void other.close())
+  const { listeners, errors } = await open(
+    configOf(`${net}.1`, { ports: { grpc: (other.address() as AddressInfo).port } }),
+  )
+  expect(listeners.ports).toEqual({ Plaintext: -1, TLS: -1 })
+  expect(errors).toEqual([expect.stringContaining('cannot open a gRPC port')])
+})
+
+test('a reload takes a new certificate, and keeps the old one if the new one is unusable', async () => {
+  const host = `${net}.2`
+  const { listeners, errors } = await open(withTls(host, files(first)))
+  expect(await nameAt(host)).toBe('first')
+  listeners.reconfigure(withTls(host, files({ ...second, key: first.key })))
+  expect([await nameAt(host), errors.length]).toEqual(['first', 1])
+  listeners.reconfigure(withTls(host, files(second)))
+  expect(await nameAt(host)).toBe('second')
+})
+
+test('verify_incoming refuses clients without a certificate', async () => {
+  const host = `${net}.3`
+  await open(withTls(host, { ...files(first), ca_file: authority.file, verify_incoming: true }))
+  expect(await nameAt(host, second)).toBe('first')
+  await expect(nameAt(host)).rejects.toThrow('certificate required')
+})
+
+test('use_auto_cert serves the certificate of auto_encrypt', async () => {
+  const host = `${net}.4`
+  const config = withTls(
+    host,
+    { use_auto_cert: true },
+    { auto_encrypt: { tls: true }, ca_file: authority.file },
+  )
+  expect(config.tls.autoEncrypt.forHttps).toBe(true)
+  await open(config)
+  expect(await nameAt(host)).toBe('second')
+})
