@@ -79,7 +79,10 @@ export class Tally implements Traffic {
     this.failures.set(kind, (this.failures.get(kind) ?? 0) + 1)
     const key = `${kind} ${JSON.stringify(fields)}`
     const [last, atMs] = [this.#recent.get(key), performance.now()]
-    if (last && atMs - last.atMs < quietMs) return void last.skipped++
+    if (last && atMs - last.atMs < quietMs) {
+      last.skipped++
+      return
+    }
     if (this.#recent.size >= recentMax) this.#recent.clear()
     this.#recent.set(key, { atMs, skipped: 0 })
     this.log.warn(failures[kind], { ...fields, ...details, ...(last?.skipped && { repeated: last.skipped }) })
