@@ -28,7 +28,9 @@ export const consulForm: ConsulForm<ConfigEntry> = {
 /** What would mean something else here is changed or left out, and reported with the entry as Consul has it. */
 function convert(fields: Fields, { omit }: ConversionTools): ConfigEntry | undefined {
   const kind = textOf(fields['Kind'])
-  const report = (type: string, name: string): void => omit({ type, name, data: plain(fields) })
+  // The key of an inline-certificate stays in the snapshot, and reaches no report.
+  const { PrivateKey: _, ...shown } = fields
+  const report = (type: string, name: string): void => omit({ type, name, data: plain(shown) })
   if (!isEntryKind(kind)) return void report(kind, textOf(fields['Name']))
   const sources = listOf(fields['Sources'])
   const local = sources.filter(

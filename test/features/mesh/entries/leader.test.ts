@@ -1,0 +1,109 @@
+/** What leaders do by themselves: bootstrap in the primary datacenter, and replication in the others. */
+import { expect, onTestFinished, test } from 'vitest'
+import { silentLogger, type Logger } from '../../../../src/base/logger.ts'
+import { changeEntries } from '../../../../src/features/mesh/entries/apply.ts'
+import { bootstrapEntries, usableEntries } from '../../../../src/features/mesh/entries/bootstrap.ts'
+import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
+import { replicateEntries } from '../../../../src/features/mesh/entries/replication.ts'
+import { tokens } from '../../../support/access-control.ts'
+import { contentOf, defaults, entryWorld, router } from './entry-world.ts'
+import { accepted } from './recorded.ts'
+
+function warningsLog(): { readonly log: Logger; readonly warnings: string[] } {
+  const warnings: string[] = []
+  const warn: Logger['warn'] = (message, details) =>
+    void warnings.push(`${message} ${JSON.stringify(details)}`)
+  return { log: { ...silentLogger, warn }, warnings }
+}
+
+test('bootstrap waits for the format level, keeps what exists, and warns of each entry that it cannot create', async () => {
+  const { registry, clock, labels, send } = entryWorld()
+  const { log, warnings } = warningsLog()
+  const given = [
+    router('web', 'api'),
+    defaults('web'),
+    defaults('api'),
+    defaults('db'),
+    router('db', 'api'),
+    { kind: 'api-gateway', name: 'in' },
+    7,
+  ]
+  const entries = usableEntries(given, log)
+  expect(warnings).toEqual([expect.stringContaining('api-gateway/in'), expect.stringContaining('kind')])
+  onTestFinished(bootstrapEntries({ registry, tools: { clock, log } }, entries))
+  clock.advance(60_000)
+  expect(labels()).toEqual([])
+  registry.apply(changeEntries([{ put: decodeEntry(defaults('db', 'tcp')) }]))
+  registry.apply({ type: 'raise-format-level', level: 4 })
+  await clock.advanceUntil(() => warnings.length > 2)
+  expect(warnings.slice(2)).toEqual([expect.stringMatching(/NOT created.*service-router\/db/)])
+  expect(labels()).toEqual([
+    'service-defaults/api',
+    'service-defaults/db',
+    'service-defaults/web',
+    'service-router/web',
+  ])
+  expect((await send('GET /v1/config/service-defaults/db')).json).toMatchObject({ Protocol: 'tcp' })
+})
+
+function datacenters(rules: string) {
+  const control = tokens({
+    root: 'mesh = "write" service_prefix "" { policy = "write" intentions = "write" }',
+    copy: rules,
+  })
+  const [primary, secondary] = [entryWorld(control.access), entryWorld()]
+  const { log, warnings } = warningsLog()
+  const { registry, clock } = secondary
+  registry.others.set('west', primary.api)
+  const start = (): void =>
+    onTestFinished(
+      replicateEntries({ registry, tokens: { get: () => 'copy' }, tools: { clock, log } }, 'west'),
+    )
+  const copied = async (): Promise<void> => {
+    await clock.advanceUntil(() => secondary.labels().join() === primary.labels().join())
+    expect(contentOf(registry.state)).toEqual(contentOf(primary.registry.state))
+  }
+  return { primary, secondary, control, warnings, start, copied }
+}
+
+test('another datacenter copies all kinds, then only the changes, each batch in one step', async () => {
+  const { primary, secondary, start, copied } = datacenters('acl = "write"')
+  await primary.put(...accepted.map(({ given }) => given))
+  await secondary.put(defaults('stray'))
+  start()
+  await copied()
+  const before = secondary.registry.index
+  await primary.send('PUT /v1/config-batch', [
+    { Set: router('a', 'b') },
+    { Set: defaults('b') },
+    { Delete: defaults('bare') },
+  ])
+  await copied()
+  expect(secondary.registry.index).toBe(before + 1)
+  expect(secondary.labels()).not.toContain('service-defaults/bare')
+})
+
+test('entries that need several pages are all copied', async () => {
+  const { primary, secondary, start, copied } = datacenters('acl = "write"')
+  const large = (at: number): object => ({ ...defaults(`s${at}`), ExternalSNI: 'x'.repeat(500_000) })
+  await primary.put(...Array.from({ length: 20 }, (_, at) => large(at)))
+  expect((await primary.send('GET /v1/internal/config-changes')).json).toHaveProperty('next')
+  start()
+  await copied()
+  expect(secondary.labels()).toHaveLength(20)
+})
+
+test('a token that sees only some entries deletes no copy, and the log names the remedy', async () => {
+  const { primary, secondary, control, warnings, start, copied } = datacenters(
+    'service "web" { policy = "read" }',
+  )
+  await primary.put(defaults('web'), defaults('db'))
+  await secondary.put(defaults('db'))
+  start()
+  await secondary.clock.advanceUntil(() => warnings.length > 0)
+  expect(warnings[0]).toContain('acl.tokens.replication')
+  expect(secondary.labels()).toEqual(['service-defaults/db'])
+  control.set('copy', 'mesh = "read" service_prefix "" { policy = "read" }')
+  primary.clock.advance(1_000)
+  await copied()
+})
