@@ -132,12 +132,31 @@ const consulStates = ['1.8.7', '1.21.4'].map((release) => {
   )
 })
 
+const meshRequests = [
+  'POST /v1/connect/intentions \n{"SourceName": "a", "DestinationName": "b", "Action": "deny", "Meta": {"k": "v"}}',
+  'PUT /v1/connect/intentions/exact?source=default/a&destination=c \n{"Permissions": [{"Action": "allow", "HTTP": {"PathRegex": "/a+"}}]}',
+  'GET /v1/connect/intentions/match?by=source&name=default/default/a&name=* \n',
+  'GET /v1/connect/intentions/exact?source=peer:p/a&destination=b \n',
+  'GET /v1/discovery-chain/a?compile-dc=dc2&override-protocol=http&override-connect-timeout=1s \n',
+  'POST /v1/discovery-chain/a \n{"OverrideConnectTimeout": 1000000000, "OverrideMeshGateway": {"Mode": "none"}}',
+  'GET /v1/internal/mesh/defaults/a?upstream=b&upstream=c&mesh-gateway=none \n',
+]
+
 export const apiTargets: readonly Target[] = [
   {
     name: 'config entries',
     samples: bytesOf(accepted.map(({ given }) => JSON.stringify(given))),
     open: () => (input) =>
       refusing(() => acceptedEntry(decodeEntry(decodeBody(input, (json) => json))), RegistryError),
+  },
+  {
+    name: 'requests about chains and intentions',
+    samples: bytesOf(meshRequests),
+    open() {
+      const { api, registry } = registryWorld()
+      registry.apply({ type: 'set-metadata', key: 'cluster-id', value: 'c1' })
+      return (input) => answer(api, input)
+    },
   },
   {
     name: 'templates of notifications',

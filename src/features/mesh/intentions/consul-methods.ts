@@ -1,5 +1,5 @@
 /** What Consul's agents ask about intentions. */
-import { failure } from '../../../base/failure.ts'
+import { Malformed } from '../../../base/msgpack/malformed.ts'
 import { fieldsOf, listOf, textOf, type Fields, type Value } from '../../../base/msgpack/value.ts'
 import {
   pathOf,
@@ -59,7 +59,7 @@ function change({ Datacenter, Op, Intention }: Fields): Target {
     case 'delete':
       return { method: 'DELETE', ...(given.id ? byId : byNames) }
     default:
-      throw failure('api.failed', { reason: `Invalid Intention operation: ${textOf(Op)}` })
+      throw new Malformed(`Invalid Intention operation: ${textOf(Op)}`)
   }
 }
 
