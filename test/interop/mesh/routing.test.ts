@@ -77,12 +77,16 @@ async function expectAlike(ask: (agent: AgentProcess) => Promise<unknown>): Prom
   for (const agent of [ours, client]) expect(await answerOf(agent), agent.name).toEqual(expected)
 }
 
-compare.each([{}, { OverrideProtocol: 'tcp', OverrideConnectTimeout: '3s' }])('the chain with %j', (overrides) =>
-  expectAlike(async ({ api }) => {
-    const { body } = await api.request('POST', '/v1/discovery-chain/api', { body: JSON.stringify(overrides) })
-    const { Chain } = JSON.parse(body.toString()) as { Chain: Record<string, unknown> }
-    return { ...Chain, AutoVirtualIPs: undefined, ManualVirtualIPs: undefined }
-  }),
+compare.each([{}, { OverrideProtocol: 'tcp', OverrideConnectTimeout: '3s' }])(
+  'the chain with %j',
+  (overrides) =>
+    expectAlike(async ({ api }) => {
+      const { body } = await api.request('POST', '/v1/discovery-chain/api', {
+        body: JSON.stringify(overrides),
+      })
+      const { Chain } = JSON.parse(body.toString()) as { Chain: Record<string, unknown> }
+      return { ...Chain, AutoVirtualIPs: undefined, ManualVirtualIPs: undefined }
+    }),
 )
 
 compare('the merged defaults of a proxy', async () => {
@@ -145,4 +149,5 @@ compare('the commands for intentions, and authorize', () =>
     )
     for (const line of ['delete web db', 'delete web api']) await say(line)
     return said
-  }))
+  }),
+)
