@@ -58,6 +58,7 @@ function readProxy(read: Read, wanted: Wanted, previous: ProxyState | undefined)
     mesh: mesh.value,
     proxyDefaults: proxyDefaults.value,
     problems: keepIfSame(previous?.problems, [...reading.problems]),
+    isPartial: (previous?.isPartial ?? true) && (reading.isPending || reading.isLate),
   })
 }
 

@@ -22,6 +22,8 @@ export interface CommonState {
   readonly proxyDefaults: EntryOf<'proxy-defaults'> | undefined
   /** One sentence for each upstream or service that is left out or lacks endpoints, because it could not be read. */
   readonly problems: readonly string[]
+  /** True until every answer has arrived once. Until then, a proxy from before the watch may know more. */
+  readonly isPartial?: boolean
 }
 
 export interface SidecarState extends CommonState {

@@ -12,6 +12,8 @@ export class Reading {
   readonly problems = new Set<string>()
   /** An answer is missing that may still come in time. */
   isPending = false
+  /** An answer did not come in time. */
+  isLate = false
 
   constructor(read: Read) {
     this.read = read
@@ -19,6 +21,7 @@ export class Reading {
 
   optional<T>(answer: Answer<T>): { readonly value: T } | undefined {
     if (answer.is === 'known') return answer
+    if (answer.is === 'late') this.isLate = true
     if (answer.is === 'pending') this.isPending = true
     else this.problems.add(answer.problem)
     return undefined

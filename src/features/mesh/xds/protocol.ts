@@ -9,7 +9,10 @@ export type Dialect = 'delta' | 'state-of-the-world'
 
 export interface Snapshot {
   readonly resources: Readonly<Record<ResourceType, ReadonlyMap<string, EncodedResource>>>
-  /** True if a name is absent only because its resource has not been loaded yet. */
+  /**
+   * True if a resource is absent or incomplete only because its data has not arrived yet. It is then not reported as
+   * removed, and a client keeps its version from an earlier stream.
+   */
   readonly isLoading?: ((type: ResourceType, name: string) => boolean) | undefined
 }
 
@@ -155,9 +158,15 @@ export class Protocol {
     if (!subscription || subscription.unanswered) return undefined
     const { isWildcard, names, sent, awaited, rejected } = subscription
     const current = snapshot.resources[type]
+    const isKept = (name: string): boolean =>
+      sent.has(name) &&
+      !('bytes' in (sent.get(name) as Versioned)) &&
+      snapshot.isLoading?.(type, name) === true
     const due = [...current.values()].filter(
       ({ name, version }) =>
-        (isWildcard || names.has(name)) && (awaited.has(name) || sent.get(name)?.version !== version),
+        (isWildcard || names.has(name)) &&
+        (awaited.has(name) || sent.get(name)?.version !== version) &&
+        !isKept(name),
     )
     // A changed cluster may aggregate new ones. It is in use at once, and would fail while they are incomplete.
     const added = type === 'cluster' ? due.filter(({ name }) => !sent.has(name)) : []

@@ -17,7 +17,7 @@ export interface Client {
 export type ResourceSource = (client: Client) => Feed | undefined
 
 export interface Feed {
-  /** Each value is complete: a client that reconnects drops what is missing. Throws `StreamError` to end the stream. */
+  /** A client that reconnects drops what a value lacks, unless `isLoading` names it. Throws `StreamError` to end the stream. */
   readonly configurations: AsyncIterable<Configuration>
   /** Called after each request with all names of its type that the client wants. They may be unchanged. */
   subscribe?(type: ResourceType, names: ReadonlySet<string>): void

@@ -227,6 +227,20 @@ describe('delta', () => {
     expect(responses).toEqual(['cluster', 'listener', 'route db@2', 'cluster -db'])
   })
 
+  test('after a reconnection the client keeps what is still loading, and gets what is certain', () => {
+    const envoy = new Client('delta', {
+      ...sidecar,
+      extension: 'rules@2',
+      endpoints: 'db@empty',
+      listener: '',
+    })
+    envoy.isLoading = (type) => type !== 'extension'
+    const responses = subscriptions.flatMap(([type]) => [...reconnect(envoy, type), ...envoy.ack(type)])
+    expect(responses).toEqual(['cluster', 'listener', 'extension rules@2'])
+    envoy.isLoading = undefined
+    expect(envoy.change({ endpoints: 'db@2', listener: 'out@1' })).toEqual(['endpoints db@2'])
+  })
+
   test('the number of names is limited', () => {
     const subscribe = Array.from({ length: namesMax + 1 }, (_, index) => String(index))
     expect(() => runningEnvoy().ask('route', '', { subscribe })).toThrow('at most 100000 resources')
