@@ -32,7 +32,6 @@ const dnsCluster = memoized((endpoints: readonly Endpoint[], { name, fields, isS
   return resource('cluster', name, {
     ...fields,
     type: healthy.length === 1 && !isStrictDns ? 'LOGICAL_DNS' : 'STRICT_DNS',
-    dns_refresh_rate: '10s',
     dns_lookup_family: 'V4_PREFERRED',
     load_assignment: loadAssignment(name, healthy.map(lbEndpoint)).json,
   })
