@@ -26,7 +26,7 @@ const used = `
   ID Node Address TaggedAddresses NodeMeta Locality SkipNodeUpdate Service Check Checks ServiceID CheckID State
   ServiceName ServiceTag ServiceTags TagFilter ServiceAddress ServiceKind UseServiceKind Connect Ingress HealthFilterType
   Op Ops DirEnt Key Prefix Seperator Session SessionID Query QueryID QueryIDOrName Limit Agent Name Payload Segment Coord
-  Config CAS Global Operation RelayFactor LocalOnly Kind Entry IntentionID Match
+  CSR Config CAS Global Operation RelayFactor LocalOnly Kind Entry IntentionID Match
   ACLToken Create TokenID TokenIDType Expanded Policy PolicyID PolicyIDs PolicyName Role RoleID RoleIDs RoleName
   BindingRule BindingRuleID AuthMethod AuthMethodName BootstrapSecret Auth Requests`
 

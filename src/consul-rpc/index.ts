@@ -1,3 +1,4 @@
+export { answerWith } from './answer.ts'
 export type { Authenticity } from './entrance.ts'
 export { methodsOf } from './methods/index.ts'
 export type { Methods } from './methods/method.ts'

@@ -1,8 +1,13 @@
 /** Serves agents of Consul, and decides which of them can connect. */
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
-import { CertificatePort, ConsulPort, type Authenticity, type Methods } from '../consul-rpc/index.ts'
-import { answerWith } from '../consul-rpc/answer.ts'
+import {
+  answerWith,
+  CertificatePort,
+  ConsulPort,
+  type Authenticity,
+  type Methods,
+} from '../consul-rpc/index.ts'
 import type { Pools } from '../agent/membership/pools.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
@@ -45,7 +50,14 @@ export class ConsulAgents {
     this.port = new ConsulPort({ methods, handler, credentials, log, handshakeMs, refusal, rule, issuer })
     const isRefused = (): string | undefined => (parts.limits().consulAgents ? undefined : notAccepted)
     this.entrance = issuer
-      ? new CertificatePort(this.port, { issuer, answer: answerWith(methods, handler, log), credentials, log, handshakeMs, refusal: isRefused })
+      ? new CertificatePort(this.port, {
+          issuer,
+          answer: answerWith(methods, handler, log),
+          credentials,
+          log,
+          handshakeMs,
+          refusal: isRefused,
+        })
       : this.port
   }
 

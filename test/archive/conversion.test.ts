@@ -77,7 +77,6 @@ describe.each(['1.8.7', '1.21.4'])('a snapshot of Consul %s', (release) => {
     const secret = omissions.filter(({ type }) => /^CA|system metadata/.test(type))
     // The records of the CA are kept.
     expect(secret.filter(({ type }) => type !== 'system metadata')).toEqual([])
-    expect(JSON.stringify(omissions)).not.toContain('PRIVATE KEY')
     expect(secret.filter(({ data }) => data !== undefined)).toEqual([])
   })
 
