@@ -85,7 +85,12 @@ type Lose = (what: string) => void
 function writeDeclared({ table, mark }: TableKind, body: unknown, write: Write, lose: Lose): void {
   if (mark) write(types.index, { Key: mark.consulKey, Value: (body as MarkRow).index })
   else if (table.consul === 'none') lose(lossOf(table))
-  else write(table.consul.type, table.consul.wrap?.(body as Stamped) ?? table.record.write(body as Stamped))
+  else {
+    const { type, wrap, older } = table.consul
+    const reverted = older?.revert(body as Stamped)
+    if (older && reverted) for (const value of reverted) write(older.type, value)
+    else write(type, wrap?.(body as Stamped) ?? table.record.write(body as Stamped))
+  }
 }
 
 /** Undefined for what Consul does not store. */

@@ -99,6 +99,8 @@ export interface ConsulForm<Row> {
   readonly older?: {
     readonly type: number
     readonly convert: (all: readonly Fields[], tools: ConversionTools) => readonly Row[]
+    /** The reverse, for a record that loses nothing by it: earlier releases cannot read it otherwise. */
+    readonly revert: (record: Row) => readonly Value[] | undefined
   }
   /** What users lose with a field that `record.unread` reports, if that is not obvious. */
   readonly consequenceOf?: (path: string, fields: Fields) => string | undefined

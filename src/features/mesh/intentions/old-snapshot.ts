@@ -1,7 +1,8 @@
-/** Before 1.9, Consul stored each intention as a record of its own. Pure. */
+/** Before 1.9, Consul stored each intention as a record of its own. */
 import { plain, type Fields } from '../../../base/msgpack/value.ts'
 import type { ConversionTools } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
+import type { ConfigEntry } from '../entries/entry.ts'
 import {
   intentionSource,
   serviceIntentions,
@@ -10,6 +11,7 @@ import {
 } from '../entries/kinds/service-intentions.ts'
 import { normalizeEntry } from '../entries/normalize.ts'
 import { intention, type Intention } from './intention.ts'
+import { intentionsOf } from './sources.ts'
 
 /** One entry for each destination. The namespace `*` becomes the default one, as when Consul upgrades them. */
 export function entriesOfOldIntentions(
@@ -30,6 +32,13 @@ export function entriesOfOldIntentions(
   return [...Map.groupBy(kept.values(), ({ destinationName }) => foldCase(destinationName)).values()].map(
     entryOf,
   )
+}
+
+/** Undefined unless only the old API has written the entry. Later releases of Consul make an entry of them again. */
+export function oldIntentionsOf(entry: ConfigEntry): readonly Fields[] | undefined {
+  if (entry.kind !== 'service-intentions' || Object.keys(entry.meta).length > 0) return undefined
+  if (entry.sources.some(({ legacyId }) => legacyId === '')) return undefined
+  return intentionsOf([entry]).map(intention.write)
 }
 
 function entryOf(group: readonly Intention[]): ServiceIntentions {

@@ -10,7 +10,7 @@ import {
   type Fields,
 } from '../../../../base/msgpack/value.ts'
 import type { ConsulForm, ConversionTools } from '../../../../state/schema/table.ts'
-import { entriesOfOldIntentions } from '../../intentions/old-snapshot.ts'
+import { entriesOfOldIntentions, oldIntentionsOf } from '../../intentions/old-snapshot.ts'
 import { configEntry, entryLabel, isEntryKind, type ConfigEntry } from '../entry.ts'
 import { intentionSource, type IntentionSource, type ServiceIntentions } from '../kinds/service-intentions.ts'
 import type { ServiceResolver } from '../kinds/service-resolver.ts'
@@ -22,7 +22,7 @@ export const consulForm: ConsulForm<ConfigEntry> = {
   unwrap: (value) => entryFieldsIn(kindAndFieldsOf(value)),
   wrap: (entry) => encodeValues(entry.kind, { Entry: packedEntry(entry) }),
   convert,
-  older: { type: 12, convert: entriesOfOldIntentions },
+  older: { type: 12, convert: entriesOfOldIntentions, revert: oldIntentionsOf },
 }
 
 /** What would mean something else here is changed or left out, and reported with the entry as Consul has it. */
