@@ -46,10 +46,15 @@ test.each(['1.8.7', '1.21.4'])(
     copyFileSync(join(samples, `${release}.snap`), file)
     const restored = await run(['snapshot', 'restore', ...connection, file])
     expect(restored).toMatchObject({ code: 0, stdout: 'Restored snapshot\n' })
-    expect(restored.stderr).toContain('service-router')
-    expect(readFileSync(`${file}.not-restored.json`, 'utf8')).toContain('"PathPrefix": "/api"')
+    if (release === '1.21.4') {
+      expect(restored.stderr).toContain('api-gateway')
+      expect(readFileSync(`${file}.not-restored.json`, 'utf8')).toContain('invented-gateway')
+    }
 
     const { tokens, answers } = JSON.parse(readFileSync(join(samples, `${release}.json`), 'utf8')) as Expected
+    const reach = [`-http-addr=${agent.host}:8500`, `-token=${tokens['management']}`]
+    const router = await run(['config', 'read', ...reach, '-kind=service-router', '-name=invented-web'])
+    expect(router.stdout).toContain('"PathPrefix": "/api"')
     expect(answers.length).toBeGreaterThan(30)
     for (const { path, token, status, body } of answers) {
       // The leader replaces the built-in policies by its own, as in Consul.

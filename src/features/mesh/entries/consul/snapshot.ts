@@ -31,7 +31,10 @@ function convert(fields: Fields, { omit }: ConversionTools): ConfigEntry | undef
   // The key of an inline-certificate stays in the snapshot, and reaches no report.
   const { PrivateKey: _, ...shown } = fields
   const report = (type: string, name: string): void => omit({ type, name, data: plain(shown) })
-  if (!isEntryKind(kind)) return void report(kind, textOf(fields['Name']))
+  if (!isEntryKind(kind)) {
+    report(kind, textOf(fields['Name']))
+    return undefined
+  }
   const sources = listOf(fields['Sources'])
   const local = sources.filter(
     (source) => !foreignScopeOf(fieldsOf(source)) && !textOf(fieldsOf(source)['Peer']),
