@@ -23,7 +23,6 @@ export interface Traffic {
   receivedBytes: number
 }
 
-const recordBytes = 16_384
 /** A direction stops reading while so much waits to be written. */
 const bufferedBytesMax = 262_144
 
@@ -41,14 +40,8 @@ export function relay(ends: Ends, traffic: Traffic): void {
 }
 
 function copy(from: Socket, to: Socket, count: (bytes: number) => void): void {
-  const flush = (): void => to.uncork()
   from.on('data', (chunk: Buffer) => {
     count(chunk.length)
-    // After a full TLS record more will follow, and one write for several is much cheaper.
-    if (chunk.length === recordBytes && to.writableCorked === 0) {
-      to.cork()
-      setImmediate(flush)
-    }
     if (!to.write(chunk) && to.writableLength >= bufferedBytesMax) from.pause()
   })
   to.on('drain', () => from.resume())
