@@ -24,6 +24,7 @@ describe.skipIf(!findProgram('envoy'))('gateways with Envoy', () => {
   let mesh: EnvoyMesh
   let host: string
   let steady: Line
+  let rotated: () => Promise<boolean>
   let linked: object[]
   const traffic = new Traffic()
   const enter = (name: string, path = '/'): Promise<Answer> =>
@@ -112,6 +113,8 @@ describe.skipIf(!findProgram('envoy'))('gateways with Envoy', () => {
       'new connection': () => greetingOf({ host, port: 2525 }).then((seen) => seen === 'mail' || seen),
       'open connection': () => steady.ask('ping').then((seen) => seen === 'ping' || seen),
     })
+    // The first tests run while proxies have leaves of both roots.
+    rotated = await mesh.rotateRoot()
   })
 
   afterEach(async () => {
@@ -192,7 +195,7 @@ describe.skipIf(!findProgram('envoy'))('gateways with Envoy', () => {
   })
 
   test('a new root closes no connection', async () => {
-    await mesh.rotateRoot()
+    await rotated()
     expect((await enter('pay.ingress.consul', '/charge')).body).toBe('pay')
   })
 })

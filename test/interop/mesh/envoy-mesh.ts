@@ -122,25 +122,22 @@ export class EnvoyMesh {
     await once(server.listen(typeof at === 'number' ? { host: this.host, port: at } : at), 'listening')
   }
 
-  /** Gives the authority a new key, and resolves when every Envoy has a leaf from it. */
-  async rotateRoot(): Promise<void> {
-    const serials = async (): Promise<string[]> => {
-      const pages = await Promise.all([...this.envoys.values()].map((envoy) => envoy.admin('/certs')))
-      const lists = pages.flatMap(
-        (page) =>
-          (JSON.parse(page) as { certificates: { cert_chain?: { serial_number: string }[] }[] }).certificates,
-      )
-      return lists.flatMap(({ cert_chain: chain = [] }) => chain.map((each) => each.serial_number))
-    }
-    const old = new Set(await serials())
-    if (old.size === 0) throw new Error('Envoy shows no certificates')
-    await this.agent.put('/v1/connect/ca/configuration', {
-      Provider: 'consul',
-      Config: { PrivateKeyType: 'ec', PrivateKeyBits: 384 },
-    })
-    await eventually('every Envoy has a new leaf', async () =>
-      (await serials()).every((serial) => !old.has(serial)),
-    )
+  /** Gives the authority a new key. Agents take up to 20 s for the new leaves; the result waits for them. */
+  async rotateRoot(): Promise<() => Promise<boolean>> {
+    const old = new Set(await this.#leafSerials())
+    if (old.size === 0) throw new Error('Envoy shows no leaves')
+    const Config = { PrivateKeyType: 'ec', PrivateKeyBits: 384 }
+    await this.agent.put('/v1/connect/ca/configuration', { Provider: 'consul', Config })
+    return () => eventually('every Envoy has new leaves', async () => (await this.#leafSerials()).every((serial) => !old.has(serial)))
+  }
+
+  async #leafSerials(): Promise<string[]> {
+    const pages = await Promise.all([...this.envoys.values()].map((envoy) => envoy.admin('/certs')))
+    return pages
+      .flatMap((page) => (JSON.parse(page) as { certificates: { cert_chain?: { serial_number: string }[] }[] }).certificates)
+      .flatMap(({ cert_chain: chain = [] }) => chain)
+      .filter((certificate) => JSON.stringify(certificate).includes('spiffe:'))
+      .map((certificate) => certificate.serial_number)
   }
 
   output(): string {

@@ -24,6 +24,7 @@ describe.skipIf(!findProgram('envoy'))('sidecars with Envoy', () => {
   let mesh: EnvoyMesh
   let host: string
   let steady: Line
+  let rotated: () => Promise<boolean>
   const traffic = new Traffic()
   const Subsets = {
     v1: { Filter: 'Service.Meta.version == "1"' },
@@ -121,6 +122,8 @@ describe.skipIf(!findProgram('envoy'))('sidecars with Envoy', () => {
       'new connection': () => greetingOf({ host, port: 9002 }).then(is('db')),
       'open connection': () => steady.ask('ping').then(is('ping')),
     })
+    // The first tests run while proxies have leaves of both roots.
+    rotated = await mesh.rotateRoot()
   })
 
   afterEach(async () => {
@@ -282,7 +285,7 @@ describe.skipIf(!findProgram('envoy'))('sidecars with Envoy', () => {
   })
 
   test('a new root closes no connection', async () => {
-    await mesh.rotateRoot()
+    await rotated()
     expect(await greetingFor('newcomer')).toBe('db')
   })
 
