@@ -128,13 +128,19 @@ export class EnvoyMesh {
     if (old.size === 0) throw new Error('Envoy shows no leaves')
     const Config = { PrivateKeyType: 'ec', PrivateKeyBits: 384 }
     await this.agent.put('/v1/connect/ca/configuration', { Provider: 'consul', Config })
-    return () => eventually('every Envoy has new leaves', async () => (await this.#leafSerials()).every((serial) => !old.has(serial)))
+    return () =>
+      eventually('every Envoy has new leaves', async () =>
+        (await this.#leafSerials()).every((serial) => !old.has(serial)),
+      )
   }
 
   async #leafSerials(): Promise<string[]> {
     const pages = await Promise.all([...this.envoys.values()].map((envoy) => envoy.admin('/certs')))
     return pages
-      .flatMap((page) => (JSON.parse(page) as { certificates: { cert_chain?: { serial_number: string }[] }[] }).certificates)
+      .flatMap(
+        (page) =>
+          (JSON.parse(page) as { certificates: { cert_chain?: { serial_number: string }[] }[] }).certificates,
+      )
       .flatMap(({ cert_chain: chain = [] }) => chain)
       .filter((certificate) => JSON.stringify(certificate).includes('spiffe:'))
       .map((certificate) => certificate.serial_number)
