@@ -103,7 +103,7 @@ describe.skipIf(!findProgram('envoy'))('sidecars with Envoy', () => {
         LocalBindSocketMode: '0600',
       },
     ]
-    const Expose = { Paths: [{ Path: '/metrics', LocalPathPort: 8002, ListenerPort: 21500 }] }
+    const Expose = { Paths: [{ Path: '/metrics', LocalPathPort: 8002, ListenerPort: 21400 }] }
     await mesh.sidecar('api-1', 'api', 21000, { LocalServicePort: 8001, Expose }, { version: '1' })
     await mesh.sidecar('api-2', 'api', 21001, { LocalServicePort: 8002 }, { version: '2' })
     await mesh.sidecar('db', 'db', 21002, {
@@ -157,9 +157,20 @@ describe.skipIf(!findProgram('envoy'))('sidecars with Envoy', () => {
 
   test('an exposed port serves its path without TLS, and nothing else', async () => {
     const answers = await Promise.all(
-      ['/metrics', '/', '/metrics/../admin'].map((path) => call({ host, port: 21500, path })),
+      ['/metrics', '/', '/metrics/../admin'].map((path) => call({ host, port: 21400, path })),
     )
     expect(answers.map(({ status }) => status)).toEqual([200, 404, 404])
+  })
+
+  test('an exposed check reaches its service through Envoy', async () => {
+    const Check = { CheckID: 'alive', HTTP: `http://${host}:8002/health`, Interval: '1s' }
+    await mesh.register('api', { Port: 8002, Check })
+    const proxy = { DestinationServiceID: 'api', LocalServicePort: 8002, Expose: { Checks: true } }
+    await mesh.sidecar('api-2', 'api', 21001, proxy, { version: '2' })
+    await eventually(
+      'Envoy passes the check on',
+      async () => (await mesh.stat('api-2', 'exposed_path_filter_health.*rq_2xx')) > 0,
+    )
   })
 
   test('a deny ends the TCP connections of that caller alone, and it receives nothing on new ones', async () => {
