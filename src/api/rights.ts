@@ -135,7 +135,9 @@ export class Rights {
     return new Rights({ ...control, callers: { ...control.callers, of: () => caller } }, request, caller)
   }
 
+  /** Unknown permissions are no denial: programs take status 403 as final, and drop what they have. */
   refusal(resource: Resource, access: Access, name = ''): Error {
+    if (this.#caller?.isUnresolved) return failure('access.unresolved')
     const token = this.#caller?.accessorId ?? anonymousAccessorId
     return failure('access.denied', { token, permission: `${resource}:${access}`, name })
   }
