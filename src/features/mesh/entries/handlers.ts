@@ -18,6 +18,7 @@ import type { ConfigEntry, EntryId, EntryKind } from './entry.ts'
 import { defaultPolicyHeader } from './open-paths.ts'
 import { inPrimary, type MeshContext } from './primary.ts'
 import { putPermissions, readPermission, visibleEntries, writePermission } from './rights.ts'
+import { requireAllSpellings } from './spellings.ts'
 import { entryQuery, entryTable } from './table.ts'
 import { unsupportedKind } from './unsupported.ts'
 import { acceptedEntry } from './validation/validate.ts'
@@ -153,6 +154,7 @@ async function applyChanges(
   for (const change of changes) {
     const needed = 'put' in change ? putPermissions(change.put) : [writePermission(change.delete)]
     for (const { resource, access, name } of needed) rights.require(resource, access, name)
+    if ('put' in change) requireAllSpellings(context.registry.state, rights, change.put)
   }
   const reply = await write(context, changeEntries(changes))
   return { ...reply, headers: { ...reply.headers, [defaultPolicyHeader]: context.defaultPolicy } }

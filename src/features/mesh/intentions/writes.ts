@@ -11,6 +11,7 @@ import { sameContent } from '../../../state/tables/same-content.ts'
 import { entriesMax } from '../entries/apply.ts'
 import { intentionSource, type IntentionSource } from '../entries/kinds/service-intentions.ts'
 import { normalizeEntry } from '../entries/normalize.ts'
+import { requireAllSpellings } from '../entries/spellings.ts'
 import { entriesOf } from '../entries/table.ts'
 import { unsupportedIn } from '../entries/unsupported.ts'
 import { metaProblems } from '../entries/validation/rules.ts'
@@ -116,6 +117,7 @@ function change(
 ): Promise<ApiReply> {
   refuseForeign(call.query, context.registry.datacenter)
   call.rights.require('intention', 'write', destination)
+  requireAllSpellings(context.registry.state, call.rights, { kind: 'service-intentions', name: destination })
   const limits = { bytesMax: entryBytesMax, countMax: entriesMax }
   return write(context, { type: 'change-intention', destination, change: wanted, ...limits })
 }
