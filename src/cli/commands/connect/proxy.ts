@@ -36,7 +36,8 @@ export const proxy = agentCommand({
     const id = flags['proxy-id'] || CONNECT_PROXY_ID
     checkFlags(flags, Boolean(id || instance))
     const log = logOf(flags, world)
-    const source = id || (instance ? await sidecarFor(api, instance) : registrationOf(flags))
+    const source =
+      id || (instance ? await untilResolved(() => sidecarFor(api, instance), log) : registrationOf(flags))
     if (flags['pprof-addr']) log.warn('-pprof-addr has no effect; use -metrics-addr')
     const running = new Proxy(log)
     const metricsAddress = flags['metrics-addr'] ? parseMetricsAddress(flags['metrics-addr']) : undefined
@@ -68,6 +69,19 @@ export const proxy = agentCommand({
     }
   },
 })
+
+/** An agent that has just started cannot check the token before it reaches a server. */
+async function untilResolved(find: () => Promise<string>, log: Logger): Promise<string> {
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await find()
+    } catch (error) {
+      if (!(error instanceof Refusal) || error.errorCode !== 'access.unresolved') throw error
+      if (isFirst) log.warn('waiting until the agent can check the token', { reason: error.message })
+      await pause(systemTimers, 1_000, new Cancellation())
+    }
+  }
+}
 
 function logOf({ 'log-level': given = 'info', 'log-json': json = false }: ProxyFlags, world: World): Logger {
   const levels = ['trace', 'debug', 'info', 'warn', 'error'] as const

@@ -3,17 +3,22 @@ import { Refusal } from '../../refusal.ts'
 
 interface Listed {
   readonly ID: string
+  readonly Service: string
   readonly Kind?: string
-  readonly Proxy?: { readonly DestinationServiceID?: string }
+  readonly Proxy?: { readonly DestinationServiceID?: string; readonly DestinationServiceName?: string }
 }
 
 /** Returns the ID of the one proxy that the agent has for this instance. */
 export async function sidecarFor(api: AgentApi, serviceId: string): Promise<string> {
   const services = Object.values(await api.get<Record<string, Listed>>('/v1/agent/services'))
-  const [id, ...others] = services
-    .filter(({ Kind }) => Kind === 'connect-proxy')
-    .filter(({ Proxy }) => Proxy?.DestinationServiceID?.toLowerCase() === serviceId.toLowerCase())
-    .map(({ ID }) => ID)
+  const isInstance = (id = ''): boolean => id.toLowerCase() === serviceId.toLowerCase()
+  const proxies = services.filter(
+    ({ Kind, Proxy }) => Kind === 'connect-proxy' && isInstance(Proxy?.DestinationServiceID),
+  )
+  // Any service may name this ID in a proxy of its own, which must not keep the real one from starting.
+  const name = services.find(({ ID }) => isInstance(ID))?.Service
+  const own = proxies.filter(({ Proxy }) => Proxy?.DestinationServiceName === name)
+  const [id, ...others] = (own.length > 0 ? own : proxies).map(({ ID }) => ID)
   if (id === undefined) {
     const remedy = 'register the service with connect.sidecar_service, and use a token that may read both'
     throw new Refusal(`No sidecar proxy registered for ${serviceId}; ${remedy}`)

@@ -105,6 +105,16 @@ export class Proxies implements Completer {
       return { shown: proxy }
     }
     this.#exposing.set(service.id, destination)
+    // The token of the proxy was checked for the name of its destination, and not for the ID.
+    const owner = local.services().get(destination)?.name ?? proxy.destinationServiceName
+    if (owner !== proxy.destinationServiceName) {
+      exposed.release(service.id)
+      const names = `${JSON.stringify(owner)}, not of ${JSON.stringify(proxy.destinationServiceName)}`
+      return {
+        shown: proxy,
+        warning: `no check is exposed: ${JSON.stringify(destination)} is an instance of ${names}`,
+      }
+    }
     const others = [...local.services().values()].filter(({ id }) => id !== service.id)
     const taken = new Set([...others, { ...service, proxy }].flatMap(portsOf))
     const { paths, unexposed } = exposed.expose(service, local.heldChecksOf(destination), taken)

@@ -1,4 +1,6 @@
 /** `connect proxy` in this process: its flags, and what it does when its token or its registration is gone. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger as log } from '../../../../src/base/logger.ts'
@@ -53,6 +55,31 @@ test('an upstream in a flag has a type, a host and a port', () => {
     ['prepared_query', 'near', '::1', 3],
     ['service', 'api.v2', '127.0.0.1', 4],
   ])
+})
+
+test('-sidecar-for waits until the token can be checked, and ignores the proxy of another service', async () => {
+  const proxyOf = (name: string) => ({
+    ID: `${name}-proxy`,
+    Kind: 'connect-proxy',
+    Proxy: { DestinationServiceName: name, DestinationServiceID: 'web-1' },
+  })
+  const services = { a: proxyOf('other'), b: proxyOf('web'), c: { ID: 'web-1', Service: 'web' } }
+  let lists = 0
+  const server = createServer(({ url = '' }, response) => {
+    if (url.startsWith('/v1/agent/service/')) response.writeHead(403).end('stop here')
+    else if (url !== '/v1/agent/services') response.writeHead(500).end()
+    else if (lists++ > 0) response.end(JSON.stringify(services))
+    else response.writeHead(503, { 'X-Proconsul-Error': 'access.unresolved' }).end('unknown')
+  })
+  const { port } = world.nextAddress()
+  await once(server.listen(port, host), 'listening')
+  onTestFinished(() => void server.close())
+  expect(
+    await runWith(['connect', 'proxy', `-http-addr=${host}:${port}`, '-sidecar-for=web-1']),
+  ).toMatchObject({
+    stdout: expect.stringContaining('waiting until the agent can check the token'),
+    stderr: expect.stringContaining('the registration of "web-proxy"'),
+  })
 })
 
 /** The sidecar of `db`, which has itself as upstream. */

@@ -162,3 +162,12 @@ test('exposed checks get ports while there are some, keep them, and return to th
   await answer({})
   expect([shown()?.expose.paths, redirect('grpc')]).toEqual([[], undefined])
 })
+
+test('a proxy does not get the checks of another service by naming its ID', async () => {
+  const { agent, answer, register, shown } = await start()
+  const page = { CheckID: 'page', Name: 'page', HTTP: 'http://127.0.0.1:81/health', Interval: '1h' }
+  const Proxy = { DestinationServiceName: 'other', DestinationServiceID: 'web', Expose: { Checks: true } }
+  await Promise.all([register(Proxy, [page]), answer({})])
+  expect(shown()).toMatchObject({ destinationServiceId: 'web', expose: { checks: true, paths: [] } })
+  expect(agent.table.completer?.redirect('page')).toBeUndefined()
+})
