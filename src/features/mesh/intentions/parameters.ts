@@ -14,6 +14,8 @@ export function parameter(query: QueryString, name: string): string {
   return value
 }
 
+const slashRemedy = "Put default/default/ before a name with '/'"
+
 /** `what` is the name of the parameter. */
 export function parseName(what: string, given: string): { readonly name: string; readonly peer: string } {
   const invalid = (why: string): Error => refusal(`${what} ${JSON.stringify(given)} is invalid: ${why}`)
@@ -26,7 +28,7 @@ export function parseName(what: string, given: string): { readonly name: string;
     throw invalid('need to specify the service name as well')
   const peer = scopes[0]?.startsWith('peer:') ? (scopes.shift() as string).slice('peer:'.length) : ''
   if (scopes.some((scope) => scope !== '' && scope !== 'default')) {
-    throw invalid('Namespaces is a Consul Enterprise feature; there is only "default"')
+    throw invalid(`Namespaces is a Consul Enterprise feature; there is only "default". ${slashRemedy}`)
   }
   return { name, peer }
 }

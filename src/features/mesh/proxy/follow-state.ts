@@ -43,7 +43,8 @@ export async function followState(source: string | Registration, following: Foll
         void followState(last.registration, { ...following, cancellation: standIn })
         continue
       }
-      if (error.message !== reported) log.error('the token is refused, and so are new connections', { error })
+      if (error.message !== reported)
+        log.error('the token is refused, and so are new connections', { reason: error.message })
       reported = error.message
       proxy.suspend(error.message)
       await pause(systemTimers, retryMs, cancellation)

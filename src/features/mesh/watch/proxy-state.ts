@@ -107,6 +107,8 @@ export interface TargetState {
   readonly identities: readonly string[]
   /** Healthy or not, sorted by node and ID. */
   readonly endpoints: readonly Endpoint[]
+  /** There are instances, but the token may read none of them. */
+  readonly isHidden?: true
 }
 
 export interface Endpoint {

@@ -163,7 +163,11 @@ export function targetQuery(target: ChainTarget, seeker: Seeker): Query<TargetSt
   return {
     ...query,
     variant: `${query.variant} ${target.name} ${target.sni}`,
-    decode: async (reply, ask) => targetState(target, await query.decode(reply, ask)),
+    async decode(reply, ask) {
+      const state = targetState(target, await query.decode(reply, ask))
+      const isHidden = state.endpoints.length === 0 && headerOf(reply, 'X-Consul-Results-Filtered-By-Acls')
+      return isHidden ? { ...state, isHidden: true } : state
+    },
   }
 }
 

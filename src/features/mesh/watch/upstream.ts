@@ -58,6 +58,12 @@ function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamSt
   for (const [id, target] of Object.entries(chain.targets)) {
     const answer = reading.read(targetQuery(target, seeker))
     const known = reading.optional(answer)?.value
+    if (known?.isHidden) {
+      const needs = 'it needs service:read on that service and its proxies, and node:read'
+      reading.problems.add(
+        `the token may not read the instances of ${JSON.stringify(target.service)}; ${needs}`,
+      )
+    }
     const before = previous?.targets.get(id)
     if (answer.is === 'pending') isPending = true
     if (!known && (!before || before.endpoints.length > 0)) unreachable.add(id)

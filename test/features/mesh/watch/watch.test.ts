@@ -358,3 +358,16 @@ test('health and weight of an endpoint follow its checks', () => {
     ['10.0.0.1', false, 1],
   ])
 })
+
+test('instances that the token may not read are a problem, and missing ones are not', async () => {
+  setSidecar('proxy', 'db')
+  setService('db')
+  const seen = await follow()
+  expect(seen.last().problems).toEqual([])
+  agent.set('/v1/health/connect/db', [], { headers: { 'X-Consul-Results-Filtered-By-Acls': 'true' } })
+  await pass(1_000)
+  expect(seen.last().problems).toEqual([expect.stringContaining('may not read the instances of "db"')])
+  setService('db', 1)
+  await pass(1_000)
+  expect(seen.last().problems).toEqual([])
+})
