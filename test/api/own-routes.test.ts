@@ -10,7 +10,7 @@ const consulPatterns = new Set(
   acl/role acl/role/ acl/role/name/ acl/roles acl/templated-policies acl/templated-policy/name/
   acl/templated-policy/preview/ acl/token acl/token/ acl/token/self acl/tokens agent/check/deregister/
   agent/check/fail/ agent/check/pass/ agent/check/register agent/check/update/ agent/check/warn/
-  agent/checks agent/connect/authorize agent/connect/ca/leaf/ agent/connect/ca/roots agent/force-leave/
+  agent/checks agent/connect/authorize agent/connect/ca/leaf/ agent/connect/ca/leaves agent/connect/ca/roots agent/force-leave/
   agent/health/service/id/ agent/health/service/name/ agent/host agent/join/ agent/leave agent/maintenance
   agent/members agent/metrics agent/metrics/stream agent/monitor agent/reload agent/self agent/service/
   agent/service/deregister/ agent/service/maintenance/ agent/service/register agent/services agent/token/

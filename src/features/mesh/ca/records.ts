@@ -70,6 +70,19 @@ export const leaf = record({
 })
 export interface Leaf extends TypeOf<typeof leaf> {}
 
+const heldLeaf = record({
+  service: field('Service', text),
+  serialNumber: field('SerialNumber', text),
+  validAfterMs: field('ValidAfter', moment),
+  validBeforeMs: field('ValidBefore', moment),
+  /** Why the last attempt to renew it failed, or empty. */
+  problem: field('Problem', text),
+})
+export interface HeldLeaf extends TypeOf<typeof heldLeaf> {}
+
+/** `GET /v1/agent/connect/ca/leaves`: the leaves that an agent holds, without their keys. */
+export const heldLeaves = list(heldLeaf)
+
 /** All roots in one PEM text, as TLS libraries and Envoy take them. */
 export function trustedPem({ roots }: Pick<Roots, 'roots'>): string {
   return joinPem(roots.map(({ rootCert }) => rootCert))

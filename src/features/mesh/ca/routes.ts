@@ -39,6 +39,10 @@ const here = featureRoutes<AgentCertificates, AgentContext>()
 
 export const agentRoutes: readonly FeatureRoute<AgentCertificates, AgentContext>[] = answeredHere([
   here.get(agentRootsPath, (agent) => agent.listRoots, { scope: 'cluster', permission: 'none' }),
+  here.get('/v1/agent/connect/ca/leaves', (agent) => agent.listLeaves, {
+    permission: 'by-record',
+    exposes: ['/v1/agent/services'],
+  }),
   here.get(leafPath, (agent) => agent.readLeaf, {
     permission: { resource: 'service', access: 'write', on: 'name-in-path' },
   }),

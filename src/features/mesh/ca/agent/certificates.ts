@@ -11,7 +11,7 @@ import { pause } from '../../../../base/pause.ts'
 import type { ApiReply } from '../../../../ports/request.ts'
 import type { AgentBasics, AgentPorts } from '../../../feature.ts'
 import { isMeshEnabled, meshDisabled } from '../../settings.ts'
-import { dnsNamesMax, leaf, serviceNameProblem } from '../records.ts'
+import { dnsNamesMax, heldLeaves, leaf, serviceNameProblem } from '../records.ts'
 import { KnownRoots } from './known-roots.ts'
 import { Leaves } from './leaves.ts'
 import type { LeafName, LeafParts, RenewedLeaf } from './renewed-leaf.ts'
@@ -64,6 +64,15 @@ export class AgentCertificates {
       )
     const { headers, body } = roots.copy.reply
     return { status: 200, headers: { ...headers, 'X-Cache': isHit ? 'HIT' : 'MISS' }, body }
+  }
+
+  readonly listLeaves = (_: unknown, { rights }: Call): ApiReply => {
+    const { rows, headers } = rights.shown(this.leaves.list(), ({ service }) => ({
+      resource: 'service',
+      access: 'read',
+      name: service,
+    }))
+    return jsonReply(heldLeaves.toJson(rows), 200, headers)
   }
 
   /** The route has checked `service:write`. */

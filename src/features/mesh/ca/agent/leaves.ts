@@ -3,6 +3,7 @@ import type { Condition } from '../../../../base/condition.ts'
 import { failure } from '../../../../base/failure.ts'
 import type { Meter } from '../../../../base/metrics.ts'
 import type { Stop } from '../../../../base/stop.ts'
+import type { HeldLeaf } from '../records.ts'
 import { RenewedLeaf, type LeafName, type LeafParts } from './renewed-leaf.ts'
 
 /** Beyond this number, the agent keeps only leaves that a request is waiting for. */
@@ -46,6 +47,15 @@ export class Leaves {
       if (this.#all.size > leavesMax) this.#dropOldest()
       this.#sweepLater()
     }
+  }
+
+  /** Does not count as a use, so it keeps no leaf alive. */
+  list(): HeldLeaf[] {
+    return [...this.#all.values()].flatMap(({ name: { service }, last, refusal }) => {
+      if (!last) return []
+      const { serialNumber, validAfterMs, validBeforeMs } = last
+      return { service, serialNumber, validAfterMs, validBeforeMs, problem: refusal?.body.toString() ?? '' }
+    })
   }
 
   conditions(): Condition[] {
