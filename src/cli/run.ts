@@ -72,20 +72,21 @@ function groupLength(argv: readonly string[], names: readonly string[]): number 
   return length
 }
 
-/** Commands of Consul for features that do not exist here, by their first word. */
+/** Commands of Consul for features that do not exist here, by their first words. */
 const absent: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(
-    ['config', 'peering', 'resource', 'troubleshoot'].map((name) => [name, 'a service mesh']),
-  ),
+  'connect redirect-traffic':
+    'transparent proxies; list the upstreams of each sidecar, and call them at their local ports',
+  peering: 'cluster peering',
+  resource: "Consul's resource API",
+  troubleshoot: "it; 'connect explain' tells why a call in the mesh fails",
   ...Object.fromEntries(
     ['license', 'namespace', 'partition'].map((name) => [name, 'the features of Consul Enterprise']),
   ),
 }
 
 function unknownCommand(typed: string, names: readonly string[]): string {
-  const [first = ''] = typed.split(' ')
-  if (Object.hasOwn(absent, first))
-    return `There is no command '${typed}', because Proconsul does not have ${absent[first]}.`
+  if (Object.hasOwn(absent, typed))
+    return `There is no command '${typed}', because Proconsul does not have ${absent[typed]}.`
   const meant = nearest(typed, names)
   return `Unknown command '${typed}'${meant === undefined ? '.' : `; did you mean '${meant}'?`}`
 }

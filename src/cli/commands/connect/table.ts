@@ -10,6 +10,14 @@ export const connectCommands: Readonly<Record<string, Entry>> = {
     purpose: 'Run Envoy as a sidecar or a gateway',
     load: async () => (await import('./envoy/envoy.ts')).envoy,
   },
+  'connect explain': {
+    purpose: 'Tell whether one service can reach another, and why not',
+    load: async () => (await import('./explain.ts')).explain,
+  },
+  'connect expose': {
+    purpose: 'Offer a service on a port of an ingress gateway',
+    load: async () => (await import('./expose.ts')).expose,
+  },
   'connect ca get-config': {
     purpose: 'Print the configuration of the certificate authority',
     load: async () => (await import('./ca.ts')).getConfig,

@@ -72,7 +72,10 @@ export function decideRequest(
   return { isAllowed: (permission?.action ?? defaultPolicy) === 'allow', intention, permission }
 }
 
-function matchesRequest(match: HttpPermission, { method, path: requested, headers }: HttpRequest): boolean {
+export function matchesRequest(
+  match: HttpPermission,
+  { method, path: requested, headers }: HttpRequest,
+): boolean {
   const valueOf = (name: string): string | undefined =>
     Object.hasOwn(headers, name) ? headers[name] : undefined
   return (
@@ -100,6 +103,6 @@ function matchesHeader(match: PermissionHeader, value: string | undefined): bool
   return isMatch !== match.invert
 }
 
-function matchesWhole(regex: string, text: string): boolean {
+export function matchesWhole(regex: string, text: string): boolean {
   return compilePattern(`^(?:${regex})$`).foundIn(text)
 }

@@ -1,0 +1,105 @@
+import { clusterFlags, type AgentApi } from '../../agent-api.ts'
+import { agentCommand } from '../../command.ts'
+import { Refusal } from '../../refusal.ts'
+
+interface ServiceJson {
+  readonly Name: string
+  readonly Hosts?: readonly string[] | null
+}
+
+interface ListenerJson {
+  readonly Port: number
+  readonly Protocol: string
+  readonly Services: readonly ServiceJson[] | null
+}
+
+interface GatewayJson {
+  readonly Listeners?: readonly ListenerJson[] | null
+  readonly ModifyIndex?: number
+}
+
+const quoted = JSON.stringify
+
+export const expose = agentCommand({
+  purpose:
+    'Offers a service on a port of an ingress gateway, and adds the intention that allows the gateway to call it.',
+  usage: '[flags] -ingress-gateway=NAME -service=NAME -port=PORT',
+  examples: [['Offer db on port 8888 of the gateway edge', '-ingress-gateway=edge -service=db -port=8888']],
+  flags: {
+    'ingress-gateway': { kind: 'text', value: 'NAME', help: 'Name of the gateway; required' },
+    service: { kind: 'text', value: 'NAME', help: 'Service to offer; required' },
+    port: { kind: 'number', value: 'PORT', help: 'Port of the listener; required' },
+    protocol: { kind: 'text', value: 'PROTOCOL', help: 'Protocol of the service (default tcp)' },
+    host: {
+      kind: 'list',
+      value: 'NAME',
+      help: 'Host name of HTTP requests for the service; repeat for more',
+    },
+    datacenter: clusterFlags.datacenter,
+  },
+  trouble: 'Error exposing the service',
+  async run({ flags, api, world }) {
+    const { port, host } = flags
+    if (!flags.service) throw new Refusal('A service name must be given via the -service flag.')
+    if (!flags['ingress-gateway'])
+      throw new Refusal('An ingress gateway service must be given via the -ingress-gateway flag.')
+    if (!port) throw new Refusal('A port must be provided via the -port flag.')
+    const [gateway, service] = [plainName(flags['ingress-gateway']), plainName(flags.service)]
+    const protocol = flags.protocol?.toLowerCase() || 'tcp'
+
+    const found = await api.send('GET', `/v1/config/ingress-gateway/${encodeURIComponent(gateway)}`, {
+      accept: 404,
+    })
+    const entry = found.status === 404 ? {} : api.read<GatewayJson>(found.body)
+    const listeners = entry.Listeners ?? []
+    const listener = listeners.find(({ Port }) => Port === port) ?? {
+      Port: port,
+      Protocol: protocol,
+      Services: [],
+    }
+    if (listener.Protocol !== protocol)
+      throw new Refusal(
+        `Listener on port ${port} already configured with conflicting protocol ${quoted(listener.Protocol)}`,
+      )
+    const services = listener.Services ?? []
+    const before = services.find(({ Name }) => Name === service)
+    if (before)
+      world.print(`Updating service definition for ${quoted(service)} on listener with port ${port}\n`)
+    const Services = replaced(services, before, { ...before, Name: service, Hosts: host ?? null })
+    const Listeners = replaced(listeners, listener, { ...listener, Services })
+    const body = JSON.stringify({ ...entry, Kind: 'ingress-gateway', Name: gateway, Listeners })
+    const written = await api.send('PUT', '/v1/config', { query: { cas: entry.ModifyIndex ?? 0 }, body })
+    if (!api.read<boolean>(written.body))
+      throw new Refusal('Ingress config entry was changed while attempting to update, please try again.')
+    world.print(`Successfully updated config entry for ingress service ${quoted(gateway)}\n`)
+
+    const outcome = (await allow(api, gateway, service))
+      ? 'Successfully set up intention'
+      : 'Intention already exists'
+    world.print(`${outcome} for ${quoted(gateway)} -> ${quoted(service)}\n`)
+  },
+})
+
+/** Consul also takes `NAMESPACE/NAME` and `PARTITION/NAMESPACE/NAME`. */
+function plainName(given: string): string {
+  const name = given.replace(/^(?:default\/){1,2}/, '')
+  if (!name.includes('/')) return name
+  throw new Refusal(`Invalid name ${quoted(given)}: there are no namespaces or partitions other than default`)
+}
+
+/** Appends `after` if the list lacks `before`. */
+function replaced<T>(all: readonly T[], before: T | undefined, after: T): T[] {
+  return all.some((each) => each === before)
+    ? all.map((each) => (each === before ? after : each))
+    : [...all, after]
+}
+
+/** False if there is an intention that allows calls. One with permissions stays, because replacing it would open every path. */
+async function allow(api: AgentApi, source: string, destination: string): Promise<boolean> {
+  const [path, query] = ['/v1/connect/intentions/exact', { source, destination }]
+  const found = await api.send('GET', path, { query, accept: 404 })
+  if (found.status === 200 && api.read<{ readonly Action?: string }>(found.body).Action !== 'deny')
+    return false
+  await api.send('PUT', path, { query, body: JSON.stringify({ SourceType: 'consul', Action: 'allow' }) })
+  return true
+}

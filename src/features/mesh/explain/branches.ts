@@ -1,0 +1,131 @@
+/** The ways that calls take through a discovery chain. */
+import { formatDurationMs } from '../../../base/duration.ts'
+import { isHttpLike, type Chain, type ChainRoute, type ChainTarget } from '../chain/chain.ts'
+import type { HttpMatch } from '../entries/kinds/service-router.ts'
+import type { HeaderModifiers } from '../entries/kinds/shared.ts'
+import { matchesRequest, matchesWhole } from '../intentions/decision.ts'
+import type { Question, Request } from './facts.ts'
+
+export type Target = Pick<ChainTarget, 'id' | 'service' | 'serviceSubset' | 'datacenter' | 'subset'>
+
+/** From the start of a chain to one resolver. */
+export interface Branch {
+  /** The first one, followed by those to fail over to. */
+  readonly targets: readonly Target[]
+  /** As it arrives at the target. */
+  readonly request: Request | undefined
+  /** Undefined without a chain. */
+  readonly description: string | undefined
+}
+
+export function nameOf({ service, serviceSubset, datacenter }: Target): string {
+  return `${service}${serviceSubset && ` (subset ${serviceSubset})`}${datacenter && ` in ${datacenter}`}`
+}
+
+/** With a request, only those that it can take. Without a chain, the one to the destination itself. */
+export function branchesOf(chain: Chain | undefined, { destination, request }: Question): Branch[] {
+  if (!chain) {
+    const subset = { filter: '', onlyPassing: false }
+    const targets = [{ id: destination, service: destination, serviceSubset: '', datacenter: '', subset }]
+    return [{ targets, request, description: undefined }]
+  }
+  const routes = chain.nodes[chain.startNode]?.routes ?? []
+  if (routes.length === 0) return splitsOf(chain, { next: chain.startNode, steps: [], request })
+  const steps = routes.map((route, at) => {
+    const name = at === routes.length - 1 ? 'the default route' : `route ${at + 1}`
+    const timeoutMs = route.definition.destination?.requestTimeoutMs
+    return {
+      route,
+      next: route.nextNode,
+      steps: [name],
+      timeoutMs,
+      request: request && routed(request, route),
+    }
+  })
+  const taken = request && steps.find(({ route }) => matches(route.definition.match?.http, request))
+  return (taken ? [taken] : steps).flatMap((step) => splitsOf(chain, step))
+}
+
+interface Step {
+  readonly next: string
+  readonly steps: readonly string[]
+  readonly request: Request | undefined
+  /** Of the route. */
+  readonly timeoutMs?: number | undefined
+}
+
+function splitsOf(chain: Chain, step: Step): Branch[] {
+  const splits = chain.nodes[step.next]?.splits ?? []
+  const resolvers = splits.length > 0 ? splits.map(({ nextNode }) => nextNode) : [step.next]
+  const resolverMs = resolvers.reduce(
+    (ms, name) => Math.max(ms, chain.nodes[name]?.resolver?.requestTimeoutMs ?? 0),
+    0,
+  )
+  const timeout = isHttpLike(chain.protocol) ? `, ${requestTimeout(step.timeoutMs ?? 0, resolverMs)}` : ''
+  const ends = splits
+    .filter(({ weight }) => weight > 0)
+    .map(({ nextNode, weight, definition }) => ({
+      next: nextNode,
+      steps: [...step.steps, `${weight} %`],
+      request: step.request && withHeaders(step.request, definition.requestHeaders),
+    }))
+  return (splits.length > 0 ? ends : [step]).flatMap(({ next, steps, request }) => {
+    const resolver = chain.nodes[next]?.resolver
+    const ids = resolver ? [resolver.target, ...(resolver.failover?.targets ?? [])] : []
+    const [first, ...failover] = ids.flatMap((id) => chain.targets[id] ?? [])
+    if (!resolver || !first) return []
+    const isRedirected = steps.length === 0 && first.service !== chain.serviceName
+    const way = [chain.protocol, ...steps, ...(isRedirected ? ['redirected'] : [])].join(', ')
+    const others = failover.map((target) => `, else to ${nameOf(target)}`).join('')
+    const connect = `${formatDurationMs(resolver.connectTimeoutMs || 5_000)} to connect`
+    return {
+      targets: [first, ...failover],
+      request,
+      description: `${way} to ${nameOf(first)}${others}; ${connect}${timeout}`,
+    }
+  })
+}
+
+function requestTimeout(routeMs: number, resolverMs: number): string {
+  if (routeMs > 0) return `${formatDurationMs(routeMs)} for a request (service-router)`
+  if (resolverMs > 0) return `${formatDurationMs(resolverMs)} for a request (service-resolver)`
+  return "15s for a request (Envoy's default)"
+}
+
+function matches(match: HttpMatch | undefined, request: Request): boolean {
+  if (!match) return true
+  const fold = (text: string): string => (match.caseInsensitive ? text.toLowerCase() : text)
+  const { pathExact, pathPrefix, pathRegex } = match
+  const header = match.header.map((each) => ({ ...each, contains: '', ignoreCase: false }))
+  const exact = { ...match, pathExact: fold(pathExact), pathPrefix: fold(pathPrefix), pathRegex: '', header }
+  const parameters = new URLSearchParams(request.query)
+  return (
+    matchesRequest(exact, { ...request, path: fold(request.path), source: '', destination: '' }) &&
+    (pathRegex === '' ||
+      matchesWhole(match.caseInsensitive ? `(?i)${pathRegex}` : pathRegex, request.path)) &&
+    match.queryParam.every(({ name, exact: wanted, regex }) => {
+      const value = parameters.get(name)
+      return value !== null && (regex === '' ? wanted === '' || value === wanted : matchesWhole(regex, value))
+    })
+  )
+}
+
+/** Intentions judge a request after the caller's proxy has changed it. */
+function routed(request: Request, { definition: { match, destination } }: ChainRoute): Request {
+  const matched = match?.http?.pathExact || match?.http?.pathPrefix || '/'
+  const { prefixRewrite = '', requestHeaders } = destination ?? {}
+  const path = prefixRewrite === '' ? request.path : prefixRewrite + request.path.slice(matched.length)
+  return withHeaders({ ...request, path }, requestHeaders)
+}
+
+function withHeaders(request: Request, changes: HeaderModifiers | undefined): Request {
+  if (!changes) return request
+  const headers = new Map(Object.entries(request.headers))
+  for (const name of changes.remove) headers.delete(name.toLowerCase())
+  for (const [name, value] of Object.entries(changes.add)) {
+    const before = headers.get(name.toLowerCase())
+    headers.set(name.toLowerCase(), before === undefined ? value : `${before},${value}`)
+  }
+  for (const [name, value] of Object.entries(changes.set)) headers.set(name.toLowerCase(), value)
+  return { ...request, headers: Object.fromEntries(headers) }
+}

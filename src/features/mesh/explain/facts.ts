@@ -1,0 +1,113 @@
+/** What is known about the way from one service to another, and what an explanation says about it. */
+import type { ServiceProxy } from '../../../records/proxy.ts'
+import type { HeldLeaf, Roots } from '../ca/records.ts'
+import type { GatewayService } from '../catalog/gateway-service.ts'
+import type { Chain } from '../chain/chain.ts'
+import type { DefaultPolicy, Intention } from '../intentions/intention.ts'
+import type { StreamJson } from '../xds/handlers.ts'
+
+/** An answer of the agent, or why there is none. A partial list lacks what the token may not read. */
+export type Fact<T> = { readonly value: T; readonly isPartial: boolean } | { readonly problem: string }
+
+export const valueOf = <T>(fact: Fact<T> | undefined): T | undefined =>
+  fact && 'value' in fact ? fact.value : undefined
+
+export interface Request {
+  readonly method: string
+  readonly path: string
+  /** Without the `?`. */
+  readonly query: string
+  /** By their names in lower case. */
+  readonly headers: Readonly<Record<string, string>>
+}
+
+export interface Question {
+  readonly source: string
+  readonly destination: string
+  /** Without one, the question is about all calls. */
+  readonly request?: Request | undefined
+}
+
+export interface Check {
+  readonly id: string
+  readonly name: string
+  readonly status: string
+  readonly output: string
+}
+
+export interface Instance {
+  readonly node: string
+  readonly id: string
+  /** Empty for a plain or a native instance. */
+  readonly kind: string
+  readonly proxy: ServiceProxy
+  readonly checks: readonly Check[]
+  /** For its present status. */
+  readonly weight: number
+  /** It is registered with the agent that was asked. */
+  readonly isLocal: boolean
+}
+
+export type Instances = Fact<readonly Instance[]>
+
+export interface CallerFacts {
+  /** The proxies and native instances of the source. */
+  readonly inMesh: Instances
+  /** The instances with its name, which may be gateways. */
+  readonly named: Instances
+  /** Only for an ingress gateway. */
+  readonly links?: Fact<readonly GatewayService[]> | undefined
+}
+
+export interface TargetFacts {
+  /** The proxies, native instances and gateways that the target selects. */
+  readonly selected: Instances
+  /** Those of the whole service, if a subset selects none. */
+  readonly unfiltered?: Instances | undefined
+  /** The instances of the service itself, if nothing is selected or a gateway stands in for them. */
+  readonly plain?: Instances | undefined
+  /** Its default is undefined with agents of Consul, which do not state it. */
+  readonly intentions: Fact<{
+    readonly list: readonly Intention[]
+    readonly policy: DefaultPolicy | undefined
+  }>
+}
+
+export interface AgentFacts {
+  readonly node: string
+  readonly isServer: boolean
+  /** The setting of this agent that decides about calls without an intention, if it has one. */
+  readonly policySetting: string | undefined
+}
+
+export interface Facts {
+  readonly question: Question
+  readonly nowMs: number
+  readonly agent: Fact<AgentFacts>
+  readonly caller: CallerFacts
+  /** Undefined for native callers, which look for instances themselves. */
+  readonly chain: Fact<Chain> | undefined
+  /** By the ID of the target. One that is missing was not read. */
+  readonly targets: ReadonlyMap<string, TargetFacts>
+  readonly roots: Fact<Roots>
+  readonly leaves: Fact<readonly HeldLeaf[]>
+  readonly streams: Fact<readonly StreamJson[]>
+}
+
+/**
+ * `partly`: some calls fail. `unknown`: the token or the servers left the question open. `unchecked`: only the agent
+ * of another host knows.
+ */
+export type Status = 'ok' | 'warning' | 'partly' | 'failed' | 'unknown' | 'unchecked'
+
+export interface Finding {
+  readonly topic: 'caller' | 'route' | 'instances' | 'intention' | 'certificates' | 'envoy' | 'elsewhere'
+  readonly status: Status
+  readonly message: string
+  readonly remedy?: string | undefined
+}
+
+/** Makes the findings about one topic. */
+export const about =
+  (topic: Finding['topic']) =>
+  (status: Status, message: string, remedy?: string): Finding => ({ topic, status, message, remedy })

@@ -1,0 +1,70 @@
+/** Whether a target has healthy instances, and if not, why. */
+import { nameOf, type Target } from './branches.ts'
+import { about, valueOf, type Finding, type Instance, type TargetFacts } from './facts.ts'
+import { faultOf } from './health.ts'
+import { hidden, some } from './words.ts'
+
+const say = about('instances')
+
+export function healthyOf(target: Target, facts: TargetFacts | undefined): Instance[] {
+  return (valueOf(facts?.selected) ?? []).filter((each) => !faultOf(each, target.subset.onlyPassing))
+}
+
+export function explainInstances(target: Target, facts: TargetFacts | undefined): Finding {
+  const name = nameOf(target)
+  if (!facts)
+    return say('unknown', `${name} was not read, because the chain has too many targets`, 'give -path')
+  const { selected } = facts
+  if ('problem' in selected) return say('unknown', `${name}: ${selected.problem}`)
+  const healthy = healthyOf(target, facts)
+  const faults = selected.value.flatMap((each) => faultOf(each, target.subset.onlyPassing) ?? [])
+  const reasons = faults.length > 0 ? `; ${some(faults.map(({ message }) => message))}` : ''
+  const summary = `${name}: ${healthy.length} of ${selected.value.length} healthy${reasons}`
+  if (healthy.length > 0) {
+    if (healthy.every(({ kind }) => kind === 'terminating-gateway')) return behindGateway(target, facts)
+    return say(faults.length > 0 ? 'warning' : 'ok', summary, faults[0]?.remedy)
+  }
+  if (selected.isPartial)
+    return say('unknown', `${name}: the token sees no healthy instance${reasons}`, hidden)
+  return faults.length > 0 ? say('failed', summary, faults[0]?.remedy) : withoutInstances(target, facts)
+}
+
+function withoutInstances(target: Target, { unfiltered, plain }: TargetFacts): Finding {
+  const name = nameOf(target)
+  if (valueOf(unfiltered)?.length) {
+    return say(
+      'failed',
+      `${name}: the filter ${target.subset.filter} matches no instance`,
+      'correct the subset in the service-resolver; its filter sees the tags and metadata of sidecars',
+    )
+  }
+  const isKnown = [unfiltered, plain].every((fact) => !fact || ('value' in fact && !fact.isPartial))
+  if (!isKnown) return say('failed', `${name} has no instance in the mesh`)
+  if (!valueOf(plain)?.length)
+    return say(
+      'failed',
+      `${name} is not in the catalog`,
+      'check the name, or register it with connect.sidecar_service',
+    )
+  return say(
+    'failed',
+    `${name} is registered without a sidecar`,
+    'register it with connect.sidecar_service, or add it to a terminating gateway',
+  )
+}
+
+function behindGateway(target: Target, { plain = { problem: 'not read' } }: TargetFacts): Finding {
+  const name = `${nameOf(target)}, behind a terminating gateway`
+  if ('problem' in plain) return say('unknown', `${name}: ${plain.problem}`)
+  const faults = plain.value.flatMap((each) => faultOf(each, target.subset.onlyPassing) ?? [])
+  const healthy = plain.value.length - faults.length
+  const summary = [
+    `${name}: ${healthy} of ${plain.value.length} healthy`,
+    some(faults.map(({ message }) => message)),
+  ]
+    .filter(Boolean)
+    .join('; ')
+  if (healthy > 0) return say(faults.length > 0 ? 'warning' : 'ok', summary, faults[0]?.remedy)
+  if (plain.isPartial) return say('unknown', `${name}: the token sees no healthy instance`, hidden)
+  return say('failed', summary, faults[0]?.remedy ?? `register an instance of ${target.service}`)
+}

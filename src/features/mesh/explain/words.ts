@@ -1,0 +1,36 @@
+/** How an explanation writes lists, times and commands. */
+import type { Instance } from './facts.ts'
+
+const shownMax = 3
+
+/** The first few, and how many more there are. */
+export function some(items: readonly string[]): string {
+  const all = [...new Set(items)]
+  const more = all.length > shownMax ? ` and ${all.length - shownMax} more` : ''
+  return all.slice(0, shownMax).join(', ') + more
+}
+
+export const placeOf = ({ id, node }: Instance): string => `${id} on ${node}`
+
+/** In the largest unit of which there are at least four. */
+export function roughly(ms: number): string {
+  const units = [
+    ['years', 365 * 86_400_000],
+    ['days', 86_400_000],
+    ['hours', 3_600_000],
+    ['minutes', 60_000],
+  ] as const
+  const [unit, size] = units.find(([, each]) => ms >= 4 * each) ?? ['s', 1_000]
+  return `${Math.floor(ms / size)} ${unit}`
+}
+
+export function oneLine(text: string): string {
+  const line = text.trim().replaceAll(/\s+/g, ' ')
+  return line.length > 300 ? `${line.slice(0, 300)}…` : line
+}
+
+/** A name in a command that the reader may paste into a shell. */
+export const shellWord = (name: string): string =>
+  /^[\w.:/@][\w.:/@-]*$/.test(name) ? name : `'${name.replaceAll("'", String.raw`'\''`)}'`
+
+export const hidden = 'use a token with service:read on the service and its proxies, and node:read'
