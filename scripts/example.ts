@@ -1,20 +1,15 @@
 /**
  * `npm run example LANGUAGE`: starts three instances of a service and a program that calls them, kills one instance, and
- * shows that the calls go on. Exits with code 2 if a tool of the language is missing.
+ * shows that the calls go on. Exits with code 2 if a tool of the language is missing. `npm run example mesh` shows the
+ * service mesh instead.
  */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../sdk/src/index.ts'
 import { type Command, languages, type Tool } from './example-languages.ts'
+import { endMeshStory, tellMeshStory } from './example-mesh.ts'
+import { endPrograms, startProgram, until, type Program } from './example-programs.ts'
 
-interface Program {
-  readonly process: ChildProcess
-  readonly lines: string[]
-}
-
-const startWithinMs = 180_000
 const answersAfterwards = 10
 const name = process.argv[2] ?? ''
 const folder = join(import.meta.dirname, '../examples/services', name)
@@ -34,38 +29,13 @@ function build([program, ...args]: Command): void {
     throw new Error(`${[program, ...args].join(' ')} failed${error ? `: ${error.message}` : ''}`)
 }
 
-function start([program, ...args]: Command, onLine: (line: string) => void = () => {}): Program {
+function start(command: Command, onLine?: (line: string) => void): Program {
   // Spring has a variable of its own.
   const { hostname, port } = new URL(`http://${address.replace(/^.*:\/\//, '')}`)
   const env = { ...process.env, SPRING_CLOUD_CONSUL_HOST: hostname, SPRING_CLOUD_CONSUL_PORT: port || '80' }
-  const child = spawn(program, args, { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] })
-  const lines: string[] = []
-  child.on('error', (error) => lines.push(error.message))
-  for (const stream of [child.stdout, child.stderr])
-    createInterface(stream).on('line', (line) => {
-      lines.push(line)
-      onLine(line)
-    })
-  const started = { process: child, lines }
+  const started = startProgram(command, { cwd: folder, env }, onLine)
   programs.push(started)
   return started
-}
-
-const hasEnded = ({ process: { exitCode, signalCode, pid } }: Program): boolean =>
-  exitCode !== null || signalCode !== null || pid === undefined
-
-/** Repeats the question until it has an answer, while the program runs. */
-async function until<T>(program: Program, ask: () => T | undefined | Promise<T | undefined>): Promise<T> {
-  for (
-    const deadlineMs = performance.now() + startWithinMs;
-    performance.now() < deadlineMs;
-    await sleep(50)
-  ) {
-    const answer = await ask()
-    if (answer !== undefined) return answer
-    if (hasEnded(program)) break
-  }
-  throw new Error(`${program.process.spawnargs.join(' ')} does not work:\n${program.lines.join('\n')}`)
 }
 
 async function tellStory(prices: Command, shop: Command): Promise<void> {
@@ -106,21 +76,26 @@ function portIn(pattern: RegExp, text: string): number | undefined {
 
 /** The instances deregister themselves, except the one that was killed. */
 async function end(): Promise<void> {
-  const running = programs.filter((program) => !hasEnded(program))
-  await Promise.all(
-    running.map(({ process: child }) => {
-      const gone = new Promise((resolve) => child.on('exit', resolve))
-      child.kill('SIGTERM')
-      return gone
-    }),
-  )
+  await endPrograms(programs, 'SIGTERM')
   for (const { ID, Port } of Object.values(await client.agent.services()))
     if (ports.includes(Port)) await client.agent.deregisterService(ID)
 }
 
+async function tell(story: () => Promise<void>, cleanUp: () => Promise<void>): Promise<void> {
+  for (const signal of ['SIGINT', 'SIGTERM'] as const)
+    process.once(signal, () => void cleanUp().finally(() => process.exit(130)))
+  try {
+    await story()
+  } finally {
+    await cleanUp()
+  }
+}
+
 async function main(): Promise<void> {
+  if (name === 'mesh') return tell(tellMeshStory, endMeshStory)
   const language = languages[name]
-  if (!language) throw new Error(`name a language: npm run example ${Object.keys(languages).join('|')}`)
+  if (!language)
+    throw new Error(`name a language: npm run example ${Object.keys(languages).join('|')}, or mesh`)
   const missing = language.tools.find((tool) => !isPresent(tool))
   if (missing) {
     console.error(`This example needs ${missing.install}.`)
@@ -132,13 +107,7 @@ async function main(): Promise<void> {
   })
   console.log('Building …')
   for (const command of language.build) build(command)
-  for (const signal of ['SIGINT', 'SIGTERM'] as const)
-    process.once(signal, () => void end().finally(() => process.exit(130)))
-  try {
-    await tellStory(language.prices, language.shop)
-  } finally {
-    await end()
-  }
+  await tell(() => tellStory(language.prices, language.shop), end)
 }
 
 try {

@@ -47,9 +47,9 @@ const staysOn = ({ command }: Example): boolean => /^proconsul agent|&$/.test(co
 
 const environment = { ...process.env, PATH: `${dirname(fromSources)}:${process.env['PATH']}` }
 
-function start({ command }: Example, net: string): void {
+function start({ command }: Example, net: string, variables: object = {}): void {
   const text = moved(command, net).replace(/ &$/, '')
-  const child = spawn('bash', ['-c', `exec ${text}`], { cwd: folder, env: environment })
+  const child = spawn('bash', ['-c', `exec ${text}`], { cwd: folder, env: { ...environment, ...variables } })
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)))
   started.push({ child, ended: new Promise((resolve) => child.on('close', resolve)) })
 }
@@ -127,7 +127,7 @@ for name in shop web; do
   curl -X PUT http://127.0.0.1:8500/v1/agent/service/register -d '{"Name": "'$name'", "Port": 8080}'
 done`
 /** These pages need other clusters, and have their own tests. `cli.md` is a reference. */
-const elsewherePages = ['access-control.md', 'cli.md', 'datacenters.md']
+const elsewherePages = ['access-control.md', 'cli.md', 'datacenters.md', 'mesh.md']
 const pages = readdirSync(join(root, 'docs'))
   .filter((name) => name.endsWith('.md') && !elsewherePages.includes(name))
   .map((name) => `docs/${name}`)
@@ -140,6 +140,19 @@ test.skipIf(!isReady).each(pages)('%s', async (_, examples) => {
     return { ...example, command: example.command.replace(/127\.0\.0\.1|localhost/g, '127.0.0.5') }
   })
   await type(here, tour, web)
+})
+
+test.skipIf(!isReady)('docs/mesh.md', async () => {
+  onTestFailed(() => console.log(output))
+  const examples = examplesOf('docs/mesh.md').map((example) => {
+    return { ...example, command: example.command.replaceAll('127.0.0.1', '127.0.0.5') }
+  })
+  // Its proxies need the registrations before them, and the calls after them need the proxies.
+  const [first, last] = [examples.findIndex(staysOn), examples.findLastIndex(staysOn)]
+  await type(examples.slice(0, first), tour, web)
+  for (const example of examples.slice(first, last + 1))
+    start(example, tour, { CONSUL_HTTP_ADDR: `${web}:8500` })
+  await type(examples.slice(last + 1), tour, web)
 })
 
 test.skipIf(!isReady)('docs/datacenters.md', async () => {
