@@ -175,9 +175,16 @@ async function maintain(
   throw unknownService(serviceId ?? '')
 }
 
+/** Every waiting read looks at its service after each change of any service. */
+const contentHashes = new WeakMap<ServiceData, string>()
+
 function contentHash(service: ServiceData): string {
-  return createHash('sha256')
-    .update(JSON.stringify(agentServiceJson(service, '')))
-    .digest('hex')
-    .slice(0, 16)
+  const hash =
+    contentHashes.get(service) ??
+    createHash('sha256')
+      .update(JSON.stringify(agentServiceJson(service, '')))
+      .digest('hex')
+      .slice(0, 16)
+  contentHashes.set(service, hash)
+  return hash
 }
