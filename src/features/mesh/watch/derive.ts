@@ -1,4 +1,5 @@
 /** Computes a value from live queries, and again whenever one of them changes. */
+import { TimeSlice } from '../../../base/steps.ts'
 import type { Answer, LiveQueries, LiveQuery, Query } from './live-queries.ts'
 import { WatchEnded, type WatchRequest } from './proxy-state.ts'
 
@@ -7,6 +8,17 @@ export type Read = <T>(query: Query<T>) => Answer<T>
 
 /** Returns undefined while something is missing, and `previous` if nothing has changed. */
 export type Compute<T> = (read: Read, previous: T | undefined) => T | undefined
+
+/** Under full load, the computations still get this share of the time that other work takes. */
+const shareOfWait = 0.25
+const slice = new TimeSlice(undefined, shareOfWait)
+let queue: Promise<void> = Promise.resolve()
+
+/** One change can concern every proxy. All watches wait in one queue, which lets other work run between its slices. */
+export function untilTurn(): Promise<void> {
+  queue = queue.then(() => (slice.isUsedUp ? slice.renew() : undefined))
+  return queue
+}
 
 export async function* derive<T>(
   queries: LiveQueries,
@@ -47,6 +59,7 @@ export async function* derive<T>(
       if (next !== undefined) leaveUnused()
       if (next !== undefined && next !== previous) yield (previous = next)
       await changed.promise
+      await untilTurn()
     }
   } finally {
     forget()

@@ -158,6 +158,7 @@ export class Protocol {
     if (!subscription || subscription.unanswered) return undefined
     const { isWildcard, names, sent, awaited, rejected } = subscription
     const current = snapshot.resources[type]
+    if (isUpToDate(subscription, current, removes)) return undefined
     const isKept = (name: string): boolean =>
       sent.has(name) &&
       !('bytes' in (sent.get(name) as Versioned)) &&
@@ -202,6 +203,19 @@ export class Protocol {
       if (subscription?.names.has(name) && resources[dependent].has(name) && !subscription.rejected.has(name))
         subscription.awaited.add(name)
   }
+}
+
+/** True for most types after most requests, so it copies nothing. */
+function isUpToDate(
+  { isWildcard, names, sent, awaited, hasResponse }: Subscription,
+  current: ReadonlyMap<string, EncodedResource>,
+  removes: boolean,
+): boolean {
+  if (awaited.size > 0 || !hasResponse) return false
+  for (const { name, version } of current.values())
+    if (sent.get(name)?.version !== version && (isWildcard || names.has(name))) return false
+  if (removes) for (const name of sent.keys()) if (!current.has(name)) return false
+  return true
 }
 
 function settle(subscription: Subscription, { type, nonce, error }: Request): Rejection | undefined {

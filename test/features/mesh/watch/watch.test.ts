@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/intention.ts'
+import { untilTurn } from '../../../../src/features/mesh/watch/derive.ts'
 import { endpointsOf } from '../../../../src/features/mesh/watch/endpoints.ts'
 import { patienceMs } from '../../../../src/features/mesh/watch/live-queries.ts'
 import { createMeshWatch } from '../../../../src/features/mesh/watch/mesh-watch.ts'
@@ -59,7 +60,7 @@ function setService(name: string, ...ports: number[]): void {
 
 /** The fake agent answers in the next turn, and no state needs more than a few requests in a row. */
 async function settle(): Promise<void> {
-  for (let turn = 0; turn < 12; turn++) await new Promise(setImmediate)
+  for (let turn = 0; turn < 12; turn++) await new Promise(setImmediate).then(untilTurn)
 }
 
 async function pass(ms: number): Promise<void> {
@@ -156,6 +157,24 @@ test('proxies with one token share queries and values, and those with another do
   const states = new Set(all.map((seen) => seen.last().upstreams[0]?.state))
   expect([...states].map(portsOf)).toEqual([[[2]]])
   expect(states.has(other.last().upstreams[0]?.state)).toBe(false)
+})
+
+test('other work runs while a change reaches many proxies', async () => {
+  const events: string[] = []
+  const consume = async (): Promise<void> => {
+    for await (const state of watch.watchProxy({ proxy: 'proxy', token: 'secret', cancellation })) {
+      if ((state as SidecarState).intentions.list.length === 0) continue
+      if (events.push('proxy') === 1) setImmediate(() => events.push('other'))
+      // Building and sending its configuration takes time.
+      for (const endMs = performance.now() + 1; performance.now() < endMs;);
+    }
+  }
+  for (let count = 0; count < 200; count++) void consume()
+  await settle()
+  setIntentions('web', 'thief')
+  await settle()
+  expect(events).toHaveLength(201)
+  expect(events.indexOf('other')).toBeLessThan(150)
 })
 
 test('the last state stays through an outage, which is logged once', async () => {
