@@ -1,7 +1,7 @@
 /**
  * Runs the benchmarks of the first part of `docs/benchmarks.md` in turn, and prints each table under its heading and command.
  *
- *     CONSUL=FILE npm run bench:all         about 17 minutes on two idle cores
+ *     CONSUL=FILE npm run bench:all         about 19 minutes on two idle cores
  *     npm run bench:all -- dns gossip       those whose heading contains one of the words
  *     npm run bench:all -- --smoke          tiny sizes, which only show that each one works
  *     npm run bench:all -- --minutes=15     stops after this time, and names what is left
@@ -91,6 +91,13 @@ const benchmarks: readonly Benchmark[] = [
     smoke: '--agents=5 --settle=1 --seconds=1',
     seconds: 55,
   },
+  {
+    name: 'Changes in the service mesh',
+    command: 'xds.ts',
+    smoke: '--proxies=5 --rounds=1 --warm-up=0',
+    seconds: 60,
+  },
+  { name: 'The built-in proxy', command: 'proxy.ts', smoke: '--rounds=1 --seconds=1', seconds: 60 },
   { name: 'Changes in the web UI', command: 'page.ts --changes=3', smoke: '--changes=1', seconds: 50 },
 ]
 

@@ -10,7 +10,8 @@ import { allRights } from '../src/api/rights.ts'
 import { register } from '../src/api/v1/registration.ts'
 import { newestLevel } from '../src/base/format-level.ts'
 import { apiRequest } from '../src/ports/request.ts'
-import { decodeCommand, encodeCommand, StateStore, type Command } from '../src/state/index.ts'
+import { decodeCommand, encodeCommand, type Command } from '../src/state/index.ts'
+import { newStore } from '../test/support/new-store.ts'
 import { classify } from '../test/support/routes.ts'
 
 const atOnce = 1_000
@@ -32,7 +33,7 @@ function bodyOf(node: number, count: number, hasCheck: boolean): object {
 
 /** Every registration changes one of `instances` instances of a service. Returns a row of the table. */
 function measure(instances: number, hasCheck: boolean): string {
-  const state = new StateStore([])
+  const state = newStore()
   let commands: Command[] = []
   const write = async (command: Command): Promise<unknown> => {
     commands.push(command)

@@ -16,11 +16,11 @@ import { ApiClient } from '../src/api/client/client.ts'
 import { eventually } from '../test/support/eventually.ts'
 import { findProgram } from '../test/support/find-program.ts'
 import { claimNet } from '../test/support/loopback-net.ts'
+import { SimulatedEnvoy } from '../test/support/simulated-envoy.ts'
 import { ourBundle } from './bundles.ts'
 import { memoryOf } from './memory.ts'
 import { option } from './option.ts'
 import { processorTime } from './processor-time.ts'
-import { SimulatedEnvoy } from './simulated-envoy.ts'
 
 const [count, rounds, warmUp] = [option('proxies', 200), option('rounds', 5), option('warm-up', 2)]
 const upstreams = ['db', 'api', 'cache']
@@ -54,7 +54,11 @@ async function put(api: ApiClient, path: string, json: object): Promise<void> {
 function addInstance({ server }: Mesh, service: string, Address: string): Promise<void> {
   const Proxy = { DestinationServiceName: service }
   const Service = { Kind: 'connect-proxy', Service: `${service}-proxy`, Port: 21_000, Proxy }
-  return put(server, '/v1/catalog/register', { Node: `host-${Address.replaceAll('.', '-')}`, Address, Service })
+  return put(server, '/v1/catalog/register', {
+    Node: `host-${Address.replaceAll('.', '-')}`,
+    Address,
+    Service,
+  })
 }
 
 const canary = (round: number): string => `canary-${round % 2}`
@@ -96,22 +100,42 @@ const firstConfiguration: Change = {
   title: 'Registration and first configuration',
   async make({ agent }) {
     const Upstreams = upstreams.map((DestinationName, at) => ({ DestinationName, LocalBindPort: 9_000 + at }))
-    for (const [at, Name] of ids.entries()) {
-      const Proxy = { DestinationServiceName: `service-${at}`, LocalServicePort: 8_080, Upstreams }
-      await put(agent, '/v1/agent/service/register', { Kind: 'connect-proxy', Name, Port: 21_000 + at, Proxy })
+    const left = ids.entries()
+    const register = async (): Promise<void> => {
+      for (const [at, Name] of left) {
+        const Proxy = { DestinationServiceName: `service-${at}`, LocalServicePort: 8_080, Upstreams }
+        await put(agent, '/v1/agent/service/register', {
+          Kind: 'connect-proxy',
+          Name,
+          Port: 21_000 + at,
+          Proxy,
+        })
+      }
     }
+    await Promise.all(Array.from({ length: 16 }, register))
   },
   hasArrived: (envoy) =>
     envoy.isComplete &&
-    upstreams.every((name, at) => envoy.has('endpoints', `10.0.${at}.1`) && envoy.has('listener', `upstream.${name}.`)),
+    upstreams.every(
+      (name, at) => envoy.has('endpoints', `10.0.${at}.1`) && envoy.has('listener', `upstream.${name}.`),
+    ),
 }
 
 const restart: Change = { ...firstConfiguration, title: 'All proxies start again', make: async () => {} }
 
 async function startMesh(name: string, program: string, hosts: readonly [string, string]): Promise<Mesh> {
   const start = (host: string, ...flags: readonly string[]): number => {
-    const place = [`-bind=${host}`, `-client=${host}`, `-node=agent-${children.length}`, `-data-dir=${join(folder, host)}`]
-    const settings = ['disable_update_check = true', 'default_intention_policy = "deny"', 'connect { enabled = true }']
+    const place = [
+      `-bind=${host}`,
+      `-client=${host}`,
+      `-node=agent-${children.length}`,
+      `-data-dir=${join(folder, host)}`,
+    ]
+    const settings = [
+      'disable_update_check = true',
+      'default_intention_policy = "deny"',
+      'connect { enabled = true }',
+    ]
     const args = ['agent', ...place, ...settings.map((text) => `-hcl=${text}`), ...flags]
     const child = spawn(program, args, { stdio: 'ignore' })
     children.push(child)
@@ -212,7 +236,10 @@ function rows({ title }: Change, results: readonly Pair<Result>[]): void {
 }
 
 async function compare([ours, theirs]: Pair<Mesh>): Promise<void> {
-  const inTurn = async <T>(work: (mesh: Mesh) => T | Promise<T>): Promise<Pair<T>> => [await work(ours), await work(theirs)]
+  const inTurn = async <T>(work: (mesh: Mesh) => T | Promise<T>): Promise<Pair<T>> => [
+    await work(ours),
+    await work(theirs),
+  ]
   console.log(`| ${count} proxies | ${ours.name} | ${theirs.name} | Ratio |\n| --- | ---: | ---: | ---: |`)
   const idle = await inTurn(({ pid }) => memoryOf(pid).resident)
   rows(firstConfiguration, [await inTurn((mesh) => measure(mesh, firstConfiguration, 0))])

@@ -36,6 +36,8 @@ interface Options {
   /** Makes this the datacenter dc2, with the clock of the other one. */
   readonly primary?: CaWorld
   readonly replicationToken?: string
+  /** By the wall clock. Now by default. */
+  readonly startMs?: number
 }
 
 const turn = (): Promise<void> => new Promise((resume) => setImmediate(resume))
@@ -63,7 +65,7 @@ export class CaWorld {
   }: Options = {}) {
     const { registry } = this
     const clock = (this.clock = primary?.clock ?? new ManualClock())
-    this.startMs = primary?.startMs ?? Date.now()
+    this.startMs = primary?.startMs ?? options.startMs ?? Date.now()
     const datacenter = primary ? 'dc2' : 'dc1'
     Object.assign(registry, { datacenter, nowMs: this.nowMs })
     if (primary) registry.others.set('dc1', primary.server)

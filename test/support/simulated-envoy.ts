@@ -1,8 +1,8 @@
 /** A delta stream on its own connection that subscribes and acknowledges like Envoy. It decodes only new listeners and clusters. */
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2'
-import { messageType } from '../src/features/mesh/xds/encode.ts'
-import { methodPath } from '../src/features/mesh/xds/messages.ts'
-import { messageNames, typeUrl, type ResourceType } from '../src/features/mesh/xds/resource.ts'
+import { messageType } from '../../src/features/mesh/xds/encode.ts'
+import { methodPath } from '../../src/features/mesh/xds/messages.ts'
+import { messageNames, typeUrl, type ResourceType } from '../../src/features/mesh/xds/resource.ts'
 
 interface DeltaResponse {
   readonly type_url: string
@@ -35,6 +35,9 @@ function referencesIn(message: unknown): Reference[] {
   return [...own, ...Object.values(fields).flatMap(referencesIn)]
 }
 
+const missing = (names: Iterable<string>, among: Pick<Set<string>, 'has'>): string[] =>
+  [...names].filter((name) => !among.has(name))
+
 export class SimulatedEnvoy {
   /** Called after each response, and with the reason if the stream ends. */
   onChange: (error?: Error) => void = () => {}
@@ -51,7 +54,12 @@ export class SimulatedEnvoy {
   constructor(url: string, id: string) {
     this.#session = connect(url).on('error', (error: Error) => this.onChange(error))
     this.#stream = this.#session
-      .request({ ':method': 'POST', ':path': methodPath('delta'), 'content-type': 'application/grpc', te: 'trailers' })
+      .request({
+        ':method': 'POST',
+        ':path': methodPath('delta'),
+        'content-type': 'application/grpc',
+        te: 'trailers',
+      })
       .on('data', (chunk: Buffer) => this.#read(chunk))
       .on('error', (error: Error) => this.onChange(error))
       .on('end', () => this.onChange(new Error(`the agent ended the stream of ${id}`)))
@@ -61,13 +69,13 @@ export class SimulatedEnvoy {
 
   /** It has listeners, and all that these and its clusters name. */
   get isComplete(): boolean {
-    const hasAll = [...this.#subscribed].every(([type, names]) => names.isSubsetOf(this.#of(type)))
+    const hasAll = [...this.#subscribed].every(([type, names]) => missing(names, this.#of(type)).length === 0)
     return hasAll && this.#of('listener').size > 0
   }
 
   /** Whether a resource of this type contains the text. */
   has(type: ResourceType, text: string): boolean {
-    return this.#of(type).values().some((bytes) => bytes.includes(text))
+    return [...this.#of(type).values()].some((bytes) => bytes.includes(text))
   }
 
   close(): void {
@@ -97,7 +105,10 @@ export class SimulatedEnvoy {
     const isListed = type === 'cluster' || type === 'listener'
     const added = isListed ? resources.filter(({ name }) => !held.has(name)) : []
     for (const { name, resource } of added)
-      this.#references.set(`${type} ${name}`, referencesIn(messageType(messageNames[type]).decode(resource.value)))
+      this.#references.set(
+        `${type} ${name}`,
+        referencesIn(messageType(messageNames[type]).decode(resource.value)),
+      )
     for (const { name, resource } of resources) held.set(name, resource.value)
     for (const name of removed) {
       held.delete(name)
@@ -116,7 +127,7 @@ export class SimulatedEnvoy {
     for (const type of types) {
       const before = this.#subscribed.get(type) ?? new Set<string>()
       const now = new Set(references.flatMap(([of, name]) => (of === type ? name : [])))
-      const [added, dropped] = [[...now.difference(before)], [...before.difference(now)]]
+      const [added, dropped] = [missing(now, before), missing(before, now)]
       this.#subscribed.set(type, now)
       for (const name of dropped) this.#of(type).delete(name)
       if (added.length + dropped.length > 0)

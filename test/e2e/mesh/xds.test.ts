@@ -1,0 +1,68 @@
+/** xDS with real agents and simulated Envoys. The server denies by default, and the client agent has `allow` of its own. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { AgentProcess } from '../../support/agent-process.ts'
+import { eventually } from '../../support/eventually.ts'
+import { claimNet } from '../../support/loopback-net.ts'
+import { SimulatedEnvoy } from '../../support/simulated-envoy.ts'
+
+const net = await claimNet()
+const folder = mkdtempSync(join(tmpdir(), 'proconsul-xds-'))
+const flags = (policy: string): string[] => ['-grpc-port=8502', `-hcl=default_intention_policy = "${policy}"`]
+const server = new AgentProcess(`${net}.1`, 'server', ['-dev', ...flags('deny')])
+const client = new AgentProcess(`${net}.2`, 'client', [
+  `-data-dir=${folder}`,
+  `-retry-join=${net}.1`,
+  ...flags('allow'),
+])
+
+async function startProxy(agent: AgentProcess, service: string): Promise<SimulatedEnvoy> {
+  const Upstreams = [{ DestinationName: `${service}-db`, LocalBindPort: 9_191 }]
+  const Proxy = { DestinationServiceName: service, LocalServicePort: 8_080, Upstreams }
+  await agent.put('/v1/agent/service/register', {
+    Kind: 'connect-proxy',
+    Name: `${service}-proxy`,
+    Port: 21_000,
+    Proxy,
+  })
+  const envoy = new SimulatedEnvoy(`http://${agent.host}:8502`, `${service}-proxy`)
+  onTestFinished(() => envoy.close())
+  await eventually(`the proxy of ${service} has its configuration`, () => envoy.isComplete)
+  return envoy
+}
+
+async function gauge(name: string): Promise<number | undefined> {
+  const { Gauges } = await client.get<{ Gauges: { Name: string; Value: number }[] }>('/v1/agent/metrics')
+  return Gauges.find(({ Name }) => Name.endsWith(name))?.Value
+}
+
+beforeAll(async () => {
+  await server.start()
+  await client.start()
+  await eventually('the authority is ready', () => client.get('/v1/agent/connect/ca/leaf/web'))
+})
+
+afterAll(async () => {
+  await Promise.all([server, client].map((agent) => agent.kill()))
+  rmSync(folder, { recursive: true })
+})
+
+test("Envoy gets its agent's own default policy", async () => {
+  const envoys = await Promise.all([server, client].map((agent) => startProxy(agent, 'web')))
+  // Only rules that allow somebody have a policy.
+  expect(envoys.map((envoy) => envoy.has('extension', 'consul-intentions-layer4'))).toEqual([false, true])
+})
+
+test('a closed stream and a deregistered proxy leave no query behind', async () => {
+  const [closed] = await Promise.all([startProxy(client, 'closed'), startProxy(client, 'gone')])
+  expect(await gauge('cache.queries_blocking')).toBeGreaterThan(0)
+  closed.close()
+  await client.put('/v1/agent/service/deregister/gone-proxy', {})
+  await eventually('the streams have ended', async () => (await gauge('xds.server.streams')) === 0)
+  // The defaults of a proxy are followed for as long as it is registered.
+  for (const service of ['web', 'closed'])
+    await client.put(`/v1/agent/service/deregister/${service}-proxy`, {})
+  await eventually('no query waits', async () => (await gauge('cache.queries_blocking')) === 0, 20_000)
+})
