@@ -8,7 +8,7 @@ import { textOf, type Scope } from '../base/msgpack/value.ts'
 import type { ApiHandler, ApiReply } from '../ports/request.ts'
 import { foreignScopeIn, reportingUnread, scopeRefusal } from './arguments.ts'
 import type { Answer, Call, Outcome } from './calls.ts'
-import { jsonOf, type Method, type Methods } from './methods/method.ts'
+import { jsonOf, Unsupported, type Method, type Methods } from './methods/method.ts'
 
 const nothing = Buffer.alloc(0)
 
@@ -27,6 +27,7 @@ export function answerWith(methods: Methods, handler: ApiHandler, log: Logger): 
         : errorOf(reply)
     } catch (error) {
       if (error instanceof InvariantViolation) throw error
+      if (error instanceof Unsupported) return { error: `${call.method} is not supported: ${error.message}` }
       if (error instanceof Malformed)
         return { error: `invalid arguments for ${call.method}: ${error.message}` }
       log.error('internal error while answering a Consul agent', { method: call.method, error })

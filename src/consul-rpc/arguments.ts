@@ -35,7 +35,7 @@ const withoutEffect = `
   UseCache MaxAge MustRevalidate StaleIfError MaxStaleDuration AllowNotModifiedResponse NodesOnly
   IncludeLocal IncludeGlobal CreateIndex ModifyIndex`
 
-/** These concern the service mesh, whose reads find nothing and whose writes are refused. */
+/** What the methods of the service mesh read. */
 const ofMesh =
   'MergeCentralConfig MeshGateway Mode UpstreamServiceNames UpstreamIDs Upstreams Legacy Exact Intention ' +
   'EvaluateInDatacenter EvaluateInNamespace EvaluateInPartition OverrideProtocol OverrideConnectTimeout OverrideMeshGateway'

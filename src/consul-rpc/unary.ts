@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import {
   loadPackageDefinition,
+  Metadata,
   status,
   type sendUnaryData,
   type Server,
@@ -9,6 +10,7 @@ import {
 } from '@grpc/grpc-js'
 import { loadSync } from '@grpc/proto-loader'
 import { Cancellation } from '../base/cancellation.ts'
+import { parseDurationMs } from '../base/duration.ts'
 import type { Choice__Output as Choice } from '../gen/hashicorp/consul/internal/operator/Choice.ts'
 import type { Outcome } from '../gen/hashicorp/consul/internal/operator/Outcome.ts'
 import type { ProtoGrpcType } from '../gen/operator.ts'
@@ -19,8 +21,9 @@ const contract = fileURLToPath(new URL('../../proto/consul/operator.proto', impo
 const loaded = loadPackageDefinition(loadSync(contract)) as unknown as ProtoGrpcType
 const { OperatorService } = loaded.hashicorp.consul.internal.operator
 
-/** They list parts of the service mesh. An empty message is an empty list. */
+/** They list peers and what concerns them, and there are none. An empty message is an empty list. */
 const emptyLists = [
+  '/hashicorp.consul.internal.peering.PeeringService/TrustBundleListByService',
   '/hashicorp.consul.internal.peering.PeeringService/PeeringList',
   '/hashicorp.consul.internal.peering.PeeringService/PeeringRead',
   '/hashicorp.consul.internal.configentry.ConfigEntryService/GetResolvedExportedServices',
@@ -37,11 +40,7 @@ const bytesOnly = {
 } as const
 
 export function addUnaryMethods(server: Server, handler: ApiHandler): void {
-  for (const path of emptyLists) {
-    const answer = (_: ServerUnaryCall<Buffer, Buffer>, reply: sendUnaryData<Buffer>): void =>
-      reply(null, Buffer.alloc(0))
-    server.addService({ List: { path, ...bytesOnly } }, { List: answer })
-  }
+  for (const path of emptyLists) server.addService({ List: { path, ...bytesOnly } }, { List: answerEmpty })
   server.addService(OperatorService.service, {
     TransferLeader(call: ServerUnaryCall<Choice, Outcome>, reply: sendUnaryData<Outcome>): void {
       void transferLeader(call, handler).then(
@@ -50,6 +49,20 @@ export function addUnaryMethods(server: Server, handler: ApiHandler): void {
       )
     },
   })
+}
+
+const waitMsMax = 600_000
+
+/** Every sidecar follows such a list, and asks again at once. So a call with an index waits until its time is over. */
+function answerEmpty(call: ServerUnaryCall<Buffer, Buffer>, reply: sendUnaryData<Buffer>): void {
+  const option = (name: string): string => String(call.metadata.get(name)[0] ?? '')
+  const waitMs = Math.min(parseDurationMs(option('max-query-time')) || waitMsMax, waitMsMax)
+  const answer = (): void => {
+    call.sendMetadata(Metadata.fromHttp2Headers({ index: '1' }))
+    reply(null, Buffer.alloc(0))
+  }
+  const timer = setTimeout(answer, Number(option('min-query-index')) > 0 ? waitMs : 0)
+  call.on('cancelled', () => clearTimeout(timer))
 }
 
 /** Rejects with the reason why the leader stays. */

@@ -133,7 +133,17 @@ test('below format level 4 it gets the default port, and its agent sees that the
   expect(result).not.toHaveProperty('NodeServices.Services.api.Ports')
 })
 
-test('the topology of a service is empty', async () => {
+test('the topology of a service outside the mesh is empty', async () => {
   const asked = recorded.find(({ method }) => method === 'Internal.ServiceTopology') as Call
   expect((await send(asked)).result).toMatchObject({ ServiceTopology: { MetricsProtocol: 'tcp' } })
+})
+
+test('what the mesh lacks fails with the reason, and only lists of peers are empty', async () => {
+  const Service = { Kind: 'connect-proxy', Service: 'p', Port: 1, Proxy: { DestinationServiceName: 'shop' } }
+  await call('Catalog.Register', { ...local, Service })
+  const asked = (method: string) => call(method, { ServiceName: 'shop' })
+  expect((await asked('Internal.ServiceTopology')).error).toContain('do not compute the topology')
+  expect((await asked('Internal.IntentionUpstreams')).error).toContain('no transparent proxies; list')
+  expect((await asked('FederationState.ListMeshGateways')).error).toContain('use retry_join_wan')
+  expect((await asked('Internal.ExportedPeeredServices')).result).toMatchObject({ KnownLeader: true })
 })

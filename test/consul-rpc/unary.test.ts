@@ -10,7 +10,10 @@ afterEach(() => {
 })
 
 /** Returns what calls a method with the bytes of a message. */
-async function serve(handler: ApiHandler): Promise<(path: string, request?: string) => Promise<Buffer>> {
+async function serve(
+  handler: ApiHandler,
+  options: Readonly<Record<string, string>> = {},
+): Promise<(path: string, request?: string) => Promise<Buffer>> {
   const server = new Server()
   addUnaryMethods(server, handler)
   const port = await new Promise<number>((resolve, reject) =>
@@ -23,7 +26,7 @@ async function serve(handler: ApiHandler): Promise<(path: string, request?: stri
     () => client.close(),
     () => server.forceShutdown(),
   )
-  const metadata = new Metadata()
+  const metadata = Metadata.fromHttp2Headers(options)
   metadata.set('x-consul-token', 'secret')
   const same = (bytes: Buffer): Buffer => bytes
   return (path, request = '') =>
@@ -61,7 +64,17 @@ test('there are no peerings and no exported services', async () => {
   const call = await serve(() => expect.unreachable())
   const lists = [
     'peering.PeeringService/PeeringList',
+    'peering.PeeringService/TrustBundleListByService',
     'configentry.ConfigEntryService/GetResolvedExportedServices',
   ]
   for (const list of lists) expect(await call(`/hashicorp.consul.internal.${list}`)).toHaveLength(0)
+})
+
+test('an empty list blocks for a caller that knows it, until its time is over', async () => {
+  const path = '/hashicorp.consul.internal.peering.PeeringService/TrustBundleListByService'
+  const waiting = async (time: string): Promise<string> => {
+    const call = await serve(() => expect.unreachable(), { 'min-query-index': '7', 'max-query-time': time })
+    return call(path).then(() => time, String)
+  }
+  expect(await Promise.race([waiting('10m0s'), waiting('200ms')])).toBe('200ms')
 })

@@ -1,9 +1,30 @@
-/** There is no service mesh, so these methods find nothing. */
-import { read, type Methods } from './method.ts'
+/** The parts of Consul's service mesh that we lack. The features of the mesh declare the methods of all other parts. */
+import { textOf } from '../../base/msgpack/value.ts'
+import { read, refused, Unsupported, type Methods } from './method.ts'
+import { rowsOf } from './records.ts'
+
+/** There are no peers, so nothing is imported or exported. The query only provides the index to wait for. */
+const ofPeers = read('/v1/config/exported-services', () => ({}))
+
+/** An empty list would take away the upstreams of running proxies. After an error, they keep those that they have. */
+const transparent = refused('there are no transparent proxies; list the upstreams of each sidecar')
+
+const federation = refused('datacenters cannot be joined through mesh gateways; use retry_join_wan')
 
 export const meshMethods: Methods = {
-  // Agents require the structure, even if it is empty.
-  'Internal.ServiceTopology': read('/v1/config/service-defaults', () => ({
-    ServiceTopology: { MetricsProtocol: 'tcp', TransparentProxy: false },
-  })),
+  'Internal.ExportedPeeredServices': ofPeers,
+  'Internal.PeeredUpstreams': ofPeers,
+  'Internal.IntentionUpstreams': transparent,
+  'Internal.IntentionUpstreamsDestination': transparent,
+  'Internal.ServiceGateways': transparent,
+  'Internal.AssignManualServiceVIPs': transparent,
+  'FederationState.Get': federation,
+  'FederationState.List': federation,
+  'FederationState.ListMeshGateways': federation,
+  'Internal.ServiceTopology': read('/v1/catalog/connect/{ServiceName}', (proxies, { ServiceKind }) => {
+    if (rowsOf(proxies).length > 0 || textOf(ServiceKind) !== '')
+      throw new Unsupported('servers do not compute the topology of the mesh; see its intentions instead')
+    // Agents require the structure, even if it is empty.
+    return { ServiceTopology: { MetricsProtocol: 'tcp', TransparentProxy: false } }
+  }),
 }

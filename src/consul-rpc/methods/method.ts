@@ -107,6 +107,17 @@ export function readPlain(path: string): Method {
   }
 }
 
+/** The caller gets the message as the reason. */
+export class Unsupported extends Error {}
+
+export function refused(reason: string): Method {
+  return {
+    result() {
+      throw new Unsupported(reason)
+    },
+  }
+}
+
 /** Most writes return nothing. */
 export const done = (): object => ({})
 

@@ -81,7 +81,10 @@ export class Subscriptions {
     const { Topic: number = 0, Key = '', NamedSubject, Datacenter = '' } = call.request
     const topic = topics.get(number)
     if (!topic)
-      throw new Refusal(status.INVALID_ARGUMENT, `topic ${number} is not supported: there is no service mesh`)
+      throw new Refusal(
+        status.INVALID_ARGUMENT,
+        `topic ${number} is not supported: only instances and service names can be followed`,
+      )
     const target = `${topic.path(NamedSubject?.Key || Key)}?dc=${encodeURIComponent(Datacenter)}${topic.options ?? ''}`
     const scope = scopeOf(call.request) ?? scopeOf(NamedSubject ?? {})
     if (scope && scope.field !== 'PeerName') throw new Refusal(status.INVALID_ARGUMENT, scopeRefusal(scope))

@@ -110,7 +110,7 @@ const serviceNames: Topic = {
   event: (name, isGone) => ({ Service: { Op: Number(isGone), Name: name } }),
 }
 
-/** By Consul's number. All others are about the service mesh. */
+/** By Consul's number. Only Consul's servers subscribe to the others. */
 export const topics: ReadonlyMap<number, Topic> = new Map([
   [1, instancesAt('/v1/health/service/')],
   [2, instancesAt('/v1/health/connect/')],
