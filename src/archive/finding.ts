@@ -1,5 +1,5 @@
 /** What the owner of a Consul cluster must know before a migration. Features find these in their own records. */
-import type { Stamped, TableRef } from '../state/index.ts'
+import type { ServiceRecord, Stamped, TableRef } from '../state/index.ts'
 
 /** `solve`: before the migration. `lost`: does not move. `different`: moves, and behaves differently. */
 export type Importance = 'solve' | 'lost' | 'different'
@@ -11,9 +11,10 @@ export interface Finding {
   readonly names: readonly string[]
 }
 
-/** `recordsOf` returns the records of a table in Consul's snapshot. */
+/** `recordsOf` returns the records of a table in Consul's snapshot. `proxies` are its instances with a `Kind`. */
 export type Findings = (
   recordsOf: <Row extends Stamped>(table: TableRef<Row>) => readonly Row[],
+  proxies: readonly ServiceRecord[],
 ) => readonly Finding[]
 
 /** One finding about all these names, or none if there are none. */

@@ -46,7 +46,8 @@ export class Content {
         return this.#put('session', listed.record.id, listed.record)
       case 'declared': {
         const { table, record } = listed
-        if (table.isHistory || table.isDerived || table.migrate?.isIgnored?.(record, this.#nowMs)) return
+        if (table.isHistory || (table.isDerived && !table.migrate)) return
+        if (table.migrate?.isIgnored?.(record, this.#nowMs)) return
         return this.#put(table.name, labelOf(table, record), record)
       }
       // Servers maintain these themselves.

@@ -83,6 +83,8 @@ function* aboutRecords({ survey, omissions }: Facts): Iterable<Finding> {
       all.flatMap(({ name }) => name || []),
     )
   }
+  if (omissions.some(({ type }) => type === 'peering'))
+    yield find('different', 'Calls from and to peers fail, and their services are no longer found')
   yield* survey.findings()
 }
 

@@ -19,6 +19,7 @@ export class Survey {
   /** By the name of their table. */
   readonly #declared: ReadonlyMap<string, Stamped[]>
   readonly #refusedServices: string[] = []
+  readonly #proxies: ServiceRecord[] = []
   readonly #longValues: string[] = []
   readonly #aliasChecks: string[] = []
 
@@ -48,7 +49,7 @@ export class Survey {
       (this.#declared.get(name) ?? []) as Row[]
     return [
       ...about(this.#refusedServices, 'different', 'Agents refuse these services when they register again'),
-      ...this.#ofFeatures.flatMap((findings) => findings(recordsOf)),
+      ...this.#ofFeatures.flatMap((findings) => findings(recordsOf, this.#proxies)),
       ...about(
         this.#longValues,
         'different',
@@ -63,6 +64,7 @@ export class Survey {
   }
 
   #addService(service: ServiceRecord): void {
+    if (service.kind !== '') this.#proxies.push(service)
     const name = `${service.id} on ${service.node}`
     const register = (): unknown => serviceRegistration(readServiceBody(agentServiceJson(service, '')))
     this.#refusedServices.push(...refusalsOf(name, register))

@@ -8,6 +8,8 @@ import { findingsOf, type Facts, type Finding } from '../../../src/cli/migrate/f
 import { reportJson, reportText } from '../../../src/cli/migrate/report.ts'
 import { newSurvey } from '../../../src/cli/migrate/inspect.ts'
 import { authMethods, bindingRules, policies } from '../../../src/features/acl/tables.ts'
+import { serviceProxy } from '../../../src/records/proxy.ts'
+import { aService } from '../../state/builders.ts'
 import type { ListedRecord, Table } from '../../../src/state/index.ts'
 
 const samples = join(import.meta.dirname, '../../releases/consul')
@@ -57,7 +59,7 @@ test('the report says what stays behind, what is different, and what to type nex
   }
   const text = reportText(report)
   expect(text).toMatch(
-    /^Consul 1\.21\.4 at http:\/\/old:8500: datacenter dc1, 1 server, 1 client\n\nStays behind:\n/,
+    /^Consul 1\.21\.4 at http:\/\/old:8500: datacenter dc1, 1 server, 1 client\n\nTo solve first:\n {2}\* Transparent proxies .*: invented-db-proxy on invented-external-1\n\nStays behind:\n/,
   )
   expect(text).toContain('  * api-gateway: invented-gateway\n')
   expect(text).not.toContain('  * service-defaults')
@@ -160,4 +162,39 @@ test('what a cluster imported from a peer stays behind, and is not counted', asy
   expect(reportText({ address: '', facts, findings, next: '' })).toContain(
     ' 2 services, 2 checks, 2 external nodes',
   )
+})
+
+test.each([
+  ['connect-proxy', { Mode: 'transparent' }, 'solve: Transparent proxies learn no new upstreams'],
+  ['api-gateway', {}, 'solve: API gateways lose their listeners'],
+  [
+    'connect-proxy',
+    { Upstreams: [{ DestinationName: 'db', DestinationPeer: 'stage' }] },
+    'solve: Upstreams in a peer',
+  ],
+  ['mesh-gateway', {}, "lost: Mesh gateways only run on Consul's agents"],
+  [
+    'connect-proxy',
+    { Upstreams: [{ DestinationName: 'db', MeshGateway: { Mode: 'local' } }] },
+    'use no mesh gateway',
+  ],
+  ['connect-proxy', { EnvoyExtensions: [{ Name: 'builtin/ext-authz' }] }, 'an extension rejects get through'],
+  ['connect-proxy', { Config: { envoy_public_listener_json: '{}' } }, 'instead of their raw Envoy JSON'],
+  ['connect-proxy', { MutualTLSMode: 'permissive' }, 'reject callers without mutual TLS'],
+])('a %s with %j is named with the consequence, and a plain sidecar is not', async (kind, settings, says) => {
+  const survey = await newSurvey(0)
+  const add = (id: string, of: string, more: object): void => {
+    const proxy = serviceProxy.fromJson({ DestinationServiceName: 'web', ...more })
+    survey.add(listed('service', { ...aService({ id, kind: of, proxy }), node: 'n' }))
+  }
+  add('plain', 'connect-proxy', {})
+  add('special', kind, settings)
+  const found = texts(survey.end().findings())
+  expect(found.filter((text) => text.includes(says))).toEqual([expect.stringMatching(/: special on n$/)])
+  expect(found.join()).not.toContain('plain on n')
+})
+
+test('entries and the authority are copied and compared', async () => {
+  const counts = Object.fromEntries((await factsOf('1.21.4')).survey.content.counts)
+  expect(counts).toMatchObject({ 'CA root': 1, 'CA configuration': 1, 'config entry': expect.any(Number) })
 })

@@ -6,6 +6,7 @@ import { sidecarSettings } from './settings.ts'
 export const sidecars: Feature = {
   name: 'mesh/sidecars',
   server: () => import('./server.ts'),
+  findings: () => import('./findings.ts'),
   settings: sidecarSettings,
   open: (agent) => Promise.resolve({ start: (ports) => loadAtFirstProxy(agent, ports) }),
 }

@@ -85,7 +85,7 @@ test('with Vault as provider, migrate reports it, no secret is shown, and the ro
     keys: [],
     configuration: vault,
   })
-  expect(findings(() => [vault] as never)).toMatchObject([{ importance: 'solve', names: ['vault'] }])
+  expect(findings(() => [vault] as never, [])).toMatchObject([{ importance: 'solve', names: ['vault'] }])
   const shown = [configurationTable.decode?.(vault), keyTable.decode?.(keys[0] as never)]
   const { text } = await ask(world.server, 'GET /v1/connect/ca/configuration')
   expect(JSON.stringify(shown) + text).not.toMatch(/secret|PRIVATE KEY/)

@@ -88,7 +88,7 @@ test('an imported failover to a peer does not go to a local service of that name
 
 test('migrate names the imported fields that have no effect', () => {
   const { state } = importing('service-defaults', { Name: 'web', Mode: 'transparent' })
-  expect(findings((table) => state.table(table).rows().all())).toMatchObject([
+  expect(findings((table) => state.table(table).rows().all(), [])).toMatchObject([
     { importance: 'lost', names: [expect.stringContaining('service-defaults/web: Mode = "transparent"')] },
   ])
 })

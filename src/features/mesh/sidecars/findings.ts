@@ -1,0 +1,64 @@
+/** What `migrate` reports about the proxies and gateways of a Consul cluster. Consul has merged their defaults into them. Pure. */
+import { about, type Findings, type Importance } from '../../../archive/finding.ts'
+import { emptyProxy, type ServiceProxy } from '../../../records/proxy.ts'
+
+type Rule = readonly [Importance, text: string, applies: (proxy: ServiceProxy, kind: string) => boolean]
+
+const withUpstreams = (proxy: ServiceProxy) => [proxy, ...proxy.upstreams]
+const rawJson = /^envoy_(public_listener|local_cluster|listener|cluster|listener_tracing)_json$/i
+
+const rules: readonly Rule[] = [
+  [
+    'solve',
+    "Transparent proxies learn no new upstreams from Proconsul's servers, and reach only listed upstreams on its agents. List the Upstreams of",
+    ({ mode }) => mode === 'transparent',
+  ],
+  [
+    'solve',
+    'API gateways lose their listeners and routes. Replace them with an ingress-gateway and a service-router',
+    (_, kind) => kind === 'api-gateway',
+  ],
+  [
+    'solve',
+    'Upstreams in a peer have no instances any more. Name a Datacenter instead in',
+    ({ upstreams }) => upstreams.some(({ destinationPeer }) => destinationPeer !== ''),
+  ],
+  [
+    'lost',
+    "Mesh gateways only run on Consul's agents, and join no datacenters or peers",
+    (_, kind) => kind === 'mesh-gateway',
+  ],
+  [
+    'lost',
+    "On Proconsul's agents, these proxies use no mesh gateway, so they must reach the hosts of other datacenters directly",
+    (proxy) => withUpstreams(proxy).some(({ meshGateway }) => ['local', 'remote'].includes(meshGateway.mode)),
+  ],
+  [
+    'lost',
+    "On Proconsul's agents, these proxies run without their Envoy extensions, so calls that an extension rejects get through",
+    ({ envoyExtensions }) => envoyExtensions.length > 0,
+  ],
+  [
+    'lost',
+    "On Proconsul's agents, these proxies get the usual listeners and clusters instead of their raw Envoy JSON",
+    (proxy) =>
+      withUpstreams(proxy).some(({ config }) =>
+        Object.keys(config).some((key) => rawJson.test(key) && config[key]),
+      ),
+  ],
+  [
+    'lost',
+    "On Proconsul's agents, these proxies reject callers without mutual TLS",
+    ({ mutualTlsMode }) => mutualTlsMode === 'permissive',
+  ],
+]
+
+export const findings: Findings = (_, proxies) =>
+  rules.flatMap(([importance, text, applies]) => {
+    const concerned = proxies.filter(({ proxy = emptyProxy, kind }) => applies(proxy, kind))
+    return about(
+      concerned.map(({ id, node }) => `${id} on ${node}`),
+      importance,
+      text,
+    )
+  })
