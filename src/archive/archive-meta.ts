@@ -16,4 +16,6 @@ export interface ArchiveMeta {
   readonly Size: number
   /** Only in Proconsul, for the format of Consul: how many records of each kind the archive leaves out. */
   readonly Omitted?: Readonly<Record<string, number>>
+  /** Likewise: the records that Consul 1.8 cannot read, each kind with the minor number of the first release that can. */
+  readonly Needs?: Readonly<Record<string, number>>
 }

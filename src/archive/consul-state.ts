@@ -5,16 +5,17 @@ import type { Table } from '../state/index.ts'
 export { formatLosses } from '../state/index.ts'
 export { isConsulSnapshot, type Omission }
 
-/** Passes on our own `state.bin` as it is, and converts that of Consul. `omit` receives what is left out. */
+/** Passes on our own `state.bin` as it is, and converts that of Consul. `omit` receives what is left out. See `Conversion` for `logIndex`. */
 export async function* inOurFormat(
   tables: readonly Table[],
   state: AsyncIterable<Buffer>,
   omit: (omission: Omission) => void,
+  logIndex = 0,
 ): AsyncGenerator<Buffer> {
   let conversion: Conversion | undefined
   let isFirst = true
   for await (const chunk of state) {
-    if (isFirst && isConsulSnapshot(chunk)) conversion = new Conversion(tables, sha256, omit)
+    if (isFirst && isConsulSnapshot(chunk)) conversion = new Conversion(tables, sha256, omit, logIndex)
     isFirst = false
     if (conversion) yield* conversion.add(chunk)
     else yield chunk

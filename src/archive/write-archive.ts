@@ -11,7 +11,7 @@ export interface ArchiveParts {
   readonly state: Iterable<Buffer>
   readonly nowMs: number
   /** Is called once, after the first reading of `state`. */
-  readonly omitted?: () => ArchiveMeta['Omitted']
+  readonly notes?: () => Pick<ArchiveMeta, 'Omitted' | 'Needs'>
 }
 
 /** Streams the archive without ever holding all of it in memory or on disk. */
@@ -23,17 +23,14 @@ export async function* writeArchive(parts: ArchiveParts): AsyncGenerator<Buffer>
   yield* gzip as AsyncIterable<Buffer>
 }
 
-async function* tar({ meta, state, nowMs, omitted }: ArchiveParts): AsyncGenerator<Buffer> {
+async function* tar({ meta, state, nowMs, notes }: ArchiveParts): AsyncGenerator<Buffer> {
   const slice = new TimeSlice()
   let Size = 0
   for (const chunk of state) {
     Size += chunk.length
     if (slice.isUsedUp) await slice.renew()
   }
-  const Omitted = omitted?.()
-  const metaBytes = Buffer.from(
-    JSON.stringify({ ...meta, Size, ...(Omitted && { Omitted }) } satisfies ArchiveMeta),
-  )
+  const metaBytes = Buffer.from(JSON.stringify({ ...meta, Size, ...notes?.() } satisfies ArchiveMeta))
   yield* file(files.meta, metaBytes, nowMs)
   yield tarHeader({ name: files.state, size: Size }, nowMs)
   const hash = createHash('sha256')

@@ -115,6 +115,14 @@ test('a query that waits is answered when a snapshot is restored, also if its in
   expect(Number(headers['X-Consul-Index'])).toBeLessThan(index)
 })
 
+test.each(['format=consul&consul-version=1.7', 'format=consul&consul-version=new', 'consul-version=1.12'])(
+  'a snapshot with %s is refused with the remedy',
+  async (query) => {
+    const { status, body } = await client.request('GET', '/v1/snapshot', { query })
+    expect([status, body.toString()]).toEqual([400, expect.stringContaining('such as 1.12')])
+  },
+)
+
 test('an invalid archive is rejected with the reason, and nothing changes', async () => {
   await write('a', 'b')
   const good = await save()

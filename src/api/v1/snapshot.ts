@@ -2,8 +2,8 @@ import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { Omission } from '../../archive/consul/index.ts'
 import { openArchive } from '../../archive/read-archive.ts'
-import { writeArchive } from '../../archive/write-archive.ts'
-import { formatLosses, type Losses } from '../../state/snapshot/losses.ts'
+import { writeArchive, type ArchiveParts } from '../../archive/write-archive.ts'
+import { formatLosses } from '../../state/snapshot/losses.ts'
 import type { Call } from '../call.ts'
 import { readOptions, refuseForeign } from '../reading/read-options.ts'
 import { freshness, type RegistryContext } from '../reading/registry-context.ts'
@@ -15,6 +15,7 @@ export async function saveSnapshot(context: RegistryContext, call: Call): Promis
   const { mode } = readOptions(call, context)
   refuseForeign(call.query, registry.datacenter)
   const forConsul = isForConsul(call.query.first('format'))
+  const minor = minorOf(call.query.first('consul-version'), forConsul)
   await registry.readBarrier(mode)
   const { index: position, term, content } = registry.snapshot()
   // Consul continues to count from there. The indexes of our state may be ahead of our log.
@@ -29,14 +30,14 @@ export async function saveSnapshot(context: RegistryContext, call: Call): Promis
   if (!forConsul) return { ...emptyReply, headers, stream: writeArchive({ meta, state: content, nowMs }) }
   // Imported when needed, here and below, because client agents load this file but handle no snapshots.
   const { inConsulFormat } = await import('../../archive/consul/index.ts')
-  const state = inConsulFormat(registry.state.schema.tables, content, registry.datacenter)
-  const omitted = (): Readonly<Losses> => {
+  const state = inConsulFormat(registry.state.schema.tables, content, registry.datacenter, minor)
+  const notes: ArchiveParts['notes'] = () => {
     const words = formatLosses(state.losses())
     // Consul's agents always get this format, and cannot tell their user.
     if (words) log.warn('a snapshot for Consul leaves out what Consul cannot store', { omitted: words })
-    return state.losses()
+    return { Omitted: state.losses(), Needs: state.needs() }
   }
-  return { ...emptyReply, headers, stream: writeArchive({ meta, state, nowMs, omitted }) }
+  return { ...emptyReply, headers, stream: writeArchive({ meta, state, nowMs, notes }) }
 }
 
 function isForConsul(format = 'proconsul'): boolean {
@@ -45,16 +46,27 @@ function isForConsul(format = 'proconsul'): boolean {
   throw failure('api.bad-request', { reason })
 }
 
+/** Infinity unless the caller names a release 1.x of Consul. */
+function minorOf(version: string | undefined, forConsul: boolean): number {
+  if (version === undefined) return Infinity
+  const [, major, minor] = (/^v?(\d+)\.(\d+)(?:\.\d+)?$/.exec(version) ?? []).map(Number)
+  if (forConsul && major !== undefined && major > 1) return Infinity
+  if (forConsul && major === 1 && minor !== undefined && minor >= 8) return minor
+  const reason = `?consul-version needs format=consul and a release from 1.8 on, such as 1.12; got ${JSON.stringify(version)}`
+  throw failure('api.bad-request', { reason })
+}
+
 /** Responds after the state of the cluster was replaced. The members of the cluster stay the same. */
 export async function restoreSnapshot({ registry, log }: RegistryContext, call: Call): Promise<ApiReply> {
   refuseForeign(call.query, registry.datacenter)
   const { stream, body } = call.request
-  const { state } = await openArchive(stream ?? [body])
+  const { meta, state } = await openArchive(stream ?? [body])
   const { countsInWords, inOurFormat } = await import('../../archive/consul-state.ts')
   const omissions: Omission[] = []
-  const content = inOurFormat(registry.state.schema.tables, state, (omission) => {
+  const omit = (omission: Omission): void => {
     if (omission.data !== undefined) omissions.push({ ...omission, data: undefined })
-  })
+  }
+  const content = inOurFormat(registry.state.schema.tables, state, omit, meta.Index)
   const { index: appliedIndex, losses } = await registry.restore(content)
   if (omissions.length > 0) {
     log.warn('restored a snapshot of Consul without the records that are not supported', {

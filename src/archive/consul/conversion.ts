@@ -51,6 +51,7 @@ export function isConsulSnapshot(chunk: Buffer): boolean {
 export class Conversion {
   readonly #stream = new RecordStream((type, value) => this.#convert(type, value))
   readonly #schema: Schema
+  readonly #logIndex: number
   readonly #tools: ConversionTools
   readonly #omit: (omission: Omission) => void
   /** Nodes with everything on them, until their coordinates have arrived. By case-folded name. */
@@ -64,11 +65,17 @@ export class Conversion {
   #frames: Frame[] = []
   #count = 0
 
+  /**
+   * `logIndex` is that of the archive. The state may have a lower one, because Consul does not store the certificates that it signs.
+   * Its agents ignore a renewed certificate unless its index is higher, so counting must continue from the log.
+   */
   constructor(
     tables: readonly Table[],
     hashOf: ConversionTools['hashOf'],
     omit: (omission: Omission) => void,
+    logIndex = 0,
   ) {
+    this.#logIndex = logIndex
     this.#schema = new Schema(tables)
     this.#topics = new Set(this.#schema.permanentTopics)
     this.#tools = {
@@ -102,7 +109,7 @@ export class Conversion {
   }
 
   get #lastIndex(): number {
-    return this.#stream.lastIndex ?? 0
+    return Math.max(this.#stream.lastIndex ?? 0, this.#logIndex)
   }
 
   /** Answers about absent names get the index of the snapshot: it is never lower than what clients have seen. */

@@ -35,29 +35,46 @@ const serverService = 'consul'
 export interface ConsulState extends Iterable<Buffer> {
   /** What Consul cannot store. It is known after the first complete iteration. */
   losses(): Readonly<Losses>
+  /** What only later releases than 1.8 can read, with the first of them. It is known at the same time. */
+  needs(): Readonly<Needs>
+}
+
+/** The minor number of a release of Consul, by what users call the records. */
+export type Needs = Record<string, number>
+
+interface Notes {
+  readonly losses: Losses
+  readonly needs: Needs
 }
 
 /**
  * The result can be iterated more than once if `snapshot` can. Chunks are empty where Consul has no such records, so that
- * each takes little time. Throws `snapshot.damaged`.
+ * each takes little time. Derived records that Consul 1.`minor` cannot read are left out. Throws `snapshot.damaged`.
  */
 export function inConsulFormat(
   tables: readonly Table[],
   snapshot: Iterable<Buffer>,
   datacenter: string,
+  minor = Infinity,
 ): ConsulState {
-  let losses: Losses = {}
+  let notes: Notes = { losses: {}, needs: {} }
   return {
     *[Symbol.iterator]() {
-      losses = yield* convert(new Schema(tables), snapshot, datacenter)
+      notes = yield* convert(new Schema(tables), snapshot, datacenter, minor)
     },
-    losses: () => losses,
+    losses: () => notes.losses,
+    needs: () => notes.needs,
   }
 }
 
-function* convert(schema: Schema, snapshot: Iterable<Buffer>, datacenter: string): Generator<Buffer, Losses> {
-  const losses: Losses = {}
-  const lose: Lose = (what) => countLoss(losses, what)
+function* convert(
+  schema: Schema,
+  snapshot: Iterable<Buffer>,
+  datacenter: string,
+  minor: number,
+): Generator<Buffer, Notes> {
+  const notes: Notes = { losses: {}, needs: {} }
+  const lose: Lose = (what) => countLoss(notes.losses, what)
   let writer = new Writer(chunkBytes)
   const write: Write = (type, value) => {
     if (type !== undefined) writer.byte(type)
@@ -66,7 +83,7 @@ function* convert(schema: Schema, snapshot: Iterable<Buffer>, datacenter: string
   const writers = byKind(recordWriter(datacenter, write, lose))
   const reader = new SnapshotReader(schema, (kind, body) => {
     const declared = schema.kind(kind)
-    if (declared) writeDeclared(declared, body, write, lose)
+    if (declared) writeDeclared(declared, body, write, { ...notes, minor })
     else writers.get(kind)?.(body as never)
   })
   for (const chunk of snapshot) {
@@ -75,22 +92,29 @@ function* convert(schema: Schema, snapshot: Iterable<Buffer>, datacenter: string
     writer = new Writer(chunkBytes)
   }
   reader.end()
-  return losses
+  return notes
 }
 
 /** Receives the header without a type, then records. */
 type Write = (type: number | undefined, value: Value) => void
 type Lose = (what: string) => void
 
-function writeDeclared({ table, mark }: TableKind, body: unknown, write: Write, lose: Lose): void {
-  if (mark) write(types.index, { Key: mark.consulKey, Value: (body as MarkRow).index })
-  else if (table.consul === 'none') lose(lossOf(table))
-  else {
-    const { type, wrap, older } = table.consul
-    const reverted = older?.revert(body as Stamped)
-    if (older && reverted) for (const value of reverted) write(older.type, value)
-    else write(type, wrap?.(body as Stamped) ?? table.record.write(body as Stamped))
-  }
+function writeDeclared(
+  { table, mark }: TableKind,
+  body: unknown,
+  write: Write,
+  { losses, needs, minor }: Notes & { readonly minor: number },
+): void {
+  if (mark) return write(types.index, { Key: mark.consulKey, Value: (body as MarkRow).index })
+  if (table.consul === 'none') return countLoss(losses, lossOf(table))
+  const { type, wrap, older, since } = table.consul
+  const record = body as Stamped
+  const reverted = older?.revert(record)
+  if (older && reverted) return reverted.forEach((value) => write(older.type, value))
+  const need = since?.(record)
+  if (need && need.minor > minor && table.isDerived) return countLoss(losses, lossOf(table))
+  if (need) needs[need.what] = need.minor
+  write(type, wrap?.(record) ?? table.record.write(record))
 }
 
 /** Undefined for what Consul does not store. */

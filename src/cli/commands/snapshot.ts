@@ -34,6 +34,11 @@ export const save = agentCommand({
       help: 'Add these to the file name, separated by commas: version, dc, node, status',
     },
     format: { kind: 'text', value: 'PROGRAM', help: 'Who can restore it: proconsul (default) or consul' },
+    'consul-version': {
+      kind: 'text',
+      value: 'RELEASE',
+      help: 'With -format=consul: fail unless this release, such as 1.12, can restore it',
+    },
     ...clusterFlags,
   },
   trouble: 'Error saving snapshot',
@@ -41,18 +46,27 @@ export const save = agentCommand({
     const file = await nameWith(flags['append-filename'], fileOf(args), api)
     const unverified = `${file}.unverified`
     try {
-      const { format } = flags
-      const { body } = await api.transfer('GET', '/v1/snapshot', { query: { format } })
+      const { format, 'consul-version': version } = flags
+      const { body } = await api.transfer('GET', '/v1/snapshot', {
+        query: { format, 'consul-version': version },
+      })
       try {
         system.files.preparePrivateFile(unverified)
         await pipeline(body, createWriteStream(unverified, { flush: true, mode: 0o600 }))
       } catch (error) {
         throw new Refusal(`Error writing unverified snapshot file: ${(error as Error).message}`)
       }
-      const { Index, Omitted = {} } = await verify(unverified, format)
+      const { Index, Omitted = {}, Needs = {} } = await verify(unverified, format)
+      const needed = neededRelease(Needs, version)
+      if (needed && version)
+        throw new Refusal(
+          `Consul ${version} would crash on this snapshot. ${needed} Delete these records first, or use a newer release.`,
+        )
       await system.files.retryWhileOpen(() => rename(unverified, file))
       world.print(`Saved and verified snapshot to index ${Index}\n`)
       const omitted = formatLosses(Omitted)
+      if (needed)
+        world.complain(`${file}: ${needed} Earlier releases crash on it; name yours with -consul-version.`)
       if (omitted) world.complain(`${file} leaves out what Consul cannot store (${omitted}).`)
       world.complain(
         `${file} contains secrets: all keys, and all tokens. Allow only administrators to read it.`,
@@ -62,6 +76,15 @@ export const save = agentCommand({
     }
   },
 })
+
+/** A sentence about the records that Consul in this `version` cannot read, if there are any. */
+function neededRelease(needs: Readonly<Record<string, number>>, version = '1.8'): string | undefined {
+  const [major = 1, minor = 0] = version.replace('v', '').split('.').map(Number)
+  const later = Object.entries(needs).filter(([, since]) => major === 1 && since > minor)
+  if (later.length === 0) return undefined
+  const reasons = later.map(([what, since]) => `${what}: 1.${since}`).join(', ')
+  return `It needs Consul 1.${Math.max(...later.map(([, since]) => since))} or newer (${reasons}).`
+}
 
 export const restore = agentCommand({
   purpose:

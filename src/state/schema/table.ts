@@ -102,6 +102,8 @@ export interface ConsulForm<Row> {
     /** The reverse, for a record that loses nothing by it: earlier releases cannot read it otherwise. */
     readonly revert: (record: Row) => readonly Value[] | undefined
   }
+  /** The first release of Consul that can read the record, by its minor number, if that is above 8. Earlier ones crash. */
+  readonly since?: (record: Row) => { readonly minor: number; readonly what: string } | undefined
   /** What users lose with a field that `record.unread` reports, if that is not obvious. */
   readonly consequenceOf?: (path: string, fields: Fields) => string | undefined
 }
@@ -189,8 +191,10 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   >
   /** The quota counts the records as history. `migrate` ignores them, and so does a restore below their format level. */
   readonly isHistory?: true
-  /** The leader derives the records from others. `migrate` ignores them, and so does a restore below their format level. */
+  /** The leader derives the records. A restore below their format level ignores them, and so does `migrate` without its option. */
   readonly isDerived?: true
+  /** A restore gives the whole table the latest index instead of the saved one, for readers that ignore lower indexes. */
+  readonly isNewAfterRestore?: true
   /** See `customTable`. */
   readonly store?: StoreRef<CustomStore>['store']
   /** How `migrate` compares the records of two clusters. */

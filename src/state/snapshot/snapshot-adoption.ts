@@ -27,6 +27,7 @@ import { SnapshotReader } from './snapshot-reader.ts'
 import { SnapshotFootprint } from '../usage/snapshot-footprint.ts'
 import { recordBytes } from '../usage/footprint.ts'
 import type { Schema } from '../schema/schema.ts'
+import { tableTopic } from '../schema/table-topics.ts'
 
 export interface Owner {
   /** The last entry of our log. */
@@ -62,10 +63,13 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     footprint.add(kind, body)
     count += 1
   }
+  const renewed = new Set(schema.tables.filter(({ isNewAfterRestore }) => isNewAfterRestore).map(tableTopic))
   const reader = new SnapshotReader(schema, (kind, body) => {
     // The offset of this cluster follows the head instead, so the records are counted anew.
     if (kind === kinds.indexOffset) return
     if (kind === kinds.end) return add(kind, { records: count } satisfies End)
+    const topic = kind === kinds.scope ? (body as IndexRow)[0] : ''
+    if (renewed.has(topic)) return add(kind, [topic, owner.position + offset] satisfies IndexRow)
     const declared = schema.kind(kind)
     const ofRecord = declared && !declared.mark ? declared.table.levelOf?.(body as Stamped) : undefined
     const needed = ofRecord ?? schema.levelOfKind(kind) ?? Infinity

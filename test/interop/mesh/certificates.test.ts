@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { leaf, roots } from '../../../src/features/mesh/ca/records.ts'
 import { AgentProcess, run } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -47,6 +47,9 @@ let fromConsul: Identity
 
 beforeAll(async () => {
   await Promise.all([first.start(), ours.start()])
+  // So that its log is longer than ours.
+  await identity(first, 'ready')
+  for (let count = 0; count < 40; count++) await first.put('/v1/kv/count', String(count))
   fromConsul = await identity(first, 'db')
   await identity(ours, 'ready')
   await command(first, 'snapshot', 'save', file('consul.snap'))
@@ -62,6 +65,10 @@ async function expectMutualTrust(one: Identity, other: Identity): Promise<void> 
   expect(await handshake(one, other)).toContain(one.leaf.serviceUri)
   expect(await handshake(other, one)).toContain(other.leaf.serviceUri)
 }
+
+test("our leaves have higher indexes than those of Consul's servers, because its agents would ignore them otherwise", async () => {
+  expect((await identity(client, 'next')).leaf.modifyIndex).toBeGreaterThan(fromConsul.leaf.modifyIndex)
+})
 
 test("leaves of Consul's servers, of our agent and of Consul's agent on our server accept each other", async () => {
   onTestFailed(() => console.log(ours.output, client.output))
@@ -108,4 +115,24 @@ test('a snapshot takes the rotated authority back to Consul', async () => {
   })
   await expectMutualTrust(back, web)
   await expectMutualTrust(back, fromConsul)
+})
+
+test('agents follow a restored authority of another trust domain, although its indexes are lower', async () => {
+  const before = await identity(ours, 'db')
+  const path = '/v1/agent/connect/ca/roots'
+  const known = Number((await client.api.request('GET', path)).headers['x-consul-index'])
+  const other = new AgentProcess(`${net}.5`, 'server-1', ['-dev'])
+  onTestFinished(async () => void (await other.kill()))
+  await other.start()
+  const { trustDomain } = (await identity(other, 'db')).roots
+  expect(Number((await other.api.request('GET', path)).headers['x-consul-index'])).toBeLessThan(known)
+  await command(other, 'snapshot', 'save', file('other.snap'))
+  await command(ours, 'snapshot', 'restore', file('other.snap'))
+  // The proxies on Consul's agents wait like this.
+  expect(await client.get(`${path}?index=${known}`)).toMatchObject({ TrustDomain: trustDomain })
+  const renewed = leaf.fromJson(
+    await ours.get(`/v1/agent/connect/ca/leaf/db?index=${before.leaf.modifyIndex}`),
+  )
+  expect(renewed.serviceUri).toContain(trustDomain)
+  await expectMutualTrust(await identity(ours, 'db'), await identity(client, 'new'))
 })

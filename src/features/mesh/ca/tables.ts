@@ -115,7 +115,12 @@ const countLeaf: CommandDeclaration<CountLeafCommand> = {
 }
 
 /** A leader without an authority creates one, so every cluster has these records without any user. */
-const common = { command: [setAuthority, countLeaf], level: 4, isDerived: true } as const
+const common = {
+  command: [setAuthority, countLeaf],
+  level: 4,
+  isDerived: true,
+  isNewAfterRestore: true,
+} as const
 
 export const rootTable: Table<StoredRoot, never, never> = table({
   ...common,
@@ -133,6 +138,8 @@ export const rootTable: Table<StoredRoot, never, never> = table({
   },
   lostAs: 'root certificates of the service mesh',
   decodedAs: 'ConnectCA',
+  // The leader removes old roots and their keys at any time.
+  migrate: { isTransient: true, isIgnored: ({ active }) => !active },
 })
 
 export const keyTable: Table<StoredKey, never, never> = table({
@@ -155,6 +162,7 @@ export const configurationTable: Table<StoredConfiguration, never, never> = tabl
   snapshotKind: 112,
   consul: { type: 15 },
   decodedAs: 'ConnectCAConfig',
+  migrate: { isTransient: true },
   decode: (stored) => ({ ...configurationJson(stored), ClusterID: stored.clusterId }),
 })
 

@@ -77,6 +77,9 @@ function showInstance(instance: ServiceInstance, state: StateView): ServiceInsta
   return { ...instance, service: { ...service, taggedAddresses } }
 }
 
+/** Consul 1.11 and 1.12 have them in another layout. */
+const since = (): { minor: number; what: string } => ({ minor: 13, what: 'virtual IPs' })
+
 const shared = { command: [], level: 4, isDerived: true, lostAs: 'virtual IPs' } as const
 
 export const tables: readonly Table[] = [
@@ -87,7 +90,7 @@ export const tables: readonly Table[] = [
     key: ({ service }) => virtualIpKey(service.name, service.peer),
     keysIgnoreCase: true,
     snapshotKind: 120,
-    consul: { type: 32 },
+    consul: { type: 32, since },
     decodedAs: 'ServiceVirtualIP',
     showInstance,
     onNameChange: settle,
@@ -99,7 +102,7 @@ export const tables: readonly Table[] = [
     record: freeIpRecord,
     key: ({ offset, isCounter }) => (isCounter ? counterKey : sortable(offset)),
     snapshotKind: 121,
-    consul: { type: 33 },
+    consul: { type: 33, since },
     decodedAs: 'FreeVirtualIP',
   }),
 ]

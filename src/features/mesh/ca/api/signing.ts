@@ -67,7 +67,9 @@ export async function signLeaf(context: CaContext, call: Call): Promise<ApiReply
   }
   const certificates = await import('../certificates.ts')
   // The entry also proves that this server still leads, and so knows the current root and the current rights.
-  const { index } = await registry.write({ type: 'count-leaf' })
+  const { index: position } = await registry.write({ type: 'count-leaf' })
+  // After a restore, indexes are ahead of the log, and so are those of the leaves that agents have.
+  const index = position + registry.state.indexOffset
   await call.rights.renew()
   call.rights.require('service', 'write', service)
   const { authority, signer, root } = signingAuthority(context)

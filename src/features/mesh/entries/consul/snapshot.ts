@@ -17,11 +17,22 @@ import type { ServiceResolver } from '../kinds/service-resolver.ts'
 import { normalizeEntry } from '../normalize.ts'
 import { entryFieldsIn, packedEntry } from './msgpack.ts'
 
+/** Consul 1.8 has the other kinds. */
+const firstMinors: Partial<Record<ConfigEntry['kind'], number>> = {
+  'service-intentions': 9,
+  mesh: 10,
+  'exported-services': 13,
+}
+
 export const consulForm: ConsulForm<ConfigEntry> = {
   type: 22,
   unwrap: (value) => entryFieldsIn(kindAndFieldsOf(value)),
   wrap: (entry) => encodeValues(entry.kind, { Entry: packedEntry(entry) }),
   convert,
+  since({ kind }) {
+    const minor = firstMinors[kind]
+    return minor === undefined ? undefined : { minor, what: `${kind} entries` }
+  },
   older: { type: 12, convert: entriesOfOldIntentions, revert: oldIntentionsOf },
 }
 
