@@ -28,7 +28,7 @@ const patientGossip = '-hcl=gossip_lan { suspicion_mult = 100 }'
 const consulArgs = (name: string): string[] => [
   `-data-dir=${join(folder, name)}`,
   `-retry-join=${consulNet}.1`,
-  '-hcl=disable_update_check = true',
+  '-hcl=disable_update_check = true connect { enabled = true }',
   patientGossip,
   `-hcl=${acl('master')}`,
 ]
@@ -130,6 +130,13 @@ async function fill(): Promise<void> {
   await put(old, '/v1/catalog/register', { Node: 'outside', Address: '10.9.9.9', Service: db, Checks })
   const query = { Name: 'passing-web', Service: { Service: 'web', OnlyPassing: true } }
   await put(old, '/v1/query', query, 'POST')
+  await put(old, '/v1/config', { Kind: 'service-resolver', Name: 'web', ConnectTimeout: '7s' })
+  await put(
+    old,
+    '/v1/connect/intentions',
+    { SourceName: 'web', DestinationName: 'db', Action: 'allow' },
+    'POST',
+  )
   const Rules =
     'key_prefix "config/" { policy = "read" } service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }'
   await put(old, '/v1/acl/policy', { Name: 'readers', Rules })
@@ -377,6 +384,12 @@ test('migrate survives the servers that it was started with, on both sides', asy
 
 test('migrate copies everything until Consul is stopped, and Consul can be started again', async () => {
   await put(old, '/v1/kv/config/followed', 'yes')
+  await put(old, '/v1/config', { Kind: 'service-resolver', Name: 'web', ConnectTimeout: '8s' })
+  await put(old, '/v1/connect/ca/configuration', {
+    Provider: 'consul',
+    Config: { PrivateKeyType: 'ec', PrivateKeyBits: 384 },
+  })
+  const { ActiveRootID, TrustDomain } = await old.get<Record<string, string>>('/v1/connect/ca/roots')
   const last = await migrate()
   onTestFinished(async () => {
     await restart(allBut(last))
@@ -385,6 +398,14 @@ test('migrate copies everything until Consul is stopped, and Consul can be start
   const theirs = (await answersOf(last, 'stale')).filter(([, , status]) => status !== 500)
   expect(theirs.length).toBeGreaterThan(50)
   await expectSameAnswers(theirs)
+  expect(await target.get('/v1/connect/ca/roots')).toMatchObject({ ActiveRootID, TrustDomain })
+  expect(await target.get('/v1/agent/connect/ca/leaf/web')).toMatchObject({
+    ServiceURI: expect.stringContaining(`//${TrustDomain}/`),
+  })
+  expect(await target.get('/v1/config/service-resolver/web')).toMatchObject({ ConnectTimeout: '8s' })
+  expect(await target.get('/v1/connect/intentions/check?source=web&destination=db')).toEqual({
+    Allowed: true,
+  })
 })
 
 test('1,000 services move under load, without a lost write or a wrong answer', async () => {
