@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto'
 const validYears = 10
 
 /**
- * Creates a root certificate for the trust domain of this cluster, as PEM. There is no service mesh, but Consul's
+ * Creates a root certificate for the trust domain of this cluster, as PEM. Until the mesh has an authority, Consul's
  * clients and test kits wait for a root certificate. Its private key is discarded, so nothing is ever signed with it.
  */
 export async function createMeshRoot(clusterId: string, nowMs: number): Promise<string> {
