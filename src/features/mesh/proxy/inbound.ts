@@ -38,7 +38,9 @@ export class Inbound {
   update(state: SidecarState, plan: InboundPlan): void {
     const before = this.#setup
     const isSame =
-      sameCredentials(before.state, state) && before.plan.handshakeTimeoutMs === plan.handshakeTimeoutMs
+      sameCredentials(before.state, state) &&
+      before.plan.handshakeTimeoutMs === plan.handshakeTimeoutMs &&
+      before.plan.isHttp2 === plan.isHttp2
     this.#setup = { state, plan, server: isSame ? before.server : this.#newServer(state, plan) }
     if (before.state.intentions === state.intentions) return
     for (const [ends, source] of this.#callers) {
@@ -59,8 +61,9 @@ export class Inbound {
     this.#setup.server.emit('connection', socket)
   }
 
-  #newServer(state: SidecarState, { handshakeTimeoutMs: handshakeTimeout }: InboundPlan): Server {
-    const options = { requestCert: true, rejectUnauthorized: true, handshakeTimeout }
+  #newServer(state: SidecarState, { handshakeTimeoutMs: handshakeTimeout, isHttp2 }: InboundPlan): Server {
+    const ALPNProtocols = isHttp2 ? ['h2', 'http/1.1'] : undefined
+    const options = { requestCert: true, rejectUnauthorized: true, handshakeTimeout, ALPNProtocols }
     return createServer({ ...contextOptions(state, 'incoming'), ...options }, (secure) =>
       this.#authorize(secure),
     ).on('tlsClientError', (error: NodeJS.ErrnoException, secure) => {

@@ -21,6 +21,8 @@ export interface InboundPlan extends ListenerPlan {
   readonly local: SocketAddress
   readonly connectTimeoutMs: number
   readonly handshakeTimeoutMs: number
+  /** gRPC's libraries call only a server that says so in the handshake. */
+  readonly isHttp2: boolean
 }
 
 export interface UpstreamPlan extends ListenerPlan {
@@ -96,6 +98,7 @@ function inboundOf({ address, port, proxy }: Registration, warn: Warn): InboundP
     connectionsMax: read('max_inbound_connections', connectionsMaxDefault),
     connectTimeoutMs: read('local_connect_timeout_ms', 1_000),
     handshakeTimeoutMs: read('handshake_timeout_ms', 10_000),
+    isHttp2: ['grpc', 'http2'].includes(textOf(config.protocol).toLowerCase()),
   }
 }
 
