@@ -109,6 +109,8 @@ export interface TargetState {
   readonly endpoints: readonly Endpoint[]
   /** There are instances, but the token may read none of them. */
   readonly isHidden?: true
+  /** It has no endpoints only because they could not be read in time. */
+  readonly isUnknown?: boolean
 }
 
 export interface Endpoint {

@@ -67,7 +67,8 @@ function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamSt
     const before = previous?.targets.get(id)
     if (answer.is === 'pending') isPending = true
     if (!known && (!before || before.endpoints.length > 0)) unreachable.add(id)
-    targets.set(id, known ?? (before?.endpoints.length === 0 ? before : targetState(target, [])))
+    const empty = (): TargetState => ({ ...targetState(target, []), isUnknown: answer.is === 'late' })
+    targets.set(id, known ?? (before?.endpoints.length === 0 ? before : empty()))
   }
   if (isPending) return undefined
   if (previous && previous.chain !== chain && leadsNowhere(chain, unreachable)) return undefined
