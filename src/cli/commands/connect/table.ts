@@ -18,6 +18,14 @@ export const connectCommands: Readonly<Record<string, Entry>> = {
     purpose: 'Offer a service on a port of an ingress gateway',
     load: async () => (await import('./expose.ts')).expose,
   },
+  'connect grpc-bootstrap': {
+    purpose: 'Print the bootstrap file for gRPC without a proxy',
+    load: async () => (await import('./grpc.ts')).grpcBootstrap,
+  },
+  'connect grpc-certificates': {
+    purpose: 'Keep the certificate files of a gRPC program fresh',
+    load: async () => (await import('./grpc.ts')).grpcCertificates,
+  },
   'connect ca get-config': {
     purpose: 'Print the configuration of the certificate authority',
     load: async () => (await import('./ca.ts')).getConfig,

@@ -6,6 +6,8 @@ import { tokenHeader } from '../../../api/rights.ts'
 import { relay } from '../../../consul-rpc/relay.ts'
 import { ConnectionWarnings } from '../../../rpc/refusals.ts'
 import type { AgentBasics, ServingPorts } from '../../feature.ts'
+import { systemLookup } from '../grpc/host-names.ts'
+import { grpcSource } from '../grpc/source.ts'
 import { createMeshWatch } from '../watch/mesh-watch.ts'
 import { envoySource } from './envoy-source.ts'
 import { decodeRequest, encodeResponse, methodPath, type Received } from './messages.ts'
@@ -40,11 +42,23 @@ export function startXds({ config, tools }: AgentBasics, { api, callers, tokens 
     domain ? domain.replace(/\.$/, '') : [],
   )
   const watch = createMeshWatch({ handler: api, log, clock, dnsDomains })
+  const defaultToken = (): string => tokens?.get('default') ?? ''
+  const knowsRights = async (token: string | undefined): Promise<boolean> => {
+    try {
+      return !(await callers?.of(token ?? defaultToken()))?.isUnresolved
+    } catch {
+      // The stream ends itself if the token does not exist.
+      return false
+    }
+  }
   return createXdsServer({
-    sources: [envoySource({ watch, api, log, nodeName: config.nodeName })],
+    sources: [
+      grpcSource({ watch, log, clock, lookup: systemLookup(), knowsRights }),
+      envoySource({ watch, api, log, nodeName: config.nodeName }),
+    ],
     encoder: new SharedEncoder(),
     callers,
-    defaultToken: () => tokens?.get('default') ?? '',
+    defaultToken,
     tools,
     wallNowMs: Date.now,
   })

@@ -17,6 +17,8 @@ export interface Client {
 export type ResourceSource = (client: Client) => Feed | undefined
 
 export interface Feed {
+  /** Replaces the token of the stream, for clients that cannot send the header. */
+  readonly token?: string | undefined
   /** A client that reconnects drops what a value lacks, unless `isLoading` names it. Throws `StreamError` to end the stream. */
   readonly configurations: AsyncIterable<Configuration>
   /** Called after each request with all names of its type that the client wants. They may be unchanged. */

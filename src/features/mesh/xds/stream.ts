@@ -184,7 +184,7 @@ export class Stream {
     if (!callers) return true
     let caller
     try {
-      caller = await callers.of(this.#transport.token ?? defaultToken())
+      caller = await callers.of(this.#feed?.token ?? this.#transport.token ?? defaultToken())
     } catch (error) {
       if (!isFailure(error, 'access.unknown-token')) return false
       throw new StreamError('UNAUTHENTICATED', `unauthenticated: ${(error as Error).message}`)

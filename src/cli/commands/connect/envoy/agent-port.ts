@@ -29,7 +29,9 @@ export async function findAgentPort(flags: EnvoyFlags, api: AgentApi, world: Wor
       }
   const hasAuthorities = Boolean(trusted.file || trusted.folder)
   const url =
-    flags['grpc-addr'] || environment['CONSUL_GRPC_ADDR'] || (await askAgent(api, world, hasAuthorities))
+    flags['grpc-addr'] ||
+    environment['CONSUL_GRPC_ADDR'] ||
+    (await askAgent(api, world, hasAuthorities, 'Envoy'))
   const [, scheme = 'http', rest = url] = /^(https?|unix):\/\/(.*)$/i.exec(url) ?? []
   const isSocket = scheme.toLowerCase() === 'unix'
   const place = isSocket ? { path: rest } : await resolveAddress('-grpc-addr', rest)
@@ -71,7 +73,13 @@ export async function resolveAddress(flag: string, text: string): Promise<Addres
   }
 }
 
-async function askAgent(api: AgentApi, world: World, hasAuthorities: boolean): Promise<string> {
+/** Returns the URL of the gRPC port. `client` names the program that will connect, for a warning. */
+export async function askAgent(
+  api: AgentApi,
+  world: World,
+  hasAuthorities: boolean,
+  client: string,
+): Promise<string> {
   // The token of a service usually lacks agent:read.
   const { status, body } = await api.send('GET', '/v1/agent/self', { accept: 403 })
   const { xDS, DebugConfig } = status === 200 ? api.read<Self>(body) : ({} as Self)
@@ -82,7 +90,7 @@ async function askAgent(api: AgentApi, world: World, hasAuthorities: boolean): P
     status === 200
       ? 'The agent has no open gRPC port; start it with -grpc-port=8502'
       : 'The token may not ask the agent for its gRPC port; name it with -grpc-addr'
-  world.complain(`${reason}. Envoy will try localhost:8502`)
+  world.complain(`${reason}. ${client} will try localhost:8502`)
   return 'localhost:8502'
 }
 

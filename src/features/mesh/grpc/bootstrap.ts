@@ -1,0 +1,73 @@
+/** The bootstrap file of gRPC's libraries, and the names in it that the agent relies on. */
+import { join } from 'node:path'
+import type { EnvoyJson } from '../xds/resource.ts'
+
+/** Keys in the metadata of the node. No other field of the file reaches the agent from every library. */
+export const metadataKeys = { token: 'token', service: 'service' } as const
+
+export const certificateProvider = 'mesh'
+
+/** The address of a server follows. */
+export const serverListenerPrefix = 'grpc/server?xds.resource.listening_address='
+
+/** Below the folder of the certificates. `current` is a link, so the three files change together. */
+export const fileNames = {
+  link: 'current',
+  certificate: 'cert.pem',
+  key: 'key.pem',
+  roots: 'roots.pem',
+} as const
+
+export interface TlsFiles {
+  readonly caFile: string
+  readonly certFile: string | undefined
+  readonly keyFile: string | undefined
+}
+
+export interface GrpcBootstrap {
+  /** The gRPC port of the agent, as a target of gRPC. */
+  readonly target: string
+  readonly tls: TlsFiles | undefined
+  readonly token: string | undefined
+  /** Undefined for a program outside the mesh. */
+  readonly identity: { readonly service: string; readonly folder: string } | undefined
+}
+
+const filesConfig = ({ caFile, certFile, keyFile }: TlsFiles): EnvoyJson => ({
+  ca_certificate_file: caFile,
+  certificate_file: certFile,
+  private_key_file: keyFile,
+  refresh_interval: '5s',
+})
+
+export function grpcBootstrapJson({ target, tls, token, identity }: GrpcBootstrap): EnvoyJson {
+  return {
+    xds_servers: [
+      {
+        server_uri: target,
+        channel_creds: [tls ? { type: 'tls', config: filesConfig(tls) } : { type: 'insecure' }],
+        // An agent that has just started answers for each name as soon as it can, and leaves out the others.
+        server_features: ['xds_v3', 'ignore_resource_deletion'],
+      },
+    ],
+    node: {
+      id: identity ? `${identity.service}-grpc` : 'grpc',
+      // Without a locality, the library for Node.js fails every call.
+      locality: {},
+      metadata: { [metadataKeys.token]: token, [metadataKeys.service]: identity?.service },
+    },
+    ...(identity && {
+      certificate_providers: { [certificateProvider]: provider(identity.folder) },
+      server_listener_resource_name_template: `${serverListenerPrefix}%s`,
+    }),
+  }
+}
+
+function provider(folder: string): EnvoyJson {
+  const { link, roots, certificate, key } = fileNames
+  const path = (name: string): string => join(folder, link, name)
+  return {
+    plugin_name: 'file_watcher',
+    config: filesConfig({ caFile: path(roots), certFile: path(certificate), keyFile: path(key) }),
+  }
+}

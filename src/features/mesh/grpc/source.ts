@@ -1,0 +1,134 @@
+/** The resources of a program that uses one of gRPC's libraries. Each listener that it asks for is followed on its own. */
+import { Cancellation } from '../../../base/cancellation.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { pause } from '../../../base/pause.ts'
+import { WatchEnded } from '../watch/proxy-state.ts'
+import type { Resource, ResourceType } from '../xds/resource.ts'
+import {
+  StreamError,
+  type Client,
+  type Configuration,
+  type Feed,
+  type ResourceSource,
+} from '../xds/source.ts'
+import { metadataKeys } from './bootstrap.ts'
+import { subjectOf, type Caller, type SubjectParts, type Update } from './subjects.ts'
+
+interface Parts extends SubjectParts {
+  readonly log: Logger
+  /** False while no server can tell what the token may do. The API then refuses it, which is no reason to fail calls. */
+  knowsRights(this: void, token: string | undefined): Promise<boolean>
+}
+
+export const listenersMax = 1_000
+/** How soon a token that was refused is tried again. */
+export const retryMs = 2_000
+
+export function grpcSource(parts: Parts): ResourceSource {
+  return (client) => (/^grpc/i.test(client.node.userAgent) ? new GrpcFeed(client, parts) : undefined)
+}
+
+function absentIn(resources: readonly Resource[]): Configuration['isLoading'] {
+  let present: ReadonlySet<string> | undefined
+  return (type, name) => {
+    present ??= new Set(resources.map((each) => `${each.type} ${each.name}`))
+    return !present.has(`${type} ${name}`)
+  }
+}
+
+interface Listener {
+  readonly cancellation: Cancellation
+  /** Undefined while it is loading. */
+  update: Update | undefined
+}
+
+class GrpcFeed implements Feed {
+  readonly token: string | undefined
+  readonly configurations: AsyncIterable<Configuration>
+  readonly #parts: Parts
+  readonly #caller: Caller
+  readonly #listeners = new Map<string, Listener>()
+  #changed = Promise.withResolvers<void>()
+  #failure: { readonly error: unknown } | undefined
+
+  constructor({ node, token, cancellation }: Client, parts: Parts) {
+    this.token = token ?? node.metadata[metadataKeys.token]
+    this.#parts = parts
+    this.#caller = { token: this.token, service: node.metadata[metadataKeys.service] }
+    this.configurations = this.#follow(cancellation)
+    cancellation.onCancel(() => {
+      this.subscribe('listener', new Set())
+      this.#changed.resolve()
+    })
+  }
+
+  subscribe(type: ResourceType, names: ReadonlySet<string>): void {
+    if (type !== 'listener') return
+    if (names.size > listenersMax) {
+      const reason = `a gRPC program can follow ${listenersMax} names, and asks for ${names.size}; close unused channels`
+      throw new StreamError('RESOURCE_EXHAUSTED', reason)
+    }
+    for (const [name, { cancellation }] of this.#listeners) {
+      if (names.has(name)) continue
+      cancellation.cancel()
+      this.#listeners.delete(name)
+      this.#changed.resolve()
+    }
+    for (const name of names) {
+      if (this.#listeners.has(name)) continue
+      const listener: Listener = { cancellation: new Cancellation(), update: undefined }
+      this.#listeners.set(name, listener)
+      this.#keepUpdated(name, listener).catch((error: unknown) => this.#fail(error))
+    }
+  }
+
+  #fail(error: unknown): void {
+    this.#failure = { error }
+    this.#changed.resolve()
+  }
+
+  async *#follow(cancellation: Cancellation): AsyncGenerator<Configuration> {
+    for (;;) {
+      await this.#changed.promise
+      this.#changed = Promise.withResolvers()
+      if (cancellation.cancelled) return
+      if (this.#failure) throw this.#failure.error
+      const resources = [...this.#listeners.values()].flatMap(
+        ({ update }): readonly Resource[] => update?.resources ?? [],
+      )
+      // Nothing is withdrawn: a client uses an old cluster until the new one is ready, and then drops it by itself.
+      yield {
+        service: this.#caller.service ?? '',
+        resources: () => resources,
+        isLoading: absentIn(resources),
+      }
+    }
+  }
+
+  async #keepUpdated(name: string, listener: Listener): Promise<void> {
+    const { cancellation } = listener
+    const subject = subjectOf(name, this.#caller, this.#parts)
+    const take = (update: Update): void => {
+      for (const problem of update.problems)
+        if (!listener.update?.problems.includes(problem))
+          this.#parts.log.warn('the configuration of a gRPC program is incomplete', {
+            name: name.slice(0, 256),
+            problem,
+          })
+      listener.update = update
+      this.#changed.resolve()
+    }
+    if ('problems' in subject) return take(subject)
+    const isKnown = (): Promise<boolean> => this.#parts.knowsRights(this.token)
+    while (!cancellation.cancelled) {
+      try {
+        if (await isKnown()) for await (const update of subject.follow(cancellation)) take(update)
+      } catch (error) {
+        if (!(error instanceof WatchEnded)) throw error
+        // The other channels of the program go on, and this one recovers when the token gets the right.
+        if (await isKnown()) take({ resources: subject.denied, problems: [error.message] })
+      }
+      await pause(this.#parts.clock, retryMs, cancellation)
+    }
+  }
+}

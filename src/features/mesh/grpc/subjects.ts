@@ -1,0 +1,103 @@
+/** What the name of a listener stands for, a channel or a server, and how to follow it. */
+import type { Cancellation } from '../../../base/cancellation.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { serviceProxy } from '../../../records/proxy.ts'
+import { serviceNameProblem } from '../ca/records.ts'
+import type { MeshWatch, Registration } from '../watch/proxy-state.ts'
+import type { Resource } from '../xds/resource.ts'
+import { serverListenerPrefix } from './bootstrap.ts'
+import { channelResources, failingChannel } from './client.ts'
+import { withAddresses, type Lookup } from './host-names.ts'
+import { ignoredSettings } from './routes.ts'
+import { denyAll, listeningAddress, serverListener } from './server-listener.ts'
+
+export interface SubjectParts {
+  readonly watch: Pick<MeshWatch, 'watchProxy' | 'watchUpstream'>
+  readonly clock: Pick<Clock, 'after'>
+  readonly lookup: Lookup
+}
+
+export interface Caller {
+  readonly token: string | undefined
+  /** Whose certificate the program has. Undefined outside the mesh. */
+  readonly service: string | undefined
+}
+
+export interface Update {
+  readonly resources: readonly Resource[]
+  readonly problems: readonly string[]
+}
+
+interface Subject {
+  /** Throws `WatchEnded` if the token is refused. */
+  follow(cancellation: Cancellation): AsyncIterable<Update>
+  /** What the program gets then. */
+  readonly denied: readonly Resource[]
+}
+
+/** As in DNS, this finds the instances themselves, also for a program in the mesh. */
+const plainSuffix = '.service.consul'
+
+/** An `Update` for a name that can never be served. */
+export function subjectOf(name: string, caller: Caller, parts: SubjectParts): Subject | Update {
+  return name.startsWith(serverListenerPrefix) ? server(name, caller, parts) : channel(name, caller, parts)
+}
+
+function channel(name: string, { token, service }: Caller, parts: SubjectParts): Subject | Update {
+  const isPlain = name.endsWith(plainSuffix)
+  const isMutual = service !== undefined && !isPlain
+  const target = isPlain ? name.slice(0, -plainSuffix.length) : name
+  if (serviceNameProblem(target) !== undefined) {
+    const problem = 'expected xds:///NAME with the name of one service'
+    return { resources: failingChannel(name, problem), problems: [problem] }
+  }
+  return {
+    denied: failingChannel(name, 'the token lacks service:read'),
+    async *follow(cancellation) {
+      const instances = isMutual ? 'connect' : 'service'
+      const states = parts.watch.watchUpstream({ name: target, instances, token, cancellation })
+      for await (const { upstream, unknown } of withAddresses(states, parts)) {
+        const ignored = upstream.chain ? ignoredSettings(upstream.chain) : []
+        const problems = [
+          ...ignored.map((setting) => `${setting} has no effect without a proxy`),
+          ...unknown.map(
+            (host) => `the host name ${JSON.stringify(host)} has no address, so its instances are left out`,
+          ),
+        ]
+        yield { resources: channelResources(upstream, name, isMutual), problems }
+      }
+    },
+  }
+}
+
+function server(name: string, { token, service }: Caller, { watch }: SubjectParts): Subject | Update {
+  const refused = (problem: string): Update => ({ resources: [], problems: [problem] })
+  const address = listeningAddress(name)
+  if (!address) return refused('a server must listen on an IP address and a port')
+  if (service === undefined)
+    return refused('a server needs a bootstrap file from connect grpc-bootstrap -service')
+  const problem = serviceNameProblem(service)
+  if (problem !== undefined) return refused(problem)
+  return {
+    denied: [serverListener(name, address, { intentions: denyAll, trustDomain: '' })],
+    async *follow(cancellation) {
+      for await (const state of watch.watchProxy({ proxy: asSidecar(service), token, cancellation })) {
+        const intentions = state.kind === 'connect-proxy' ? state.intentions : denyAll
+        const listener = serverListener(name, address, { intentions, trustDomain: state.roots.trustDomain })
+        yield { resources: [listener], problems: state.problems }
+      }
+    },
+  }
+}
+
+/** A server needs the same data and the same rights as a sidecar without upstreams. */
+const asSidecar = (service: string): Registration => ({
+  kind: 'connect-proxy',
+  id: service,
+  name: service,
+  datacenter: '',
+  address: '',
+  port: 0,
+  taggedAddresses: {},
+  proxy: serviceProxy.fromJson({ DestinationServiceName: service }),
+})
