@@ -58,7 +58,11 @@ function channel(name: string, { token, service }: Caller, parts: SubjectParts):
       const states = parts.watch.watchUpstream({ name: target, instances, token, cancellation })
       for await (const { upstream, unknown } of withAddresses(states, parts)) {
         const ignored = upstream.chain ? ignoredSettings(upstream.chain) : []
+        const hidden = [...upstream.targets.values()].filter((each) => each.isHidden)
         const problems = [
+          ...hidden.map(
+            ({ id }) => `the token may read no instance of ${id}; it needs service:read and node:read`,
+          ),
           ...ignored.map((setting) => `${setting} has no effect without a proxy`),
           ...unknown.map(
             (host) => `the host name ${JSON.stringify(host)} has no address, so its instances are left out`,
