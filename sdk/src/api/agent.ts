@@ -7,14 +7,8 @@ import type {
   ServiceRegistration,
   Status,
 } from '../records/catalog.ts'
-import type {
-  AgentMetrics,
-  AgentSelf,
-  AgentVersion,
-  CertificateRoots,
-  Member,
-  MeshRecord,
-} from '../records/cluster.ts'
+import type { AgentMetrics, AgentSelf, AgentVersion, CertificateRoots, Member } from '../records/cluster.ts'
+import type { LeafCertificate, XdsStream } from '../records/mesh.ts'
 import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
@@ -224,17 +218,22 @@ export class Agent extends Endpoints {
     return this.read(path`/v1/agent/connect/ca/roots`, options)
   }
 
-  /** Only in Consul. */
-  leafCertificate(service: string, options?: ReadOptions): Read<MeshRecord> {
+  /** The agent renews it. Follow the read to get each new one. */
+  leafCertificate(service: string, options?: ReadOptions): Read<LeafCertificate> {
     return this.read(path`/v1/agent/connect/ca/leaf/${service}`, options)
   }
 
-  /** Only in Consul. */
+  /** The proxies that get their configuration from this agent. Not in Consul. */
+  xdsStreams(options?: ReadOptions): Read<readonly XdsStream[]> {
+    return this.read(path`/v1/agent/connect/xds`, options)
+  }
+
+  /** Whether intentions allow a caller. Verify its certificate first. */
   authorizeConnection(
     connection: {
       readonly Target: string
       readonly ClientCertURI: string
-      readonly ClientCertSerial: string
+      readonly ClientCertSerial?: string
     },
     options?: RequestOptions,
   ): Promise<{ readonly Authorized: boolean; readonly Reason: string }> {

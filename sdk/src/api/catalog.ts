@@ -19,6 +19,7 @@ import type {
 } from '../records/catalog.ts'
 import type { Consumer, Consumers, KeyConsumer } from '../records/consumers.ts'
 import type { HealthChange, HealthTimeline } from '../records/history.ts'
+import type { GatewayService } from '../records/mesh.ts'
 import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
@@ -146,16 +147,13 @@ export class Catalog extends Endpoints {
     return this.write('DELETE', path`/v1/catalog/override`, { options, query })
   }
 
-  /** Only in Consul; Proconsul returns an empty list. */
+  /** The proxies, native instances and terminating gateways through which the mesh reaches a service. */
   connect(name: string, options: ServiceOptions = {}): Read<readonly CatalogService[]> {
     return this.read(path`/v1/catalog/connect/${name}`, narrowed(options))
   }
 
-  /** Only in Consul; Proconsul returns an empty list. */
-  gatewayServices(
-    gateway: string,
-    options?: ReadOptions,
-  ): Read<readonly Readonly<Record<string, unknown>>[]> {
+  /** The services that a gateway serves. */
+  gatewayServices(gateway: string, options?: ReadOptions): Read<readonly GatewayService[]> {
     return this.read(path`/v1/catalog/gateway-services/${gateway}`, options)
   }
 }
@@ -244,12 +242,12 @@ export class Health extends Endpoints {
     return this.read(path`/v1/health/timelines`, { ...options, query })
   }
 
-  /** Only in Consul; Proconsul returns an empty list. */
+  /** The proxies, native instances and terminating gateways through which the mesh reaches a service. */
   connect(name: string, options: HealthOptions = {}): Read<readonly HealthEntry[]> {
     return this.read(path`/v1/health/connect/${name}`, healthy(options))
   }
 
-  /** Only in Consul; Proconsul returns an empty list. */
+  /** The ingress gateways that serve a service. */
   ingress(name: string, options: HealthOptions = {}): Read<readonly HealthEntry[]> {
     return this.read(path`/v1/health/ingress/${name}`, healthy(options))
   }

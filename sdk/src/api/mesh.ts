@@ -1,27 +1,89 @@
-/** The service mesh, peerings and configuration entries of Consul. Proconsul has none: it returns empty lists. */
+/** The service mesh, its configuration entries, and the peerings of Consul. */
 import type { CertificateRoots, MeshRecord } from '../records/cluster.ts'
+import type {
+  CaConfiguration,
+  ChainOverrides,
+  ConfigEntry,
+  DiscoveryChain,
+  EntryChange,
+  Intention,
+  IntentionRule,
+  StoredEntry,
+} from '../records/mesh.ts'
 import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
-import type { Read } from './read.ts'
+import { parseJson, type Read } from './read.ts'
 
+/** Each is a service or `*`. Put `default/default/` before a name that contains a slash. */
 type Pair = { readonly source: string; readonly destination: string }
+
+/** The `ModifyIndex` that the entry must have; 0 means that it must not exist. */
+type Cas = { readonly cas: number }
+
+/** `compileIn` is the datacenter in which callers look first. */
+type ChainOptions = { readonly compileIn?: string | undefined }
+
+type ChainReply = { readonly Chain: DiscoveryChain }
 
 export class Connect extends Endpoints {
   certificateRoots(options?: ReadOptions): Read<CertificateRoots> {
     return this.read(path`/v1/connect/ca/roots`, options)
   }
 
-  intentions(options?: ReadOptions): Read<readonly MeshRecord[]> {
+  caConfiguration(options?: ReadOptions): Read<CaConfiguration> {
+    return this.read(path`/v1/connect/ca/configuration`, options)
+  }
+
+  setCaConfiguration(configuration: CaConfiguration, options?: RequestOptions): Promise<void> {
+    return this.write('PUT', path`/v1/connect/ca/configuration`, { options, body: configuration })
+  }
+
+  discoveryChain(
+    service: string,
+    { compileIn, ...options }: ReadOptions & ChainOptions = {},
+  ): Read<DiscoveryChain> {
+    return this.read(
+      path`/v1/discovery-chain/${service}`,
+      { ...options, query: { 'compile-dc': compileIn, ...options.query } },
+      { decode: (body) => parseJson<ChainReply>(body).Chain },
+    )
+  }
+
+  /** Changes nothing. */
+  async discoveryChainWith(
+    service: string,
+    overrides: ChainOverrides,
+    { compileIn, ...options }: RequestOptions & ChainOptions = {},
+  ): Promise<DiscoveryChain> {
+    const request = { options, query: { 'compile-dc': compileIn }, body: overrides, isRepeatable: true }
+    return (await this.write<ChainReply>('POST', path`/v1/discovery-chain/${service}`, request)).Chain
+  }
+
+  /** By precedence, the highest first. */
+  intentions(options?: ReadOptions): Read<readonly Intention[]> {
     return this.read(path`/v1/connect/intentions`, options)
   }
 
-  /** In Consul before 1.9, which gives it an ID. Otherwise use `setIntention`. */
-  createIntention(intention: MeshRecord, options?: RequestOptions): Promise<{ readonly ID: string }> {
+  /** The old API, which gives it an ID. Otherwise use `setIntention`. */
+  createIntention(intention: Partial<Intention>, options?: RequestOptions): Promise<{ readonly ID: string }> {
     return this.write('POST', path`/v1/connect/intentions`, { options, body: intention })
   }
 
-  intention({ source, destination }: Pair, options: ReadOptions = {}): Read<MeshRecord | undefined> {
+  intentionById(id: string, options?: ReadOptions): Read<Intention | undefined> {
+    return this.read(path`/v1/connect/intentions/${id}`, options, { absent: { data: undefined } })
+  }
+
+  async updateIntention(id: string, intention: Partial<Intention>, options?: RequestOptions): Promise<void> {
+    await this.write('PUT', path`/v1/connect/intentions/${id}`, { options, body: intention })
+  }
+
+  deleteIntentionById(id: string, options?: RequestOptions): Promise<void> {
+    return this.write('DELETE', path`/v1/connect/intentions/${id}`, { options })
+  }
+
+  /** Undefined if there is no intention with exactly these ends. */
+  intention({ source, destination }: Pair, options: ReadOptions = {}): Read<Intention | undefined> {
     const query = { source, destination, ...options.query }
     return this.read(
       path`/v1/connect/intentions/exact`,
@@ -30,9 +92,10 @@ export class Connect extends Endpoints {
     )
   }
 
+  /** Creates it, or replaces the one with these ends. */
   setIntention(
     { source, destination }: Pair,
-    intention: MeshRecord,
+    intention: IntentionRule,
     options?: RequestOptions,
   ): Promise<boolean> {
     return this.write('PUT', path`/v1/connect/intentions/exact`, {
@@ -49,17 +112,26 @@ export class Connect extends Endpoints {
     })
   }
 
+  /** Those that apply to a service, under its name. */
   matchIntentions(
     by: 'source' | 'destination',
     name: string,
     options: ReadOptions = {},
-  ): Read<Readonly<Record<string, readonly MeshRecord[]>>> {
-    return this.read(path`/v1/connect/intentions/match`, {
-      ...options,
-      query: { by, name, ...options.query },
-    })
+  ): Read<Readonly<Record<string, readonly Intention[]>>> {
+    return this.read(
+      path`/v1/connect/intentions/match`,
+      { ...options, query: { by, name, ...options.query } },
+      // Agents answer null for a name without intentions.
+      {
+        decode: (body) =>
+          Object.fromEntries(
+            Object.entries(parseJson<Matches>(body)).map(([key, found]) => [key, found ?? []]),
+          ),
+      },
+    )
   }
 
+  /** An intention with `Permissions` counts as deny. */
   checkIntention(
     { source, destination }: Pair,
     options: ReadOptions = {},
@@ -71,28 +143,48 @@ export class Connect extends Endpoints {
   }
 }
 
+type Matches = Readonly<Record<string, readonly Intention[] | null>>
+
 export class ConfigEntries extends Endpoints {
-  list(kind: string, options?: ReadOptions): Read<readonly MeshRecord[]> {
+  list<Kind extends string>(kind: Kind, options?: ReadOptions): Read<readonly StoredEntry<Kind>[]> {
     return this.read(path`/v1/config/${kind}`, options)
   }
 
   /** Undefined if there is no such entry. */
-  get(kind: string, name: string, options?: ReadOptions): Read<MeshRecord | undefined> {
+  get<Kind extends string>(
+    kind: Kind,
+    name: string,
+    options?: ReadOptions,
+  ): Read<StoredEntry<Kind> | undefined> {
     return this.read(path`/v1/config/${kind}/${name}`, options, { absent: { data: undefined } })
   }
 
-  set(
-    entry: MeshRecord & { readonly Kind: string },
-    { cas, ...options }: RequestOptions & { readonly cas?: number } = {},
+  /** False if `cas` does not match. */
+  set<Kind extends string>(
+    entry: ConfigEntry<Kind>,
+    { cas, ...options }: RequestOptions & Partial<Cas> = {},
   ): Promise<boolean> {
     return this.write('PUT', path`/v1/config`, { options, query: { cas }, body: entry })
   }
 
-  delete(kind: string, name: string, options?: RequestOptions): Promise<void> {
-    return this.write('DELETE', path`/v1/config/${kind}/${name}`, { options })
+  /** False if `cas` does not match. */
+  delete(kind: string, name: string, options: RequestOptions & Cas): Promise<boolean>
+  delete(kind: string, name: string, options?: RequestOptions): Promise<void>
+  delete(
+    kind: string,
+    name: string,
+    { cas, ...options }: RequestOptions & Partial<Cas> = {},
+  ): Promise<unknown> {
+    return this.write('DELETE', path`/v1/config/${kind}/${name}`, { options, query: { cas } })
+  }
+
+  /** Makes all changes in one step, whatever their order. False, without any change, if a `CAS` does not match. Not in Consul. */
+  apply(changes: readonly EntryChange[], options?: RequestOptions): Promise<boolean> {
+    return this.write('PUT', path`/v1/config-batch`, { options, body: changes })
   }
 }
 
+/** Proconsul has no peering: it lists none, and refuses to create one. */
 export class Peerings extends Endpoints {
   list(options?: ReadOptions): Read<readonly MeshRecord[]> {
     return this.read(path`/v1/peerings`, options)

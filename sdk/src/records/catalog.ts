@@ -141,6 +141,9 @@ export interface CatalogService extends Omit<Node, 'CreateIndex' | 'ModifyIndex'
   readonly ServiceMeta: Metadata | null
   readonly ServiceWeights: Weights
   readonly ServiceEnableTagOverride: boolean
+  readonly ServiceKind?: string
+  readonly ServiceProxy?: ServiceProxy
+  readonly ServiceConnect?: Service['Connect']
   readonly CreateIndex: number
   readonly ModifyIndex: number
 }
@@ -215,7 +218,15 @@ export interface ServiceRegistration {
   readonly EnableTagOverride?: boolean
   readonly Locality?: Locality
   readonly SocketPath?: string
+  /** `connect-proxy`, `ingress-gateway` or `terminating-gateway`. Default: an ordinary service. */
   readonly Kind?: string
+  readonly Proxy?: ServiceProxy
+  readonly Connect?: {
+    /** The service speaks mutual TLS itself. */
+    readonly Native?: boolean
+    /** The agent registers a proxy with the service, and fills in what is missing here. */
+    readonly SidecarService?: Partial<Omit<ServiceRegistration, 'Connect'>>
+  }
   readonly Check?: CheckDefinition
   readonly Checks?: readonly CheckDefinition[]
 }
@@ -273,6 +284,8 @@ export interface PreparedQuery {
     readonly Service: string
     readonly Tags?: readonly string[] | null
     readonly OnlyPassing?: boolean
+    /** Finds the proxies and native instances of the service. */
+    readonly Connect?: boolean
     readonly Near?: string
     readonly NodeMeta?: Metadata | null
     readonly ServiceMeta?: Metadata | null

@@ -95,11 +95,16 @@ export interface CertificateRoots {
   readonly ActiveRootID: string
   readonly TrustDomain: string
   readonly Roots:
-    | readonly { readonly ID: string; readonly RootCert: string; readonly [field: string]: unknown }[]
+    | readonly {
+        readonly ID: string
+        readonly RootCert: string
+        readonly Active: boolean
+        readonly [field: string]: unknown
+      }[]
     | null
 }
 
-/** A record of the service mesh, which Consul has and Proconsul does not. */
+/** A record of the service mesh, with any fields. */
 export interface MeshRecord {
   readonly [field: string]: unknown
 }

@@ -1,0 +1,163 @@
+/** The service mesh, with the fields of the HTTP API. Records name their main fields, and may have all others. */
+import type { Metadata } from './catalog.ts'
+import type { MeshRecord } from './cluster.ts'
+
+interface Indexes {
+  readonly CreateIndex: number
+  readonly ModifyIndex: number
+}
+
+export interface HttpMatch extends MeshRecord {
+  readonly PathExact?: string
+  readonly PathPrefix?: string
+  readonly PathRegex?: string
+  readonly Methods?: readonly string[]
+  /** Each has one of `Present`, `Exact`, `Prefix`, `Suffix` and `Regex`. */
+  readonly Header?: readonly (MeshRecord & { readonly Name: string })[]
+}
+
+/** Either `Action`, or `Permissions` for HTTP requests, of which the first that matches decides. */
+export interface IntentionRule extends MeshRecord {
+  readonly Action?: 'allow' | 'deny'
+  readonly Permissions?: readonly { readonly Action: 'allow' | 'deny'; readonly HTTP?: HttpMatch }[]
+  readonly Description?: string
+}
+
+export interface Intention extends IntentionRule, Indexes {
+  /** Only those from `createIntention` have one. */
+  readonly ID?: string
+  /** A service, or `*`. */
+  readonly SourceName: string
+  readonly DestinationName: string
+  /** Of the intentions that match a call, only the one with the highest counts. */
+  readonly Precedence: number
+  readonly Meta?: Metadata
+}
+
+/** Without `Service`, the service of the entry. */
+export interface ServiceReference extends MeshRecord {
+  readonly Service?: string
+  readonly ServiceSubset?: string
+}
+
+export interface ServiceRoute {
+  readonly Match?: { readonly HTTP?: HttpMatch }
+  readonly Destination?: ServiceReference
+}
+
+type Named = MeshRecord & { readonly Name: string }
+
+export interface EntryKinds {
+  'service-defaults': Named & { readonly Protocol?: string }
+  /** Its name is `global`. */
+  'proxy-defaults': { readonly Config?: MeshRecord | null }
+  'service-resolver': Named & {
+    readonly DefaultSubset?: string
+    readonly Subsets?: Readonly<Record<string, { readonly Filter?: string; readonly OnlyPassing?: boolean }>>
+    readonly Redirect?: ServiceReference
+    /** By subset, or `*`. */
+    readonly Failover?: Readonly<Record<string, ServiceReference>>
+  }
+  /** The weights add up to 100. */
+  'service-splitter': Named & { readonly Splits: readonly (ServiceReference & { readonly Weight: number })[] }
+  'service-router': Named & { readonly Routes?: readonly ServiceRoute[] | null }
+  'service-intentions': Named & { readonly Sources: readonly (IntentionRule & Named)[] }
+  'ingress-gateway': Named & {
+    readonly Listeners?:
+      | readonly (MeshRecord & { readonly Port: number; readonly Services: readonly Named[] })[]
+      | null
+  }
+  'terminating-gateway': Named & { readonly Services?: readonly Named[] | null }
+}
+
+export type ConfigEntry<Kind extends string = string> = MeshRecord & {
+  readonly Kind: Kind
+  readonly Name?: string
+  readonly Meta?: Metadata
+} & (Kind extends keyof EntryKinds ? EntryKinds[Kind] : unknown)
+
+export type StoredEntry<Kind extends string = string> = ConfigEntry<Kind> & Indexes
+
+/** With `CAS`, the entry must have this `ModifyIndex`; 0 means that it must not exist. */
+export type EntryChange = { readonly CAS?: number } & (
+  | { readonly Set: ConfigEntry }
+  | { readonly Delete: { readonly Kind: string; readonly Name: string } }
+)
+
+/** The way of a service's traffic from `StartNode` through routers, splitters and resolvers to `Targets`. */
+export interface DiscoveryChain extends MeshRecord {
+  readonly ServiceName: string
+  readonly Datacenter: string
+  readonly Protocol: string
+  /** No router, splitter or resolver shapes it. */
+  readonly Default?: boolean
+  readonly StartNode: string
+  readonly Nodes: Readonly<Record<string, ChainNode>>
+  readonly Targets: Readonly<Record<string, ChainTarget>>
+}
+
+export interface ChainNode extends MeshRecord {
+  readonly Type: 'router' | 'splitter' | 'resolver'
+  readonly Name: string
+  readonly Routes?: readonly { readonly Definition: ServiceRoute; readonly NextNode: string }[]
+  readonly Splits?: readonly { readonly Weight?: number; readonly NextNode: string }[]
+  readonly Resolver?: MeshRecord & {
+    readonly Target: string
+    readonly Failover?: { readonly Targets: readonly string[] }
+  }
+}
+
+export interface ChainTarget extends ServiceReference {
+  readonly ID: string
+  readonly Service: string
+  readonly Datacenter: string
+  readonly SNI: string
+}
+
+/** What the upstream of one proxy changes about a chain. */
+export interface ChainOverrides extends MeshRecord {
+  readonly OverrideProtocol?: string
+  /** Such as `5s`. */
+  readonly OverrideConnectTimeout?: string
+}
+
+export interface CaConfiguration extends MeshRecord {
+  /** `consul` is the built-in authority. */
+  readonly Provider: string
+  /** Such as `LeafCertTTL`. Another key or type of key rotates the root. */
+  readonly Config: MeshRecord
+  readonly ForceWithoutCrossSigning?: boolean
+}
+
+export interface LeafCertificate extends MeshRecord, Indexes {
+  readonly SerialNumber: string
+  /** The leaf, followed by the certificates between it and the roots. */
+  readonly CertPEM: string
+  readonly PrivateKeyPEM: string
+  readonly Service: string
+  readonly ServiceURI: string
+  readonly ValidAfter: string
+  readonly ValidBefore: string
+}
+
+/** A link between a gateway and a service. */
+export interface GatewayService extends MeshRecord {
+  readonly Gateway: { readonly Name: string }
+  readonly Service: { readonly Name: string }
+  readonly GatewayKind: string
+  /** Port, protocol and hosts are those of an ingress listener. */
+  readonly Port?: number
+  readonly Protocol?: string
+  readonly Hosts?: readonly string[]
+  readonly FromWildcard?: boolean
+}
+
+/** The connection of an Envoy or a gRPC program to its agent. */
+export interface XdsStream extends MeshRecord {
+  readonly ProxyID: string
+  readonly Service: string
+  readonly Configured: boolean
+  /** Why the agent could not build the newest configuration, or empty. */
+  readonly Problem: string
+  readonly LastRejection: (MeshRecord & { readonly Message: string; readonly Current: boolean }) | null
+}
