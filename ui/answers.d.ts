@@ -66,6 +66,12 @@ export interface ServiceSummary {
   InstanceHealth?: Record<Status, number>
   /** Failed instances that protection keeps in use. */
   InstancesProtected?: number
+  /** Of a proxy or a gateway. */
+  Kind?: string
+  /** The service of a proxy, if all its instances have the same. */
+  ProxyFor?: string
+  ConnectedWithProxy?: boolean
+  ConnectNative?: boolean
 }
 
 export interface Node {
@@ -84,6 +90,68 @@ export interface Service {
   Port: number
   Ports?: { Name: string; Port: number; Default: boolean }[]
   Meta: Record<string, string> | null
+  Kind?: string
+  Proxy?: { DestinationServiceName?: string; Upstreams?: Upstream[] }
+}
+
+export interface Upstream {
+  DestinationName: string
+  DestinationType?: string
+  DestinationPeer?: string
+}
+
+/** A row of `/v1/connect/intentions`. It has either `Action` or `Permissions`. */
+export interface Intention {
+  ID?: string
+  SourceName: string
+  SourcePeer?: string
+  DestinationName: string
+  Action?: 'allow' | 'deny'
+  Permissions?: { Action: 'allow' | 'deny'; HTTP?: HttpMatch }[]
+  Description?: string
+  Meta?: Record<string, string>
+  Precedence: number
+}
+
+export interface HttpMatch {
+  PathExact?: string
+  PathPrefix?: string
+  PathRegex?: string
+  CaseInsensitive?: boolean
+  Methods?: string[]
+  Header?: (ValueMatch & { Name: string })[]
+  QueryParam?: (ValueMatch & { Name: string })[]
+}
+
+/** Without a comparison, the value only has to be present. */
+export type ValueMatch = Partial<
+  Record<'Exact' | 'Prefix' | 'Suffix' | 'Contains' | 'Regex', string | undefined> &
+    Record<'Invert' | 'IgnoreCase', boolean | undefined>
+>
+
+/** In `/v1/discovery-chain/:name`. */
+export interface Chain {
+  Datacenter: string
+  Protocol: string
+  Default?: boolean
+  StartNode: string
+  Nodes: Record<
+    string,
+    {
+      Routes?: { Definition: { Match?: { HTTP?: HttpMatch } }; NextNode: string }[]
+      Splits?: { Weight?: number; NextNode: string }[]
+      Resolver?: { Target: string; Failover?: { Targets: string[] } }
+    }
+  >
+  Targets: Record<string, { Service: string; ServiceSubset?: string; Datacenter: string }>
+}
+
+/** A row of `/v1/catalog/gateway-services/:name`. */
+export interface GatewayService {
+  Service: { Name: string }
+  Port?: number
+  Protocol?: string
+  Hosts?: string[]
 }
 
 export interface Check {

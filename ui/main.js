@@ -33,6 +33,7 @@ const tabs = [
   { section: 'timeline', name: say('timeline') },
   { section: 'services', name: say('services') },
   { section: 'nodes', name: say('nodes') },
+  { section: 'intentions', name: say('intentions') },
   { section: 'kv', name: say('keys') },
 ]
 
@@ -97,6 +98,8 @@ function viewHere() {
     case 'nodes':
       if (item === '') return nodeList(page, cluster)
       return later(async (there) => (await import('./catalog/node.js')).nodeDetail(there, item))
+    case 'intentions':
+      return later(async (there) => (await import('./mesh/intentions.js')).intentionList(there))
     case 'kv':
       return later(async (there) =>
         key === '' || key.endsWith('/')

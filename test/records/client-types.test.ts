@@ -2,6 +2,11 @@
 import { expectTypeOf, test } from 'vitest'
 import type * as Sdk from '../../sdk/src/records/catalog.ts'
 import type { Session as SdkSession } from '../../sdk/src/records/keys.ts'
+import type * as Mesh from '../../sdk/src/records/mesh.ts'
+import type { leaf } from '../../src/features/mesh/ca/records.ts'
+import type { gatewayService } from '../../src/features/mesh/catalog/gateway-service.ts'
+import type { chain } from '../../src/features/mesh/chain/chain.ts'
+import type { intention } from '../../src/features/mesh/intentions/intention.ts'
 import type { check } from '../../src/records/check.ts'
 import type { coordinateFields } from '../../src/records/coordinate.ts'
 import type { node } from '../../src/records/node.ts'
@@ -47,8 +52,23 @@ test('the SDK has the fields of the records, except for those named here', () =>
   expectTypeOf<Differing<Sdk.Coordinate, BodyOf<typeof coordinateFields>>>().toBeNever()
 })
 
+/** Records of the mesh allow any further field. */
+type Unknown<Client, Declared> = Exclude<
+  keyof { [Name in keyof Client as string extends Name ? never : Name]: true },
+  keyof Declared
+>
+
+test('the SDK names only fields that the records of the mesh have', () => {
+  expectTypeOf<Unknown<Mesh.Intention, BodyOf<typeof intention.fields>>>().toBeNever()
+  expectTypeOf<Unknown<Mesh.DiscoveryChain, BodyOf<typeof chain.fields>>>().toBeNever()
+  expectTypeOf<Unknown<Mesh.LeafCertificate, BodyOf<typeof leaf.fields>>>().toBeNever()
+  expectTypeOf<Unknown<Mesh.GatewayService, BodyOf<typeof gatewayService.fields>>>().toBeNever()
+})
+
 test('the web UI uses only fields of the records', () => {
   expectTypeOf<Wrong<Ui.Node, Node>>().toBeNever()
   expectTypeOf<Wrong<Ui.Service, Service>>().toBeNever()
   expectTypeOf<Wrong<Ui.Check, Check>>().toBeNever()
+  expectTypeOf<Unknown<Ui.Intention, BodyOf<typeof intention.fields>>>().toBeNever()
+  expectTypeOf<Unknown<Ui.Chain, BodyOf<typeof chain.fields>>>().toBeNever()
 })

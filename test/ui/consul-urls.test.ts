@@ -38,7 +38,7 @@ test.each([
   ['dc1/kv/app/create', 'kv/app/'],
   ['dc1/acls/tokens', 'access/tokens'],
   ['dc1/acls/policies/create', 'access/policies/new'],
-  ['dc1/intentions', 'services'],
+  ['dc1/intentions', 'intentions'],
 ])('%s is %s', (url, expected) => expect(ours(url)).toBe(expected))
 
 test('our own URLs stay as they are', () => {

@@ -7,9 +7,12 @@ type Texts = Readonly<Record<string, string | { readonly one?: string; readonly 
 
 const folder = join(import.meta.dirname, '../../ui')
 const languages = new Map<string, Texts>()
-for (const file of globSync('texts/*.js', { cwd: folder })) {
+const repeated: string[] = []
+for (const file of globSync('texts/**/*.js', { cwd: folder })) {
   const { texts } = (await import(join(folder, file))) as { texts: Texts }
-  languages.set(basename(file, '.js'), texts)
+  const known = languages.get(basename(file, '.js')) ?? {}
+  repeated.push(...Object.keys(texts).filter((id) => Object.hasOwn(known, id)))
+  languages.set(basename(file, '.js'), { ...known, ...texts })
 }
 const english = languages.get('en') ?? {}
 
@@ -39,6 +42,8 @@ test('Chinese texts are Chinese, with Chinese punctuation', () => {
   ).toEqual([])
   expect(texts.filter((text) => /\p{Script=Han}[,.:;?!()]/u.test(bare(text)))).toEqual([])
 })
+
+test('texts that are loaded later replace no others', () => expect(repeated).toEqual([]))
 
 test('every text is used', () => {
   const code = globSync('**/*.js', { cwd: folder })

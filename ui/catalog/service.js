@@ -12,6 +12,7 @@ import { dashboardOf } from '../parts/self.js'
 import { absence } from '../parts/visibility.js'
 import { Consumers } from './consumers.js'
 import { InstanceRows, addressOf, statusOfInstance, textOfInstance } from './instances.js'
+import { meshPart } from './mesh-part.js'
 import { Overrides, targetOf } from './overrides.js'
 import { protectionNotice } from './protection.js'
 import { registration } from './services.js'
@@ -45,6 +46,7 @@ export function serviceDetail(page, name) {
   const ofService = new Timelines(page, { of: 'services', service: name }, 2_000)
   const ofInstances = new Timelines(page, { of: 'instances', service: name })
   const consumers = new Consumers(page, `consumers/${encodeURIComponent(name)}`)
+  const drawMesh = meshPart(page, name, instances)
   const drawHistory = ownHistory(page, { service: name })
   return {
     title: name,
@@ -85,6 +87,7 @@ export function serviceDetail(page, name) {
           }),
         instances.known &&
           overrides.drawAbsent(found.map(({ Node, Service }) => targetOf(Node.Node, Service))),
+        drawMesh(),
         consumers.draw(),
         drawHistory(),
         !isShort && [h('h2', say('tags')), tagList(tags)],

@@ -12,11 +12,13 @@ import { mayOmit } from '../parts/visibility.js'
 import { worstChecksFirst } from './causes.js'
 import { failingChecks } from './members.js'
 import { protectedMark } from './protection.js'
+import { kindText, statusWithProxies, withProxies } from './proxies.js'
 import { tagList, tagsAtOnce } from './tags.js'
 
 /**
- * @import { Check, ServiceSummary, Timeline } from '../answers.d.ts'
+ * @import { Check, ServiceSummary } from '../answers.d.ts'
  * @import { Page } from '../parts/live.js'
+ * @import { Listed } from './proxies.js'
  */
 
 /** Time without typing before the agent searches. */
@@ -31,23 +33,34 @@ export function serviceList(page) {
   const timelines = new Timelines(page, { of: 'services' })
   /** @type {Live<Check[]>} */
   const failing = optional(failingChecks, page, 2_000)
+  /** @type {{ from?: unknown, all: readonly Listed[] }} */
+  let listed = { all: [] }
   return {
     title: say('services'),
     draw() {
-      const all = services.value ?? []
+      if (listed.from !== services.value)
+        listed = { from: services.value, all: withProxies(services.value ?? []) }
+      const { all } = listed
       const found = search.for(listing.words)
       return [
         heading([say('services'), ' ', h('small', services.known && written(all.length))], listing.field()),
         services.known &&
           listing.rows(all, {
             nameOf: ({ Name }) => Name,
-            textOf: ({ Name, Tags, Nodes }) => [Name, ...(Tags ?? []), ...(Nodes ?? [])].join(' '),
-            isFound: ({ Name }) => found.has(Name),
-            statusOf: (service) => worst(countsOf(service)),
-            severityOf: shareDown,
+            textOf: ({ Name, Kind, Tags, Nodes, proxies }) =>
+              [
+                Name,
+                kindText(Kind),
+                ...(Tags ?? []),
+                ...(Nodes ?? []),
+                ...proxies.map((proxy) => proxy.Name),
+              ].join(' '),
+            isFound: (service) => [service, ...service.proxies].some(({ Name }) => found.has(Name)),
+            statusOf: statusWithProxies,
+            severityOf: (service) => Math.max(...[service, ...service.proxies].map(shareDown)),
             row: (service) =>
               serviceRow(service, {
-                timeline: timelines.ofService(service.Name),
+                timelines,
                 checks: failing.value ?? [],
               }),
           }),
@@ -101,12 +114,15 @@ function isNew(services) {
   return services.length > 0 && services.every(({ Name }) => Name === 'consul')
 }
 
-/** @param {ServiceSummary} service @param {{ timeline: Timeline | undefined, checks: readonly Check[] }} about */
-function serviceRow(service, { timeline, checks }) {
-  const { Name: name, Tags: tags, Nodes: nodes } = service
-  const status = worst(countsOf(service))
-  const own = checks.filter(({ ServiceName }) => ServiceName === name)
-  const ofNodes = () => checks.filter(({ ServiceID, Node }) => ServiceID === '' && nodes?.includes(Node))
+/** @param {Listed} service @param {{ timelines: Timelines, checks: readonly Check[] }} about */
+function serviceRow(service, { timelines, checks }) {
+  const { Name: name, Tags: tags } = service
+  const status = statusWithProxies(service)
+  // Proxies fail with their service, so their checks only explain what its own do not.
+  const cause = [service, ...service.proxies].find((each) => worst(countsOf(each)) === status) ?? service
+  const own = checks.filter(({ ServiceName }) => ServiceName === cause.Name)
+  const ofNodes = () =>
+    checks.filter(({ ServiceID, Node }) => ServiceID === '' && cause.Nodes?.includes(Node))
   return h(
     'li',
     { key: name },
@@ -116,12 +132,25 @@ function serviceRow(service, { timeline, checks }) {
       mark(status),
       h('b', verbatim(name)),
       service.InstancesProtected !== undefined && protectedMark(),
+      meshMark(service),
       tagList(tags, tagsAtOnce),
       health(service),
-      past(timeline),
+      past(timelines.ofService(cause.Name)),
       status !== 'passing' && h('span.why', reason(worstChecksFirst(own.length > 0 ? own : ofNodes()))),
     ),
   )
+}
+
+/** Claims no health for proxies that the reader does not see. @param {Listed} service */
+function meshMark({ Kind, proxies, ConnectedWithProxy, ConnectNative }) {
+  if (proxies.length === 0) {
+    const text = kindText(Kind) || ((ConnectedWithProxy || ConnectNative) && say('inMesh'))
+    return text && h('span.kind', text)
+  }
+  const count = proxies.reduce((sum, { InstanceCount }) => sum + InstanceCount, 0)
+  const healthy = proxies.reduce((sum, { InstanceHealth }) => sum + (InstanceHealth?.passing ?? 0), 0)
+  const status = proxies.some(({ ChecksCritical }) => ChecksCritical > 0) ? 'critical' : 'warning'
+  return h('span.kind', { class: healthy < count && status }, say('proxiesHealthy', { healthy, count }))
 }
 
 /** Counts instances, because the passing checks of their nodes do not help an instance that fails. @param {ServiceSummary} service */

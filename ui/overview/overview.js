@@ -1,8 +1,9 @@
 import { causesOf, failingOnlyByNode, statusOf } from '../catalog/causes.js'
 import { Consumers } from '../catalog/consumers.js'
 import { residentsOf } from '../catalog/members.js'
+import { statusWithProxies, withProxies } from '../catalog/proxies.js'
 import { otherDatacenter, viewLink } from '../parts/addresses.js'
-import { countsOf, tally, worst } from '../parts/counts.js'
+import { tally } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
 import { SteadyRows } from '../parts/focus.js'
 import { bar, inWords, mark } from '../parts/health.js'
@@ -155,9 +156,10 @@ function inNeed(causes, isPartial) {
 /** @param {Catalog} catalog */
 function tiles({ nodes, services, causes }) {
   const ofNodes = tally(nodes, statusOf)
-  const ofServices = tally(services, (service) => worst(countsOf(service)))
-  const instances = services.reduce((sum, { InstanceCount }) => sum + InstanceCount, 0)
-  const count = failingOnlyByNode(services, causes)
+  const listed = withProxies(services)
+  const ofServices = tally(listed, statusWithProxies)
+  const instances = listed.reduce((sum, { InstanceCount }) => sum + InstanceCount, 0)
+  const count = failingOnlyByNode(listed, causes)
   return h(
     'div.tiles',
     tile({ name: say('nodes'), href: viewLink('nodes'), counts: ofNodes }, inWords(ofNodes)),

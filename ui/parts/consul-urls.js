@@ -8,12 +8,11 @@ const views = {
   nodes: ([name = '']) => ['nodes', name],
   kv: (rest) => ['kv', ...keyOf(rest)],
   acls: ([kind = '', id = '']) => ['access', kind, id === 'create' ? 'new' : id],
-  // What only the service mesh has belongs to its services.
   timeline: () => ['timeline'],
-  intentions: () => ['services'],
+  intentions: () => ['intentions'],
   peers: () => [],
 }
-const own = new Set(['', 'timeline', 'services', 'nodes', 'kv', 'access'])
+const own = new Set(['', 'timeline', 'services', 'nodes', 'intentions', 'kv', 'access'])
 
 /** @param {readonly string[]} parts */
 function keyOf(parts) {

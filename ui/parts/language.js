@@ -5,9 +5,10 @@ import { reloadAt } from './focus.js'
 /**
  * @import { Child } from './dom.js'
  * @import { texts as english } from '../texts/en.js'
- * @typedef {typeof english} Texts
+ * @import { texts as ofMesh } from '../texts/mesh/en.js'
+ * @typedef {typeof english & typeof ofMesh} Texts
  * @typedef {string | { one?: string, other: string }} Text with `one`, `other` is for all other counts
- * @typedef {Readonly<Record<keyof Texts, Text>>} Translation
+ * @typedef {Readonly<Record<keyof typeof english, Text>>} Translation
  */
 
 /** By tag, with their own names. */
@@ -26,11 +27,14 @@ export const language =
 const locale = navigator.languages.find((tag) => tag.startsWith(language)) ?? language
 document.documentElement.lang = language === 'zh' ? 'zh-CN' : language
 
-/** @type {{ texts: Translation }} */
+/** @type {{ texts: Readonly<Record<string, Text>> }} */
 const { texts } = await import(`../texts/${language}.js`)
 const plural = new Intl.PluralRules(language)
 const numbers = new Intl.NumberFormat(locale)
 const percents = new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 1 })
+
+/** For views that bring their own. @param {Readonly<Record<keyof typeof ofMesh, Text>>} more */
+export const addTexts = (more) => void Object.assign(texts, more)
 
 /** @param {number} share from 0 to 1 */
 export const percent = (share) => percents.format(share)

@@ -60,6 +60,8 @@ export class Live {
   isFiltered
   /** The agent says that it could not ask all other agents. */
   isIncomplete = false
+  /** Of the last response. @type {Headers | undefined} */
+  headers
   #question
   #isForLeader
   #index = 0
@@ -135,6 +137,7 @@ export class Live {
 
   /** @param {Response} response @param {string} body */
   #read(response, body) {
+    this.headers = response.headers
     this.isIncomplete = response.headers.get('X-Proconsul-Incomplete') === 'true'
     const answer = `${response.status} ${isFiltered(response)} ${this.isIncomplete} ${body}`
     if (answer === this.#answer) return false
@@ -262,7 +265,7 @@ export async function change(method, path, body) {
   return (await send(method, path, body)) === 'true'
 }
 
-/** Resolves with the response. @type {(method: 'PUT' | 'DELETE', path: string, body?: string | Uint8Array<ArrayBuffer>) => Promise<string>} */
+/** Resolves with the response. @type {(method: 'PUT' | 'POST' | 'DELETE', path: string, body?: string | Uint8Array<ArrayBuffer>) => Promise<string>} */
 export async function send(method, path, body) {
   const sent = ask(inDatacenter(path), { method, ...(body === undefined ? {} : { body }) })
   const response = await sent.catch(() => {

@@ -33,7 +33,7 @@ type MeshSummaries = ReadonlyMap<string, MeshSummary>
 
 const withoutMesh: Query<MeshSummaries> = { key: '', topics: [], run: () => ({ index: 1, value: new Map() }) }
 
-/** One row for each service, for pages that list them. `?health` adds the number of instances with each status. */
+/** One row for each service, for pages that list them. `?health` adds the number of instances with each status, and a proxy's service. */
 export function listServices(context: RegistryContext, call: Call, mesh = withoutMesh): Promise<ApiReply> {
   const { state, datacenter } = context.registry
   const filter = filterOf(call.query, instanceFields)
@@ -188,6 +188,8 @@ class Summary {
   instances = 0
   #protected = 0
   #kind: string | undefined
+  /** Empty unless all instances are proxies of the same service. */
+  #proxyFor: string | undefined
   readonly #checks = { passing: 0, warning: 0, critical: 0 }
   /** Instances by their worst check, those of their node included. */
   readonly #health = { passing: 0, warning: 0, critical: 0 }
@@ -200,6 +202,8 @@ class Summary {
     this.instances += 1
     if (protectedAs) this.#protected += 1
     this.#kind ??= service.kind
+    const destination = service.proxy?.destinationServiceName ?? ''
+    this.#proxyFor = (this.#proxyFor ?? destination) === destination ? destination : ''
     this.#nodes.add(node.name)
     const source = service.meta?.['external-source']
     if (source !== undefined) this.#sources.add(source)
@@ -226,6 +230,7 @@ class Summary {
       ChecksWarning: warning,
       ChecksCritical: critical,
       InstanceHealth: withHealth ? this.#health : undefined,
+      ProxyFor: (withHealth && this.#proxyFor) || undefined,
       InstancesProtected: this.#protected || undefined,
     }
   }

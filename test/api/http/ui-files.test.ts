@@ -5,7 +5,7 @@ import { uiReply } from '../../../src/api/http/ui-files.ts'
 
 /** What the file at `path` refers to: modules by relative paths, everything else by absolute ones. */
 function referencesOf(path: string, text: string): string[] {
-  const modules = [...text.matchAll(/(?:from |import\()['"`](\.[^'"`]+)['"`]/g)].map(
+  const modules = [...text.matchAll(/(?:from |import |import\()['"`](\.[^'"`]+)['"`]/g)].map(
     ([, target = '']) => new URL(target, `http://agent${path}`).pathname,
   )
   const others = [...text.matchAll(/["'](\/ui\/[\w/-]+\.\w+)["']/g)].map(([, target = '']) => target)

@@ -1,0 +1,177 @@
+/** The dialogs that create, change and delete an intention. */
+import { command, inDatacenter, otherDatacenter } from '../parts/addresses.js'
+import { h } from '../parts/dom.js'
+import { say } from '../parts/language.js'
+import { Outage, reasonOf, send } from '../parts/live.js'
+import { ask } from '../parts/session.js'
+import { queryName } from './decision.js'
+import { root } from './reads.js'
+import { endsOf } from './wording.js'
+
+/**
+ * @import { Intention } from '../answers.d.ts'
+ * @import { Action } from '../parts/actions.js'
+ * @typedef {Pick<Intention, 'SourceName' | 'DestinationName'>} Ends
+ * @typedef {Ends & { Action: string, Description: string }} Draft
+ */
+
+/** @param {Ends} ends */
+const pathOf = ({ SourceName, DestinationName }) =>
+  `${root}/exact?${new URLSearchParams({ source: queryName(SourceName), destination: queryName(DestinationName) })}`
+
+/** @param {string} verb @param {Ends} ends @param {readonly string[]} flags */
+export function intentionCommand(verb, { SourceName, DestinationName }, ...flags) {
+  const names = [SourceName, DestinationName].map(queryName)
+  const there = otherDatacenter() ? [`-datacenter=${otherDatacenter()}`] : []
+  const end = names.some((name) => name.startsWith('-')) ? ['--'] : []
+  return command(`intention ${verb}`, ...there, ...flags, ...end, ...names)
+}
+
+/** @param {string} line */
+const commandBlock = (line, title = say('sameCommand')) =>
+  h('div.command', h('small', title), h('pre', { translate: 'no', tabindex: 0 }, line))
+
+/** As the leader has it. The API has no check-and-set for one intention. @param {Ends} ends @returns {Promise<Intention | undefined>} */
+async function stored(ends) {
+  const response = await ask(inDatacenter(pathOf(ends))).catch(() => {
+    throw new Outage(say('noResponse'))
+  })
+  if (response.ok) return response.json()
+  if (response.status === 404) return undefined
+  throw new Error(say('changeRejected', { reason: reasonOf(response, await response.text()) }))
+}
+
+/** Rejects unless it still does what the reader saw. @param {Intention} seen */
+async function unchanged(seen) {
+  const now = await stored(seen)
+  const effect = (/** @type {Intention} */ { Action, Permissions }) => JSON.stringify([Action, Permissions])
+  if (!now || effect(now) !== effect(seen)) throw new Error(say('intentionChanged'))
+  return now
+}
+
+/** From allow to deny, or back. @param {Intention} intention @returns {Action} */
+export function reversal(intention) {
+  const Action = intention.Action === 'allow' ? 'deny' : 'allow'
+  return {
+    title: say(Action === 'allow' ? 'allowCalls' : 'denyCalls'),
+    about: [
+      endsOf(intention),
+      say('changeApplies'),
+      commandBlock(intentionCommand('create', intention, '-replace', `-${Action}`)),
+    ],
+    name: say(Action),
+    async run() {
+      const { ID, SourceName, DestinationName, Description, Meta } = await unchanged(intention)
+      // By its ends, it would lose its ID and metadata.
+      const path = ID ? `${root}/${ID}` : pathOf(intention)
+      await send('PUT', path, JSON.stringify({ SourceName, DestinationName, Action, Description, Meta }))
+    },
+  }
+}
+
+/** @param {Intention} intention @returns {Action} */
+export function deletion(intention) {
+  return {
+    title: say('deleteIntention'),
+    about: [endsOf(intention), say('deletionApplies'), commandBlock(intentionCommand('delete', intention))],
+    name: say('delete'),
+    run: async () => send('DELETE', pathOf(await unchanged(intention))),
+  }
+}
+
+/** @returns {Draft} */
+const emptyDraft = () => ({ SourceName: '', DestinationName: '', Action: 'allow', Description: '' })
+
+/** Keeps what was typed until it is saved, so that the reader can correct it after a refusal. */
+export class Creation {
+  #draft = emptyDraft()
+  #redraw
+
+  /** @param {() => void} redraw */
+  constructor(redraw) {
+    this.#redraw = redraw
+  }
+
+  /** @param {readonly Intention[]} all @param {readonly string[]} services to suggest @returns {Action} */
+  action(all, services) {
+    const { SourceName, DestinationName, Action } = this.#wanted()
+    const ends = { SourceName: SourceName || 'SOURCE', DestinationName: DestinationName || 'DESTINATION' }
+    const name = {
+      list: 'services',
+      required: true,
+      pattern: '.*\\S.*',
+      autocapitalize: 'none',
+      spellcheck: 'false',
+    }
+    return {
+      title: say('newIntention'),
+      about: say('wildcardHint'),
+      fields: [
+        h(
+          'label.field',
+          say('source'),
+          h('input', { ...name, ...this.#bound('SourceName'), autofocus: true }),
+        ),
+        h('label.field', say('destination'), h('input', { ...name, ...this.#bound('DestinationName') })),
+        h(
+          'datalist',
+          { id: 'services' },
+          ['*', ...services].map((value) => h('option', { value })),
+        ),
+        h(
+          'label.field',
+          say('action'),
+          h(
+            'select',
+            { oninput: this.#bound('Action').oninput },
+            /** @type {const} */ (['allow', 'deny']).map((value) =>
+              h('option', { value, selected: value === Action }, say(value)),
+            ),
+          ),
+        ),
+        h('label.field', say('description'), h('input', this.#bound('Description'))),
+        takesIds(all, DestinationName)
+          ? commandBlock(intentionCommand('create', ends, `-${Action}`))
+          : commandBlock(
+              command('config read', '-kind=service-intentions', `-name=${DestinationName}`),
+              say('editEntry'),
+            ),
+      ],
+      name: say('create'),
+      isHarmless: true,
+      run: () => this.#create(all),
+    }
+  }
+
+  #wanted() {
+    const { SourceName, DestinationName } = this.#draft
+    return { ...this.#draft, SourceName: SourceName.trim(), DestinationName: DestinationName.trim() }
+  }
+
+  /** @param {keyof Draft} field */
+  #bound(field) {
+    const oninput = (/** @type {{ target: HTMLInputElement }} */ { target }) => {
+      this.#draft[field] = target.value
+      this.#redraw()
+    }
+    return { value: this.#draft[field], oninput }
+  }
+
+  /** @param {readonly Intention[]} all */
+  async #create(all) {
+    const wanted = this.#wanted()
+    const { SourceName: source, DestinationName: destination } = wanted
+    if (await stored(wanted)) throw new Error(say('intentionExists', { source, destination }))
+    if (takesIds(all, destination)) await send('POST', root, JSON.stringify(wanted))
+    else await send('PUT', pathOf(wanted), JSON.stringify(wanted))
+    this.#draft = emptyDraft()
+  }
+}
+
+/**
+ * `intention create` works for a destination only while all its intentions have IDs, so the page keeps it that way.
+ *
+ * @param {readonly Intention[]} all @param {string} destination
+ */
+const takesIds = (all, destination) =>
+  all.every(({ ID, DestinationName }) => ID || DestinationName.toLowerCase() !== destination.toLowerCase())
