@@ -2,9 +2,10 @@
  * How long a change takes to reach all Envoy sidecars of one client agent, and what that costs the agent, beside Consul.
  * Each sidecar belongs to another service, and all have the same three HTTP upstreams with ten instances each.
  *
- *     CONSUL=FILE node scripts/run.mjs bench/xds.ts [--proxies=200] [--rounds=5] [--warm-up=2]
+ *     CONSUL=FILE node scripts/run.mjs bench/xds.ts [--proxies=200] [--rounds=5] [--warm-up=2] [--limits=1]
  *
- * Both products run with their defaults, except that they sign certificates without a limit on the rate.
+ * Both run without their limits on rates, which would hide their speed: 50 certificates a second, and for Consul 250 updates of
+ * proxies a second. `--limits=1` keeps these defaults.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -27,6 +28,7 @@ const upstreams = ['db', 'api', 'cache']
 const ids = Array.from({ length: count }, (_, at) => `service-${at}-proxy`)
 /** The work of a change is over when no proxy has got anything for this time. Consul gathers changes for 200 ms. */
 const quietMs = 300
+const withoutLimits = ['connect { ca_config { csr_max_per_second = 0 } }', 'xds { update_max_per_second = 1000000 }']
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-xds-'))
 const children: ChildProcess[] = []
 
@@ -135,6 +137,7 @@ async function startMesh(name: string, program: string, hosts: readonly [string,
       'disable_update_check = true',
       'default_intention_policy = "deny"',
       'connect { enabled = true }',
+      ...(option('limits', 0) ? [] : withoutLimits),
     ]
     const args = ['agent', ...place, ...settings.map((text) => `-hcl=${text}`), ...flags]
     const child = spawn(program, args, { stdio: 'ignore' })
@@ -145,7 +148,7 @@ async function startMesh(name: string, program: string, hosts: readonly [string,
   const [server, agent] = [apiOf(hosts[0]), apiOf(hosts[1])]
   const hasLeaf = async (api: ApiClient): Promise<boolean> =>
     (await api.request('GET', '/v1/agent/connect/ca/leaf/first')).status === 200
-  start(hosts[0], '-server', '-bootstrap-expect=1', '-hcl=connect { ca_config { csr_max_per_second = 0 } }')
+  start(hosts[0], '-server', '-bootstrap-expect=1')
   await eventually(`the server of ${name} signs`, () => hasLeaf(server))
   const pid = start(hosts[1], `-retry-join=${hosts[0]}`, '-grpc-port=8502')
   await eventually(`the client agent of ${name} gets a certificate`, () => hasLeaf(agent))

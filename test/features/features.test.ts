@@ -1,5 +1,5 @@
 /** What an agent loads, and the order in which its features open. */
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
 import { openFeatures } from '../../src/features/feature.ts'
@@ -33,6 +33,20 @@ test('no agent loads access control while it is disabled', () => {
   const loaded = ['src/boot.ts', 'src/boot-server.ts', 'src/features/acl/server.ts'].flatMap(loadedWith)
   expect(loaded).toContain('src/server/server.ts')
   expect(loaded.filter((file) => runningAccessControl.test(file))).toEqual([])
+})
+
+test('a client agent without proxies loads only the declarations of the service mesh', () => {
+  const loaded = loadedWith('src/boot.ts').filter((file) => file.startsWith('src/features/mesh/'))
+  expect(loaded).toContain('src/features/mesh/xds/feature.ts')
+  expect(loaded.filter((file) => !/\/(feature|routes|settings|versions)\.ts$/.test(file))).toEqual([])
+})
+
+test('a server without proxies loads nothing that serves them', () => {
+  const entries = globSync('src/features/mesh/*/{server,tables}.ts', { cwd: root, exclude: ['**/xds/*'] })
+  const loaded = ['src/boot-server.ts', ...entries].flatMap(loadedWith)
+  expect(loaded).toContain('src/features/mesh/ca/keeper.ts')
+  const forProxies = /^src\/features\/mesh\/(watch|envoy|proxy|grpc|ca\/agent)\/|envoy-api/
+  expect(loaded.filter((file) => forProxies.test(file))).toEqual([])
 })
 
 test('features open one after the other, and unused ones are left out', async () => {

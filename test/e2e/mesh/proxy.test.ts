@@ -38,8 +38,12 @@ const allow = (...names: string[]): Promise<string> => {
   const Sources = [...names.map((Name) => ({ Name, Action: 'allow' })), { Name: '*', Action: 'deny' }]
   return agent.put('/v1/config', { Kind: 'service-intentions', Name: 'db', Sources })
 }
-const answers = (text: string): Promise<true> =>
-  eventually(`the upstream answers ${text}`, async () => (await call(upstream)) === text)
+const answers = (text: string, limitMs?: number): Promise<true> =>
+  eventually(`the upstream answers ${text}`, async () => (await call(upstream)) === text, limitMs)
+
+function showOutput(): void {
+  console.log([cluster.output(), ...proxies.map(({ output }) => output)].join('\n---\n'))
+}
 
 /** Calls again and again while `work` runs, and keeps one connection open. No call may fail. */
 async function underTraffic(work: () => Promise<unknown>): Promise<void> {
@@ -67,11 +71,14 @@ beforeAll(async () => {
   })
   db = startProxy('-sidecar-for=db')
   web = startProxy('-proxy-id=web-sidecar-proxy', `-metrics-addr=${host}:9102`)
-  await answers('v1:hello')
+  await answers('v1:hello', 60_000).catch((error: unknown) => {
+    showOutput()
+    throw error
+  })
 })
 
 beforeEach(() => {
-  onTestFailed(() => console.log([cluster.output(), ...proxies.map(({ output }) => output)].join('\n---\n')))
+  onTestFailed(showOutput)
 })
 
 afterAll(async () => {
