@@ -28,7 +28,10 @@ const upstreams = ['db', 'api', 'cache']
 const ids = Array.from({ length: count }, (_, at) => `service-${at}-proxy`)
 /** The work of a change is over when no proxy has got anything for this time. Consul gathers changes for 200 ms. */
 const quietMs = 300
-const withoutLimits = ['connect { ca_config { csr_max_per_second = 0 } }', 'xds { update_max_per_second = 1000000 }']
+const withoutLimits = [
+  'connect { ca_config { csr_max_per_second = 0 } }',
+  'xds { update_max_per_second = 1000000 }',
+]
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-xds-'))
 const children: ChildProcess[] = []
 
