@@ -122,7 +122,9 @@ test('agents follow a restored authority of another trust domain, although its i
   const path = '/v1/agent/connect/ca/roots'
   const known = Number((await client.api.request('GET', path)).headers['x-consul-index'])
   const other = new AgentProcess(`${net}.5`, 'server-1', ['-dev'])
-  onTestFinished(async () => void (await other.kill()))
+  onTestFinished(async () => {
+    await other.kill()
+  })
   await other.start()
   const { trustDomain } = (await identity(other, 'db')).roots
   expect(Number((await other.api.request('GET', path)).headers['x-consul-index'])).toBeLessThan(known)
