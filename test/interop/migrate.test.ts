@@ -384,7 +384,7 @@ test('migrate survives the servers that it was started with, on both sides', asy
 
 test('migrate copies everything until Consul is stopped, and Consul can be started again', async () => {
   await put(old, '/v1/kv/config/followed', 'yes')
-  await put(old, '/v1/config', { Kind: 'service-resolver', Name: 'web', ConnectTimeout: '8s' })
+  await put(old, '/v1/config', { Kind: 'service-resolver', Name: 'db', ConnectTimeout: '8s' })
   await put(old, '/v1/connect/ca/configuration', {
     Provider: 'consul',
     Config: { PrivateKeyType: 'ec', PrivateKeyBits: 384 },
@@ -402,7 +402,7 @@ test('migrate copies everything until Consul is stopped, and Consul can be start
   expect(await target.get('/v1/agent/connect/ca/leaf/web')).toMatchObject({
     ServiceURI: expect.stringContaining(`//${TrustDomain}/`),
   })
-  expect(await target.get('/v1/config/service-resolver/web')).toMatchObject({ ConnectTimeout: '8s' })
+  expect(await target.get('/v1/config/service-resolver/db')).toMatchObject({ ConnectTimeout: '8s' })
   expect(await target.get('/v1/connect/intentions/check?source=web&destination=db')).toEqual({
     Allowed: true,
   })

@@ -11,10 +11,11 @@ import { call, EnvoyMesh, httpApplication } from './envoy-mesh.ts'
 const mesh = new EnvoyMesh(await claimNet())
 const { host, agent } = mesh
 const folder = new Folder()
+const Checks = [{ TTL: '1h', Status: 'passing' }]
 const running: (ProxyProcess | Program)[] = []
 
-const statusAt = (port: number, name = 'db.test'): Promise<number> =>
-  call({ host, port, headers: { host: name } }).then(
+const statusAt = (port: number): Promise<number> =>
+  call({ host, port, headers: { host: 'site.test' } }).then(
     ({ status }) => status,
     () => 0,
   )
@@ -22,15 +23,8 @@ const statusAt = (port: number, name = 'db.test'): Promise<number> =>
 beforeAll(async () => {
   await mesh.start()
   await mesh.serve(httpApplication('db'), 8000)
-  const Tags = [
-    'traefik.enable=true',
-    'traefik.consulcatalog.connect=true',
-    'traefik.http.routers.db.rule=Host(`db.test`)',
-  ]
-  const Checks = [{ TTL: '1h', Status: 'passing' }]
   await mesh.register('db', {
     Port: 8000,
-    Tags,
     Connect: { SidecarService: { Checks, Proxy: { LocalServiceAddress: host } } },
   })
   await mesh.register('web', {
@@ -66,6 +60,14 @@ test("Consul's proxies follow intentions and a new root", async () => {
 })
 
 test('Traefik calls a sidecar once an intention allows it', async () => {
+  const Tags = [
+    'traefik.enable=true',
+    'traefik.consulcatalog.connect=true',
+    'traefik.http.routers.site.rule=Host(`site.test`)',
+  ]
+  const SidecarService = { Checks, Proxy: { LocalServiceAddress: host } }
+  await mesh.register('site', { Port: 8000, Tags, Connect: { SidecarService } })
+  running.push(new ProxyProcess(host, ['-sidecar-for=site']))
   const config = `
 entryPoints: { web: { address: "${host}:8080" } }
 global: { checkNewVersion: false, sendAnonymousUsage: false }
@@ -75,9 +77,9 @@ providers:
   const traefik = new Program('traefik', [`--configFile=${folder.write('traefik.yml', config)}`])
   running.push(traefik)
   await traefik.ready(async () => (await statusAt(8080)) >= 500)
-  await mesh.intend('db', { traefik: 'allow' })
-  await eventually('it reaches db', async () => (await statusAt(8080)) === 200)
-  expect(await call({ host, port: 8080, headers: { host: 'db.test' } })).toMatchObject({ body: 'db' })
+  await mesh.intend('site', { traefik: 'allow' })
+  await eventually('it reaches the site', async () => (await statusAt(8080)) === 200)
+  expect(await call({ host, port: 8080, headers: { host: 'site.test' } })).toMatchObject({ body: 'db' })
 })
 
 const Resources = { CPU: 20, MemoryMB: 200 }
