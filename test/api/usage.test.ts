@@ -40,6 +40,19 @@ beforeEach(() => {
   register(west, 'c', ['db'])
 })
 
+test('native instances count as part of the mesh, and as billable', async () => {
+  const service = aService({ id: 'shop', name: 'shop', connect: { native: true } })
+  west.registry.apply({
+    type: 'register',
+    node: aNode({ name: 'c' }),
+    skipNodeUpdate: false,
+    service,
+    checks: [],
+  })
+  const counts = { ConnectServiceInstances: { ...noMesh, 'connect-native': 1 }, BillableServiceInstances: 2 }
+  expect((await ask(west.api, 'GET /v1/operator/usage')).json).toMatchObject({ Usage: { west: counts } })
+})
+
 test('a datacenter counts its nodes and services as Consul does', async () => {
   const { json, headers } = await ask(here.api, 'GET /v1/operator/usage')
   const dc1 = {

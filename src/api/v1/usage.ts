@@ -10,7 +10,7 @@ import { visibleToAll } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
 import { forEachInSteps } from '../../base/steps.ts'
 
-/** Kinds of services in a service mesh. `connect-native` is a property, not a kind, and no service has it here. */
+/** Kinds of services in a service mesh. `connect-native` is a property, not a kind. */
 const meshKinds = [
   'api-gateway',
   'connect-native',
@@ -45,11 +45,13 @@ export async function readUsage(context: RegistryContext, call: Call): Promise<A
 async function countsOf(nodes: readonly NodeWithServices[]): Promise<object> {
   const names = new Set<string>()
   const ofKind = new Map<string, number>()
+  const count = (kind: string): unknown => ofKind.set(kind, (ofKind.get(kind) ?? 0) + 1)
   const counts = { all: 0, consul: 0 }
   await forEachInSteps(nodes, ({ services }) => {
-    for (const { name, kind } of services) {
+    for (const { name, kind, connect } of services) {
       names.add(name.toLowerCase())
-      ofKind.set(kind, (ofKind.get(kind) ?? 0) + 1)
+      count(kind)
+      if (connect?.native) count('connect-native')
       if (kind === '' && name === 'consul') counts.consul += 1
     }
     counts.all += services.length
