@@ -71,7 +71,7 @@ test('a gateway has no intentions', async () => {
   expect((await call('Internal.GatewayIntentions', {})).result).toMatchObject({ Intentions: [] })
 })
 
-test('the page of an agent shows all services except proxies of the mesh', async () => {
+test('the page of an agent shows all services, or those of one kind', async () => {
   const register = (Service: object): Promise<Outcome> =>
     call('Catalog.Register', { Node: 'b', Address: '10.0.0.2', Service })
   expect(await register({ Service: 'page' })).toEqual({ result: {} })
@@ -86,6 +86,9 @@ test('the page of an agent shows all services except proxies of the mesh', async
     const onNode = Nodes.filter(({ Node }) => Node['Node'] === 'b')
     return onNode.map(({ Node, Service }) => [Node['Datacenter']?.toString(), Service['Service']])
   }
-  expect(await shown({})).toEqual([['dc1', 'page']])
+  expect(await shown({})).toEqual([
+    ['dc1', 'page'],
+    ['dc1', 'page-proxy'],
+  ])
   expect(await shown({ UseServiceKind: true, ServiceKind: 'connect-proxy' })).toEqual([['dc1', 'page-proxy']])
 })

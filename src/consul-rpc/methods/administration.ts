@@ -85,13 +85,9 @@ const nodeResult = ({ Services, Checks, ...node }: Json): Json => ({
   Checks: checksOf(Checks),
 })
 
-/**
- * Every instance of every service, from a list of nodes. Agents show proxies of the mesh with the service that they belong to,
- * which is unknown here.
- */
+/** Every instance of every service, or those of one kind, from a list of nodes. */
 function instancesOn(json: unknown, { Datacenter, UseServiceKind, ServiceKind }: Fields): readonly Json[] {
-  const isWanted = ({ Kind = '' }: Json): boolean =>
-    UseServiceKind === true ? Kind === textOf(ServiceKind) : Kind !== 'connect-proxy'
+  const isWanted = ({ Kind = '' }: Json): boolean => UseServiceKind !== true || Kind === textOf(ServiceKind)
   return rowsOf(json).flatMap(({ Services, Checks, ...node }) =>
     rowsOf(Services)
       .filter(isWanted)
