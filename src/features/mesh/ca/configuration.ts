@@ -154,7 +154,7 @@ function lifetimeProblem(settings: Settings): string | undefined {
   if (settings.SkipValidate) return undefined
   if (leaf < hourMs || leaf > 8_760 * hourMs) return `${is('LeafCertTTL')}; it must be between 1h and 8760h`
   if (intermediate < 3 * leaf)
-    return `${is('IntermediateCertTTL')}; it must be at least three times LeafCertTTL, which is ${formatDurationMs(3 * leaf)}`
+    return `${is('IntermediateCertTTL')}; it must be at least ${formatDurationMs(3 * leaf)}, three times LeafCertTTL`
   if (root < intermediate)
     return `${is('RootCertTTL')}; it must be at least IntermediateCertTTL, which is ${formatDurationMs(intermediate)}`
   return undefined
