@@ -41,9 +41,13 @@ afterAll(() => Promise.all(agents.map((agent) => agent.stop())))
 
 const compared = cases.filter(({ until }) => until === undefined)
 
+/** Consul 1.8.7 lacks too much of the mesh to speak for newer releases. */
+const isOfMesh = ({ area }: Case): boolean => area.startsWith('mesh')
+
 test('there are cases for everything, and recorded answers to nearly all', () => {
-  expect(compared.length).toBeGreaterThanOrEqual(1_144)
-  expect(recorded.size).toBeGreaterThanOrEqual(1_100)
+  expect(compared.length).toBeGreaterThanOrEqual(1_518)
+  expect(recorded.size).toBeGreaterThanOrEqual(1_518)
+  expect(compared.filter((asked) => isOfMesh(asked) && !recorded.has(asked))).toEqual([])
 })
 
 describe.each([...Map.groupBy(compared, ({ area }) => area)])('%s', (_, ofArea) => {
@@ -62,7 +66,7 @@ test('the assumed answers of newer releases match 1.21.4', () => {
     const { old } = answers.get(asked) ?? expect.unreachable()
     const guess = changed(old, asked, newerReleases)
     // With another status it was another decision, which no rule foretells.
-    return guess.status === fact.status
+    return guess.status === fact.status && !isOfMesh(asked)
       ? contradictions({ old, guess, fact }).map((place) => `${asked.line}: ${place}`)
       : []
   })

@@ -3,6 +3,9 @@ import type { Picture } from './picture.ts'
 
 export type Members = Readonly<Record<string, unknown>>
 
+export const without = (members: Members, name: string): Members =>
+  Object.fromEntries(Object.entries(members).filter(([each]) => each !== name))
+
 /** True for answers that can be waited for. */
 export function isQuery({ headers }: Picture): boolean {
   // What an agent answers from its own memory may have an index too.

@@ -10,8 +10,9 @@ import {
   withoutHeaders,
   type Members,
 } from './expectation.ts'
+import { inMesh } from './mesh/on-purpose.ts'
 
-/** That it knows the records of a mesh. */
+/** That a server has moved federation states and intentions to their newer form. */
 const absentTags = ['ft_fs', 'ft_si']
 
 function tagsOfOurs(tags: Members): Members {
@@ -61,10 +62,12 @@ const isSegment = (meta: unknown): boolean =>
   typeof meta === 'object' && meta !== null && 'consul-network-segment' in meta
 
 export const onPurpose: readonly Difference[] = [
+  ...inMesh,
   {
     why: 'Keys and sessions tell in which mode they were read, as nodes and services do.',
     ours(theirs, { target }) {
       if (!isQuery(theirs) || 'x-consul-effective-consistency' in theirs.headers) return theirs
+      if (target.startsWith('/v1/agent/connect/ca/leaf/')) return theirs
       const mode = /[?&](max_)?stale/.test(target) ? 'stale' : /[?&]consistent/.test(target) && 'consistent'
       return withHeaders(theirs, { 'x-consul-effective-consistency': mode || 'leader' })
     },
@@ -110,9 +113,7 @@ export const onPurpose: readonly Difference[] = [
   {
     why: 'Errors have no index: it would be that of nothing.',
     ours: (theirs, { target }) =>
-      theirs.status >= 400 &&
-      (theirs.status !== 404 || /^\/v1\/(query|config)\//.test(target)) &&
-      isQuery(theirs)
+      theirs.status >= 400 && (theirs.status !== 404 || target.startsWith('/v1/query/')) && isQuery(theirs)
         ? withoutHeaders(theirs, /^x-consul-(?!default)/)
         : theirs,
   },
@@ -181,17 +182,9 @@ export const onPurpose: readonly Difference[] = [
         : theirs,
   },
   {
-    why: 'A list of a mesh that has nothing in it is an empty list, where some are `null`.',
-    ours(theirs, { target }) {
-      if (theirs.body === null && target.startsWith('/v1/catalog/gateway-services/'))
-        return { ...theirs, body: [] }
-      return theirs
-    },
-  },
-  {
     why: 'The first answer to `?cached` comes from the cache already: a server has all there is to know.',
-    ours: (theirs, { header }) =>
-      theirs.headers['x-cache'] === 'MISS' && !header
+    ours: (theirs, { header, target }) =>
+      theirs.headers['x-cache'] === 'MISS' && !header && !target.startsWith('/v1/agent/connect/')
         ? withHeaders(theirs, { 'x-cache': 'HIT', age: '0' })
         : theirs,
   },
@@ -347,7 +340,7 @@ export const onPurpose: readonly Difference[] = [
       ),
   },
   {
-    why: 'No server has a port for the gRPC of a mesh.',
+    why: 'Servers announce no port for gRPC: proxies ask the agent on their host.',
     ours: (theirs) =>
       withMembers(theirs, (members) =>
         'grpc_port' in members

@@ -72,6 +72,12 @@ function inAnyOrder(rows: readonly unknown[]): unknown[] {
   return rows.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1))
 }
 
+/** Consul sorts roots by their ids, which are random. */
+function activeFirst(roots: unknown): unknown {
+  if (!Array.isArray(roots)) return roots
+  return (roots as { Active: boolean }[]).toSorted((a, b) => Number(b.Active) - Number(a.Active))
+}
+
 /** Names and types of its members. */
 function shapeOf(value: object): unknown {
   const typeOf = (each: unknown): string =>
@@ -99,12 +105,13 @@ function plain(value: unknown, known: Known): unknown {
   const shown = 'vsn_max' in value ? withoutOwnTags(value) : withoutIndexes(value)
   const members = Object.entries(shown).map(([name, each]) => [
     plainText(name, known),
-    logPlaces.has(name) ? typeof each : plain(each, known),
+    counters.has(name) ? typeof each : plain(name === 'Roots' ? activeFirst(each) : each, known),
   ])
   return Object.fromEntries(members)
 }
 
-const logPlaces = new Set(['Index', 'LastIndex', 'LastTerm', 'LTime'])
+/** Places in a log, and other counters. */
+const counters = new Set(['Index', 'LastIndex', 'LastTerm', 'LTime', 'SerialNumber'])
 
 /** By which our agents know each other. Nobody else looks at them. */
 const ownTags = new Set<string>([capacityTag, clusterTag, foundedTag, formatTag, releaseTag, versionsTag])
@@ -125,6 +132,9 @@ function plainText(text: string, known: Known): string {
   let told = text
   for (const [own, word] of known) told = told.replaceAll(own, word)
   return told
+    .replace(/-----BEGIN ([A-Z ]+)-----[^-]+-----END \1-----/g, '$1')
+    .replace(/^[\da-f]{2}(:[\da-f]{2}){7,}$/, 'KEY ID')
+    .replace(/^240\.0\.0\.\d+$/, 'VIRTUAL IP')
     .replace(/^([\da-f]{16}|[\w+/]{43}=)$/, 'HASH')
     .replace(/(?<=Index": )[1-9]\d*/g, 'N')
     .replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, 'UUID')

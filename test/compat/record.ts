@@ -1,18 +1,38 @@
-/** Writes down what the `consul` in PATH answers to every case: `node scripts/run.mjs test/compat/record.ts`. */
+/**
+ * Writes down what Consul answers: `CONSUL=FILE node scripts/run.mjs test/compat/record.ts`. Cases that have an answer keep it.
+ */
 import { Agent } from './agents.ts'
-import { cases, type Case } from './case.ts'
+import { cases, placesOf } from './case.ts'
+import { askCommands } from './mesh/commands.ts'
+import { askWithTokens, withAccessControl } from './mesh/rights.ts'
 import type { Picture } from './picture.ts'
-import { record } from './recorded.ts'
+import { readRecording, writeRecording } from './recorded.ts'
 
-const agent = new Agent('consul')
-const answers = new Map<Case, Picture>()
-try {
-  const release = await agent.ready()
-  for (const asked of cases) {
+async function askCases(agent: Agent, release: string): Promise<ReadonlyMap<string, Picture>> {
+  const known = readRecording<Picture>(release)
+  const answers = new Map<string, Picture>()
+  for (const [asked, place] of placesOf(cases)) {
     const picture = await agent.ask(asked)
-    if (picture) answers.set(asked, picture)
+    if (picture) answers.set(place, known.get(place) ?? picture)
   }
-  console.log(`${answers.size} answers of Consul ${release} are in ${record(cases, answers, release)}`)
-} finally {
-  await agent.stop()
+  return answers
+}
+
+const recordings = [
+  { suffix: '', settings: [], ask: askCases },
+  { suffix: '-mesh-rights', settings: withAccessControl, ask: askWithTokens },
+  { suffix: '-mesh-commands', settings: [], ask: () => askCommands('consul') },
+]
+
+for (const { suffix, settings, ask } of recordings) {
+  const agent = new Agent('consul', settings)
+  try {
+    const release = await agent.ready()
+    const answers = await ask(agent, release)
+    console.log(
+      `${answers.size} answers of Consul ${release} are in ${writeRecording(release + suffix, answers)}`,
+    )
+  } finally {
+    await agent.stop()
+  }
 }

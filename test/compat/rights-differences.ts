@@ -1,12 +1,7 @@
 /** Where tokens see or may do something else than with Consul 1.8.7, and why. */
 import type { Case } from './case.ts'
 import { rulesOfTokens } from './rights-tokens.ts'
-
-/** What a caller learns: whether it was refused, and the names of records. */
-export interface Seen {
-  readonly status: number
-  readonly records: readonly string[]
-}
+import type { Seen } from './seen.ts'
 
 export interface RightsDifference {
   readonly why: string

@@ -1,7 +1,8 @@
 /** Tokens with which both products are asked the same, by name. Their rules are written as Consul 1.8.7 reads them. */
 
-const all = (resource: string, policy: string): string => `${resource}_prefix "" { policy = "${policy}" }`
-const one = (resource: string, name: string, policy: string): string =>
+export const all = (resource: string, policy: string): string =>
+  `${resource}_prefix "" { policy = "${policy}" }`
+export const one = (resource: string, name: string, policy: string): string =>
   `${resource} "${name}" { policy = "${policy}" }`
 
 export const rulesOfTokens: Readonly<Record<string, string>> = {

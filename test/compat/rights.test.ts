@@ -7,9 +7,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { DnsClient } from '../support/dns-client.ts'
 import { Agent, hosts } from './agents.ts'
 import { readCases, type Case } from './case.ts'
-import type { Picture } from './picture.ts'
-import { rightsDifferences, type Seen } from './rights-differences.ts'
+import { rightsDifferences } from './rights-differences.ts'
 import { rulesOfTokens } from './rights-tokens.ts'
+import { seenIn, type Seen } from './seen.ts'
 
 const management = '11111111-2222-3333-4444-555555555555'
 const settings = [
@@ -35,14 +35,6 @@ const as = (secret: string, each: Case): Case => ({ ...each, header: ['X-Consul-
 async function everywhere(each: Case): Promise<readonly Seen[]> {
   const pictures = await Promise.all(agents.map((agent) => agent.ask(each)))
   return pictures.map((picture) => (picture ? seenIn(picture) : { status: 0, records: [] }))
-}
-
-function seenIn({ status, body }: Picture): Seen {
-  const text = status === 200 ? JSON.stringify(body) : ''
-  const found = text.match(
-    /\b(?:node|svc|tag|check|key|session|query|event|meta)-[a-z]+(?:-[a-z]+)*(?:\/[a-z/]*)?/g,
-  )
-  return { status, records: [...new Set(found)].toSorted() }
 }
 
 async function namesSeen(host: string): Promise<readonly string[]> {

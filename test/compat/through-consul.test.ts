@@ -14,7 +14,7 @@ import { newerReleases } from './newer-releases.ts'
 import { onPurpose } from './on-purpose.ts'
 import type { Picture } from './picture.ts'
 import { recordedAnswers } from './recorded.ts'
-import { leftOut, throughConsul } from './through-consul.ts'
+import { isTooNew, leftOut, throughConsul } from './through-consul.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-through-'))
 /** A busy machine must not make nodes critical: sessions would end. */
@@ -45,10 +45,15 @@ afterAll(async () => {
 /** How an agent introduces the error of a server. */
 const introduction = 'rpc error making call: '
 
+/** An agent lists the unknown keys of an entry in another order each time. */
+const withSortedFaults = (text: string): string =>
+  text.includes('invalid config key') ? text.split('\n').toSorted().join('\n') : text
+
 /** Without that, and with the list of members in the same order. */
 function comparable(picture: Picture, { target }: Case): Picture {
   const { body } = picture
-  if (typeof body === 'string') return { ...picture, body: body.replaceAll(introduction, '') }
+  if (typeof body === 'string')
+    return { ...picture, body: withSortedFaults(body.replaceAll(introduction, '')) }
   if (!target.startsWith('/v1/agent/members') || !Array.isArray(body)) return picture
   return { ...picture, body: body.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1)) }
 }
@@ -81,7 +86,9 @@ function distance(one: unknown, other: unknown): number {
   return [...names].reduce((sum, name) => sum + distance(a[name], b[name]), 0)
 }
 
-const compared = cases.filter(({ until, line }) => until === undefined && !leftOut.has(line))
+const compared = cases.filter(
+  ({ until, line }) => until === undefined && !leftOut.has(line) && !isTooNew.test(line),
+)
 
 describe.each([...Map.groupBy(compared, ({ area }) => area)])('%s', (_, ofArea) => {
   test.each(ofArea.map((asked) => [asked.line.slice(0, 160), asked] as const))('%s', (_, asked) => {

@@ -3,7 +3,7 @@
  * `newer-releases.ts` list.
  */
 import type { Difference } from './difference.ts'
-import { reworded, withMembers, withoutHeaders, type Members } from './expectation.ts'
+import { reworded, withHeaders, withMembers, without, withoutHeaders, type Members } from './expectation.ts'
 
 const release = '1.22.0'
 
@@ -27,6 +27,14 @@ function withRelease(members: Members): Members {
 
 /** Cases whose answers cannot be compared, with the reason. */
 export const leftOut: ReadonlyMap<string, string> = new Map([
+  [
+    'GET /v1/connect/ca/roots?index={roots.X-Consul-Index}&wait=2ms',
+    'Consul 1.8 does not rotate its root for a longer key.',
+  ],
+  [
+    'POST /v1/discovery-chain/db {"OverrideMeshGateway":{"Mode":"none"}}',
+    'Consul 1.8 ignores this mode within a datacenter.',
+  ],
   ['GET /v1/health/state/PASSING', 'Our servers accept the status of a check in capital letters.'],
   [
     'GET /v1/internal/ui/services?filter=Service.Port%20==%2081',
@@ -34,7 +42,66 @@ export const leftOut: ReadonlyMap<string, string> = new Map([
   ],
 ])
 
+/** Consul 1.8 has neither these kinds of entries nor intentions by name. */
+export const isTooNew = /\/intentions\/exact|^GET \/v1\/config\/(mesh|exported-services|service-intentions\/)/
+
+/** Where servers of Consul 1.8 answer otherwise about the mesh than newer ones, and ours. */
+const inNewerMesh: readonly Difference[] = [
+  {
+    why: 'Roots come from a server that knows its leader, and with an empty list of intermediates.',
+    ours: (theirs, { target }) =>
+      target.includes('/ca/roots')
+        ? withMembers(withHeaders(theirs, { 'x-consul-knownleader': 'true' }), (members) =>
+            members['IntermediateCerts'] === null ? { ...members, IntermediateCerts: [] } : members,
+          )
+        : theirs,
+  },
+  {
+    why: 'The IDs in a chain have a partition.',
+    ours(theirs, { target }) {
+      if (!target.startsWith('/v1/discovery-chain/') || theirs.status !== 200) return theirs
+      const text = JSON.stringify(theirs.body).replace(/\.default(\.dc\d)?"/g, '.default.default$1"')
+      return { ...theirs, body: JSON.parse(text) as unknown }
+    },
+  },
+  {
+    why: 'The destination of a route in a chain has no namespace.',
+    ours: (theirs) =>
+      withMembers(theirs, (members) =>
+        'RetryOnStatusCodes' in members ? without(members, 'Namespace') : members,
+      ),
+  },
+  {
+    why: 'Intentions have the indexes of their entry, which all sources of a destination share.',
+    ours: (theirs) =>
+      withMembers(theirs, (members) =>
+        members['DestinationName'] === 'db' && 'Precedence' in members
+          ? { ...members, ModifyIndex: 'later' }
+          : members,
+      ),
+  },
+  {
+    why: 'Instances in the mesh show their virtual IP.',
+    ours: (theirs) =>
+      withMembers(theirs, (members) => {
+        const prefix = 'ServicePort' in members ? 'Service' : ''
+        const port = members[`${prefix}Port`]
+        if (!(`${prefix}Weights` in members) || (port !== 21_000 && port !== 443)) return members
+        const virtual = { 'consul-virtual': { Address: 'VIRTUAL IP', Port: port } }
+        return { ...members, [`${prefix}TaggedAddresses`]: virtual }
+      }),
+  },
+]
+
 export const throughConsul: readonly Difference[] = [
+  ...inNewerMesh,
+  {
+    why: "The catalog stores the proxies that Consul's agents send as they are, also invalid ones.",
+    ours: (theirs, { heading }) =>
+      heading === 'Registrations in the catalog that are refused'
+        ? { ...withHeaders(theirs, { 'content-type': 'application/json' }), status: 200, body: true }
+        : theirs,
+  },
   {
     why: 'Agents of Consul 1.8 do not tell the default policy.',
     ours: (theirs) => withoutHeaders(theirs, /default-acl-policy/),

@@ -1,4 +1,7 @@
-/** Chains, defaults and intentions: a server of Consul answers like ours, and like a client of Consul in front of ours. */
+/**
+ * Chains, defaults and intentions through a client agent of Consul 1.21 in front of our server, which no recording can replace.
+ * test/compat compares the answers of our own agent.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -69,12 +72,12 @@ afterAll(async () => {
 const anonymous = (text: string): string =>
   text.replaceAll(/[\da-f]{8}-[\da-f-]{27}/g, 'UUID').replaceAll(/\d\d:\d\d:\d\d/g, 'TIME')
 
-/** Each agent must give the answer of Consul's server. */
+/** The client agent must give the answer of Consul's server. */
 async function expectAlike(ask: (agent: AgentProcess) => Promise<unknown>): Promise<void> {
   const answerOf = async (agent: AgentProcess): Promise<unknown> =>
     JSON.parse(anonymous(JSON.stringify(await ask(agent))))
   const expected = await answerOf(theirs)
-  for (const agent of [ours, client]) expect(await answerOf(agent), agent.name).toEqual(expected)
+  expect(await answerOf(client)).toEqual(expected)
 }
 
 compare.each([{}, { OverrideProtocol: 'tcp', OverrideConnectTimeout: '3s' }])(
@@ -125,8 +128,7 @@ compare('the commands for intentions, and authorize', () =>
     const said: unknown[] = []
     const say = async (line: string): Promise<void> => {
       const [command = '', ...words] = line.split(' ')
-      const program = agent instanceof ConsulProcess ? 'consul' : 'proconsul'
-      said.push(await endOf(program, ['intention', command, `-http-addr=${agent.host}:8500`, ...words]))
+      said.push(await endOf('consul', ['intention', command, `-http-addr=${agent.host}:8500`, ...words]))
     }
     const Permissions = [{ Action: 'allow', HTTP: { PathPrefix: '/', Methods: ['GET'] } }]
     await agent.put('/v1/connect/intentions/exact?source=web&destination=api', { Permissions })
