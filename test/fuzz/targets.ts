@@ -4,6 +4,7 @@ import { certificateTargets } from './certificate-targets.ts'
 import { consulTargets } from './consul-targets.ts'
 import { consumerTargets } from './consumer-targets.ts'
 import { gossipTargets } from './gossip-targets.ts'
+import { xdsTargets } from './xds-targets.ts'
 
 export interface Target {
   readonly name: string
@@ -22,4 +23,5 @@ export const targets: readonly Target[] = [
   ...consulTargets,
   ...consumerTargets,
   ...certificateTargets,
+  ...xdsTargets,
 ]
