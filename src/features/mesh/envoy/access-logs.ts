@@ -3,6 +3,7 @@ import type { AccessLogs } from '../../../records/proxy.ts'
 import { isObject } from '../../../records/types.ts'
 import type { EnvoyJson } from '../xds/resource.ts'
 import { extension } from './json.ts'
+import { escapePercent } from './variables.ts'
 
 /** Envoy's operators that have the name of their field. */
 const operators = [
@@ -55,13 +56,15 @@ export function listenerLogs(settings: AccessLogs): EnvoyJson[] {
 
 function formatOf({ jsonFormat, textFormat }: AccessLogs): EnvoyJson {
   if (jsonFormat === '' && textFormat !== '')
-    return { text_format_source: { inline_string: textFormat.replace(/\n?$/, '\n') } }
+    return { text_format_source: { inline_string: escapePercent(textFormat).replace(/\n?$/, '\n') } }
   return { json_format: parseObject(jsonFormat) ?? defaultFormat }
 }
 
 function parseObject(json: string): object | undefined {
   try {
-    const value: unknown = JSON.parse(json)
+    const value: unknown = JSON.parse(json, (_, each: unknown) =>
+      typeof each === 'string' ? escapePercent(each) : each,
+    )
     return isObject(value) && !Array.isArray(value) ? value : undefined
   } catch {
     return undefined

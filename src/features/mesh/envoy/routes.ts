@@ -7,6 +7,7 @@ import type { EnvoyJson, Resource } from '../xds/resource.ts'
 import { duration, escapeRegex, regex, resource, uint32, unlessZero } from './json.ts'
 import { memoized } from './memo.ts'
 import { resolverClusters } from './upstream.ts'
+import { escapePercent } from './variables.ts'
 
 export const everyPath: EnvoyJson = { prefix: '/' }
 
@@ -148,11 +149,4 @@ function headersToAdd({ add, set }: HeaderModifiers): EnvoyJson[] {
       keep_empty_value: value === '',
     }))
   return [...options(add, 'APPEND_IF_EXISTS_OR_ADD'), ...options(set, 'OVERWRITE_IF_EXISTS_OR_ADD')]
-}
-
-/** Values may use Envoy's variables, such as `%START_TIME%`. For any other `%`, Envoy would reject all routes. */
-function escapePercent(value: string): string {
-  return value.replace(/%%|%[A-Z][A-Z\d_]{3,}(?:\([^()]*\))?(?::\d+)?%|%/g, (found) =>
-    found === '%' ? '%%' : found,
-  )
 }

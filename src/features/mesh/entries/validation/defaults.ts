@@ -14,6 +14,7 @@ import {
   protocols,
   quoted,
   required,
+  serverNameProblems,
   tlsProblems,
   within,
   type Problems,
@@ -25,6 +26,7 @@ export function* serviceDefaultsProblems(entry: ServiceDefaults): Problems {
   if (entry.name === '*')
     yield 'Name "*" is invalid: it must be the name of a service, and not a wildcard; use proxy-defaults for all services'
   yield* oneOf('Protocol', entry.protocol, protocols)
+  yield* serverNameProblems('ExternalSNI', entry.externalSni)
   yield* oneOf('BalanceInboundConnections', entry.balanceInboundConnections, ['exact_balance'])
   yield* notNegative({
     MaxInboundConnections: entry.maxInboundConnections,

@@ -14,6 +14,7 @@ import {
   protocols,
   quoted,
   required,
+  serverNameProblems,
   tlsProblems,
   within,
   type Problems,
@@ -93,8 +94,9 @@ function* serviceProblems(
 }
 
 export function* terminatingProblems({ services }: TerminatingGateway): Problems {
-  yield* inEach('Services', services, function* ({ name, caFile, certFile, keyFile }) {
+  yield* inEach('Services', services, function* ({ name, caFile, certFile, keyFile, sni }) {
     yield* required('Name', name)
+    yield* serverNameProblems('SNI', sni)
     if ((certFile || keyFile) && !(caFile && certFile && keyFile))
       yield `Name ${quoted(name)} needs all of CAFile, CertFile and KeyFile for a client certificate`
   })

@@ -3,10 +3,13 @@ import { compilePattern } from '../../../../base/pattern.ts'
 import type { HttpPermission } from '../kinds/service-intentions.ts'
 import type { QueryParam, RouteHeader } from '../kinds/service-router.ts'
 import type { HeaderModifiers } from '../kinds/shared.ts'
-import { distinct, inEach, oneOf, quoted, required, type Problems } from './rules.ts'
+import { atMostBytes, distinct, inEach, oneOf, quoted, required, type Problems } from './rules.ts'
 
 const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE']
 const headerName = /^[\w!#$%&'*+.^`|~-]+$/
+/** Envoy's limits, for a name or a value, and for the headers that one route adds. */
+const headerBytesMax = 16_384
+const addedHeadersMax = 1_000
 
 type Match = Omit<HttpPermission, 'header'> & { readonly header: readonly RouteHeader[] }
 
@@ -34,6 +37,7 @@ function* headerProblems(header: RouteHeader & { readonly contains?: string }): 
 
 export function* queryProblems({ name, present, exact, regex }: QueryParam): Problems {
   yield* required('Name', name)
+  yield* atMostBytes('Name', name, 1_024)
   yield* exactlyOne(name, { Present: present, Exact: exact, Regex: regex })
   yield* regexProblems('Regex', regex)
 }
@@ -67,15 +71,17 @@ export function* modifierProblems({ requestHeaders, responseHeaders }: Modifying
   })) {
     if (!modifiers) continue
     const { add, set, remove } = modifiers
-    for (const [name, value] of [
-      ...Object.entries(add),
-      ...Object.entries(set),
-      ...remove.map((each) => [each, ''] as const),
-    ]) {
+    const added = [...Object.entries(add), ...Object.entries(set)]
+    if (added.length > addedHeadersMax)
+      yield `${field} adds ${added.length} headers; the limit is ${addedHeadersMax}`
+    for (const [name, value] of [...added, ...remove.map((each) => [each, ''] as const)]) {
       if (/^(?::|host$)/i.test(name))
         yield `${field} cannot change ${quoted(name)}: Envoy protects Host and pseudo-headers; remove it`
       else if (!headerName.test(name)) yield `${field} has ${quoted(name)}, which is not the name of a header`
       if (hasLineBreak(value)) yield `${field} has a line break in the value ${quoted(value)}; remove it`
+      yield* atMostBytes(`${field} name ${quoted(name)}`, name, headerBytesMax)
+      const subject = `${field} value of ${quoted(name)}, in which % counts twice,`
+      yield* atMostBytes(subject, value.replaceAll('%', '%%'), headerBytesMax)
     }
   }
 }

@@ -150,6 +150,7 @@ function* hashProblems({ field, fieldValue, sourceIp, cookieConfig }: HashPolicy
     yield `SourceIP cannot be set with the field ${quoted(field || fieldValue)}; use two hash policies`
   if (field !== '' && fieldValue === '') yield `Field ${quoted(field)} needs a FieldValue`
   if (field === '' && fieldValue !== '') yield `FieldValue ${quoted(fieldValue)} needs a Field`
+  if (hasLineBreak(fieldValue)) yield `FieldValue ${quoted(fieldValue)} has a line break; remove it`
   if (cookieConfig && field !== 'cookie') yield `CookieConfig needs the Field "cookie", not ${quoted(field)}`
   if (cookieConfig?.session && cookieConfig.ttlMs !== 0)
     yield 'CookieConfig.TTL cannot be set for a Session cookie; remove one of them'

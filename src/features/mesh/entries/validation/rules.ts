@@ -73,6 +73,11 @@ export function* atMostBytes(field: string, value: string, bytesMax: number): Pr
   if (bytes > bytesMax) yield `${field} has ${bytes} bytes; the limit is ${bytesMax}`
 }
 
+export function* serverNameProblems(field: string, name: string): Problems {
+  yield* atMostBytes(field, name, 255)
+  if (name.includes('\0')) yield `${field} ${quoted(name)} has a null character; remove it`
+}
+
 export function* passiveCheckProblems(check: PassiveHealthCheck | undefined): Problems {
   if (!check) return
   yield* durations({
