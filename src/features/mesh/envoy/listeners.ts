@@ -42,7 +42,9 @@ export function listener({
     'filters.listener.tls_inspector.v3.TlsInspector',
   )
   return resource('listener', `${label}:${isPipe ? bind.path : `${bind.address}:${bind.port}`}`, {
-    address: isPipe ? { pipe: bind } : socketAddress(bind.address, bind.port),
+    address: isPipe
+      ? { pipe: bind }
+      : socketAddress(bind.address.replace(/^localhost$/, '127.0.0.1'), bind.port),
     traffic_direction: direction,
     access_log: listenerLogs(logs),
     connection_balance_config: balance === 'exact_balance' ? { exact_balance: {} } : undefined,

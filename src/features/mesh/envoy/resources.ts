@@ -1,8 +1,10 @@
 /** Everything that one Envoy needs, as a pure function of its state. */
 import type { ProxyState } from '../watch/proxy-state.ts'
-import type { Resource } from '../xds/resource.ts'
+import type { EnvoyJson, Resource } from '../xds/resource.ts'
 import { ingressResources } from './ingress.ts'
-import { distinct } from './json.ts'
+import { ads, distinct, duration } from './json.ts'
+import { memoized } from './memo.ts'
+import { numberSetting } from './settings.ts'
 import { sidecarResources } from './sidecar.ts'
 import { terminatingResources } from './terminating.ts'
 import { rootsSecret } from './tls.ts'
@@ -10,8 +12,24 @@ import { rootsSecret } from './tls.ts'
 /** A resource whose part of the state is the same object as before is the same object too. */
 export function envoyResources(state: ProxyState): readonly Resource[] {
   // Upstreams that lead to the same target share its cluster, with the settings of the first.
-  return distinct([rootsSecret(state.roots), ...ownResources(state)], ({ type, name }) => `${type} ${name}`)
+  const all = distinct(
+    [rootsSecret(state.roots), ...ownResources(state)],
+    ({ type, name }) => `${type} ${name}`,
+  )
+  const timeoutMs = numberSetting(state.registration.proxy.config, 'xds_fetch_timeout_ms')
+  return timeoutMs === undefined ? all : all.map((each) => withFetchTimeout(each, timeoutMs))
 }
+
+/** Sets how long a new cluster waits for its endpoints, and a new listener for its routes. */
+const withFetchTimeout = memoized((resource: Resource, timeoutMs: number): Resource => {
+  if (resource.type !== 'cluster' && resource.type !== 'listener') return resource
+  const source = { ...ads, initial_fetch_timeout: duration(timeoutMs) }
+  const text = JSON.stringify(resource.json, (key, value: unknown) => {
+    if (key === 'eds_config') return source
+    return key === 'rds' && value ? { ...value, config_source: source } : value
+  })
+  return { ...resource, json: JSON.parse(text) as EnvoyJson }
+})
 
 function ownResources(state: ProxyState): Resource[] {
   if (state.kind === 'connect-proxy') return sidecarResources(state)

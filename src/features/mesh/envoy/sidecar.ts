@@ -50,6 +50,14 @@ function bindAddress({ address, proxy }: Registration): string {
   return textSetting(proxy.config, 'bind_address') || address || '0.0.0.0'
 }
 
+/** Envoy cannot listen on a host name. Mutual TLS guards this port, so it may listen as if there were no address. */
+function meshAddress(registration: Registration): string {
+  const { address } = registration
+  return bindAddress(
+    isIP(address) || address === 'localhost' ? registration : { ...registration, address: '' },
+  )
+}
+
 function localEndpoints({ proxy }: Registration, port: number): Endpoint[] {
   return [
     { node: '', id: '', address: proxy.localServiceAddress || '127.0.0.1', port, isHealthy: true, weight: 1 },
@@ -110,7 +118,7 @@ const publicListener = memoized((registration: Registration, mesh: MeshEntry | u
   return listener({
     label,
     bind: {
-      address: bindAddress(registration),
+      address: meshAddress(registration),
       port: unlessZero(numberSetting(config, 'bind_port')) ?? registration.port,
     },
     direction: 'INBOUND',
@@ -127,7 +135,10 @@ const exposedResources = memoized((registration: Registration) => {
     const port = path.localPathPort
     if (port === localServicePort && usesHttp2(path.protocol) === usesHttp2(protocolOf(config)))
       return localApp
-    const hasRival = port !== localServicePort && !isPlain(path) && expose.paths.some((other) => other.localPathPort === port && isPlain(other))
+    const hasRival =
+      port !== localServicePort &&
+      !isPlain(path) &&
+      expose.paths.some((other) => other.localPathPort === port && isPlain(other))
     return `exposed_cluster_${port}${hasRival ? '_http2' : ''}`
   }
   const clusters = distinct(expose.paths, clusterOf)
@@ -171,7 +182,8 @@ function exposedListener(
 
 /** Where the agent's checks come from. Envoy rejects a range of IPv6 on a host without it. */
 function agentRanges(registration: Registration): EnvoyJson[] {
-  const addresses = new Set([registration.address, ...(isIP(bindAddress(registration)) === 6 ? ['::1'] : [])])
+  const { address: own, agentAddress = '' } = registration
+  const addresses = new Set([own, agentAddress, ...(isIP(bindAddress(registration)) === 6 ? ['::1'] : [])])
   const single = [...addresses].filter((address) => isIP(address) !== 0)
   return [
     { address_prefix: '127.0.0.0', prefix_len: 8 },
@@ -198,6 +210,12 @@ const callerOf = memoized(({ config }: Upstream, mesh: MeshEntry | undefined, se
   connectTimeoutMs: numberSetting(config, 'connect_timeout_ms'),
 }))
 
+/** The name of its routes, and the start of the name of its listener. */
+export function upstreamLabel({ destinationType, destinationName, datacenter }: Upstream): string {
+  const prefix = destinationType === 'prepared_query' ? 'prepared_query:' : ''
+  return `${prefix}${destinationName}${datacenter && `?dc=${datacenter}`}`
+}
+
 /** The listener, and its routes if it has any. It leads to a chain, or to the cluster of a prepared query. */
 const upstreamListener = memoized(
   (
@@ -206,10 +224,10 @@ const upstreamListener = memoized(
     mesh: MeshEntry | undefined,
     to: Chain | string,
   ): Resource[] => {
-    const { destinationName, datacenter, localBindPort: port, localBindSocketPath: path, config } = upstream
+    const { localBindPort: port, localBindSocketPath: path, config } = upstream
     if (port === 0 && path === '') return []
     const isQuery = typeof to === 'string'
-    const label = `${isQuery ? 'prepared_query:' : ''}${destinationName}${datacenter && `?dc=${datacenter}`}`
+    const label = upstreamLabel(upstream)
     const protocol = isQuery ? protocolOf(config) : to.protocol
     const logs = proxy.accessLogs
     const options = {

@@ -45,6 +45,8 @@ export interface WatchParts {
   readonly clock?: Pick<Clock, 'after'>
   /** For the names in the certificates of ingress gateways. `consul` by default. */
   readonly dnsDomains?: readonly string[]
+  /** The address that the agent advertises. Exposed checks may come from there. */
+  readonly agentAddress?: string
 }
 
 /** How long a proxy waits for an upstream before it goes on without it. */

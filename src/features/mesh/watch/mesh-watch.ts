@@ -21,11 +21,11 @@ import { Reading, readUpstream } from './upstream.ts'
 
 export function createMeshWatch(parts: WatchParts): MeshWatch {
   const queries = new LiveQueries(parts)
-  const { dnsDomains = ['consul'] } = parts
+  const { dnsDomains = ['consul'], agentAddress } = parts
   return {
     watchProxy: (request) =>
       derive<ProxyState>(queries, request, (read, previous) =>
-        readProxy(read, { proxy: request.proxy, dnsDomains }, previous),
+        readProxy(read, { proxy: request.proxy, dnsDomains, agentAddress }, previous),
       ),
     watchUpstream: (request) =>
       derive<UpstreamState>(queries, request, (read, previous) => readOne(read, request, previous)),
@@ -39,18 +39,20 @@ export function createMeshWatch(parts: WatchParts): MeshWatch {
 
 interface Wanted extends Pick<ProxyRequest, 'proxy'> {
   readonly dnsDomains: readonly string[]
+  readonly agentAddress: string | undefined
 }
 
 function readProxy(read: Read, wanted: Wanted, previous: ProxyState | undefined): ProxyState | undefined {
   const roots = required(read(rootsQuery))
   const mesh = required(read(entryQuery('mesh', 'mesh')))
   const proxyDefaults = required(read(entryQuery('proxy-defaults', 'global')))
-  const registration = readRegistration(read, wanted.proxy, previous)
+  const registration = readRegistration(read, wanted, previous)
   if (!registration || !roots) return undefined
   const reading = new Reading(read)
   const own = readKind(reading, { ...wanted, registration, roots: roots.value }, previous)
   // Only the first state waits for upstreams. Later, a new upstream must not delay an intention.
   if (!own || !mesh || !proxyDefaults || (reading.isPending && !previous)) return undefined
+  const isPartial = (previous?.isPartial ?? true) && (reading.isPending || reading.isLate)
   return keepIfSame(previous, {
     ...own,
     registration,
@@ -58,7 +60,8 @@ function readProxy(read: Read, wanted: Wanted, previous: ProxyState | undefined)
     mesh: mesh.value,
     proxyDefaults: proxyDefaults.value,
     problems: keepIfSame(previous?.problems, [...reading.problems]),
-    isPartial: (previous?.isPartial ?? true) && (reading.isPending || reading.isLate),
+    isPartial,
+    lacksServices: isPartial && reading.lacksServices,
   })
 }
 
@@ -87,11 +90,11 @@ function readKind(
 
 function readRegistration(
   read: Read,
-  proxy: ProxyRequest['proxy'],
+  { proxy, agentAddress }: Wanted,
   previous: ProxyState | undefined,
 ): Registration | undefined {
   if (typeof proxy === 'string') {
-    const answer = read(registrationQuery(proxy))
+    const answer = read(registrationQuery(proxy, agentAddress))
     if (answer.is !== 'absent' || !previous) return required(answer)?.value
     throw new WatchEnded('deregistered', `the proxy ${JSON.stringify(proxy)} is no longer registered`)
   }

@@ -24,6 +24,8 @@ export interface CommonState {
   readonly problems: readonly string[]
   /** True until every answer has arrived once. Until then, a proxy from before the watch may know more. */
   readonly isPartial?: boolean
+  /** A partial state may lack whole upstreams or linked services, and not only endpoints. */
+  readonly lacksServices?: boolean
 }
 
 export interface SidecarState extends CommonState {
@@ -82,6 +84,8 @@ export interface Registration {
   readonly port: number
   readonly taggedAddresses: Readonly<Record<string, ServiceAddress>>
   readonly proxy: ServiceProxy
+  /** The address that its agent advertises, if known. */
+  readonly agentAddress?: string | undefined
 }
 
 export interface Intentions {

@@ -21,7 +21,7 @@ function headerOf({ headers }: ApiReply, name: string): string | undefined {
 }
 
 /** Its `kind` may be one that is no proxy. */
-export function registrationQuery(id: string): Query<Registration> {
+export function registrationQuery(id: string, agentAddress?: string): Query<Registration> {
   return {
     subject: `the registration of ${quoted(id)}`,
     target: `/v1/agent/service/${escaped(id)}`,
@@ -42,6 +42,7 @@ export function registrationQuery(id: string): Query<Registration> {
         port: json.Port as number,
         taggedAddresses: serviceFields.taggedAddresses.type.fromJson(json.TaggedAddresses) ?? {},
         proxy: serviceProxy.fromJson(json.Proxy),
+        agentAddress,
       }
     },
   }

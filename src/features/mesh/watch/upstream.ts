@@ -14,13 +14,22 @@ export class Reading {
   isPending = false
   /** An answer did not come in time. */
   isLate = false
+  /** More than the endpoints of a target is pending or late. */
+  lacksServices = false
 
   constructor(read: Read) {
     this.read = read
   }
 
   optional<T>(answer: Answer<T>): { readonly value: T } | undefined {
+    if (answer.is === 'late') this.lacksServices = true
+    return this.endpoints(answer)
+  }
+
+  /** If these are late, their upstream goes on without them. */
+  endpoints<T>(answer: Answer<T>): { readonly value: T } | undefined {
     if (answer.is === 'known') return answer
+    if (answer.is === 'pending') this.lacksServices = true
     if (answer.is === 'late') this.isLate = true
     if (answer.is === 'pending') this.isPending = true
     else this.problems.add(answer.problem)
@@ -57,7 +66,7 @@ function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamSt
   let isPending = false
   for (const [id, target] of Object.entries(chain.targets)) {
     const answer = reading.read(targetQuery(target, seeker))
-    const known = reading.optional(answer)?.value
+    const known = reading.endpoints(answer)?.value
     if (known?.isHidden) {
       const needs = 'it needs service:read on that service and its proxies, and node:read'
       reading.problems.add(

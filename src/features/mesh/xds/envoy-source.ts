@@ -2,9 +2,9 @@
 import { tokenHeader } from '../../../api/rights.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
+import { loadingIn } from './loading.ts'
 import { envoyResources } from '../envoy/resources.ts'
 import { WatchEnded, type MeshWatch, type ProxyState } from '../watch/proxy-state.ts'
-import type { Resource } from './resource.ts'
 import {
   StreamError,
   type Client,
@@ -59,25 +59,14 @@ function configurationOf(state: ProxyState): Configuration {
     service,
     permission: { resource: 'service', access: 'write', name: service },
     resources: () => envoyResources(state),
-    isLoading: state.isPartial ? loadingIn(state) : undefined,
+    isLoading: state.isPartial ? lazyLoadingIn(state) : undefined,
+    missing: state.problems,
   }
 }
 
-/** Certificates, access rules and endpoints that exist are certain. All else may lack an upstream. */
-function loadingIn(state: ProxyState): Configuration['isLoading'] {
-  const isCertain = ({ type, json }: Resource): boolean =>
-    type === 'secret' ||
-    type === 'extension' ||
-    (type === 'endpoints' && (json['endpoints'] as unknown[]).length > 0)
-  let certain: ReadonlySet<string> | undefined
-  return (type, name) => {
-    certain ??= new Set(
-      envoyResources(state)
-        .filter(isCertain)
-        .map((each) => `${each.type} ${each.name}`),
-    )
-    return !certain.has(`${type} ${name}`)
-  }
+function lazyLoadingIn(state: ProxyState): Configuration['isLoading'] {
+  let isLoading: Configuration['isLoading']
+  return (type, name) => (isLoading ??= loadingIn(state))(type, name)
 }
 
 async function noteIfUnknown({ node, token }: Client, { api, log }: Parts): Promise<void> {

@@ -20,6 +20,8 @@ export interface StreamJson {
   readonly Configured: boolean
   /** Why the agent could not build the newest configuration, or empty. */
   readonly Problem: string
+  /** Why upstreams or linked services are left out or lack endpoints. Absent if none is. */
+  readonly Missing?: readonly string[]
   readonly LastRejection: {
     readonly Type: string
     readonly Resources: readonly string[]
@@ -49,6 +51,7 @@ function streamJson({ node, rejection, ...status }: StreamStatus): StreamJson {
     ConnectedAt: new Date(status.startMs).toISOString(),
     Configured: status.isConfigured,
     Problem: status.problem ?? '',
+    ...(status.missing.length > 0 && { Missing: status.missing }),
     LastRejection: rejection
       ? {
           Type: rejection.type,

@@ -41,7 +41,7 @@ export function startXds({ config, tools }: AgentBasics, { api, callers, tokens 
   const dnsDomains = [config.dns.domain, config.dns.altDomain].flatMap((domain) =>
     domain ? domain.replace(/\.$/, '') : [],
   )
-  const watch = createMeshWatch({ handler: api, log, clock, dnsDomains })
+  const watch = createMeshWatch({ handler: api, log, clock, dnsDomains, agentAddress: config.advertiseHost })
   const defaultToken = (): string => tokens?.get('default') ?? ''
   const knowsRights = async (token: string | undefined): Promise<boolean> => {
     try {

@@ -30,6 +30,8 @@ export interface Configuration extends Pick<Snapshot, 'isLoading'> {
   readonly service: string
   /** What the token needs for as long as the stream lasts, beyond what the source checks itself. */
   readonly permission?: Permission
+  /** One sentence for each part that is left out or lacks endpoints. */
+  readonly missing?: readonly string[]
   /** If it throws, the client keeps what it has. A resource that is the same object as before costs nothing. */
   resources(): readonly Resource[]
 }

@@ -45,6 +45,7 @@ export interface StreamStatus {
   readonly isConfigured: boolean
   /** Why the newest configuration could not be built. */
   readonly problem: string | undefined
+  readonly missing: readonly string[]
   readonly rejection: (Rejection & { readonly atMs: number; readonly isCurrent: boolean }) | undefined
 }
 
@@ -92,6 +93,7 @@ export class Stream {
         service: this.#admitted?.service ?? '',
         isConfigured: this.#snapshot !== undefined,
         problem: this.#problem,
+        missing: this.#admitted?.missing ?? [],
         rejection: rejection && { ...rejection, isCurrent: this.#protocol.isRejecting(rejection.type) },
       }
     )

@@ -243,6 +243,15 @@ test('a failover datacenter that does not answer delays the first state only for
   expect(seen.all.map(({ upstreams }) => portsOf(upstreams[0]?.state))).toEqual([[[1], []]])
 })
 
+test('a state tells whether a whole upstream is late, or only its instances', async () => {
+  agent.set('/v1/discovery-chain/db', chainJson('db', { service: 'db', datacenter: 'dc2' }))
+  setSidecar('other', 'db', 'unanswered')
+  const [one, other] = [await follow(), await follow('other')]
+  await pass(patienceMs)
+  expect(one.last()).toMatchObject({ isPartial: true, lacksServices: false })
+  expect(other.last()).toMatchObject({ isPartial: true, lacksServices: true })
+})
+
 test('a refused token ends the watch, but a refused upstream is only left out', async () => {
   const seen = await follow()
   agent.set('/v1/discovery-chain/db', 'Permission denied', { status: 403 })

@@ -48,7 +48,8 @@ async function world() {
     })
     async function* configurations(): AsyncGenerator<Configuration> {
       const permission = { resource: 'service', access: 'write', name: 'web' } as const
-      for await (const [all] of changes) yield { service: 'web', permission, resources: () => all }
+      for await (const [all] of changes)
+        yield { service: 'web', permission, missing: ['no db'], resources: () => all }
     }
     return { configurations: configurations() }
   }
@@ -210,7 +211,7 @@ test('a rejection is logged, and listed for those who may read the service', asy
   }
   const rejection = { Type: 'cluster', Resources: ['second'], Message: 'second: no good', Current: true }
   expect(listFor('web')).toMatchObject([
-    { ProxyID: 'web-proxy', Service: 'web', Client: 'envoy', LastRejection: rejection },
+    { ProxyID: 'web-proxy', Service: 'web', Client: 'envoy', Missing: ['no db'], LastRejection: rejection },
   ])
   expect(listFor('db')).toEqual([])
 })

@@ -1,0 +1,28 @@
+/** After a restart of the agent, Envoy may know more than the agent can read. It keeps that, and only that. */
+import type { ProxyState } from '../watch/proxy-state.ts'
+import type { ResourceType } from './resource.ts'
+import { envoyResources } from '../envoy/resources.ts'
+import { upstreamLabel } from '../envoy/sidecar.ts'
+
+/** Tells whether a resource of a partial state may be absent or incomplete only because its data cannot be read. */
+export function loadingIn(state: ProxyState): (type: ResourceType, name: string) => boolean {
+  const resources = envoyResources(state)
+  const present = new Set(resources.map(({ type, name }) => `${type} ${name}`))
+  const empty = new Set(
+    resources
+      .filter(({ type, json }) => type === 'endpoints' && (json['endpoints'] as unknown[]).length === 0)
+      .map(({ name }) => name),
+  )
+  const lacksServices = state.lacksServices ?? false
+  const labels = state.registration.proxy.upstreams.map(upstreamLabel)
+  return (type, name) => {
+    const isPresent = present.has(`${type} ${name}`)
+    // Without its instances, a cluster may also have the wrong type, because they may have host names.
+    if ((type === 'cluster' || type === 'endpoints') && empty.has(name)) return true
+    if (!lacksServices) return false
+    if (type !== 'listener' && type !== 'route') return !isPresent
+    // The services of a gateway share listeners and routes. Each upstream of a sidecar has its own.
+    if (state.kind !== 'connect-proxy') return true
+    return !isPresent && labels.some((label) => name === label || name.startsWith(`${label}:`))
+  }
+}
