@@ -1,9 +1,12 @@
-/** Rights that are unknown, and names that differ only in case. */
+/** Who may change and read the mesh: with unknown rights, in another spelling, and at the quota. */
 import { expect, test } from 'vitest'
 import { denied } from '../../../src/access/authorizers.ts'
+import { changeEntries } from '../../../src/features/mesh/entries/apply.ts'
+import { decodeEntry } from '../../../src/features/mesh/entries/decode.ts'
+import { intentionSource } from '../../../src/features/mesh/entries/kinds/service-intentions.ts'
 import { tokens } from '../../support/access-control.ts'
 import { CaWorld } from './ca/world.ts'
-import { entryWorld } from './entries/entry-world.ts'
+import { defaults, entryWorld } from './entries/entry-world.ts'
 
 const all = 'node_prefix "" { policy = "write" } service_prefix "" { policy = "write" intentions = "write" }'
 
@@ -38,4 +41,24 @@ test('the right for another spelling creates no entry or intention for a registe
   expect([await attempts('DB', 'others'), labels()]).toEqual([[403, 403, 403], []])
   expect(await attempts('Shop', 'others')).toEqual([200, 200, 200])
   expect(await attempts('DB', 'root')).toEqual([200, 200, 200])
+})
+
+test.each([
+  ['deny', true],
+  ['allow', false],
+])('at the quota, an intention with the action %s may use the reserve: %s', (Action, expected) => {
+  const { schema } = entryWorld().registry.state
+  const put = decodeEntry({ Kind: 'service-intentions', Name: 'db', Sources: [{ Name: 'web', Action }] })
+  const source = intentionSource.fromJson({ Name: 'web', Action })
+  const limits = { bytesMax: 1, countMax: 1 }
+  expect([
+    schema.mayUseReserve(changeEntries([{ put }])),
+    schema.mayUseReserve({
+      type: 'change-intention',
+      destination: 'db',
+      change: { operation: 'put', source },
+      ...limits,
+    }),
+    schema.mayUseReserve(changeEntries([{ put }, { put: decodeEntry(defaults('db')) }])),
+  ]).toEqual([expected, expected, false])
 })

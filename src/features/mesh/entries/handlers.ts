@@ -17,8 +17,13 @@ import { entryJson, entryKinds, isEntryKind, recordOf } from './entry.ts'
 import type { ConfigEntry, EntryId, EntryKind } from './entry.ts'
 import { defaultPolicyHeader } from './open-paths.ts'
 import { inPrimary, type MeshContext } from './primary.ts'
-import { putPermissions, readPermission, visibleEntries, writePermission } from './rights.ts'
-import { requireAllSpellings } from './spellings.ts'
+import {
+  putPermissions,
+  readPermission,
+  requireAllSpellings,
+  visibleEntries,
+  writePermission,
+} from './rights.ts'
 import { entryQuery, entryTable } from './table.ts'
 import { unsupportedKind } from './unsupported.ts'
 import { acceptedEntry } from './validation/validate.ts'

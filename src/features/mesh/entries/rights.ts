@@ -1,8 +1,11 @@
-/** Who may read and write an entry, as in Consul. Pure. */
+/** Who may read and write an entry. Pure. */
 import type { Visibility } from '../../../api/reading/visibility.ts'
+import type { Rights } from '../../../api/rights.ts'
 import { filterInSteps } from '../../../base/steps.ts'
 import type { Authorizer, Permission } from '../../../ports/access.ts'
+import type { StateReader } from '../../../state/reader.ts'
 import type { ConfigEntry, EntryData, EntryId, EntryKind } from './entry.ts'
+import { entriesOf } from './table.ts'
 
 /** Undefined if everybody may: each proxy needs these entries. */
 export function readPermission({ kind, name }: EntryId): Permission | undefined {
@@ -26,6 +29,16 @@ export function putPermissions(entry: EntryData): readonly Permission[] {
     writePermission(entry),
     ...[...others].map((name) => ({ resource: 'service', access: 'read', name }) as const),
   ]
+}
+
+/** An entry applies to a service in every spelling, but policies tell `db` from `DB`. So a new one needs the right for each. */
+export function requireAllSpellings(state: StateReader, rights: Rights, id: EntryId): void {
+  const { resource, access, name } = writePermission(id)
+  // An existing entry only takes writes in its own spelling.
+  if (!rights.authorizer || resource === 'mesh' || entriesOf(state).get(id.kind, name)) return
+  const instances = state.instances(name).run().value
+  for (const spelling of new Set(instances.map(({ service }) => service.name)))
+    rights.require(resource, access, spelling)
 }
 
 function destinationsOf(entry: EntryData): readonly ({ readonly service: string } | undefined)[] {

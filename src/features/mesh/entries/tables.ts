@@ -1,7 +1,7 @@
 /** Declares the table of entries, with the commands that change it. */
 import { table, type CommandDeclaration, type Table } from '../../../state/schema/table.ts'
 import { referencesOf } from '../chain/references.ts'
-import { changeIntention } from '../intentions/change.ts'
+import { changeIntention, mayDeny } from '../intentions/change.ts'
 import { applyEntryChanges, entriesLevel, entryGrowth, type ChangeEntriesCommand } from './apply.ts'
 import { consulForm } from './consul/snapshot.ts'
 import { configEntry, entryLabel, type EntryData } from './entry.ts'
@@ -14,6 +14,11 @@ const changeEntries: CommandDeclaration<ChangeEntriesCommand> = {
   meter: 'config_entry.apply',
   apply: applyEntryChanges,
   growth: ({ changes }, state) => entryGrowth(changes, state),
+  mayUseReserve: ({ changes }) =>
+    changes.every(
+      (change) =>
+        'delete' in change || (change.put.kind === 'service-intentions' && change.put.sources.some(mayDeny)),
+    ),
 }
 
 export const tables: readonly Table[] = [

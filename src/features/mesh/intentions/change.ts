@@ -43,7 +43,12 @@ export const changeIntention: CommandDeclaration<ChangeIntentionCommand> = {
     return applyEntryChanges({ changes: [change], countMax: command.countMax }, state, index)
   },
   growth: ({ change }) => ('source' in change ? recordBytes(change.source) : 0),
+  // A full registry must not keep anybody from shutting a caller out.
+  mayUseReserve: ({ change }) => 'source' in change && mayDeny(change.source),
 }
+
+/** To connections, permissions mean deny too. */
+export const mayDeny = ({ action }: IntentionSource): boolean => action !== 'allow'
 
 /** An entry without sources. */
 export function emptyIntentions(name: string): ServiceIntentions {
