@@ -25,6 +25,9 @@ const waitMs = 60_000
 const roundMs = 250
 const backoff = exponentialBackoff({ min: 1_000, max: 30_000 })
 
+const neverWritten =
+  'it has never had an entry, so it may have lost its data; restore it, or write any entry there to replace the copies'
+
 interface Page {
   /** The pages have all entries, so others must be deleted. */
   readonly isWhole: boolean
@@ -108,12 +111,16 @@ export function replicateEntries(parts: ReplicationParts, primary: string): Stop
   }
   const copy = async (reply: ApiReply): Promise<void> => {
     const first = pageOf(reply)
+    const index = Number(reply.headers['X-Consul-Index'])
+    // Deleting the copies would drop every deny while somebody still looks for the backup.
+    if (index <= 1 && first.entries.length === 0 && registry.state.table(entryTable).rows().size > 0)
+      throw new Error(neverWritten)
     const pages = [first]
     for (let { next } = first; next !== undefined; next = pages.at(-1)?.next)
       pages.push(await askAfter(next, first.isWhole))
     await store(registry, { ...first, entries: pages.flatMap(({ entries }) => entries) })
     // The next round includes what changed since the first page.
-    copied = { ...asked, index: Number(reply.headers['X-Consul-Index']) }
+    copied = { ...asked, index }
   }
   const request = {
     target,

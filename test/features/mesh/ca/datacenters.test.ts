@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { tokens } from '../../../support/access-control.ts'
 import { handshake, verdictOf } from '../../../support/mesh-certificates.ts'
 import { CaWorld, clusterId, hourMs } from './world.ts'
@@ -57,4 +57,19 @@ test('it needs a replication token with operator:write, and says so', async () =
 test('it takes no root of its own', async () => {
   const secondary = await CaWorld.founded({ primary: await CaWorld.founded() })
   expect((await secondary.configure({ PrivateKey: 'key' })).text).toContain('only the primary datacenter')
+})
+
+test('its agents replace their leaves at once when the primary one has another trust domain', async () => {
+  const secondary = await CaWorld.founded({ primary: await CaWorld.founded() })
+  const old = await secondary.leaf('db')
+  const rebuilt = await CaWorld.founded({
+    initial: { provider: 'consul', config: { cluster_id: 'rebuilt' } },
+  })
+  secondary.registry.others.set('dc1', rebuilt.server)
+  // The next leader asks the new cluster.
+  onTestFinished(secondary.keeper.start())
+  await secondary.until(() => secondary.root?.id === rebuilt.root?.id)
+  const startMs = secondary.nowMs()
+  expect((await secondary.renewed(old, 1)).serviceUri).toContain('//rebuilt.consul/')
+  expect(secondary.nowMs() - startMs).toBeLessThan(2_000)
 })

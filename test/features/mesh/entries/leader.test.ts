@@ -107,3 +107,16 @@ test('a token that sees only some entries deletes no copy, and the log names the
   primary.clock.advance(1_000)
   await copied()
 })
+
+test('a primary datacenter that has lost its data deletes no copy before its first entry', async () => {
+  const { primary, secondary, warnings, start, copied } = datacenters('acl = "write"')
+  await secondary.put(defaults('db'))
+  start()
+  await secondary.clock.advanceUntil(() => warnings.length > 0)
+  expect(warnings[0]).toContain('may have lost its data')
+  expect(secondary.labels()).toEqual(['service-defaults/db'])
+  await primary.put(defaults('web'))
+  await primary.send('DELETE /v1/config/service-defaults/web')
+  await copied()
+  expect(secondary.labels()).toEqual([])
+})

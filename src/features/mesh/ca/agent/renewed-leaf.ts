@@ -7,6 +7,7 @@ import type { Stop } from '../../../../base/stop.ts'
 import { decodeJson, exponentialBackoff } from '../../../../follow/follow.ts'
 import { apiRequest, replyOf, type ApiHandler, type ApiReply } from '../../../../ports/request.ts'
 import type { Tools } from '../../../../ports/tools.ts'
+import { parseServiceUri } from '../../names.ts'
 import { leaf, type Leaf } from '../records.ts'
 import { signPath } from '../routes.ts'
 import type { KnownRoots } from './known-roots.ts'
@@ -107,8 +108,11 @@ export class RenewedLeaf {
     const known = roots.copy?.roots.roots
     const isCurrent =
       !known || known.some((root) => root.active && root.id === rootId && root.signingKeyId === signingKeyId)
-    // Nobody accepts a leaf whose root is gone, as after a restore.
-    const spreadMs = known?.some(({ id }) => id === rootId) ? rotationSpreadMs : 0
+    // Nobody accepts a leaf whose root or trust domain is gone, as after a restore.
+    const isAccepted =
+      known?.some(({ id }) => id === rootId) &&
+      parseServiceUri(this.#signed.leaf.serviceUri)?.trustDomain === roots.copy?.roots.trustDomain
+    const spreadMs = isAccepted ? rotationSpreadMs : 0
     if (isCurrent) this.#rotateAtMs = Infinity
     else if (this.#rotateAtMs === Infinity || spreadMs === 0)
       this.#rotateAtMs = clock.nowMs() + random.next() * spreadMs
