@@ -135,9 +135,12 @@ export class Rights {
     return new Rights({ ...control, callers: { ...control.callers, of: () => caller } }, request, caller)
   }
 
-  /** Unknown permissions are no denial: programs take status 403 as final, and drop what they have. */
+  /**
+   * Unknown permissions are no denial: programs take status 403 as final, and drop what they have. Questions about the agent
+   * itself are the exception, because there a 403 tells them that it runs.
+   */
   refusal(resource: Resource, access: Access, name = ''): Error {
-    if (this.#caller?.isUnresolved) return failure('access.unresolved')
+    if (this.#caller?.isUnresolved && resource !== 'agent') return failure('access.unresolved')
     const token = this.#caller?.accessorId ?? anonymousAccessorId
     return failure('access.denied', { token, permission: `${resource}:${access}`, name })
   }
