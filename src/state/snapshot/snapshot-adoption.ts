@@ -28,6 +28,7 @@ import { SnapshotFootprint } from '../usage/snapshot-footprint.ts'
 import { recordBytes } from '../usage/footprint.ts'
 import type { Schema } from '../schema/schema.ts'
 import { tableTopic } from '../schema/table-topics.ts'
+import { serviceNamesTopic } from '../topics.ts'
 
 export interface Owner {
   /** The last entry of our log. */
@@ -69,6 +70,8 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     if (kind === kinds.indexOffset) return
     if (kind === kinds.end) return add(kind, { records: count } satisfies End)
     const topic = kind === kinds.scope ? (body as IndexRow)[0] : ''
+    // Below this level the topic never moves, so its first answer would stay forever.
+    if (topic === serviceNamesTopic && owner.formatLevel < serviceFieldsLevel) return
     if (renewed.has(topic)) return add(kind, [topic, owner.position + offset] satisfies IndexRow)
     const declared = schema.kind(kind)
     const ofRecord = declared && !declared.mark ? declared.table.levelOf?.(body as Stamped) : undefined
@@ -151,8 +154,14 @@ const adopters = byKind<Adopt>({
   service(record: ServiceRecord, lower, { formatLevel }, lose) {
     if (formatLevel >= serviceFieldsLevel) return stamped(withSentProxy(record), lower)
     if (record.ports) lose('named ports of instances')
-    if (record.proxy || record.connect) lose('settings of proxies and native services')
-    return stamped(withoutLevel4Fields(record), lower)
+    const kept: ServiceRecord = withoutLevel4Fields(record)
+    // What an agent of Consul has sent stays in `asSent`.
+    const { proxy, connect } = withSentProxy(kept)
+    if ((record.proxy && !proxy) || (record.connect && !connect)) {
+      const remedy = `, or deregister proxies and native services, such as ${record.id} on ${record.node}, and save again`
+      throw tooNew(serviceFieldsLevel, formatLevel, remedy)
+    }
+    return stamped(kept, lower)
   },
   check: stamped,
   session: stamped,
@@ -167,7 +176,7 @@ const adopters = byKind<Adopt>({
   end: unchanged,
 })
 
-function tooNew(needed: number, formatLevel: number): Error {
-  const reason = `it contains records of format level ${needed}, but this cluster has level ${formatLevel}; update all of its servers first`
+function tooNew(needed: number, formatLevel: number, otherRemedy = ''): Error {
+  const reason = `it contains records of format level ${needed}, but this cluster has level ${formatLevel}; update all of its servers first${otherRemedy}`
   return failure('snapshot.damaged', { reason })
 }

@@ -3,9 +3,9 @@ import { isPlain } from '../../../state/catalog/mesh-index.ts'
 import type { Query, StateReader } from '../../../state/reader.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
 import { foldCase } from '../../../state/topics.ts'
+import { behindGateway } from '../chain/references.ts'
 import { protocolOf } from '../chain/resolve-defaults.ts'
-import type { Entries } from '../entries/entry.ts'
-import { entriesOf, entryListQuery, entryQuery } from '../entries/table.ts'
+import { entriesOf, entriesThrough, entryListQuery, entryQuery } from '../entries/table.ts'
 import { derivedQuery, type Use } from './derived-query.ts'
 import type { GatewayService } from './gateway-service.ts'
 import { allLinks, declaredLinks, linksTo, wildcard, type Candidate, type Gateway } from './links.ts'
@@ -34,19 +34,16 @@ function gatewaysOf(
   kind: Gateway['kind'],
   name: string,
 ): readonly (() => Instances)[] {
-  const entries: Entries = {
-    ...entriesOf(state),
-    get: (each, named) => use(entryQuery(state, each, named))(),
-    list: (each) => use(entryListQuery(state, each))(),
-  }
+  const entries = entriesThrough(state, (query) => use(query)())
   const candidate: Candidate = {
     name: foldCase(name),
     isInMesh: () => use(state.connectInstances(name))().length > 0,
     isPlain: () => use(state.instances(name))().some(({ service }) => isPlain(service)),
     protocol: () => protocolOf(entries, name),
   }
-  return entries
-    .list(kind)
+  const listing = [name, wildcard].flatMap((each) => entries.referring(behindGateway(kind, each)))
+  return [...new Set(listing as Gateway[])]
+    .toSorted((a, b) => (foldCase(a.name) < foldCase(b.name) ? -1 : 1))
     .filter((entry) => linksTo(entry, candidate).length > 0)
     .map((entry) => {
       const instances = use(state.instances(entry.name))
@@ -60,8 +57,10 @@ export function gatewayLinks(state: StateReader, gateway: string): Query<readonl
     const ingress = use(entryQuery(state, 'ingress-gateway', gateway))()
     const entry = use(entryQuery(state, 'terminating-gateway', gateway))() ?? ingress
     if (!entry) return () => []
+    if (entry === ingress && !declaredLinks(entry).has(wildcard))
+      return () => allLinks(entry, { inMesh: [], plain: [] }, entriesOf(state))
     const names = use(state.serviceNames())
-    if (entry === ingress && declaredLinks(entry).has(wildcard)) useDefaults(state, use)
+    if (entry === ingress) useDefaults(state, use)
     return () => allLinks(entry, names(), entriesOf(state))
   })
 }

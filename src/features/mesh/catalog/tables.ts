@@ -9,10 +9,10 @@ import {
   type Table,
 } from '../../../state/schema/table.ts'
 import { sortable } from '../../../state/tables/ordered-map.ts'
-import { foldCase } from '../../../state/topics.ts'
+import { behindGateway } from '../chain/references.ts'
 import type { ConfigEntry, EntryKind } from '../entries/entry.ts'
 import { entriesOf, entryTable } from '../entries/table.ts'
-import { declaredLinks, wildcard } from './links.ts'
+import { wildcard } from './links.ts'
 import { addressOf, freeIpRecord, freeIps, virtualIpKey, virtualIpRecord, virtualIps } from './virtual-ips.ts'
 
 const kindsOfServices: readonly EntryKind[] = [
@@ -31,7 +31,7 @@ function isNamedInEntries(service: string, state: StateView): boolean {
   const entries = entriesOf(state)
   return (
     kindsOfServices.some((kind) => entries.get(kind, service)) ||
-    entries.list('terminating-gateway').some((entry) => declaredLinks(entry).has(foldCase(service)))
+    entries.referring(behindGateway('terminating-gateway', service)).length > 0
   )
 }
 

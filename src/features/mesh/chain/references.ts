@@ -4,14 +4,22 @@ import type { EntryData } from '../entries/entry.ts'
 
 /** Routers, splitters, resolvers and ingress gateways that lead to the service. */
 export const toService = (name: string): string => `service:${foldCase(name)}`
+/** The gateways of one kind that list the service, which may be `*`. */
+export const behindGateway = (kind: 'ingress-gateway' | 'terminating-gateway', name: string): string =>
+  `${kind}:${foldCase(name)}`
 /** Intentions with this source. */
 export const fromSource = (name: string): string => `source:${name}`
 /** The entry with this intention of the old API. */
 export const withLegacyId = (id: string): string => `id:${id.toLowerCase()}`
 
 export function referencesOf(entry: EntryData): readonly string[] {
-  if (entry.kind !== 'service-intentions')
-    return [...new Set(servicesIn(entry).filter(Boolean).map(toService))]
+  if (entry.kind === 'terminating-gateway')
+    return entry.services.map(({ name }) => behindGateway(entry.kind, name))
+  if (entry.kind !== 'service-intentions') {
+    const services = [...new Set(servicesIn(entry).filter(Boolean))]
+    const listed = entry.kind === 'ingress-gateway' ? services.map((name) => behindGateway(entry.kind, name)) : []
+    return [...services.map(toService), ...listed]
+  }
   return entry.sources.flatMap(({ name, legacyId }) =>
     legacyId ? [fromSource(name), withLegacyId(legacyId)] : fromSource(name),
   )

@@ -15,7 +15,7 @@ import { changeEntries, type EntryChange } from './apply.ts'
 import { decodeEntry, kindNamed, memberOf } from './decode.ts'
 import { entryJson, entryKinds, isEntryKind, recordOf } from './entry.ts'
 import type { ConfigEntry, EntryId, EntryKind } from './entry.ts'
-import { defaultPolicyHeader } from './open-paths.ts'
+import { defaultPolicyHeader } from '../intentions/routes.ts'
 import { inPrimary, type MeshContext } from './primary.ts'
 import {
   putPermissions,

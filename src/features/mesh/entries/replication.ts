@@ -55,7 +55,9 @@ export function readChanges(context: RegistryContext, call: Call): Promise<ApiRe
       value.length === 0 || seesAll(call.rights) ? undefined : { resource: 'acl', access: 'write', name: '' },
     encode(all) {
       // Indexes may go back when a snapshot is restored.
-      const removed = since > 0 && since <= query.run().index ? table.removedAfter(since) : undefined
+      // An empty table needs no permission, so it must not name what was deleted.
+      const isPartial = all.length > 0 && since > 0 && since <= query.run().index
+      const removed = isPartial ? table.removedAfter(since) : undefined
       const wanted = all.filter(
         (entry) => (!removed || entry.modifyIndex > since) && (after === '' || keyOf(entry) > after),
       )

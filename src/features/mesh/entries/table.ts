@@ -1,5 +1,5 @@
 /** Reads the table of entries. `tables.ts` declares it, and `apply.ts` changes it. Pure. */
-import type { Query, StateReader } from '../../../state/reader.ts'
+import type { Answer, Query, StateReader, Topic } from '../../../state/reader.ts'
 import type { RowReader } from '../../../state/schema/rows.ts'
 import type { StateView, TableRef } from '../../../state/schema/table.ts'
 import { entryLabel, type ConfigEntry, type Entries, type EntryKind, type EntryOf } from './entry.ts'
@@ -40,27 +40,53 @@ export function entryListQuery<Kind extends EntryKind>(
 }
 
 /**
- * Any pure function of the entries. Its index is that of the last change to what `read` asked for, present or not, so a
- * blocking read ignores all other entries. `id` identifies the function with its arguments, for caches.
+ * Any pure function of the entries. Its index and topics are those of what `read` asked for, present or not, so a blocking
+ * read ignores all other entries. `id` identifies the function with its arguments, for caches.
  */
-export function selectEntries<T>(state: State, id: string, read: (entries: Entries) => T): Query<T> {
-  const { key, topics } = state.table(entryTable).select(id, () => undefined)
+export function selectEntries<T>(
+  state: State & Pick<StateReader, 'applied'>,
+  id: string,
+  read: (entries: Entries) => T,
+): Query<T> {
+  let known: (Selection<T> & { readonly applied: number }) | undefined
+  // One request asks several times for the same state.
+  const current = (): Selection<T> => {
+    if (known?.applied !== state.applied) known = { ...selection(state, read), applied: state.applied }
+    return known
+  }
   return {
-    key,
-    topics,
-    run() {
-      let index = 1
-      const noting = <Value>(query: Query<Value>): Value => {
-        const answer = query.run()
-        index = Math.max(index, answer.index)
-        return answer.value
-      }
-      const value = read({
-        get: (kind, name) => noting(entryQuery(state, kind, name)),
-        list: (kind) => noting(entryListQuery(state, kind)),
-        referring: (reference) => noting(state.table(entryTable).where('reference', reference)),
-      })
-      return { index, value }
+    key: state.table(entryTable).select(id, () => undefined).key,
+    get topics() {
+      return current().topics
     },
+    run: () => current().answer,
+  }
+}
+
+interface Selection<T> {
+  readonly answer: Answer<T>
+  readonly topics: readonly Topic[]
+}
+
+function selection<T>(state: State, read: (entries: Entries) => T): Selection<T> {
+  const topics = new Set<Topic>()
+  let index = 1
+  const value = read(
+    entriesThrough(state, (query) => {
+      const answer = query.run()
+      index = Math.max(index, answer.index)
+      for (const topic of query.topics) topics.add(topic)
+      return answer.value
+    }),
+  )
+  return { answer: { index, value }, topics: [...topics] }
+}
+
+/** Answers each question by passing its query to `run`. */
+export function entriesThrough(state: State, run: <T>(query: Query<T>) => T): Entries {
+  return {
+    get: (kind, name) => run(entryQuery(state, kind, name)),
+    list: (kind) => run(entryListQuery(state, kind)),
+    referring: (reference) => run(state.table(entryTable).where('reference', reference)),
   }
 }

@@ -1,6 +1,6 @@
 /** The log command that changes one source of an entry, so that writers of different sources never overwrite each other. Pure. */
 import type { CommandDeclaration } from '../../../state/schema/table.ts'
-import { applyEntryChanges, entriesLevel, type EntryChange } from '../entries/apply.ts'
+import { applyEntryChanges, entriesLevel, entryGrowth, type EntryChange } from '../entries/apply.ts'
 import {
   serviceIntentions,
   type IntentionSource,
@@ -42,7 +42,12 @@ export const changeIntention: CommandDeclaration<ChangeIntentionCommand> = {
     if (typeof change === 'string') return { refused: change }
     return applyEntryChanges({ changes: [change], countMax: command.countMax }, state, index)
   },
-  growth: ({ change }) => ('source' in change ? recordBytes(change.source) : 0),
+  growth(command, state) {
+    if (!('source' in command.change)) return 0
+    const change = entryChangeOf(command, entriesOf(state).get('service-intentions', command.destination))
+    // A pending write may still make the command valid.
+    return typeof change === 'string' ? recordBytes(command.change.source) : entryGrowth([change], state)
+  },
   // A full registry must not keep anybody from shutting a caller out.
   mayUseReserve: ({ change }) => 'source' in change && mayDeny(change.source),
 }

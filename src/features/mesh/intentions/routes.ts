@@ -11,7 +11,7 @@ const { get, put, post, del } = featureRoutes<IntentionApi, MeshContext>()
 export const matchPattern = '/v1/connect/intentions/match'
 export const checkPattern = '/v1/connect/intentions/check'
 
-/** On replies of `/match`, so that a proxy learns the default together with the intentions. */
+/** On replies of `/match`, so that a proxy learns the default together with the intentions, and to writes of entries. */
 export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
 
 /** The same for the trust domain, whose services alone the intentions are about. */

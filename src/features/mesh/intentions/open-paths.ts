@@ -1,9 +1,6 @@
 /** A request that no permission of an intention matches gets the default policy. That surprises users if it is `allow`. Pure. */
-import type { ConfigEntry } from './entry.ts'
-import type { IntentionPermission } from './kinds/service-intentions.ts'
-
-/** In answers to writes: `allow` or `deny`. */
-export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
+import type { ConfigEntry } from '../entries/entry.ts'
+import type { IntentionPermission } from '../entries/kinds/service-intentions.ts'
 
 /** For a mesh whose default policy is `allow`. */
 export function openPathWarnings(entry: ConfigEntry): readonly string[] {
