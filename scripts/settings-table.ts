@@ -63,8 +63,8 @@ function titleOf(setting: Setting, { features }: Schema): string {
 
 function rowOf(setting: Setting): SettingRow {
   const { key, kind, reloads, entry } = setting
-  const { flag, value, help, only, idle, example = String(entry.default !== true) } = entry
-  const marks = [reloads && '*reloads*', only && `*only on ${only}*`, idle && '*without effect*']
+  const { flag, value, help, only, example = String(entry.default !== true) } = entry
+  const marks = [reloads && '*reloads*', only && `*only on ${only}*`]
   const standard = describeDefault(setting) || (kind === 'boolean' ? 'false' : '')
   return {
     key,

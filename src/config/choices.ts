@@ -54,7 +54,7 @@ export class Choices {
   takeFlag(key: string, value: Value): void {
     const setting = this.schema.settings.get(key)
     const foreign = foreignSettings.get(key)
-    if (setting) this.#keep(setting, value, `-${setting.entry.flag ?? foreign?.flag}`)
+    if (setting) this.#keep(setting, value)
     else if (foreign) this.#judge(foreign, value, `-${foreign.flag}`)
   }
 
@@ -86,7 +86,7 @@ export class Choices {
     const { key, kind } = setting
     const value = readJson(kind, json)
     if (kind === 'blocks') for (const block of blocksOf(json) ?? []) this.#files.set(block, file)
-    if (value !== undefined) this.#keep(setting, value, `${key} in ${file}`)
+    if (value !== undefined) this.#keep(setting, value)
     else {
       const shown = isSecret(key) ? '…' : JSON.stringify(json)
       this.problems.push(`${file}: ${key} = ${shown}: expected ${expected[kind]}`)
@@ -100,9 +100,8 @@ export class Choices {
     else this.withoutEffect.add(typed)
   }
 
-  #keep(setting: Setting, value: Value, typed: string): void {
+  #keep(setting: Setting, value: Value): void {
     this.#values.set(setting, combine(setting.kind, this.#values.get(setting), value))
-    if (setting.entry.idle && !asksNothing(value)) this.withoutEffect.add(typed)
   }
 }
 

@@ -59,8 +59,6 @@ interface Entry<K extends Kind> {
   readonly reloads?: true
   /** Other agents validate the setting, and warn that it has no effect on them. */
   readonly only?: 'servers' | 'clients'
-  /** The agent validates the setting, and warns that it has no effect in this version. */
-  readonly idle?: true
 }
 
 export interface Setting<K extends Kind = Kind, T = unknown> extends Field<T> {

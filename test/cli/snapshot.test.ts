@@ -10,6 +10,7 @@ import { startListener, type Listener } from '../../src/api/index.ts'
 import { errorReply } from '../../src/api/replies.ts'
 import { failure } from '../../src/base/failure.ts'
 import type { ApiReply } from '../../src/ports/request.ts'
+import { putEntry } from '../features/mesh/catalog/world.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { runWith, type Outcome } from './fake-world.ts'
@@ -197,4 +198,14 @@ test('with -format=consul, the command says what Consul cannot store', async () 
     'leaves out what Consul cannot store (keys that expire: 1, overrides: 1).',
   )
   expect((await snapshot('save', file('all.snap'))).stderr).not.toContain('leaves out')
+})
+
+test('a restore names the fields of config entries that have no effect here', async () => {
+  registry.apply({ type: 'raise-format-level', level: 4 })
+  registry.apply(putEntry('service-defaults', 'web', { EnvoyExtensions: [{ Name: 'builtin/lua' }] }))
+  await snapshot('save', file('mesh.snap'))
+  expect(await snapshot('restore', file('mesh.snap'))).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/have no effect .*:\n {2}service-defaults\/web: EnvoyExtensions/),
+  })
 })

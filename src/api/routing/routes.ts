@@ -27,7 +27,7 @@ import * as health from '../v1/health.ts'
 import * as internalUi from '../v1/internal-ui.ts'
 import { keyring } from '../v1/keyring.ts'
 import * as kv from '../v1/kv.ts'
-import * as noMesh from '../v1/peering.ts'
+import * as peering from '../v1/peering.ts'
 import * as operator from '../v1/operator.ts'
 import * as registration from '../v1/registration.ts'
 import { readResident } from '../v1/residents.ts'
@@ -134,11 +134,11 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
 
   ...sharing({ permission: peeringWrite }, [
-    get('/v1/peerings', noMesh.listNothing, { permission: peeringRead }),
-    get('/v1/peering/', noMesh.readPeering, { permission: peeringRead }),
-    del('/v1/peering/', noMesh.refusePeering),
-    post('/v1/peering/token', noMesh.refusePeering),
-    post('/v1/peering/establish', noMesh.refusePeering),
+    get('/v1/peerings', peering.listPeerings, { permission: peeringRead }),
+    get('/v1/peering/', peering.readPeering, { permission: peeringRead }),
+    del('/v1/peering/', peering.refusePeering),
+    post('/v1/peering/token', peering.refusePeering),
+    post('/v1/peering/establish', peering.refusePeering),
   ]),
 
   ...sharing({ isFile: true, scope: 'cluster', permission: aclWrite }, [

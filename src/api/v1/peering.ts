@@ -1,6 +1,6 @@
 /**
- * Endpoints of the service mesh and peering. Reads answer like a Consul cluster that has none.
- * Writes are rejected, because nobody should believe that a rule is in effect.
+ * The endpoints of peering. Reads answer like a Consul cluster without peers.
+ * Writes are rejected, because nobody should believe that clusters are peered.
  */
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
@@ -15,9 +15,9 @@ type Handler = Run<RegistryContext>
 const emptyList = Buffer.from('[]')
 
 /** It never changes, so blocking queries wait for their whole time. */
-const nothing = { key: 'no-mesh', topics: [metadataTopic], run: () => ({ index: 1, value: undefined }) }
+const nothing = { key: 'no-peers', topics: [metadataTopic], run: () => ({ index: 1, value: undefined }) }
 
-export const listNothing = (context: RegistryContext, call: Call): Promise<ApiReply> =>
+export const listPeerings = (context: RegistryContext, call: Call): Promise<ApiReply> =>
   read(context, call, { query: nothing, form: '', visible: visibleToAll, encode: () => emptyList })
 
 export const readPeering: Handler = (context, call) => {
@@ -26,9 +26,7 @@ export const readPeering: Handler = (context, call) => {
   throw failure('api.not-found', { reason: `Peering not found for ${JSON.stringify(call.rest)}` })
 }
 
-const refusing =
-  (what: string): Handler =>
-  () => {
-    throw failure('api.bad-request', { reason: `Nothing was changed: this release has no ${what}` })
-  }
-export const refusePeering = refusing('peering; connect datacenters with retry_join_wan')
+export const refusePeering: Handler = () => {
+  const reason = 'Nothing was changed: this release has no peering; connect datacenters with retry_join_wan'
+  throw failure('api.bad-request', { reason })
+}

@@ -5,6 +5,7 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { countsInWords, formatLosses, inOurFormat, isConsulSnapshot } from '../../archive/consul-state.ts'
 import type { Omission } from '../../archive/consul-state.ts'
+import type { Finding } from '../../archive/finding.ts'
 import { openArchive, type ArchiveMeta } from '../../archive/read-archive.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { encryptionFlags } from '../backup/encryption.ts'
@@ -14,9 +15,14 @@ import { Refusal } from '../refusal.ts'
 import type { World } from '../world.ts'
 import { loadTables } from '../../features/feature.ts'
 import { features } from '../../features/features.ts'
+import { entryFindings } from '../../features/mesh/entries/consul/findings.ts'
+import type { ConfigEntry } from '../../features/mesh/entries/entry.ts'
+import { entryTable } from '../../features/mesh/entries/table.ts'
+import { readSnapshot, type Stamped } from '../../state/index.ts'
 import { system } from '../../base/system/system.ts'
 
 const attemptsMax = 5
+const listedMax = 100
 
 export const save = agentCommand({
   purpose: 'Saves the state of the cluster to a file, with all keys and the secrets of all tokens.',
@@ -102,7 +108,7 @@ export const restore = agentCommand({
     const archive = async (): Promise<Readable> =>
       decrypted(input ? Readable.from([input]) : await openFile(file), flags)
     // The agent says what is wrong with an invalid archive.
-    const omissions = await omissionsIn(await archive()).catch(() => [])
+    const { omissions = [], findings = [] } = await surveyOf(await archive()).catch((): Surveyed => ({}))
     const omitted = await send(archive, api)
     world.print('Restored snapshot\n')
     if (omitted) {
@@ -110,6 +116,7 @@ export const restore = agentCommand({
         `The format level of this cluster is too low for some records (${omitted}). To get them back, upgrade all servers and restore again.`,
       )
     }
+    for (const { text, names } of findings) world.complain(`${text}:\n${listed(names)}`)
     if (omissions.length > 0) await saveOmissions(omissions, input ? 'snapshot' : file, world)
   },
 })
@@ -128,15 +135,31 @@ async function send(archive: () => Promise<Readable>, api: AgentApi): Promise<st
   }
 }
 
-/** Records of a Consul snapshot that are not supported. Those that only Consul's own servers use are left out. */
-async function omissionsIn(archive: AsyncIterable<Buffer>): Promise<readonly Omission[]> {
+interface Surveyed {
+  /** Records of a Consul snapshot that are not supported. Those that only Consul's own servers use are left out. */
+  readonly omissions?: readonly Omission[]
+  /** About config entries that are restored, but do not work as in Consul. */
+  readonly findings?: readonly Finding[]
+}
+
+async function surveyOf(archive: AsyncIterable<Buffer>): Promise<Surveyed> {
   const omissions: Omission[] = []
+  const entries: Stamped[] = []
+  const tables = await loadTables(features)
+  const reader = readSnapshot(tables, (each) => {
+    if (each.type === 'declared' && each.table.name === entryTable.name) entries.push(each.record)
+  })
   const { state } = await openArchive(archive)
-  const content = inOurFormat(await loadTables(features), state, (omission) => {
+  const content = inOurFormat(tables, state, (omission) => {
     if (omission.data !== undefined) omissions.push(omission)
   })
-  for await (const _ of content);
-  return omissions
+  for await (const chunk of content) reader.add(chunk)
+  return { omissions, findings: entryFindings(entries as ConfigEntry[]) }
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length > listedMax ? [`and ${names.length - listedMax} more`] : []
+  return [...names.slice(0, listedMax), ...more].map((name) => `  ${name}`).join('\n')
 }
 
 async function saveOmissions(omissions: readonly Omission[], source: string, world: World): Promise<void> {

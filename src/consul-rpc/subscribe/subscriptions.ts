@@ -83,7 +83,7 @@ export class Subscriptions {
     if (!topic)
       throw new Refusal(
         status.INVALID_ARGUMENT,
-        `topic ${number} is not supported: only instances and service names can be followed`,
+        `topic ${number} is not supported: only instances, proxies and service names can be followed`,
       )
     const target = `${topic.path(NamedSubject?.Key || Key)}?dc=${encodeURIComponent(Datacenter)}${topic.options ?? ''}`
     const scope = scopeOf(call.request) ?? scopeOf(NamedSubject ?? {})

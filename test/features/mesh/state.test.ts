@@ -9,7 +9,16 @@ import { decodeCommand, encodeCommand } from '../../../src/state/commands/comman
 import type { Command, StateStore } from '../../../src/state/index.ts'
 import { ask } from '../../support/api-world.ts'
 import { newStore } from '../../support/new-store.ts'
-import { deleteEntry, linking, listening, native, plain, putEntry, register, sidecarOf } from './catalog/world.ts'
+import {
+  deleteEntry,
+  linking,
+  listening,
+  native,
+  plain,
+  putEntry,
+  register,
+  sidecarOf,
+} from './catalog/world.ts'
 import { meshWorld } from './chain/world.ts'
 
 /** Applies them as a server does, from their bytes. */

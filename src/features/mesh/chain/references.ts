@@ -17,7 +17,8 @@ export function referencesOf(entry: EntryData): readonly string[] {
     return entry.services.map(({ name }) => behindGateway(entry.kind, name))
   if (entry.kind !== 'service-intentions') {
     const services = [...new Set(servicesIn(entry).filter(Boolean))]
-    const listed = entry.kind === 'ingress-gateway' ? services.map((name) => behindGateway(entry.kind, name)) : []
+    const listed =
+      entry.kind === 'ingress-gateway' ? services.map((name) => behindGateway(entry.kind, name)) : []
     return [...services.map(toService), ...listed]
   }
   return entry.sources.flatMap(({ name, legacyId }) =>

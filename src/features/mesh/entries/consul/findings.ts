@@ -1,12 +1,13 @@
-/** What `migrate` reports about the entries of a Consul cluster. Pure. */
-import { about, type Findings } from '../../../../archive/finding.ts'
-import { entryLabel } from '../entry.ts'
+/** What `migrate` and `snapshot restore` report about the entries of a Consul cluster. Pure. */
+import { about, type Finding, type Findings } from '../../../../archive/finding.ts'
+import { entryLabel, type ConfigEntry } from '../entry.ts'
 import { entryTable } from '../table.ts'
 import { unsupportedIn } from '../unsupported.ts'
 import { problemIn } from '../validation/validate.ts'
 
-export const findings: Findings = (recordsOf) => {
-  const entries = recordsOf(entryTable)
+export const findings: Findings = (recordsOf) => entryFindings(recordsOf(entryTable))
+
+export function entryFindings(entries: readonly ConfigEntry[]): readonly Finding[] {
   const unsupported = entries.flatMap((entry) =>
     unsupportedIn(entry).map((reason) => `${entryLabel(entry)}: ${reason}`),
   )
