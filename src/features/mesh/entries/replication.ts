@@ -34,6 +34,8 @@ interface Page {
   readonly entries: readonly Readonly<Record<string, unknown>>[]
   /** The labels of deleted entries. */
   readonly removed: readonly string[]
+  /** Nothing shows that the datacenter has ever had an entry. */
+  readonly isBlank?: true
   /** The value of `?after=` for the next page, if there is one. */
   readonly next?: string
 }
@@ -64,7 +66,13 @@ export function readChanges(context: RegistryContext, call: Call): Promise<ApiRe
       const [entries = []] = inPieces(wanted)
       const last = entries.length < wanted.length ? entries.at(-1) : undefined
       const page = { isWhole: !removed, entries: entries.map(entryJson), removed: removed ?? [] }
-      return encodeJson({ ...page, ...(last && { next: keyOf(last) }) } satisfies Page)
+      // A table that was never written has the index of any name that never existed, which grows with reaping.
+      const isBlank = all.length === 0 && query.run().index === table.get('').run().index
+      return encodeJson({
+        ...page,
+        ...(isBlank && { isBlank }),
+        ...(last && { next: keyOf(last) }),
+      } satisfies Page)
     },
   })
 }
@@ -115,8 +123,7 @@ export function replicateEntries(parts: ReplicationParts, primary: string): Stop
     const first = pageOf(reply)
     const index = Number(reply.headers['X-Consul-Index'])
     // Deleting the copies would drop every deny while somebody still looks for the backup.
-    if (index <= 1 && first.entries.length === 0 && registry.state.table(entryTable).rows().size > 0)
-      throw new Error(neverWritten)
+    if (first.isBlank && registry.state.table(entryTable).rows().size > 0) throw new Error(neverWritten)
     const pages = [first]
     for (let { next } = first; next !== undefined; next = pages.at(-1)?.next)
       pages.push(await askAfter(next, first.isWhole))

@@ -6,6 +6,7 @@ import { bootstrapEntries, usableEntries } from '../../../../src/features/mesh/e
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import { replicateEntries } from '../../../../src/features/mesh/entries/replication.ts'
 import { tokens } from '../../../support/access-control.ts'
+import { deregister, plain, register } from '../catalog/world.ts'
 import { contentOf, defaults, entryWorld, router } from './entry-world.ts'
 import { accepted } from './recorded.ts'
 
@@ -111,10 +112,14 @@ test('a token that sees only some entries deletes no copy, and the log names the
 test('a primary datacenter that has lost its data deletes no copy before its first entry', async () => {
   const { primary, secondary, warnings, start, copied } = datacenters('acl = "write"')
   await secondary.put(defaults('db'))
+  // From now on, whatever never existed has a higher index than 1.
+  primary.registry.apply(register(plain('gone')))
+  const { index: upTo } = primary.registry.apply(deregister('gone'))
+  primary.registry.apply({ type: 'reap-tombstones', upTo, atMost: 100 })
   start()
-  await secondary.clock.advanceUntil(() => warnings.length > 0)
-  expect(warnings[0]).toContain('may have lost its data')
+  await secondary.clock.advanceUntil(() => warnings.length > 0 || secondary.labels().length === 0)
   expect(secondary.labels()).toEqual(['service-defaults/db'])
+  expect(warnings[0]).toContain('may have lost its data')
   await primary.put(defaults('web'))
   await primary.send('DELETE /v1/config/service-defaults/web')
   await copied()
