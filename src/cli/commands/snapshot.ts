@@ -3,22 +3,16 @@ import { open, rename, rm, writeFile } from 'node:fs/promises'
 import { format, parse } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { countsInWords, formatLosses, inOurFormat, isConsulSnapshot } from '../../archive/consul-state.ts'
+import { countsInWords, formatLosses, isConsulSnapshot } from '../../archive/consul-state.ts'
 import type { Omission } from '../../archive/consul-state.ts'
-import type { Finding } from '../../archive/finding.ts'
 import { openArchive, type ArchiveMeta } from '../../archive/read-archive.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { encryptionFlags } from '../backup/encryption.ts'
 import { decrypted } from '../backup/open-backup.ts'
 import { agentCommand } from '../command.ts'
+import { surveyOf, type Surveyed } from '../migrate/restored.ts'
 import { Refusal } from '../refusal.ts'
 import type { World } from '../world.ts'
-import { loadTables } from '../../features/feature.ts'
-import { features } from '../../features/features.ts'
-import { entryFindings } from '../../features/mesh/entries/consul/findings.ts'
-import type { ConfigEntry } from '../../features/mesh/entries/entry.ts'
-import { entryTable } from '../../features/mesh/entries/table.ts'
-import { readSnapshot, type Stamped } from '../../state/index.ts'
 import { system } from '../../base/system/system.ts'
 
 const attemptsMax = 5
@@ -133,28 +127,6 @@ async function send(archive: () => Promise<Readable>, api: AgentApi): Promise<st
       if (!isInterrupted || attemptsLeft === 0) throw error
     }
   }
-}
-
-interface Surveyed {
-  /** Records of a Consul snapshot that are not supported. Those that only Consul's own servers use are left out. */
-  readonly omissions?: readonly Omission[]
-  /** About config entries that are restored, but do not work as in Consul. */
-  readonly findings?: readonly Finding[]
-}
-
-async function surveyOf(archive: AsyncIterable<Buffer>): Promise<Surveyed> {
-  const omissions: Omission[] = []
-  const entries: Stamped[] = []
-  const tables = await loadTables(features)
-  const reader = readSnapshot(tables, (each) => {
-    if (each.type === 'declared' && each.table.name === entryTable.name) entries.push(each.record)
-  })
-  const { state } = await openArchive(archive)
-  const content = inOurFormat(tables, state, (omission) => {
-    if (omission.data !== undefined) omissions.push(omission)
-  })
-  for await (const chunk of content) reader.add(chunk)
-  return { omissions, findings: entryFindings(entries as ConfigEntry[]) }
 }
 
 function listed(names: readonly string[]): string {

@@ -86,7 +86,11 @@ test('another datacenter copies all kinds, then only the changes, each batch in 
 
 test('entries that need several pages are all copied', async () => {
   const { primary, secondary, start, copied } = datacenters('acl = "write"')
-  const large = (at: number): object => ({ ...defaults(`s${at}`), ExternalSNI: 'x'.repeat(500_000) })
+  const large = (at: number): object => ({
+    Kind: 'terminating-gateway',
+    Name: `s${at}`,
+    Services: [{ Name: 'db', CAFile: 'x'.repeat(500_000) }],
+  })
   await primary.put(...Array.from({ length: 20 }, (_, at) => large(at)))
   expect((await primary.send('GET /v1/internal/config-changes')).json).toHaveProperty('next')
   start()

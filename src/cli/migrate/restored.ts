@@ -1,0 +1,32 @@
+/** What `snapshot restore` tells about an archive, which it reads as a stream. */
+import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
+import type { Finding } from '../../archive/finding.ts'
+import { openArchive } from '../../archive/read-archive.ts'
+import { loadTables } from '../../features/feature.ts'
+import { features } from '../../features/features.ts'
+import { entryFindings } from '../../features/mesh/entries/consul/findings.ts'
+import type { ConfigEntry } from '../../features/mesh/entries/entry.ts'
+import { entryTable } from '../../features/mesh/entries/table.ts'
+import { readSnapshot, type Stamped } from '../../state/index.ts'
+
+export interface Surveyed {
+  /** Records of a Consul snapshot that are not supported. Those that only Consul's own servers use are left out. */
+  readonly omissions?: readonly Omission[]
+  /** About config entries that are restored, but do not work as in Consul. */
+  readonly findings?: readonly Finding[]
+}
+
+export async function surveyOf(archive: AsyncIterable<Buffer>): Promise<Surveyed> {
+  const omissions: Omission[] = []
+  const entries: Stamped[] = []
+  const tables = await loadTables(features)
+  const reader = readSnapshot(tables, (each) => {
+    if (each.type === 'declared' && each.table.name === entryTable.name) entries.push(each.record)
+  })
+  const { state } = await openArchive(archive)
+  const content = inOurFormat(tables, state, (omission) => {
+    if (omission.data !== undefined) omissions.push(omission)
+  })
+  for await (const chunk of content) reader.add(chunk)
+  return { omissions, findings: entryFindings(entries as ConfigEntry[]) }
+}
