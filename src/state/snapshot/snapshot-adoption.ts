@@ -155,7 +155,7 @@ const adopters = byKind<Adopt>({
     if (formatLevel >= serviceFieldsLevel) return stamped(withSentProxy(record), lower)
     if (record.ports) lose('named ports of instances')
     const kept: ServiceRecord = withoutLevel4Fields(record)
-    // What an agent of Consul has sent stays in `asSent`.
+    // What an agent of Consul has registered below this level is still in `asSent`.
     const { proxy, connect } = withSentProxy(kept)
     if ((record.proxy && !proxy) || (record.connect && !connect)) {
       const remedy = `, or deregister proxies and native services, such as ${record.id} on ${record.node}, and save again`
