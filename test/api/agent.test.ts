@@ -291,15 +291,11 @@ test('metrics are streamed, one report for each interval', async () => {
   expect(await end).toMatchObject({ done: true })
 })
 
-test('requests for tokens and certificates of the service mesh fail', async () => {
+test('requests for tokens fail without access control', async () => {
   expect(await put('token/default', { Token: 'x' })).toEqual([401, 'ACL support disabled'])
   expect(await ask(api, 'GET /v1/acl/token/self')).toMatchObject({
     status: 401,
     text: 'ACL support disabled',
-  })
-  expect(await ask(api, 'GET /v1/agent/connect/ca/leaf/web')).toMatchObject({
-    status: 500,
-    text: 'There is no service mesh, so it has no certificates',
   })
 })
 

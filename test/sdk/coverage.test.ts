@@ -91,6 +91,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     setToken: ['agent', 'a'],
     certificateRoots: [],
     leafCertificate: ['a'],
+    heldCertificates: [],
     xdsStreams: [],
     authorizeConnection: [connection],
   },

@@ -8,7 +8,7 @@ import type {
   Status,
 } from '../records/catalog.ts'
 import type { AgentMetrics, AgentSelf, AgentVersion, CertificateRoots, Member } from '../records/cluster.ts'
-import type { LeafCertificate, XdsStream } from '../records/mesh.ts'
+import type { HeldCertificate, LeafCertificate, XdsStream } from '../records/mesh.ts'
 import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
@@ -221,6 +221,11 @@ export class Agent extends Endpoints {
   /** The agent renews it. Follow the read to get each new one. */
   leafCertificate(service: string, options?: ReadOptions): Read<LeafCertificate> {
     return this.read(path`/v1/agent/connect/ca/leaf/${service}`, options)
+  }
+
+  /** The leaves that this agent holds, without their keys. Not in Consul. */
+  heldCertificates(options?: ReadOptions): Read<readonly HeldCertificate[]> {
+    return this.read(path`/v1/agent/connect/ca/leaves`, options)
   }
 
   /** The proxies that get their configuration from this agent. Not in Consul. */

@@ -140,6 +140,13 @@ export interface LeafCertificate extends MeshRecord, Indexes {
   readonly ValidBefore: string
 }
 
+export interface HeldCertificate extends MeshRecord {
+  readonly Service: string
+  readonly ValidBefore: string
+  /** Why its renewal fails, or empty. */
+  readonly Problem: string
+}
+
 /** A link between a gateway and a service. */
 export interface GatewayService extends MeshRecord {
   readonly Gateway: { readonly Name: string }
@@ -159,5 +166,7 @@ export interface XdsStream extends MeshRecord {
   readonly Configured: boolean
   /** Why the agent could not build the newest configuration, or empty. */
   readonly Problem: string
+  /** Why upstreams or linked services are left out or lack endpoints. */
+  readonly Missing?: readonly string[]
   readonly LastRejection: (MeshRecord & { readonly Message: string; readonly Current: boolean }) | null
 }
