@@ -80,10 +80,10 @@ export function explainEnvoy({ streams, agent }: Facts, side: Side): Finding[] {
   const native = instances.filter(({ kind }) => kind === '')
   const findings = instances
     .filter(({ isLocal, kind }) => isLocal && kind !== '')
-    .map(({ id }) => {
+    .flatMap(({ id }) => {
       if ('problem' in streams) return envoy('unknown', `whether Envoy runs as ${id}: ${streams.problem}`)
       const stream = streams.value.findLast(({ ProxyID }) => ProxyID === id)
-      if (stream) return ofStream(stream, side)
+      if (stream) return [ofStream(stream, side), ...missingIn(stream)]
       // A stream without a configuration is hidden from tokens that may not read the agent.
       if (streams.isPartial && 'problem' in agent)
         return envoy('unknown', `the token sees no Envoy for ${id}`, 'use a token with agent:read')
@@ -101,6 +101,12 @@ export function explainEnvoy({ streams, agent }: Facts, side: Side): Finding[] {
     ...findings,
     envoy(native.length < instances.length ? 'partly' : 'failed', message, 'give the intention an Action'),
   ]
+}
+
+/** The proxy's own token may read less than that of the command. */
+function missingIn({ ProxyID, Missing = [] }: StreamJson): Finding[] {
+  if (Missing.length === 0) return []
+  return [envoy('unknown', `${ProxyID} lacks part of its configuration: ${some(Missing.map(oneLine))}`)]
 }
 
 function ofStream({ ProxyID, Version, Configured, Problem, LastRejection }: StreamJson, side: Side): Finding {

@@ -289,6 +289,12 @@ test.each<[string, Partial<Facts>, string, string]>([
   ],
   ['an old rejection', rejecting('web', inUse('db:127.0.0.1:9191'), false), 'yes', 'has since been replaced'],
   [
+    'Envoy without the instances of an upstream',
+    { streams: known([stream('web', { Missing: ['the token may not read the instances of "db"'] })]) },
+    'unknown',
+    'may not read the instances',
+  ],
+  [
     'Envoy without a configuration',
     { streams: known([stream('db', { Configured: false })]) },
     'unknown',
