@@ -8,7 +8,10 @@ import type { AgentConfig } from '../config/config.ts'
 import { readClientAuthority, type CertificateQuestion } from '../agent/tls/client-authority.ts'
 
 /** Answers clients that have no certificate yet. `provesKey`: they must prove that they have the gossip key. */
-export type CertificateApi = (rules: { readonly provesKey: boolean; readonly issuerKeyId?: string | undefined }) => ApiHandler
+export type CertificateApi = (rules: {
+  readonly provesKey: boolean
+  readonly issuerKeyId?: string | undefined
+}) => ApiHandler
 
 interface IssuerParts {
   readonly certificates: CertificateApi

@@ -60,7 +60,8 @@ const methods: Readonly<Record<string, (asked: Asked) => Promise<unknown>>> = {
     }
   },
   async 'ConnectCA.Sign'(asked) {
-    if (!(await asked.issuer.isForAgent(textOf(asked.args['CSR'])))) return asked.usual('ConnectCA.Sign', asked.args)
+    if (!(await asked.issuer.isForAgent(textOf(asked.args['CSR']))))
+      return asked.usual('ConnectCA.Sign', asked.args)
     return issued(asked, await roots(asked, { AllowStale: true }))
   },
   'ConnectCA.Roots': (asked) => roots(asked, asked.args),
@@ -74,7 +75,11 @@ async function issued({ issuer, args }: Asked, { Roots, ActiveRootID }: Roots): 
   const active = Roots.find(({ ID }) => ID === ActiveRootID)
   const keyId = active?.SigningKeyID.replaceAll(':', '')
   const isOwn = keyId === keyIdOf(new X509Certificate(issuer.authority()))
-  const { node, uri, certificate } = await issuer.issue(textOf(args['CSR']), textOf(args['Token']), isOwn ? undefined : keyId)
+  const { node, uri, certificate } = await issuer.issue(
+    textOf(args['CSR']),
+    textOf(args['Token']),
+    isOwn ? undefined : keyId,
+  )
   const { serialNumber, validFrom, validTo } = new X509Certificate(certificate)
   const index = indexOf(validTo)
   return {
@@ -129,7 +134,10 @@ export function withCertificates(issuer: CertificateIssuer, others: Answer): Ans
     } catch (error) {
       // Errors of the libraries about a malformed request are for its sender too.
       const reason = error instanceof Error ? error.message : String(error)
-      return { error: error instanceof RegistryError || error instanceof Refusal ? reason : `no certificate: ${reason}` }
+      return {
+        error:
+          error instanceof RegistryError || error instanceof Refusal ? reason : `no certificate: ${reason}`,
+      }
     }
   }
 }

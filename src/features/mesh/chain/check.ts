@@ -133,7 +133,9 @@ function shapesChains({ kind, before, after }: ChangedEntry): boolean {
 /** All of an entry with defaults that can make a chain invalid. */
 function effectOfDefaults(entry: ConfigEntry | undefined): string {
   if (entry?.kind === 'proxy-defaults') return protocolIn(entry.config)
-  return entry?.kind === 'service-defaults' ? (entry.protocol || 'tcp') + (entry.externalSni && ' external') : ''
+  return entry?.kind === 'service-defaults'
+    ? (entry.protocol || 'tcp') + (entry.externalSni && ' external')
+    : ''
 }
 
 function needsHttp(entry: ConfigEntry | undefined): boolean {

@@ -51,7 +51,8 @@ export function protocolOf(entries: Entries, service: string): string {
 /** Where that comes from, for messages. */
 export function protocolOrigin(entries: Entries, service: string): string {
   const own = entries.get('service-defaults', service)
-  if (own) return own.protocol ? `from service-defaults/${service}` : `service-defaults/${service} has no Protocol`
+  if (own)
+    return own.protocol ? `from service-defaults/${service}` : `service-defaults/${service} has no Protocol`
   return givenProtocol(entries, service) ? 'from proxy-defaults/global' : 'the default'
 }
 

@@ -121,7 +121,10 @@ export function terminating(
       intentions: denyAll,
       defaults: entries.get('service-defaults', name),
       resolver,
-      endpoints: new Map<string, readonly watch.Endpoint[]>([['', addresses.map((address) => endpoint(address))], ...subsets]),
+      endpoints: new Map<string, readonly watch.Endpoint[]>([
+        ['', addresses.map((address) => endpoint(address))],
+        ...subsets,
+      ]),
     }
   })
   return {
