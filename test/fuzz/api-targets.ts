@@ -28,7 +28,7 @@ import { parseDurationMs } from '../../src/base/duration.ts'
 import { RegistryError } from '../../src/base/failure.ts'
 import { Conversion } from '../../src/archive/consul/index.ts'
 import { cases } from '../compat/case.ts'
-import { agentWorld } from '../support/agent-world.ts'
+import { guardedWorld } from '../support/agent-world.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import type { Target } from './targets.ts'
 import { allTables } from '../support/new-store.ts'
@@ -76,6 +76,14 @@ async function answer(api: ApiHandler, input: Buffer): Promise<void> {
   const { body } = await reply
   clearImmediate(impatient)
   if (body.includes('internal error')) throw new Error('a fault of ours')
+}
+
+/** Time stands still, so a request for a leaf would wait for ever for the authority of a new cluster. */
+async function foundedAgent(): Promise<ApiHandler> {
+  const { api, registry } = await guardedWorld()
+  registry.apply({ type: 'set-metadata', key: 'cluster-id', value: 'c1' })
+  await ask(api, 'PUT /v1/connect/ca/configuration', { body: { Provider: 'consul', Config: {} } })
+  return api
 }
 
 /** A key is found under the name that it was written to, whatever letters that has. */
@@ -183,7 +191,7 @@ export const apiTargets: readonly Target[] = [
     name: 'requests',
     samples: bytesOf(requests),
     open() {
-      const opening = agentWorld()
+      const opening = foundedAgent()
       return async (input) => answer(await opening, input)
     },
   },
