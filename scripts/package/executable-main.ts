@@ -17,6 +17,7 @@ function open(specifier: string): SourceTextModule {
   const source = Buffer.from(getRawAsset(name)).toString('latin1')
   const module = compile(name, source)
   loaded.set(name, module)
+  module.linkRequests(module.moduleRequests.map((request) => open(request.specifier)))
   return module
 }
 
@@ -34,9 +35,12 @@ function compile(name: string, source: string): SourceTextModule {
   }
 }
 
+/** Linking is synchronous, because the asynchronous `link` fails when two imports at once share a dependency. */
 async function load(specifier: string): Promise<SourceTextModule> {
+  // As with any dynamic import, the importer's own evaluation goes first.
+  await Promise.resolve()
   const module = open(specifier)
-  if (module.status === 'unlinked') await module.link(open)
+  if (module.status === 'unlinked') module.instantiate()
   await module.evaluate()
   return module
 }

@@ -3,11 +3,15 @@ import { execFile, execFileSync } from 'node:child_process'
 import { cpSync, globSync, mkdirSync, realpathSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { run } from '../support/agent-process.ts'
+import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { AgentProcess, run } from '../support/agent-process.ts'
+import { eventually } from '../support/eventually.ts'
 import { findProgram } from '../support/find-program.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { exclusively } from '../support/port-lock.ts'
+import { ProxyProcess } from '../support/proxy-process.ts'
+import { SimulatedEnvoy } from '../support/simulated-envoy.ts'
+import { call, EchoService } from '../support/tcp-service.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 import { CleanRoot } from './clean-root.ts'
 
@@ -79,12 +83,36 @@ async function survivesItsLeader(root: CleanRoot, command: string): Promise<void
   }
 }
 
+/** The authority, the xDS server and the proxy load their modules and libraries on demand, and several at once. */
+async function runsTheMesh(program: string): Promise<void> {
+  const host = `${await claimNet()}.1`
+  const agent = new AgentProcess(host, 'mesh', ['-dev'])
+  agent.program = program
+  onTestFinished(async () => void (await agent.kill()))
+  onTestFailed(() => console.log(agent.output))
+  await agent.start()
+  const service = await new EchoService('db').listen({ host, port: 8_001 })
+  onTestFinished(() => service.close())
+  const Upstreams = [{ DestinationName: 'db', LocalBindAddress: host, LocalBindPort: 9_191 }]
+  const Checks = [{ TTL: '1h', Status: 'passing' }]
+  const Connect = { SidecarService: { Checks, Proxy: { LocalServiceAddress: host, Upstreams } } }
+  await agent.put('/v1/agent/service/register', { Name: 'db', Address: host, Port: 8_001, Connect })
+  const envoy = new SimulatedEnvoy(`http://${host}:8502`, 'db-sidecar-proxy')
+  onTestFinished(() => envoy.close())
+  const proxy = new ProxyProcess(host, ['-sidecar-for=db'], program)
+  onTestFinished(async () => void (await proxy.kill()))
+  onTestFailed(() => console.log(proxy.output))
+  await eventually('Envoy has its configuration', () => envoy.isComplete)
+  await eventually('a call passes the proxy', async () => (await call({ host, port: 9_191 })) === 'db:hello')
+}
+
 test('the archive holds one executable that runs where it is put', async () => {
   const root = cleanRoot([])
   execFileSync('unzip', ['-q', join(project, released('*_linux_*.zip')), '-d', join(root.folder, 'root')])
   root.run('cp /root/proconsul /usr/local/bin/; ln -s proconsul /usr/local/bin/consul')
   expect(root.run('consul version')).toMatch(/^Consul v/)
   await survivesItsLeader(root, '/usr/local/bin/proconsul')
+  await runsTheMesh(root.program('/usr/local/bin/proconsul'))
 })
 
 test('the Debian package brings a user, settings and a service, and only purging it removes the data', async () => {
