@@ -36,8 +36,8 @@ async function told(): Promise<ReadonlyMap<string, number>> {
 }
 
 const cacheGauges = ['age', 'bytes', 'entries_count', 'evicted', 'queries_blocking']
-/** An agent reports them from the first request for a leaf on. */
-const leafMetrics = ['mesh.leaf.expiry', 'mesh.leaf.failures', 'leaf-certs.entries_count']
+/** An agent reports them from the first request for a leaf on, or from the first stream of xDS. */
+const proxyGauges = ['mesh.leaf.expiry', 'leaf-certs.entries_count', 'xds.server.streams']
 const clientGauges = ['client.rpc.kept_bytes', ...cacheGauges.map((name) => `cache.${name}`)]
 
 test('a server reports every documented metric when it becomes the leader', async () => {
@@ -47,13 +47,10 @@ test('a server reports every documented metric when it becomes the leader', asyn
     'raft.disk_free_bytes',
     'docker.containers',
     'docker.problems',
-    ...leafMetrics,
+    ...proxyGauges,
     ...clientGauges,
   ]
-  // Those of xDS exist after the first stream.
-  const expected = Object.keys(metricTable).filter(
-    (name) => !absent.includes(name) && !name.startsWith('xds.'),
-  )
+  const expected = Object.keys(metricTable).filter((name) => !absent.includes(name))
   const manual = readFileSync(join(import.meta.dirname, '../../docs/metrics.md'), 'utf8')
   const ofCatalog = Array.from(manual.matchAll(/^\| `(consul_\w+)`/gm), ([, name]) => name)
   const documented = [...expected.map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`), ...ofCatalog]
