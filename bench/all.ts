@@ -1,7 +1,7 @@
 /**
  * Runs the benchmarks of the first part of `docs/benchmarks.md` in turn, and prints each table under its heading and command.
  *
- *     CONSUL=FILE npm run bench:all         about 19 minutes on two idle cores
+ *     CONSUL=FILE npm run bench:all         about 23 minutes on two idle cores
  *     npm run bench:all -- dns gossip       those whose heading contains one of the words
  *     npm run bench:all -- --smoke          tiny sizes, which only show that each one works
  *     npm run bench:all -- --minutes=15     stops after this time, and names what is left
@@ -32,9 +32,9 @@ const benchmarks: readonly Benchmark[] = [
   {
     name: 'Keys and catalog',
     command:
-      'main.ts put get health catalog register --release=0.3.0 --seconds=1 --rounds=3 --first-warm-up=8 --warm-up=5',
+      'main.ts put get health catalog register --release=0.3.0 --seconds=2 --rounds=5 --first-warm-up=8 --warm-up=5',
     smoke: '--release=0.3.0 --seconds=1 --rounds=1 --warm-up=0',
-    seconds: 410,
+    seconds: 700,
   },
   {
     name: 'DNS',
@@ -59,7 +59,7 @@ const benchmarks: readonly Benchmark[] = [
     name: 'A large registry',
     command: 'scale.ts EXECUTABLE --rounds=3',
     smoke: '--nodes=10 --watchers=100 --rounds=1',
-    seconds: 90,
+    seconds: 130,
   },
   {
     name: 'Many hosts',
