@@ -121,9 +121,10 @@ async function runTests(names: string): Promise<number> {
   const count = { pass: 0, fail: 0, skip: 0 }
   for await (const line of createInterface(tests.stdout)) {
     const { Action: action, Test: test, Output: text = '' } = JSON.parse(line) as Event
-    if (test === undefined || test.includes('/')) continue
-    if (action === 'output') output.set(test, (output.get(test) ?? '') + text)
-    if (!(action in count)) continue
+    if (test === undefined) continue
+    const [parent = test] = test.split('/')
+    if (action === 'output') output.set(parent, (output.get(parent) ?? '') + text)
+    if (test !== parent || !(action in count)) continue
     count[action as keyof typeof count]++
     console.log(`${action} ${test}`)
     if (action !== 'pass') console.log(output.get(test))
