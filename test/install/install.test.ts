@@ -88,7 +88,9 @@ async function runsTheMesh(program: string): Promise<void> {
   const host = `${await claimNet()}.1`
   const agent = new AgentProcess(host, 'mesh', ['-dev'])
   agent.program = program
-  onTestFinished(async () => void (await agent.kill()))
+  onTestFinished(async () => {
+    await agent.kill()
+  })
   onTestFailed(() => console.log(agent.output))
   await agent.start()
   const service = await new EchoService('db').listen({ host, port: 8_001 })
@@ -100,7 +102,9 @@ async function runsTheMesh(program: string): Promise<void> {
   const envoy = new SimulatedEnvoy(`http://${host}:8502`, 'db-sidecar-proxy')
   onTestFinished(() => envoy.close())
   const proxy = new ProxyProcess(host, ['-sidecar-for=db'], program)
-  onTestFinished(async () => void (await proxy.kill()))
+  onTestFinished(async () => {
+    await proxy.kill()
+  })
   onTestFailed(() => console.log(proxy.output))
   await eventually('Envoy has its configuration', () => envoy.isComplete)
   await eventually('a call passes the proxy', async () => (await call({ host, port: 9_191 })) === 'db:hello')
