@@ -9,7 +9,8 @@ case ${1-} in
   0.1.0) commit=029e4762da8401a33fd57dd6b427b04045a2bb9d ;;
   0.2.0) commit=1fcc44a53480bc96cde7dcca602743372c9bdac8 ;;
   0.3.0) commit=45c6f9f4e3619f6acc32304c77f567132b1ee777 ;;
-  *) echo "get-release: unknown release '${1-}'; known are 0.1.0, 0.2.0 and 0.3.0" >&2; exit 2 ;;
+  0.4.0) commit=1c478e2f70788540cd5ddbaa07a6fc0ac4524770 ;;
+  *) echo "get-release: unknown release '${1-}'; known are 0.1.0, 0.2.0, 0.3.0 and 0.4.0" >&2; exit 2 ;;
 esac
 folder=$PWD/.peers/proconsul-$1
 if [ -d "$folder" ]; then

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 
-export type Release = '0.1.0' | '0.2.0' | '0.3.0'
+export type Release = '0.1.0' | '0.2.0' | '0.3.0' | '0.4.0'
 
 /** The command `proconsul` of an older release. The first call installs it, which takes a minute. */
 export function oldRelease(release: Release): string {
