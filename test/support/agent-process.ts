@@ -45,6 +45,8 @@ export class AgentProcess {
   output = ''
   /** What the next start runs: another release takes over the data directory. */
   program: string = proconsul
+  /** Further variables for the next start. */
+  environment: Readonly<Record<string, string>> = {}
   readonly #args: readonly string[]
   #child: ChildProcess | undefined
   #exited: Promise<number | null> = Promise.resolve(null)
@@ -66,7 +68,8 @@ export class AgentProcess {
       manyConnections,
       ...this.#args,
     ]
-    const child = spawn(this.program, args, { stdio: ['ignore', 'pipe', 'pipe'] })
+    const env = { ...process.env, ...this.environment }
+    const child = spawn(this.program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     this.#child = child
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (chunk) => (this.output += String(chunk)))
@@ -89,6 +92,10 @@ export class AgentProcess {
     // Once it answers, its end is the business of whoever kills it.
     endedEarly.catch(() => {})
     await Promise.race([answers, endedEarly])
+  }
+
+  get pid(): number | undefined {
+    return this.#child?.pid
   }
 
   get dataDir(): string {
