@@ -95,7 +95,7 @@ describe('defaults', () => {
         autoReload: false,
         sessionTtlMinMs: 10_000,
         raftMultiplier: 1,
-        formatLevel: 4,
+        formatLevel: 5,
         holdMs: 7_000,
         autopilot: {
           cleanupDeadServers: true,
