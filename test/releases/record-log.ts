@@ -1,31 +1,39 @@
 /**
- * Writes `0.3.0/log.json.gz`: a seeded log with every command of that release, and what its code makes of it.
+ * Writes `0.4.0/log.json.gz`: a seeded log with every command of that release, and what its code makes of it. The logs of
+ * older releases come from earlier versions of this script.
  *
- *     mkdir -p node_modules/.cache/0.3.0 && git archive 45c6f9f4 src | tar -x -C node_modules/.cache/0.3.0
- *     node scripts/run.mjs test/releases/record-log.ts node_modules/.cache/0.3.0
+ *     node scripts/run.mjs test/releases/record-log.ts
  */
-import { writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import type { Command } from '../../src/state/index.ts'
 import { anyAccessChange, anyCommand, anyToken, queryIds } from '../state/any-command.ts'
 import { anAutopilot, aPreparedQuery, aSession, aNode } from '../state/builders.ts'
+import { oldRelease } from '../support/old-release.ts'
+import { anyLevel4Command, protectionStories, type Planned } from './level-4-commands.ts'
 import { replay, type Formats, type RecordedLog } from './replay.ts'
 
-const load = (file: string) => import(resolve(process.argv[2] as string, 'src', file))
+const release = '0.4.0'
+const load = (file: string) => import(join(oldRelease(release), '../../src', file))
 const state = await load('state/index.ts')
-const { inConsulFormat } = await load('consul-snapshot/index.ts')
-const { inOurFormat } = await load('api/archive/consul-state.ts')
-const { listRecords } = await load('api/archive/list-records.ts')
+const { loadTables } = await load('features/feature.ts')
+const { features } = await load('features/features.ts')
+const { inConsulFormat } = await load('archive/consul/index.ts')
+const { inOurFormat } = await load('archive/consul-state.ts')
+const { listRecords } = await load('archive/list-records.ts')
+const tables = await loadTables(features)
+const { schema } = new state.StateStore(tables)
 const formats: Formats = {
-  newStore: () => new state.StateStore(),
-  decode: state.decodeCommand,
-  encode: state.encodeCommand,
+  newStore: () => new state.StateStore(tables),
+  decode: (entry) => state.decodeCommand(entry, schema),
+  encode: (command, writtenAt, level) => state.encodeCommand(command, writtenAt, level, schema),
   timeOf: state.timeOf,
-  toConsul: (snapshot) => inConsulFormat(snapshot, 'dc1'),
-  fromConsul: (stream) => inOurFormat(stream, () => {}),
-  list: listRecords,
+  authorOf: state.authorOf,
+  toConsul: (snapshot) => inConsulFormat(tables, snapshot, 'dc1'),
+  fromConsul: (stream) => inOurFormat(tables, stream, () => {}),
+  list: (stream) => listRecords(tables, stream),
 }
 
 const sample = <T>(arbitrary: fc.Arbitrary<T>, seed: number, numRuns: number): T[] =>
@@ -66,26 +74,34 @@ const bootstrap = fc.record({
   token: anyToken,
   resetIndex: fc.constantFrom(0, 0, 7),
 })
-const mixed = fc.oneof(
-  { weight: 30, arbitrary: anyCommand },
-  { weight: 8, arbitrary: anyAccessChange },
+const mixed: fc.Arbitrary<Planned> = fc.oneof(
+  { weight: 60, arbitrary: anyLevel4Command },
+  { weight: 20, arbitrary: anyCommand },
+  { weight: 2, arbitrary: anyAccessChange },
   bootstrap,
 )
-const commands: readonly Command[] = [
+const plan: readonly Planned[] = [
   { type: 'set-metadata', key: 'cluster-id', value: 'first' },
-  { type: 'set-metadata', key: 'cluster-id', value: 'second' },
   { type: 'set-autopilot', settings: anAutopilot(), cas: 0 },
-  { type: 'set-autopilot', settings: anAutopilot(), cas: 0 },
-  ...sample(anyCommand, 1, 200).filter(({ type }) => type !== 'register-as-sent'),
   { type: 'raise-format-level', level: 3 },
-  { type: 'raise-format-level', level: 2 },
+  ...sample(anyCommand, 1, 50),
+  { type: 'raise-format-level', level: 4 },
   { type: 'limit-key-versions', limits: { perKey: 3, bytes: 8_192 } },
-  ...[2, 3, 4, 5, 6, 7].flatMap((round) => [...boundQuery(round), ...sample(mixed, round, 200)]),
+  { type: 'limit-health-history', bytesMax: 16_384 },
+  ...[0.5, 1].flatMap(protectionStories),
+  ...[2, 3, 4].flatMap((round) => [...boundQuery(round), ...sample(mixed, round, 600)]),
 ]
-const raisedAt = commands.findIndex(({ type }) => type === 'raise-format-level')
-const entries = commands.map((command, at) => {
-  const writtenAt = at > raisedAt + 2 ? 1_700_000_000 + at : undefined
-  return formats.encode(command, writtenAt, at > raisedAt ? 3 : 1).toString('base64')
+
+const store = formats.newStore()
+const entries = plan.map((planned, at) => {
+  const command = typeof planned === 'function' ? planned(store) : planned
+  const writtenAt = store.formatLevel < 4 ? undefined : 1_700_000_000 + 7 * at
+  const plain = formats.encode(command, writtenAt, store.formatLevel)
+  const entry: Buffer = writtenAt && at % 3 === 0 ? state.withAuthor(plain, 'id-1\nan operator') : plain
+  store.apply(at + 2, formats.decode(entry), writtenAt, formats.authorOf(entry))
+  return entry.toString('base64')
 })
 const log: RecordedLog = { entries, observations: await replay(entries, formats) }
-writeFileSync(join(import.meta.dirname, '0.3.0/log.json.gz'), gzipSync(JSON.stringify(log), { level: 9 }))
+const folder = join(import.meta.dirname, release)
+mkdirSync(folder, { recursive: true })
+writeFileSync(join(folder, 'log.json.gz'), gzipSync(JSON.stringify(log), { level: 9 }))
