@@ -9,11 +9,10 @@ import { QueryString } from './query-string.ts'
 const readDatacenter = object({ Datacenter: text }, { unknown: 'ignored' })
 
 /** The other datacenter that a request is for; undefined if it is our own or unknown. */
-export function elsewhere({ route, query, body }: ClassifiedRequest, here: string): string | undefined {
-  const mayBeNamed = query.includes('dc=') || route.hasDatacenterInBody
-  if (!mayBeNamed || route.coversAllDatacenters) return undefined
+export function elsewhere({ route, scope, body }: ClassifiedRequest, here: string): string | undefined {
+  if (route.coversAllDatacenters) return undefined
+  const asked = scope.datacenter ?? here
   try {
-    const asked = new QueryString(query).first('dc') || here
     const datacenter = (route.hasDatacenterInBody && namedInBody(body, asked)) || asked
     return datacenter === here ? undefined : datacenter
   } catch (error) {
@@ -47,9 +46,9 @@ export async function askInPrimary(
  * two datacenters that take each other for the primary one do not forward them forever.
  */
 function fromHere(request: ClassifiedRequest): ClassifiedRequest {
-  const parts = request.query.split('&')
-  const others = parts.filter((part) => !part.startsWith('dc='))
-  if (others.length === parts.length) return request
+  const { scope } = request
+  if (scope.datacenter === undefined) return request
+  const query = new QueryString(request.query).without(['dc']).toString()
   const { [routedHeader]: _, ...headers } = request.headers
-  return { ...request, headers, query: others.join('&') }
+  return { ...request, headers, query, scope: { ...scope, datacenter: undefined } }
 }

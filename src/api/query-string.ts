@@ -5,9 +5,9 @@ export class QueryString {
   /** name, value, name, value, … */
   readonly #parts: readonly string[]
 
-  /** Throws if a percent sign is not followed by two digits. */
-  constructor(raw: string) {
-    this.#parts = raw === '' ? nothing : split(raw)
+  /** Takes the text, or decoded names and values in turn. Throws if a percent sign is not followed by two digits. */
+  constructor(raw: string | readonly string[]) {
+    this.#parts = typeof raw !== 'string' ? raw : raw === '' ? nothing : split(raw)
   }
 
   get empty(): boolean {
@@ -28,6 +28,15 @@ export class QueryString {
   all(name: string): readonly string[] {
     if (!this.has(name)) return nothing
     return this.#parts.filter((_, at) => at % 2 === 1 && this.#parts[at - 1] === name)
+  }
+
+  /** Whether it has no parameter but these. */
+  hasOnly(names: ReadonlySet<string>): boolean {
+    return this.#parts.every((part, at) => at % 2 === 1 || names.has(part))
+  }
+
+  without(names: readonly string[]): QueryString {
+    return new QueryString(this.#parts.filter((_, at, all) => !names.includes(all[at - (at % 2)] as string)))
   }
 
   /** Encodes the parameters again, sorted by name. */

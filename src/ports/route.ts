@@ -1,6 +1,7 @@
 /** The properties of API endpoints. */
 import type { Access, Resource } from './access.ts'
 import type { ApiReply, ApiRequest } from './request.ts'
+import type { RequestScope } from './scope.ts'
 
 /** The agent that received the request, any server, or only the leader. */
 export type AnsweredBy = 'this-agent' | 'any-server' | 'leader'
@@ -29,7 +30,7 @@ export interface RouteFacts {
   /** While access control is enabled, a route without a permission requires `acl:write`. */
   readonly permission?: RoutePermission
   /** A function if it depends on the query or the body. */
-  readonly answeredBy: AnsweredBy | ((request: ApiRequest) => AnsweredBy)
+  readonly answeredBy: AnsweredBy | ((request: ClassifiedRequest) => AnsweredBy)
   /**
    * For endpoints that Consul lacks: the paths in Consul's API whose data they serve. `block_endpoints` blocks them
    * together. `*` stands for the name at the end of the request's path.
@@ -92,9 +93,10 @@ export interface Consumption {
   readonly suffix?: string
 }
 
-/** A request with its route. Each agent determines the route once, when the request arrives. */
+/** A request with its route and scope. Each agent determines them once, when the request arrives. */
 export interface ClassifiedRequest extends ApiRequest {
   readonly route: RouteFacts
+  readonly scope: RequestScope
 }
 
 export type ClassifiedHandler = (request: ClassifiedRequest) => Promise<ApiReply>

@@ -3,6 +3,7 @@ import { apiRequest } from '../../src/ports/request.ts'
 import { dispatcher } from '../../src/api/dispatch.ts'
 import { emptyReply } from '../../src/api/replies.ts'
 import { bindRoutes, get } from '../../src/api/routing/route.ts'
+import { defaultScope } from '../../src/api/routing/scope.ts'
 import { routes } from '../support/routes.ts'
 import { failure } from '../../src/base/failure.ts'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -21,7 +22,7 @@ test.each([
   const log = { ...silentLogger, error: (sentence: string) => told.push(sentence) }
   const route = get('/v1/broken', () => ({ ...emptyReply, stream: broken() }))
   const answer = dispatcher(bindRoutes([route], undefined), { routes, log })
-  const { stream } = await answer({ ...apiRequest('GET', '/v1/broken'), route })
+  const { stream } = await answer({ ...apiRequest('GET', '/v1/broken'), route, scope: defaultScope })
   const read = async (): Promise<void> => {
     for await (const chunk of stream ?? []) expect(String(chunk)).toBe('begun')
   }

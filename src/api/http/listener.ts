@@ -10,6 +10,7 @@ import { ClientConnections } from '../../base/net/client-connections.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import { isApiPath } from '../routing/classify.ts'
+import { scopeOf } from '../routing/scope.ts'
 import type { RouteTable } from '../routing/route-table.ts'
 import type { Audit } from './audit.ts'
 import { takeToken } from './caller-token.ts'
@@ -328,12 +329,14 @@ function requestOf(
 ): ClassifiedRequest {
   const { method = 'GET', socket: caller } = incoming
   const { token, query } = takeToken(sent, incoming.headers)
+  const headers = headersRead(incoming, route, token)
   return {
     method,
     path,
     route,
+    scope: scopeOf({ query, headers }),
     query,
-    headers: headersRead(incoming, route, token),
+    headers,
     body,
     cancellation,
     caller,

@@ -40,7 +40,7 @@ export async function follow<Change extends { readonly index: number }>(
 ): Promise<ApiReply> {
   const { registry } = context
   const { mode } = readOptions(call, context)
-  refuseForeign(call.query, registry.datacenter)
+  refuseForeign(call.request, registry.datacenter)
   const last = lastKnown(call)
   const { rights } = call
   await registry.readBarrier(mode)

@@ -1,8 +1,9 @@
 import type { Consistency, Registry } from '../../ports/registry.ts'
+import type { ClassifiedRequest } from '../../ports/route.ts'
 import { parseDurationMs } from '../../base/duration.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import type { ApiConfig } from '../../config/config.ts'
-import { anyAge, cachedRead, parseCacheControl } from './cached-read.ts'
+import { cachedRead } from './cached-read.ts'
 import type { Call } from '../call.ts'
 import type { QueryString } from '../query-string.ts'
 
@@ -39,42 +40,27 @@ const modeHeaders: Readonly<Record<Consistency, ReadOptions['headers']>> = {
 /** `cacheable`: whether Consul's agents cache this endpoint; elsewhere `?cached` has no effect. */
 export function readOptions(call: Call, parts: ReadParts, cacheable = false): ReadOptions {
   const { query, request } = call
+  const { scope } = request
   // Errors are reported in the same order as in Consul.
-  const control = parseCacheControl(request.headers['cache-control'])
-  const asked = query.empty ? undefined : askedMode(query, parts)
+  if (scope.refusal !== undefined) throw refusal(scope.refusal)
   const waitMs = waitOf(query, parts.settings.queries)
   const index = indexOf(query)
-  if (!cacheable || !query.has('cached')) {
-    const mode = asked ?? (query.has('leader') ? 'default' : usualMode(call, parts))
+  const isTooOld = scope.consistency === 'stale' && parts.registry.contact().lastContactMs > scope.maxStaleMs
+  const asked = isTooOld ? 'default' : scope.consistency
+  if (!cacheable || !scope.isCached) {
+    const mode = asked ?? usualMode(call, parts)
     return { mode, index, waitMs, headers: modeHeaders[mode] }
   }
-  const { mode, headers } = cachedRead(asked === 'stale' ? anyAge : control, parts.registry)
+  const anyAge = { maxAgeMs: Infinity, staleIfErrorMs: 0 }
+  const { mode, headers } = cachedRead(asked === 'stale' ? anyAge : scope, parts.registry)
   return { mode, index, waitMs, headers: { ...modeHeaders[asked ?? 'default'], ...headers } }
 }
 
 /** Rejects requests for another datacenter or a peer, whose data we do not have. */
-export function refuseForeign(query: QueryString, datacenter: string): void {
-  if (query.empty) return
-  const dc = query.first('dc')
-  if (dc && dc !== datacenter) throw failure('dc.unknown')
-  if (query.first('peer')) throw refusal('?peer is not supported by this version: no clusters are peered')
-}
-
-/** Undefined if the request does not say. */
-function askedMode(query: QueryString, { registry }: ReadParts): Consistency | undefined {
-  const maxStale = query.first('max_stale')
-  const maxStaleMs = maxStale ? parseDurationMs(maxStale) : undefined
-  if (maxStale && maxStaleMs === undefined) {
-    throw refusal(`Invalid max_stale value ${JSON.stringify(maxStale)}`)
-  }
-  const stale = query.has('stale') || Boolean(maxStaleMs)
-  if (query.has('consistent')) {
-    const other = stale ? 'stale' : query.has('cached') ? 'cached' : undefined
-    if (other) throw refusal(`Cannot specify ?${other} with ?consistent, conflicting semantics.`)
-    return 'consistent'
-  }
-  if (!stale) return undefined
-  return registry.contact().lastContactMs <= (maxStaleMs || Infinity) ? 'stale' : 'default'
+export function refuseForeign({ scope }: ClassifiedRequest, datacenter: string): void {
+  if ((scope.datacenter ?? datacenter) !== datacenter) throw failure('dc.unknown')
+  if (scope.peer !== undefined)
+    throw refusal('?peer is not supported by this version: no clusters are peered')
 }
 
 function usualMode({ request }: Call, { registry, settings }: ReadParts): Consistency {

@@ -53,7 +53,7 @@ export async function read<T>(
   const { registry, answers, blocking } = context
   const { rights } = call
   const options = readOptions(call, context, question.cacheable)
-  refuseForeign(call.query, registry.datacenter)
+  refuseForeign(call.request, registry.datacenter)
   const barrier = registry.readBarrier(options.mode)
   if (barrier) {
     await barrier
@@ -99,7 +99,7 @@ function requirePermission<T>({ query, permission }: Question<T>, rights: Rights
 /** For reads of data outside the state, which accept the same options. */
 export function checkOptions(context: RegistryContext, call: Call): void {
   readOptions(call, context)
-  refuseForeign(call.query, context.registry.datacenter)
+  refuseForeign(call.request, context.registry.datacenter)
 }
 
 /** Headers of every read. The names have Go's capitalisation, because some clients compare them exactly. */

@@ -10,6 +10,7 @@ import {
 import { agentFolders, agentRoutes } from './agent-routes.ts'
 import type { Endpoint } from './route.ts'
 import { registryRoutes } from './routes.ts'
+import { scopeOf } from './scope.ts'
 
 /** For unknown paths and methods. Servers may be newer than this agent and know them. */
 const unknown = (answeredBy: 'this-agent' | 'any-server', isWrite: boolean): RouteFacts => ({
@@ -46,6 +47,7 @@ export class RouteTable {
   readonly classify = (request: ApiRequest): ClassifiedRequest => ({
     ...request,
     route: this.routeOf(request),
+    scope: scopeOf(request),
   })
 
   /** Wraps a handler for requests that did not come through a listener: those of other agents, and our own. */

@@ -3,7 +3,7 @@
  * about its endpoint. Only exceptions are written down: usually any server answers reads and the leader answers writes.
  */
 import type { ApiRequest } from '../../ports/request.ts'
-import type { AnsweredBy } from '../../ports/route.ts'
+import type { AnsweredBy, ClassifiedRequest } from '../../ports/route.ts'
 import type { RegistryContext } from '../reading/registry-context.ts'
 import {
   aclWrite,
@@ -42,8 +42,8 @@ const leaderIfChanging = (request: ApiRequest): AnsweredBy =>
   txn.changesState(request) ? 'leader' : 'any-server'
 
 /** Only the leader knows how much of the log the others hold. */
-const leaderUnlessStale = ({ query }: ApiRequest): AnsweredBy =>
-  /(^|&)stale\b/.test(query) ? 'any-server' : 'leader'
+const leaderUnlessStale = ({ scope }: ClassifiedRequest): AnsweredBy =>
+  scope.consistency === 'stale' && scope.maxStaleMs === Infinity ? 'any-server' : 'leader'
 
 /** Keys and events are not in the log: any server can pass them on, also while none leads. */
 const withoutLeader = { answeredBy: 'any-server', needsNoState: true } as const

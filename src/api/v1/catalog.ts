@@ -3,7 +3,7 @@ import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { NodeWithServices, Query, StateReader } from '../../state/reader.ts'
 import type { NodeRecord, ServiceInstance, ServiceRecord } from '../../state/records.ts'
-import { cachedRead, parseCacheControl } from '../reading/cached-read.ts'
+import { cachedRead } from '../reading/cached-read.ts'
 import type { Call } from '../call.ts'
 import { nodeFields, serviceFields, serviceNodeFields } from '../filter/fields.ts'
 import { filterOf, type Filter } from '../filter/filter.ts'
@@ -26,9 +26,9 @@ import {
 import { jsonReply } from '../replies.ts'
 
 /** Every server can answer without the leader. In Consul the answer may come from a cache. */
-export function listDatacenters({ registry }: RegistryContext, { query, request }: Call): ApiReply {
-  const control = parseCacheControl(request.headers['cache-control'])
-  const headers = query.has('cached') ? cachedRead(control, registry).headers : {}
+export function listDatacenters({ registry }: RegistryContext, { request: { scope } }: Call): ApiReply {
+  if (scope.refusal !== undefined) throw failure('api.bad-request', { reason: scope.refusal })
+  const headers = scope.isCached ? cachedRead(scope, registry).headers : {}
   return jsonReply(registry.datacenters(), 200, headers)
 }
 

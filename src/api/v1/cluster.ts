@@ -33,8 +33,8 @@ export function readRaftConfiguration(context: RegistryContext, call: Call): Api
 }
 
 /** Only in Proconsul: this server's own view, available without a leader. */
-export function readTimeline({ registry }: RegistryContext, { query }: Call): ApiReply {
-  refuseForeign(query, registry.datacenter)
+export function readTimeline({ registry }: RegistryContext, { request }: Call): ApiReply {
+  refuseForeign(request, registry.datacenter)
   const nowMs = registry.nowMs()
   return jsonReply(
     registry.timeline().map(({ ageMs, event }) => ({

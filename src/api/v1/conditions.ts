@@ -17,7 +17,7 @@ export async function listConditions(
   { registry }: RegistryContext,
   { request, query }: Call,
 ): Promise<ApiReply> {
-  refuseForeign(query, registry.datacenter)
+  refuseForeign(request, registry.datacenter)
   const own = registry
     .conditions()
     .map(({ node, code, message }) => ({ Node: node, Code: code, Message: message }))

@@ -15,7 +15,7 @@ const eventHeader = 'x-proconsul-event'
 
 /** Any server can send an event. */
 export function fire({ registry }: RegistryContext, { rest, query, request }: Call): ApiReply {
-  refuseForeign(query, registry.datacenter)
+  refuseForeign(request, registry.datacenter)
   if (rest === '') throw failure('api.bad-request', { reason: 'Missing name' })
   const event: UserEvent = {
     id: request.headers[eventHeader] ?? registry.newId(),

@@ -114,7 +114,7 @@ export function writeKv(
   context: RegistryContext,
   { rest: key, query, request, rights }: Call,
 ): Promise<ApiReply> {
-  refuseForeign(query, context.registry.datacenter)
+  refuseForeign(request, context.registry.datacenter)
   requireKey(key)
   refuseBadKey(context, key)
   refuseConflicts(query, ['cas', 'acquire', 'release'])
@@ -144,8 +144,11 @@ export function writeKv(
   return write(context, { type: 'kv-set', ...entry, cas: expected }, rights.author)
 }
 
-export function deleteKv(context: RegistryContext, { rest: key, query, rights }: Call): Promise<ApiReply> {
-  refuseForeign(query, context.registry.datacenter)
+export function deleteKv(
+  context: RegistryContext,
+  { rest: key, query, rights, request }: Call,
+): Promise<ApiReply> {
+  refuseForeign(request, context.registry.datacenter)
   refuseBadKey(context, key)
   refuseConflicts(query, ['recurse', 'cas'])
   const recurse = query.has('recurse')

@@ -47,7 +47,7 @@ export function readAutopilot(context: RegistryContext, call: Call): Promise<Api
 
 /** Replaces all settings. As in Consul, omitted ones become false or 0. */
 export async function writeAutopilot(context: RegistryContext, { query, request }: Call): Promise<ApiReply> {
-  refuseForeign(query, context.registry.datacenter)
+  refuseForeign(request, context.registry.datacenter)
   const cas = query.first('cas')
   if (cas !== undefined && !/^\d+$/.test(cas)) {
     throw refusal(
@@ -90,8 +90,8 @@ function judgedJson({ registry }: RegistryContext, server: HealthOfOne): Readonl
 }
 
 /** Monitoring uses the status code: 429 if any server is unhealthy. */
-export function readServerHealth(context: RegistryContext, { query }: Call): ApiReply {
-  refuseForeign(query, context.registry.datacenter)
+export function readServerHealth(context: RegistryContext, { request }: Call): ApiReply {
+  refuseForeign(request, context.registry.datacenter)
   const { healthy, failureTolerance, servers } = context.registry.operator.health()
   const body = {
     Healthy: healthy,
@@ -106,8 +106,8 @@ export function readServerHealth(context: RegistryContext, { query }: Call): Api
   return jsonReply(body, healthy ? 200 : 429)
 }
 
-export function readAutopilotState(context: RegistryContext, { query }: Call): ApiReply {
-  refuseForeign(query, context.registry.datacenter)
+export function readAutopilotState(context: RegistryContext, { request }: Call): ApiReply {
+  refuseForeign(request, context.registry.datacenter)
   const { healthy, failureTolerance, servers } = context.registry.operator.health()
   const rows = servers.map((server) => [
     server.id,
@@ -130,8 +130,8 @@ export function readAutopilotState(context: RegistryContext, { query }: Call): A
   })
 }
 
-export async function removePeer({ registry }: RegistryContext, { query }: Call): Promise<ApiReply> {
-  refuseForeign(query, registry.datacenter)
+export async function removePeer({ registry }: RegistryContext, { query, request }: Call): Promise<ApiReply> {
+  refuseForeign(request, registry.datacenter)
   const [id, address] = [query.first('id'), query.first('address')]
   if (id && address) throw refusal('Must specify only one of ?id or ?address')
   if (!id && !address) {
@@ -146,8 +146,11 @@ export async function removePeer({ registry }: RegistryContext, { query }: Call)
   return emptyReply
 }
 
-export async function transferLeader({ registry }: RegistryContext, { query }: Call): Promise<ApiReply> {
-  refuseForeign(query, registry.datacenter)
+export async function transferLeader(
+  { registry }: RegistryContext,
+  { query, request }: Call,
+): Promise<ApiReply> {
+  refuseForeign(request, registry.datacenter)
   const id = query.first('id') || undefined
   const fault = transferFault(registry.raft().servers, id)
   if (fault) throw failure('api.failed', { reason: fault })

@@ -31,12 +31,9 @@ export function fromNode(node: string, handler: ClassifiedHandler): ClassifiedHa
   }
 }
 
-export async function createSession(
-  context: RegistryContext,
-  { request, query, rights }: Call,
-): Promise<ApiReply> {
+export async function createSession(context: RegistryContext, { request, rights }: Call): Promise<ApiReply> {
   const { registry, settings } = context
-  refuseForeign(query, registry.datacenter)
+  refuseForeign(request, registry.datacenter)
   const body = readSession(request.body)
   const id = registry.newId()
   const node = body.node ?? askingNode(request)
@@ -63,8 +60,8 @@ function sessionCheckAdvice({ registry }: RegistryContext, session: SessionData)
 }
 
 export function destroySession(context: RegistryContext, call: Call): Promise<ApiReply> {
-  const { rest, query } = call
-  refuseForeign(query, context.registry.datacenter)
+  const { rest, request } = call
+  refuseForeign(request, context.registry.datacenter)
   requireSession(context, call)
   return write(context, { type: 'end-sessions', ids: [idOf(rest)] })
 }
@@ -72,8 +69,8 @@ export function destroySession(context: RegistryContext, call: Call): Promise<Ap
 /** Writes no log entry, because only the leader measures time. */
 export async function renewSession(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { registry } = context
-  const { rest, query } = call
-  refuseForeign(query, registry.datacenter)
+  const { rest, request } = call
+  refuseForeign(request, registry.datacenter)
   requireSession(context, call)
   const session = await registry.renewSession(idOf(rest))
   if (!session) throw failure('api.not-found', { reason: `Session id '${rest}' not found` })

@@ -13,7 +13,7 @@ import { emptyReply } from '../replies.ts'
 export async function saveSnapshot(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { registry, log } = context
   const { mode } = readOptions(call, context)
-  refuseForeign(call.query, registry.datacenter)
+  refuseForeign(call.request, registry.datacenter)
   const forConsul = isForConsul(call.query.first('format'))
   const minor = minorOf(call.query.first('consul-version'), forConsul)
   await registry.readBarrier(mode)
@@ -58,7 +58,7 @@ function minorOf(version: string | undefined, forConsul: boolean): number {
 
 /** Responds after the state of the cluster was replaced. The members of the cluster stay the same. */
 export async function restoreSnapshot({ registry, log }: RegistryContext, call: Call): Promise<ApiReply> {
-  refuseForeign(call.query, registry.datacenter)
+  refuseForeign(call.request, registry.datacenter)
   const { stream, body } = call.request
   const { meta, state } = await openArchive(stream ?? [body])
   const { countsInWords, inOurFormat } = await import('../../archive/consul-state.ts')

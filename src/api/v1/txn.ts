@@ -40,7 +40,7 @@ const noFlags = ',"NotModified":false,"Backend":0,"ResultsFilteredByACLs":false'
 export async function runTransaction(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { registry } = context
   const { operations, errors, onlyReads } = checkedBody(context, call)
-  refuseForeign(call.query, registry.datacenter)
+  refuseForeign(call.request, registry.datacenter)
   if (onlyReads) return readAll(context, call)
   const refused = errors.length > 0 ? errors : refusedOperations(call.rights, registry.state, operations)
   if (refused.length > 0) return replyWith({ errors: refused }, call, registry)

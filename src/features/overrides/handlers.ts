@@ -62,8 +62,8 @@ export async function setOverride(context: RegistryContext, call: Call): Promise
 }
 
 /** A new leader must not call an instance absent that it has not applied yet. */
-async function catchUp({ registry }: RegistryContext, { query, rights }: Call): Promise<void> {
-  refuseForeign(query, registry.datacenter)
+async function catchUp({ registry }: RegistryContext, { rights, request }: Call): Promise<void> {
+  refuseForeign(request, registry.datacenter)
   await registry.readBarrier('default')
   if (rights.areOutdated) await rights.renew()
 }

@@ -35,9 +35,9 @@ export function listQueries(context: RegistryContext, call: Call): Promise<ApiRe
 
 export async function createQuery(
   context: RegistryContext,
-  { request, query, rights }: Call,
+  { request, rights }: Call,
 ): Promise<ApiReply> {
-  refuseForeign(query, context.registry.datacenter)
+  refuseForeign(request, context.registry.datacenter)
   const body = readPreparedQuery(request.body)
   if (body.id !== '') throw refusal('ID must be empty when creating a new prepared query')
   requireWrite(rights, body.query)
@@ -50,10 +50,10 @@ const nothing = Buffer.from('null')
 
 export async function updateQuery(
   context: RegistryContext,
-  { request, query, rest, rights }: Call,
+  { request, rest, rights }: Call,
 ): Promise<ApiReply> {
   if (parts(rest).verb !== undefined) return notAllowed(request.method, ['GET'])
-  refuseForeign(query, context.registry.datacenter)
+  refuseForeign(request, context.registry.datacenter)
   const id = idOf(rest, 'Prepared Query lookup failed: ')
   const body = readPreparedQuery(request.body.length === 0 ? nothing : request.body)
   requireWrite(rights, body.query)
@@ -63,10 +63,10 @@ export async function updateQuery(
 
 export async function deleteQuery(
   context: RegistryContext,
-  { request, query, rest, rights }: Call,
+  { request, rest, rights }: Call,
 ): Promise<ApiReply> {
   if (parts(rest).verb !== undefined) return notAllowed(request.method, ['GET'])
-  refuseForeign(query, context.registry.datacenter)
+  refuseForeign(request, context.registry.datacenter)
   const id = idOf(rest, 'Prepared Query lookup failed: ')
   requireWrite(rights, context.registry.state.table(preparedQueries).get(id).run().value)
   return { ...emptyReply, appliedIndex: await set(context, { id, isNew: false, query: undefined }) }
@@ -132,7 +132,7 @@ async function execute(context: RegistryContext, call: Call, name: string): Prom
   const { registry } = context
   const options = readOptions(call, context, true)
   const limit = limitOf(call)
-  refuseForeign(call.query, registry.datacenter)
+  refuseForeign(call.request, registry.datacenter)
   const isConnect = wantsConnect(call)
   await catchUp(context, call, options)
   const query = queryFor(registry.state, name)
@@ -165,7 +165,7 @@ async function explain(context: RegistryContext, call: Call, name: string): Prom
   const { rights } = call
   const options = readOptions(call, context)
   limitOf(call)
-  refuseForeign(call.query, registry.datacenter)
+  refuseForeign(call.request, registry.datacenter)
   await catchUp(context, call, options)
   const query = queryFor(registry.state, name)
   const { resource, access, name: needed } = readOf(query, rights)

@@ -11,7 +11,7 @@ import { tokenOf } from '../../../api/rights.ts'
 export async function readTokenRights(context: AclContext, call: Call): Promise<ApiReply> {
   const { registry } = context
   const { request, query } = call
-  if (query.has('consistent')) await registry.readBarrier('default')
+  if (request.scope.consistency === 'consistent') await registry.readBarrier('default')
   const { access } = registry.state
   const secret = tokenOf(request)
   const hashOf = (text: string): string => registry.hashOf(text)

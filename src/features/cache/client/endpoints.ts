@@ -5,6 +5,7 @@ import type { Answers } from '../../../api/reading/answers.ts'
 import type { ReadDefaults } from '../../../api/reading/read-options.ts'
 import { freshness, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Route, Run } from '../../../api/routing/route.ts'
+import { scopeParameters } from '../../../api/routing/scope.ts'
 import * as catalog from '../../../api/v1/catalog.ts'
 import * as health from '../../../api/v1/health.ts'
 import { readKv } from '../../../api/v1/kv.ts'
@@ -18,17 +19,16 @@ import type { Content, Entry } from './entry.ts'
 
 interface Endpoint {
   readonly kind: Kind
-  /** Matches a query string that only has parameters for which the subject is enough. */
-  readonly query: RegExp
+  /** The parameters for which the subject is enough. */
+  readonly parameters: ReadonlySet<string>
 }
 
-/** The parameters that do not change what an answer contains. */
-const usual = 'stale|max_stale|cached|index|wait|dc|pretty|token|leader|ns|partition|peer'
-const isUsual = new RegExp(`^(?:${usual})=`)
+/** They do not select within a datacenter. The scope of the request decides whether the cache is asked at all. */
+const neutral = [...scopeParameters, 'index', 'wait', 'pretty', 'token']
 
-/** A server answers reads with any other parameter, such as `near`, or one of a newer release. */
+/** A server answers reads with any other parameter, such as `near`, `ns`, or one of a newer release. */
 function endpoint(kind: Kind, ...parameters: readonly string[]): Endpoint {
-  return { kind, query: new RegExp(`^(?:(?:${[usual, ...parameters].join('|')})(?:=[^&]*)?(?:&|$)|&)*$`) }
+  return { kind, parameters: new Set([...neutral, ...parameters]) }
 }
 
 const endpoints = new Map<unknown, Endpoint>([
@@ -52,9 +52,11 @@ export const isKeyRead = (route: RouteFacts): boolean => handlerOf(route) === re
 
 /** The one subject that determines the answer. Undefined if there is none. */
 export function subjectOf({ request, query, rest }: Call): Subject | undefined {
-  if (request.route.isCopied) return query.has('near') ? undefined : replySubject(request.path, query)
+  if (request.route.isCopied)
+    return query.has('near') ? undefined : `reply:${request.path}?${contentParameters(query)}`
   const found = endpoints.get(handlerOf(request.route))
-  if (!found?.query.test(request.query) || request.headers[exactHeader]) return undefined
+  if (!found || !withoutEmptyTenant(query).hasOnly(found.parameters) || request.headers[exactHeader])
+    return undefined
   const { kind } = found
   if (kind === 'services' || kind === 'nodes') return `${kind}:`
   if (kind === 'key' && query.has('recurse')) return `prefix:${rest}`
@@ -62,10 +64,15 @@ export function subjectOf({ request, query, rest }: Call): Subject | undefined {
   return `${kind}:${kind === 'key' ? rest : foldCase(rest)}`
 }
 
-/** The parameters are decoded and sorted, so that equal reads share a subject, and no spelling hides a token. */
-function replySubject(path: string, query: QueryString): Subject {
-  const parameters = query.toString().split('&')
-  return `reply:${path}?${parameters.filter((each) => !isUsual.test(each)).join('&')}`
+/** Those that select the content. They are decoded and sorted, so that equal reads share a key, and no spelling hides a token. */
+export function contentParameters(query: QueryString): string {
+  return withoutEmptyTenant(query).without(neutral).toString()
+}
+
+/** Some client libraries send these parameters without a value. */
+function withoutEmptyTenant(query: QueryString): QueryString {
+  const empty = ['ns', 'partition'].filter((name) => query.first(name) === '')
+  return empty.length === 0 ? query : query.without(empty)
 }
 
 export interface AnswerParts {

@@ -1,6 +1,6 @@
 /** Reads that the cache cannot compute. A server answers them, and their last reply does while it is young or none answers. */
 import type { Call } from '../../../api/call.ts'
-import { parseCacheControl } from '../../../api/reading/cached-read.ts'
+import { QueryString } from '../../../api/query-string.ts'
 import { readOptions, type ReadDefaults, type ReadOptions } from '../../../api/reading/read-options.ts'
 import { tokenOf } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
@@ -12,6 +12,7 @@ import type { Registry } from '../../../ports/registry.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
 import type { Cache, Held } from './cache.ts'
+import { contentParameters } from './endpoints.ts'
 import { LastReplies, type LastReply } from './last-replies.ts'
 import { isUnknownToken } from './stream.ts'
 
@@ -62,7 +63,7 @@ export class ForwardedReads {
     // Its stream tells whether the token still has the same rights, and whether servers are there.
     const held = cache.use(tokenOf(request), 'rights:')
     if (!held) return forward(request)
-    const young = index === 0 && call.query.has('cached') && this.#young(held, call)
+    const young = index === 0 && request.scope.isCached && this.#young(held, call)
     if (young) return young
     const untilMs = clock.nowMs() + (index > 0 ? waitMs : 0)
     for (let asked = request; ; asked = withWait(request, untilMs - clock.nowMs())) {
@@ -109,8 +110,8 @@ export class ForwardedReads {
     const { view, entry } = held
     const last = this.#replies.get(keyOf(held, call.request))
     if (!last || !view.isConfirmed(entry) || !view.areRightsFresh(last.receivedAtMs)) return undefined
-    const { maxAge } = parseCacheControl(call.request.headers['cache-control'])
-    if (maxAge === Infinity && this.#parts.clock.nowMs() - last.receivedAtMs > reusedMs) return undefined
+    if (call.request.scope.maxAgeMs === Infinity && this.#parts.clock.nowMs() - last.receivedAtMs > reusedMs)
+      return undefined
     return this.#last(held, call, entry.contact?.knownLeader)
   }
 
@@ -130,7 +131,7 @@ export class ForwardedReads {
 }
 
 /** A revoked token gets another entry, and other rights have another ID, so neither finds the replies from before. */
-function keyOf({ view, entry }: Held, { path, query, headers }: ClassifiedRequest): string {
-  const asked = query.split('&').filter((part) => !/^(index|wait|max_stale|stale|cached)(=|$)/.test(part))
-  return [entry.topic, view.head?.rights, path, asked.join('&'), headers['x-forwarded-for']].join('\0')
+function keyOf({ view, entry }: Held, { path, query, scope, headers }: ClassifiedRequest): string {
+  const asked = [scope.datacenter, scope.peer, path, contentParameters(new QueryString(query))]
+  return JSON.stringify([entry.topic, view.head?.rights, ...asked, headers['x-forwarded-for']])
 }

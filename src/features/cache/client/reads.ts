@@ -74,9 +74,9 @@ export class CachedReads {
 
   /** The agent's own requests, such as those of anti-entropy, have no caller. They only read routes with `isCopied` from here. */
   readonly handle: ClassifiedHandler = (request) => {
-    const { route, query, caller } = request
+    const { route, scope, caller } = request
     if (route.isWrite) return this.#write(request)
-    const isAsked = query.includes('stale') || query.includes('cached')
+    const isAsked = scope.consistency === 'stale' || scope.isCached
     if (!(caller ?? route.isCopied) || !(isAsked || this.#parts.defaults.discoveryMaxStaleMs > 0))
       return this.#parts.forward(request)
     return this.#read(request).catch((error: unknown) => {
@@ -108,14 +108,14 @@ export class CachedReads {
 
   async #read(request: ClassifiedRequest): Promise<ApiReply> {
     const { cache, forward, datacenter } = this.#parts
-    const { route } = request
+    const { route, scope } = request
     const isKey = isKeyRead(route)
     const asked = (isKey || route.hasAddresses || route.isCopied) && this.#parse(request)
     if (!asked) return forward(request)
     const { call, options } = asked
-    const isCached = call.query.has('cached')
+    const { isCached } = scope
     if (!isCached && options.mode !== 'stale') return forward(request)
-    const isHere = elsewhere(request, datacenter) === undefined && !call.query.first('peer')
+    const isHere = elsewhere(request, datacenter) === undefined && scope.peer === undefined
     const subject = isHere ? subjectOf(call) : undefined
     if (!subject) {
       return isCached || (isHere && route.isDiscovery)
@@ -169,7 +169,7 @@ export class CachedReads {
     const isConfirmed = !hasFailed && view.isConfirmed(entry)
     // `acl.token_ttl` may be shorter than the time between two confirmations.
     if (isConfirmed ? !view.areRightsFresh(heardAtMs) : !view.permits(heardAtMs)) return undefined
-    const isStaleKey = isKeyKind(entry.kind) && !call.query.has('cached')
+    const isStaleKey = isKeyKind(entry.kind) && !call.request.scope.isCached
     if (isStaleKey && !(isConfirmed && this.#writes.areIn(position))) return undefined
     const options = optionsAt(this.#contactOf(entry, isConfirmed), call, this.#parts.defaults)
     return options.mode === 'stale' ? options : undefined

@@ -35,11 +35,11 @@ export class Publisher {
     metrics.gauge('cache.feeds', () => feeds.size)
   }
 
-  async open({ request, query, rights }: Call): Promise<ApiReply> {
+  async open({ request, rights }: Call): Promise<ApiReply> {
     const { context } = this.#parts
     // `block_endpoints` could not limit what HTTP clients read here.
     if (request.caller) throw failure('api.not-found', { reason: 'only agents can use this endpoint' })
-    refuseForeign(query, context.registry.datacenter)
+    refuseForeign(request, context.registry.datacenter)
     const asked = parseStreamRequest(request.body)
     await catchUpWith(asked, context)
     await rights.renew()

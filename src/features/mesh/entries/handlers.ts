@@ -152,10 +152,10 @@ function changeOf({ Set, Delete, CAS: cas }: ReturnType<typeof readBatch>[number
 
 async function applyChanges(
   context: MeshContext,
-  { query, rights }: Call,
+  { rights, request }: Call,
   changes: readonly EntryChange[],
 ): Promise<ApiReply> {
-  refuseForeign(query, context.registry.datacenter)
+  refuseForeign(request, context.registry.datacenter)
   for (const change of changes) {
     const needed = 'put' in change ? putPermissions(change.put) : [writePermission(change.delete)]
     for (const { resource, access, name } of needed) rights.require(resource, access, name)

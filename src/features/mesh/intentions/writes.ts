@@ -115,7 +115,7 @@ function change(
   destination: string,
   wanted: SourceChange,
 ): Promise<ApiReply> {
-  refuseForeign(call.query, context.registry.datacenter)
+  refuseForeign(call.request, context.registry.datacenter)
   call.rights.require('intention', 'write', destination)
   requireAllSpellings(context.registry.state, call.rights, { kind: 'service-intentions', name: destination })
   const limits = { bytesMax: entryBytesMax, countMax: entriesMax }

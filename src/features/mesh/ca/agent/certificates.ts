@@ -51,7 +51,7 @@ export class AgentCertificates {
     const { roots, ask } = this.#parts
     this.#requireMesh()
     const [index, waitMs] = [indexOf(call.query), waitOf(call.query)]
-    if (this.#isForeign(call) || call.query.has('pem') || call.query.has('consistent'))
+    if (this.#isForeign(call) || call.query.has('pem') || call.request.scope.consistency === 'consistent')
       return ask(call.request)
     const isHit = roots.copy !== undefined
     const first = roots.copy?.reply ?? (await roots.fetch())
@@ -117,8 +117,8 @@ export class AgentCertificates {
     if (!this.#settings.isEnabled) throw failure('api.failed', { reason: meshDisabled })
   }
 
-  #isForeign({ query }: Call): boolean {
-    return (query.first('dc') || this.#settings.datacenter) !== this.#settings.datacenter
+  #isForeign({ request }: Call): boolean {
+    return (request.scope.datacenter ?? this.#settings.datacenter) !== this.#settings.datacenter
   }
 
   #nameIn(call: Call): LeafName {
@@ -126,7 +126,7 @@ export class AgentCertificates {
     const problem = serviceNameProblem(service)
     if (problem !== undefined) throw failure('api.failed', { reason: problem })
     if (this.#isForeign(call)) {
-      const reason = `this agent only has leaves of datacenter ${this.#settings.datacenter}; ask an agent in ${query.first('dc')}`
+      const reason = `this agent only has leaves of datacenter ${this.#settings.datacenter}; ask an agent in ${call.request.scope.datacenter}`
       throw failure('api.bad-request', { reason })
     }
     const dnsNames = [...new Set(query.all('dns-san'))].toSorted()
