@@ -10,14 +10,19 @@ interface CachedRead {
   readonly headers: Readonly<Record<string, string>>
 }
 
-/** Uses the local copy if it is recent enough, otherwise the leader. Without a leader, an older copy may be allowed. */
-export function cachedRead(
-  { maxAgeMs, staleIfErrorMs }: Pick<RequestScope, 'maxAgeMs' | 'staleIfErrorMs'>,
-  registry: Pick<Registry, 'contact'>,
-): CachedRead {
-  const { knownLeader, lastContactMs } = registry.contact()
-  const isFresh = maxAgeMs > 0 && lastContactMs <= maxAgeMs
-  const mustDo = !knownLeader && lastContactMs <= staleIfErrorMs
-  if (!isFresh && !mustDo) return { mode: 'default', headers: { 'X-Cache': 'MISS' } }
-  return { mode: 'stale', headers: { 'X-Cache': 'HIT', Age: String(Math.floor(lastContactMs / 1_000)) } }
+/** Whether the request accepts a copy of this age. `stale-if-error` extends only `max-age`, and only without a leader. */
+export function allowsAge(
+  { maxStaleMs, maxAgeMs, staleIfErrorMs }: RequestScope,
+  { knownLeader, lastContactMs }: ReturnType<Registry['contact']>,
+): boolean {
+  const limitMs = knownLeader ? maxAgeMs : Math.max(maxAgeMs, staleIfErrorMs)
+  return limitMs > 0 && lastContactMs <= Math.min(limitMs, maxStaleMs)
+}
+
+/** Uses the local copy if it is recent enough, otherwise the leader. */
+export function cachedRead(scope: RequestScope, registry: Pick<Registry, 'contact'>): CachedRead {
+  const contact = registry.contact()
+  if (!allowsAge(scope, contact)) return { mode: 'default', headers: { 'X-Cache': 'MISS' } }
+  const age = String(Math.floor(contact.lastContactMs / 1_000))
+  return { mode: 'stale', headers: { 'X-Cache': 'HIT', Age: age } }
 }

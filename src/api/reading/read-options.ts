@@ -3,7 +3,7 @@ import type { ClassifiedRequest } from '../../ports/route.ts'
 import { parseDurationMs } from '../../base/duration.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import type { ApiConfig } from '../../config/config.ts'
-import { cachedRead } from './cached-read.ts'
+import { allowsAge, cachedRead } from './cached-read.ts'
 import type { Call } from '../call.ts'
 import type { QueryString } from '../query-string.ts'
 
@@ -31,10 +31,10 @@ export interface ReadParts {
 }
 
 /** With Consul's names. */
-const modeHeaders: Readonly<Record<Consistency, ReadOptions['headers']>> = {
-  default: { 'X-Consul-Effective-Consistency': 'leader' },
-  consistent: { 'X-Consul-Effective-Consistency': 'consistent' },
-  stale: { 'X-Consul-Effective-Consistency': 'stale' },
+const modes: Readonly<Record<Consistency, Pick<ReadOptions, 'mode' | 'headers'>>> = {
+  default: { mode: 'default', headers: { 'X-Consul-Effective-Consistency': 'leader' } },
+  consistent: { mode: 'consistent', headers: { 'X-Consul-Effective-Consistency': 'consistent' } },
+  stale: { mode: 'stale', headers: { 'X-Consul-Effective-Consistency': 'stale' } },
 }
 
 /** `cacheable`: whether Consul's agents cache this endpoint; elsewhere `?cached` has no effect. */
@@ -45,15 +45,29 @@ export function readOptions(call: Call, parts: ReadParts, cacheable = false): Re
   if (scope.refusal !== undefined) throw refusal(scope.refusal)
   const waitMs = waitOf(query, parts.settings.queries)
   const index = indexOf(query)
-  const isTooOld = scope.consistency === 'stale' && parts.registry.contact().lastContactMs > scope.maxStaleMs
-  const asked = isTooOld ? 'default' : scope.consistency
-  if (!cacheable || !scope.isCached) {
-    const mode = asked ?? usualMode(call, parts)
-    return { mode, index, waitMs, headers: modeHeaders[mode] }
+  const { mode, headers } = consistencyOf(request, parts, cacheable)
+  return { mode, index, waitMs, headers }
+}
+
+/** Whether the local state is young enough at this moment. Every limit of the request holds, whatever else it says. */
+export function consistencyOf(
+  request: ClassifiedRequest,
+  { registry, settings }: ReadParts,
+  cacheable = false,
+): Pick<ReadOptions, 'mode' | 'headers'> {
+  const { scope, route } = request
+  const { consistency } = scope
+  if (cacheable && scope.isCached) {
+    const { mode, headers } = cachedRead(scope, registry)
+    return { mode, headers: { ...modes[consistency === 'stale' ? mode : 'default'].headers, ...headers } }
   }
-  const anyAge = { maxAgeMs: Infinity, staleIfErrorMs: 0 }
-  const { mode, headers } = cachedRead(asked === 'stale' ? anyAge : scope, parts.registry)
-  return { mode, index, waitMs, headers: { ...modeHeaders[asked ?? 'default'], ...headers } }
+  if (consistency === 'stale') return modes[allowsAge(scope, registry.contact()) ? 'stale' : 'default']
+  const { discoveryMaxStaleMs } = settings.queries
+  if (consistency || discoveryMaxStaleMs <= 0 || !route.isDiscovery) return modes[consistency ?? 'default']
+  const contact = registry.contact()
+  return modes[
+    contact.lastContactMs <= discoveryMaxStaleMs && allowsAge(scope, contact) ? 'stale' : 'default'
+  ]
 }
 
 /** Rejects requests for another datacenter or a peer, whose data we do not have. */
@@ -61,12 +75,6 @@ export function refuseForeign({ scope }: ClassifiedRequest, datacenter: string):
   if ((scope.datacenter ?? datacenter) !== datacenter) throw failure('dc.unknown')
   if (scope.peer !== undefined)
     throw refusal('?peer is not supported by this version: no clusters are peered')
-}
-
-function usualMode({ request }: Call, { registry, settings }: ReadParts): Consistency {
-  const { discoveryMaxStaleMs } = settings.queries
-  if (discoveryMaxStaleMs <= 0 || !request.route.isDiscovery) return 'default'
-  return registry.contact().lastContactMs <= discoveryMaxStaleMs ? 'stale' : 'default'
 }
 
 export function indexOf(query: QueryString): number {

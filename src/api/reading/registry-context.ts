@@ -12,7 +12,7 @@ import type { BlockingQueries } from './blocking-queries.ts'
 import type { Call } from '../call.ts'
 import type { CopiedReads } from './copied-reads.ts'
 import { answerNear, nearOf } from './near.ts'
-import { readOptions, refuseForeign } from './read-options.ts'
+import { consistencyOf, readOptions, refuseForeign } from './read-options.ts'
 import type { Rights } from '../rights.ts'
 import { runSteps } from '../../base/steps.ts'
 import { doneReply, encodedReply } from '../replies.ts'
@@ -63,6 +63,7 @@ export async function read<T>(
   const steps = question.query.prepare?.()
   if (steps) await runSteps(steps)
   requirePermission(question, rights)
+  let modeHeaders = options.headers
   const present = options.index > 0 ? question.query.run().index : Infinity
   if (present <= options.index) {
     // In mode `stale`, this server may just be behind.
@@ -70,6 +71,12 @@ export async function read<T>(
     const waitMs = isAhead ? Math.min(options.waitMs, aheadMsMax) : options.waitMs
     const { cancellation } = call.request
     await blocking.untilNewer(question.query, { ...options, waitMs, cancellation })
+    if (options.mode === 'stale') {
+      // The state may have become too old during the wait.
+      const now = consistencyOf(call.request, context, question.cacheable)
+      if (now.mode !== 'stale') await registry.readBarrier(now.mode)
+      modeHeaders = now.headers
+    }
     await rights.renew()
     requirePermission(question, rights)
   }
@@ -81,7 +88,7 @@ export async function read<T>(
   const { index, body, isPartial } = answer instanceof Promise ? await answer : answer
   // Every read comes here, so the headers are one object that is never copied.
   const headers = freshness(registry, index)
-  for (const name in options.headers) headers[name] = options.headers[name] as string
+  for (const name in modeHeaders) headers[name] = modeHeaders[name] as string
   headers['X-Consul-Query-Backend'] = 'blocking-query'
   if (own) Object.assign(headers, own)
   if (isPartial) Object.assign(headers, rights.omissionHeader)

@@ -33,10 +33,7 @@ export function listQueries(context: RegistryContext, call: Call): Promise<ApiRe
   })
 }
 
-export async function createQuery(
-  context: RegistryContext,
-  { request, rights }: Call,
-): Promise<ApiReply> {
+export async function createQuery(context: RegistryContext, { request, rights }: Call): Promise<ApiReply> {
   refuseForeign(request, context.registry.datacenter)
   const body = readPreparedQuery(request.body)
   if (body.id !== '') throw refusal('ID must be empty when creating a new prepared query')

@@ -65,7 +65,7 @@ describe('with servers', () => {
     ])
   })
 
-  test('?cached repeats the result of a prepared query for a second, or as long as max-age allows', async () => {
+  test('?cached repeats the result of a prepared query for a second, whatever max-age allows', async () => {
     const host = await hostWithWeb()
     await host.send('POST /v1/query', { body: { Name: 'shop', Service: { Service: 'web' } } })
     const seen: unknown[] = []
@@ -80,7 +80,7 @@ describe('with servers', () => {
       const { headers } = await host.get('/v1/query/shop/execute?cached', '', { 'cache-control': control })
       seen.push(headers['Age'] ?? headers['X-Cache'])
     }
-    expect([seen, host.forwarded.length]).toEqual([['MISS', '0', '2', 'MISS', 'MISS'], 1 + 3])
+    expect([seen, host.forwarded.length]).toEqual([['MISS', '0', 'MISS', '0', 'MISS'], 1 + 3])
   })
 
   test('one change reaches 200 watchers as one row', async () => {

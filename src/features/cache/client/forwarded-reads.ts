@@ -19,7 +19,7 @@ import { isUnknownToken } from './stream.ts'
 /** If the cache has an answer, a server gets this long for a better one. */
 export const patienceMs = 1_000
 
-/** `?cached` without a `max-age` takes a last reply of this age instead of asking a server. */
+/** `?cached` takes a last reply of this age instead of asking a server. A longer `max-age` would hide changes. */
 const reusedMs = 1_000
 
 export interface ForwardParts {
@@ -57,13 +57,14 @@ export class ForwardedReads {
     this.#replies = new LastReplies(() => parts.bytesMax() / 8)
   }
 
-  async read(call: Call, { index, waitMs }: ReadOptions): Promise<ApiReply> {
+  /** `writtenAtMs`: when the latest write through this agent succeeded that the answer must show. */
+  async read(call: Call, { index, waitMs }: ReadOptions, writtenAtMs: number): Promise<ApiReply> {
     const { cache, clock, forward } = this.#parts
     const { request } = call
     // Its stream tells whether the token still has the same rights, and whether servers are there.
     const held = cache.use(tokenOf(request), 'rights:')
     if (!held) return forward(request)
-    const young = index === 0 && request.scope.isCached && this.#young(held, call)
+    const young = index === 0 && request.scope.isCached && this.#young(held, call, writtenAtMs)
     if (young) return young
     const untilMs = clock.nowMs() + (index > 0 ? waitMs : 0)
     for (let asked = request; ; asked = withWait(request, untilMs - clock.nowMs())) {
@@ -83,9 +84,9 @@ export class ForwardedReads {
   /** Undefined if there is a fallback and the server takes too long. Its reply is still kept then. */
   #ask(held: Held, request: ClassifiedRequest, hasFallback: boolean): Promise<ApiReply | undefined> {
     const { clock, forward } = this.#parts
-    const before = held.view.head
+    const [before, askedAtMs] = [held.view.head, clock.nowMs()]
     const asked = forward(request).then((reply) => {
-      const last = { reply, receivedAtMs: clock.nowMs() }
+      const last = { reply, askedAtMs, receivedAtMs: clock.nowMs() }
       const { head } = held.view
       if (request.cancellation.cancelled) return reply
       // The first reply may arrive before the stream has told the rights.
@@ -102,15 +103,16 @@ export class ForwardedReads {
     if (isOutage(reply) || !held.view.head) return
     const key = keyOf(held, request)
     if (reply.status !== 200 || reply.stream) return this.#replies.delete(key)
-    this.#replies.set(key, { ...last, reply: { ...reply, body: ownBytes(reply.body) } })
+    const { 'X-Cache': _, Age: __, ...headers } = reply.headers
+    this.#replies.set(key, { ...last, reply: { ...reply, headers, body: ownBytes(reply.body) } })
   }
 
   /** The last reply, if it saves asking a server that is there. */
-  #young(held: Held, call: Call): ApiReply | undefined {
+  #young(held: Held, call: Call, writtenAtMs: number): ApiReply | undefined {
     const { view, entry } = held
     const last = this.#replies.get(keyOf(held, call.request))
     if (!last || !view.isConfirmed(entry) || !view.areRightsFresh(last.receivedAtMs)) return undefined
-    if (call.request.scope.maxAgeMs === Infinity && this.#parts.clock.nowMs() - last.receivedAtMs > reusedMs)
+    if (this.#parts.clock.nowMs() - last.receivedAtMs > reusedMs || last.askedAtMs < writtenAtMs)
       return undefined
     return this.#last(held, call, entry.contact?.knownLeader)
   }

@@ -5,6 +5,7 @@ const countMax = 1_024
 
 export interface LastReply {
   readonly reply: ApiReply
+  readonly askedAtMs: number
   readonly receivedAtMs: number
 }
 

@@ -118,8 +118,9 @@ export class CachedReads {
     const isHere = elsewhere(request, datacenter) === undefined && scope.peer === undefined
     const subject = isHere ? subjectOf(call) : undefined
     if (!subject) {
+      const { writtenAtMs } = route.isDiscovery ? this.#catalogWrites : this.#writes
       return isCached || (isHere && route.isDiscovery)
-        ? this.#forwarded.read(call, options)
+        ? this.#forwarded.read(call, options, writtenAtMs)
         : forward(request)
     }
     // Following a key costs more than reading it once.
