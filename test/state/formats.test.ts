@@ -40,6 +40,8 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'bootstrap-access': [61, 2],
   'set-protection': [70, 4],
   'advance-protection': [71, 4],
+  'protect-service': [72, 5],
+  'age-instances': [130, 5],
   'limit-health-history': [86, 4],
   'queue-notification': [90, 4],
   'edit-notifications': [91, 4],

@@ -1,14 +1,17 @@
 /** What the leader writes to the log. Each command checks that its reason still holds. */
 import type { CommandDeclaration } from '../../state/schema/table.ts'
+import { forget, remove, setPhase, type Entry } from './counts.ts'
+import * as level4 from './level-4.ts'
 import {
   isBelowThreshold,
   isProtecting,
   protections,
   recentInstances,
+  windowStartOf,
   type Policy,
   type Protection,
 } from './records.ts'
-import { forget, setPhase, setPolicy, type Entry } from './rules.ts'
+import { changeCourse, setPolicy } from './rules.ts'
 
 export interface SetProtectionCommand {
   readonly type: 'set-protection'
@@ -17,12 +20,19 @@ export interface SetProtectionCommand {
   readonly policy: Policy | undefined
 }
 
+/** The same with the rules of format level 5, to which it also converts a service. */
+export interface ProtectServiceCommand {
+  readonly type: 'protect-service'
+  readonly service: string
+  readonly policy: Policy | undefined
+}
+
 export type Step =
   /** `start` adds the time to a protection that has begun. `expire` ends it at its limit, and begins the pause. */
   | { readonly kind: 'start' | 'expire'; readonly nowMs: number }
-  /** `recover` ends a protection because enough instances pass. `resume` ends the pause. */
+  /** `recover` ends a protection of level 4 because enough instances pass. `resume` ends the pause. */
   | { readonly kind: 'recover' | 'resume' }
-  /** Instances that failed at this index or before no longer count as recently passing. */
+  /** Failed instances whose window began at this index or before no longer count. */
   | { readonly kind: 'forget'; readonly upTo: number }
 
 export interface AdvanceProtectionCommand {
@@ -31,23 +41,67 @@ export interface AdvanceProtectionCommand {
   readonly step: Step
 }
 
+export interface AgeInstancesCommand {
+  readonly type: 'age-instances'
+  readonly service: string
+  /** Instances for which this is `upTo` or lower are no longer new, or have not passed within the duration. */
+  readonly field: 'newSince' | 'passedUntil'
+  readonly upTo: number
+}
+
 declare module '../../state/commands/command.ts' {
   interface FeatureCommands {
-    readonly protection: SetProtectionCommand | AdvanceProtectionCommand
+    readonly protection:
+      | SetProtectionCommand
+      | ProtectServiceCommand
+      | AdvanceProtectionCommand
+      | AgeInstancesCommand
   }
 }
 
 export const level = 4
+/** The level of today's rules. */
+export const rulesLevel = 5
 
 export const setProtection: CommandDeclaration<SetProtectionCommand> = {
   type: 'set-protection',
   number: 70,
   level,
   apply({ service, policy }, state, index) {
-    setPolicy(service, policy, { state, index })
+    if (policy && state.rows(protections).get(service)?.tally) setPolicy(service, policy, { state, index })
+    else level4.setPolicy(service, policy, { state, index })
     return { done: true }
   },
   // The records follow from registrations that the quota has admitted, and protection matters most in a troubled cluster.
+  growth: () => 0,
+}
+
+export const protectService: CommandDeclaration<ProtectServiceCommand> = {
+  type: 'protect-service',
+  number: 72,
+  level: rulesLevel,
+  apply({ service, policy }, state, index) {
+    const known = state.rows(protections).get(service)
+    if (policy) setPolicy(service, policy, { state, index })
+    else if (known) remove(known, { state, index })
+    return { done: true }
+  },
+  growth: () => 0,
+}
+
+export const ageInstances: CommandDeclaration<AgeInstancesCommand> = {
+  type: 'age-instances',
+  number: 130,
+  level: rulesLevel,
+  apply({ service, field, upTo }, state, index) {
+    const protection = state.rows(protections).get(service)
+    if (!protection) return { done: false }
+    const aging = state.rows(recentInstances).where('aging', service)
+    const aged = aging.filter(({ course }) => course && course[field] > 0 && course[field] <= upTo)
+    const change = field === 'newSince' ? { newSince: 0, isSpare: false } : { passedUntil: 0 }
+    changeCourse(protection, aged, change, { state, index })
+    return { done: true }
+  },
   growth: () => 0,
 }
 
@@ -88,7 +142,7 @@ function advance(protection: Protection, step: Step, entry: Entry): unknown {
     case 'resume':
       return setPhase(protection, ready, entry)
     case 'forget': {
-      const old = failed.filter(({ failedAt }) => failedAt <= step.upTo)
+      const old = failed.filter((each) => windowStartOf(each, protection) <= step.upTo)
       return forget(protection, old, entry)
     }
   }

@@ -1,12 +1,13 @@
 /** On the leader: commits policies, and the start and the end of each protection. */
 import { formatDurationMs } from '../../base/duration.ts'
+import type { Fields } from '../../base/logger.ts'
 import type { Meter } from '../../base/metrics.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { leaderMoved } from '../../server/registry.ts'
 import { formatLevelTopic, nodesWithServicesTopic } from '../../state/topics.ts'
 import { PolicySync, type LeaderRegistry } from './policy-sync.ts'
-import { protections } from './records.ts'
+import { keepsWarnings, isProtecting, protections, type Protection } from './records.ts'
 import { Schedule, type DueStep } from './schedule.ts'
 
 /** The pause after each pass, so that a busy catalog causes few of them. */
@@ -23,6 +24,9 @@ export class ProtectionLeader {
   readonly #started: Meter
   readonly #expired: Meter
   readonly #schedule = new Schedule()
+  /** The services whose start the log has told, and those whose warnings it has. */
+  readonly #active = new Set<string>()
+  #warning = new Set<string>()
   #isStopped = false
   #interrupt: Stop = () => {}
 
@@ -73,9 +77,29 @@ export class ProtectionLeader {
 
   async #pass(): Promise<void> {
     const services = await this.policies.findPending()
+    this.#logChanges()
     const now = { monotonicMs: this.#tools.clock.nowMs(), wallMs: this.#registry.nowMs() }
     await this.#forEach(this.#schedule.due(this.#registry.state, now), (due) => this.#commit(due))
     await this.#forEach(services, (service) => this.policies.update(service))
+  }
+
+  /** Protections end, and warnings are kept, without a step of the leader. */
+  #logChanges(): void {
+    const rows = this.#registry.state.table(protections).rows()
+    const { log } = this.#tools
+    for (const service of this.#active) {
+      const protection = rows.get(service)
+      if (protection?.phase === 'active') continue
+      this.#active.delete(service)
+      if (protection && protection.phase !== 'paused')
+        log.info('protection ended, because enough instances pass', factsOf(protection))
+    }
+    const troubled = rows.where('health', 'troubled')
+    for (const { service, phase } of troubled) if (phase === 'active') this.#active.add(service)
+    const warning = troubled.filter((each) => keepsWarnings(each) && !isProtecting(each))
+    for (const each of warning.filter(({ service }) => !this.#warning.has(service)))
+      log.warn('too few instances pass: those that began to warn stay in ?passing', factsOf(each))
+    this.#warning = new Set(warning.map(({ service }) => service))
   }
 
   async #forEach<Item>(items: readonly Item[], write: (item: Item) => Promise<void>): Promise<void> {
@@ -86,19 +110,25 @@ export class ProtectionLeader {
     }
   }
 
-  async #commit({ protection, step }: DueStep): Promise<void> {
-    const { service, passing, failed, policy } = protection
-    const { result } = await this.#registry.write({ type: 'advance-protection', service, step })
-    if (!('done' in result && result.done)) return
+  async #commit({ protection, command }: DueStep): Promise<void> {
+    const { result } = await this.#registry.write(command)
+    if (command.type !== 'advance-protection' || !('done' in result && result.done)) return
+    const { step } = command
     const { log } = this.#tools
-    const facts = { service, passing, failed, threshold: policy.threshold }
-    const duration = formatDurationMs(policy.durationMs)
+    const facts = factsOf(protection)
+    const duration = formatDurationMs(protection.policy.durationMs)
     if (step.kind === 'start') {
       this.#started.add(1)
+      this.#active.add(protection.service)
       log.warn('protection started: failed instances stay in DNS and ?passing', { ...facts, limit: duration })
     } else if (step.kind === 'expire') {
       this.#expired.add(1)
       log.warn('protection ran out: failed instances leave DNS and ?passing', { ...facts, pause: duration })
-    } else if (step.kind === 'recover') log.info('protection ended, because enough instances pass', facts)
+    }
   }
+}
+
+function factsOf({ service, passing: up, failed, tally, policy }: Protection): Fields {
+  const warning = tally?.warning ?? 0
+  return { service, passing: up - warning, warning, failed, threshold: policy.threshold }
 }

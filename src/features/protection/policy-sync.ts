@@ -4,7 +4,7 @@ import { forEachInSteps, runSteps } from '../../base/steps.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { sameContent } from '../../state/tables/same-content.ts'
 import { foldCase } from '../../state/topics.ts'
-import { level } from './commands.ts'
+import { level, rulesLevel } from './commands.ts'
 import { hasOptions, requestOf } from './policy.ts'
 import { isProtecting, protections } from './records.ts'
 
@@ -66,8 +66,10 @@ export class PolicySync {
     const isSupported = state.formatLevel >= level
     this.#warn(service, policy && !isSupported ? [...problems, upgradeProblem] : problems)
     const known = state.table(protections).rows().get(service)
-    if (isSupported && !sameContent(known?.policy, policy)) {
-      await this.#registry.write({ type: 'set-protection', service, policy })
+    const hasRules = state.formatLevel >= rulesLevel
+    const isOutdated = hasRules && known !== undefined && !known.tally
+    if (isSupported && (isOutdated || !sameContent(known?.policy, policy))) {
+      await this.#registry.write({ type: hasRules ? 'protect-service' : 'set-protection', service, policy })
       if (!policy && known && isProtecting(known)) {
         this.#log.info('protection ended, because the service no longer asks for it', { service })
       }

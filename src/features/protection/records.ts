@@ -1,16 +1,27 @@
 /** The replicated records of protection. Names of services and nodes are in lower case. */
-import { field, record, stamps } from '../../records/record.ts'
-import { choice, count, real, text, type TypeOf } from '../../records/types.ts'
-import type { TableRef } from '../../state/index.ts'
+import { field, optional, record, stamps } from '../../records/record.ts'
+import { choice, count, flag, orNil, real, text, type TypeOf } from '../../records/types.ts'
+import type { TableRef, Unstamped } from '../../state/index.ts'
 
 const policy = record({
   threshold: field('Threshold', real),
-  /** For how long a failed instance counts as recently passing. */
+  /** For how long a failed instance still counts, and a started one is new. */
   windowMs: field('WindowMs', count),
   /** The longest protection, and the pause after one that lasted so long. */
   durationMs: field('DurationMs', count),
 })
 export type Policy = TypeOf<typeof policy>
+
+const tally = record({
+  /** Those of `passing` that only warn. */
+  warning: field('Warning', count),
+  /** Those of `failed` that were new when they failed. */
+  failedWhileNew: field('FailedWhileNew', count),
+  /** The instances that are new or have `passedUntil`. */
+  aging: field('Aging', count),
+  /** The index of the entry that ended the last protection, or 0. */
+  endedAt: field('EndedAt', count),
+})
 
 /** One for each service that asks for protection. */
 export const protectionRecord = record({
@@ -20,30 +31,50 @@ export const protectionRecord = record({
   phase: field('Phase', choice('ready', 'starting', 'active', 'paused')),
   /** The leader's time at which `active` or `paused` began, and otherwise 0. */
   sinceMs: field('SinceMs', count),
-  /** The number of its recent instances that pass, and of those that do not. */
+  /** The number of its counting instances that are up, and of those that have failed. */
   passing: field('Passing', count),
   failed: field('Failed', count),
+  /** Missing while the service has the rules of format level 4. */
+  tally: optional(field('Tally', orNil(tally))),
   ...stamps,
 })
 export type Protection = TypeOf<typeof protectionRecord>
 
-/** One for each instance of these services that passes, or passed recently. */
+const course = record({
+  /** The index of the entry in which it began to count, or 0 when it is no longer new. */
+  newSince: field('NewSince', count),
+  /** It is new, and has not replaced another. */
+  isSpare: field('Spare', flag),
+  hasFailedWhileNew: field('FailedWhileNew', flag),
+  isWarning: field('Warning', flag),
+  /** The index of the entry in which it stopped passing. 0 if it passes, never did, or not within the duration. */
+  passedUntil: field('PassedUntil', count),
+})
+export type Course = TypeOf<typeof course>
+
+/** One for each instance of these services that counts. */
 export const recentRecord = record({
   service: field('Service', text),
   node: field('Node', text),
   id: field('ServiceID', text),
-  /** The address and port at which it passed. */
+  /** The address and port at which it was up. */
   endpoint: field('Endpoint', text),
-  /** The index of the entry in which it failed, or 0 while it passes. */
+  /** The index of the entry in which it failed, or 0 while it is up. */
   failedAt: field('FailedAt', count),
+  /** Missing like `tally`. */
+  course: optional(field('Course', orNil(course))),
   ...stamps,
 })
 export type RecentInstance = TypeOf<typeof recentRecord>
 
 export const protections: TableRef<Protection, never, 'health'> = { name: 'protection' }
 
-/** Both groups are by service, and `failed` has only the instances that do not pass. */
-export const recentInstances: TableRef<RecentInstance, never, 'service' | 'failed'> = {
+/** All groups are by service. `spare` has only instances that are up. */
+export const recentInstances: TableRef<
+  RecentInstance,
+  never,
+  'service' | 'failed' | 'warning' | 'spare' | 'aging'
+> = {
   name: 'recent instance',
 }
 
@@ -53,5 +84,31 @@ export const keyOf = ({ service, node, id }: Pick<RecentInstance, 'service' | 'n
 export const isProtecting = ({ phase }: Pick<Protection, 'phase'>): boolean =>
   phase === 'starting' || phase === 'active'
 
-export const isBelowThreshold = ({ passing, failed, policy }: Protection): boolean =>
-  failed > 0 && passing / (passing + failed) < policy.threshold
+export const isAging = (course: Course | undefined): boolean =>
+  course !== undefined && (course.newSince > 0 || course.passedUntil > 0)
+
+/** New instances that stop may all have successors, unless they outnumber those that are up. */
+const thresholdForNewMax = 0.5
+
+export function isBelowThreshold({ passing: up, failed, tally, policy: { threshold } }: Protection): boolean {
+  const limit = tally?.failedWhileNew === failed ? Math.min(threshold, thresholdForNewMax) : threshold
+  return failed > 0 && up / (up + failed) < limit
+}
+
+/** Whether some instances warn, and too few pass. */
+export function keepsWarnings({ passing: up, failed, tally, policy }: Protection): boolean {
+  const warning = tally?.warning ?? 0
+  return warning > 0 && (up - warning) / (up + failed) < policy.threshold
+}
+
+export const mayKeep = (protection: Protection): boolean =>
+  isProtecting(protection) || keepsWarnings(protection)
+
+export function isKept({ failedAt, course }: Unstamped<RecentInstance>, protection: Protection): boolean {
+  if (isProtecting(protection)) return failedAt > 0 || course?.isWarning === true
+  return course?.isWarning === true && course.passedUntil > 0 && keepsWarnings(protection)
+}
+
+/** The index from which the window of a failed instance runs. */
+export const windowStartOf = ({ failedAt }: RecentInstance, { tally }: Protection): number =>
+  Math.max(failedAt, tally?.endedAt ?? 0)

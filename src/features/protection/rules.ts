@@ -1,147 +1,140 @@
-/** Decides which instances are protected. Pure: it runs inside log entries. */
+/** The rules of docs/protection.md, with its numbers. Pure: they run inside log entries. */
 import { isMaintenanceId } from '../../base/rules/check-ids.ts'
-import type { InstanceMark } from '../../state/changes.ts'
-import type { CheckRecord, ServiceInstance, Unstamped } from '../../state/index.ts'
-import type { StateView, StateWriter } from '../../state/schema/table.ts'
-import { foldCase } from '../../state/topics.ts'
-import { shownStatusOf } from './policy.ts'
+import type { ServiceInstance } from '../../state/index.ts'
+import { sameContent } from '../../state/tables/same-content.ts'
+import { earliest, forget, recentOf, setPhase, store, update, type Entry, type Recent } from './counts.ts'
 import {
   isBelowThreshold,
   isProtecting,
   keyOf,
   protections,
   recentInstances,
+  type Course,
   type Policy,
   type Protection,
-  type RecentInstance,
 } from './records.ts'
 
-/** The log entry that is being applied. */
-export interface Entry {
-  readonly state: StateWriter
-  readonly index: number
+const settled: Course = {
+  newSince: 0,
+  isSpare: false,
+  hasFailedWhileNew: false,
+  isWarning: false,
+  passedUntil: 0,
 }
 
-type Recent = Unstamped<RecentInstance>
+const isUp = (instance: ServiceInstance | undefined): boolean =>
+  instance?.checks.every(({ status }) => status !== 'critical') ?? false
 
-const isPassing = ({ status }: CheckRecord): boolean => status === 'passing'
-
-/** The record of an instance while it passes. */
-function recentOf({ node, service }: ServiceInstance): Recent {
-  return {
-    service: foldCase(service.name),
-    node: foldCase(node.name),
-    id: service.id,
-    endpoint: `${service.address || node.address}:${service.port}`,
-    failedAt: 0,
-  }
-}
-
-function protectionOf(service: string, state: StateView): Protection | undefined {
-  const rows = state.rows(protections)
-  return rows.size === 0 ? undefined : rows.get(foldCase(service))
-}
-
-export function showInstance(instance: ServiceInstance, state: StateView): ServiceInstance {
-  const protection = protectionOf(instance.service.name, state)
-  if (!protection || !isProtecting(protection)) return instance
-  const hasFailed = state.rows(recentInstances).get(keyOf(recentOf(instance)))?.failedAt
-  return hasFailed ? { ...instance, protectedAs: shownStatusOf(instance.service) } : instance
-}
-
-/** Starts protection in the entry of the failure, so that no reader sees the service without its instances. */
-export function onInstanceChange(mark: InstanceMark, state: StateWriter): void {
-  const protection = protectionOf(mark.service, state)
-  if (!protection) return
-  const { service, phase } = protection
-  const entry = { state, index: mark.index }
-  const before = state.rows(recentInstances).get(keyOf({ service, node: foldCase(mark.node), id: mark.id }))
-  const after = nextRecent(before, state.catalog.instance(mark), mark.index)
-  if (before?.failedAt === after?.failedAt && before?.endpoint === after?.endpoint) return
-  const counted = replace(protection, { before, after }, entry)
-  // Only a failure starts it. Deregistrations and maintenance are intended, whatever share they leave.
-  if (phase === 'ready' && after?.failedAt && isBelowThreshold(counted)) {
-    setPhase(counted, { phase: 'starting', sinceMs: 0 }, entry)
-  } else if (!before && !isProtecting(counted)) {
-    // A rolling deployment: the new instance takes the place of one that was stopped.
-    forget(counted, oldestFailure(service, state), entry)
-  }
-}
-
-/** Undefined if the instance does not count as recently passing. */
-function nextRecent(
+/** Follows the change of one instance. A protection starts and ends here, so that no reader sees a state in between. */
+export function follow(
+  protection: Protection,
   before: Recent | undefined,
   instance: ServiceInstance | undefined,
+  entry: Entry,
+): void {
+  const continued = instance && before?.endpoint === recentOf(instance).endpoint ? before : undefined
+  const after = instance && nextRecent(continued, instance, entry.index)
+  if (sameFacts(before, after)) return
+  let counted = store(protection, { before, after }, entry)
+  if (after && !continued) counted = replaceFirstFailure(counted, entry)
+  else if (after?.failedAt === entry.index) counted = afterFailure(counted, after, entry)
+  endIfRecovered(counted, entry)
+}
+
+const sameFacts = (a: Recent | undefined, b: Recent | undefined): boolean =>
+  a?.endpoint === b?.endpoint && a?.failedAt === b?.failedAt && sameContent(a?.course, b?.course)
+
+/** Rule 1. Undefined if the instance does not count. */
+function nextRecent(
+  before: Recent | undefined,
+  instance: ServiceInstance,
   index: number,
 ): Recent | undefined {
-  if (!instance || instance.checks.some(({ id }) => isMaintenanceId(id))) return undefined
-  const now = recentOf(instance)
-  const failing = instance.checks.filter((check) => !isPassing(check))
-  if (failing.length === 0) return now
-  if (before?.endpoint !== now.endpoint) return undefined
-  if (before.failedAt > 0) return before
+  const { checks } = instance
+  if (checks.some(({ id }) => isMaintenanceId(id))) return undefined
+  const course = before?.course ?? { ...settled, newSince: index, isSpare: true }
+  const wasPassing = before?.failedAt === 0 && !course.isWarning
+  const passedUntil = wasPassing ? index : course.passedUntil
+  const critical = checks.filter(({ status }) => status === 'critical')
+  if (critical.length === 0) {
+    const isWarning = checks.some(({ status }) => status !== 'passing')
+    const now = { hasFailedWhileNew: false, isWarning, passedUntil: isWarning ? passedUntil : 0 }
+    return { ...recentOf(instance), course: { ...course, ...now } }
+  }
+  if (!before || before.failedAt > 0) return before
   // Checks begin as critical, and a client may add them after the service. Such a check has never passed.
-  return failing.every(({ createIndex }) => createIndex === index) ? undefined : { ...now, failedAt: index }
+  if (critical.every(({ createIndex }) => createIndex === index)) return undefined
+  const now = { hasFailedWhileNew: course.newSince > 0, isWarning: false, passedUntil }
+  return { ...recentOf(instance), failedAt: index, course: { ...course, ...now } }
 }
 
-function oldestFailure(service: string, state: StateView): readonly RecentInstance[] {
-  const failed = state.rows(recentInstances).where('failed', service)
-  return failed.length === 0 ? [] : [failed.reduce((a, b) => (b.failedAt < a.failedAt ? b : a))]
+/** Rule 2, for a deployment that stops first. */
+function replaceFirstFailure(protection: Protection, entry: Entry): Protection {
+  const failed = entry.state.rows(recentInstances).where('failed', protection.service)
+  const first = earliest(failed, ({ failedAt }) => failedAt)
+  return (first && replace(protection, first, entry)) ?? protection
 }
 
-/** Stores the change of one instance, and returns the protection with its new counts. */
-function replace(
+/** Rule 2, for a deployment that starts first, and rule 3. */
+function afterFailure(protection: Protection, failed: Recent, entry: Entry): Protection {
+  const replaced = failed.course?.hasFailedWhileNew ? undefined : replace(protection, failed, entry)
+  if (replaced) return replaced
+  const starts = protection.phase === 'ready' && isBelowThreshold(protection)
+  return starts ? setPhase(protection, { phase: 'starting', sinceMs: 0 }, entry) : protection
+}
+
+/** Undefined if no new instance can take its place. */
+function replace(protection: Protection, failed: Recent, entry: Entry): Protection | undefined {
+  const { state } = entry
+  const spares = state.rows(recentInstances).where('spare', protection.service)
+  // One entry can fail several instances, and the records of the others follow later.
+  const able = spares.filter((each) => isUp(state.catalog.instance(each)))
+  const spare = earliest(able, ({ course }) => course?.newSince ?? 0)
+  return spare && forget(changeCourse(protection, [spare], { isSpare: false }, entry), [failed], entry)
+}
+
+/** Rule 5. */
+function endIfRecovered(protection: Protection, entry: Entry): void {
+  const { tally, service } = protection
+  if (!tally || !isProtecting(protection) || isBelowThreshold(protection)) return
+  const ready = { phase: 'ready', sinceMs: 0, tally: { ...tally, endedAt: entry.index } } as const
+  const failed = entry.state.rows(recentInstances).where('failed', service)
+  const longFailed = failed.filter(({ course }) => course?.passedUntil === 0)
+  forget(update(protection, { ...protection, ...ready }, entry), longFailed, entry)
+}
+
+export function changeCourse(
   protection: Protection,
-  { before, after }: { readonly before: Recent | undefined; readonly after: Recent | undefined },
-  { state, index }: Entry,
+  instances: readonly Recent[],
+  change: Partial<Course>,
+  entry: Entry,
 ): Protection {
-  const rows = state.rows(recentInstances)
-  if (after) rows.put(after, index)
-  else if (before) rows.delete(keyOf(before), index)
-  const counts = { passing: protection.passing, failed: protection.failed }
-  if (before) counts[before.failedAt > 0 ? 'failed' : 'passing']--
-  if (after) counts[after.failedAt > 0 ? 'failed' : 'passing']++
-  const counted = { ...protection, ...counts }
-  state.rows(protections).put(counted, index)
-  const changed = after ?? before
-  if (changed && isProtecting(protection)) state.catalog.refreshInstance(changed, index)
-  return counted
+  return instances.reduce((counted, before) => {
+    const after = { ...before, course: { ...settled, ...before.course, ...change } }
+    return store(counted, { before, after }, entry)
+  }, protection)
 }
 
-export function setPhase(
-  protection: Protection,
-  phase: Pick<Protection, 'phase' | 'sinceMs'>,
-  { state, index }: Entry,
-): Protection {
-  const next = { ...protection, ...phase }
-  state.rows(protections).put(next, index)
-  if (isProtecting(next) === isProtecting(protection)) return next
-  for (const failed of state.rows(recentInstances).where('failed', protection.service)) {
-    state.catalog.refreshInstance(failed, index)
-  }
-  return next
-}
-
-/** These instances no longer count as recently passing. */
-export function forget(protection: Protection, instances: readonly RecentInstance[], entry: Entry): void {
-  instances.reduce((counted, before) => replace(counted, { before, after: undefined }, entry), protection)
-}
-
-const passingOf = (instances: readonly ServiceInstance[]): readonly Recent[] =>
-  instances.filter(({ checks }) => checks.every(isPassing)).map(recentOf)
-
-/** Without a policy, the service loses its protection and all records. */
-export function setPolicy(service: string, policy: Policy | undefined, entry: Entry): void {
-  const { state, index } = entry
-  const [rows, recent] = [state.rows(protections), state.rows(recentInstances)]
+/** Turns protection on, changes its policy, or converts a service that has the rules of level 4. */
+export function setPolicy(service: string, policy: Policy, entry: Entry): void {
+  const rows = entry.state.rows(protections)
   const known = rows.get(service)
-  if (known && policy) rows.put({ ...known, policy }, index)
-  else if (known) {
-    forget(known, recent.where('service', service), entry)
-    rows.delete(service, index)
-  } else if (policy) {
-    const passing = passingOf(state.catalog.instances(service))
-    for (const instance of passing) recent.put(instance, index)
-    rows.put({ service, policy, phase: 'ready', sinceMs: 0, passing: passing.length, failed: 0 }, index)
+  const { index } = entry
+  const first = { service, policy, phase: 'ready', sinceMs: 0, passing: 0, failed: 0 } as const
+  const before = known ?? rows.stamped(first, index)
+  const tally = before.tally ?? { warning: 0, failedWhileNew: 0, aging: 0, endedAt: 0 }
+  let protection = update(before, { ...before, policy, tally }, entry)
+  if (!before.tally) {
+    for (const instance of entry.state.catalog.instances(service)) {
+      const old = entry.state.rows(recentInstances).get(keyOf(recentOf(instance)))
+      const after = nextRecent(old && converted(old), instance, index)
+      const course = known && after?.course && { ...after.course, newSince: 0, isSpare: false }
+      if (after)
+        protection = store(protection, { before: old, after: course ? { ...after, course } : after }, entry)
+    }
   }
+  endIfRecovered(protection, entry)
 }
+
+/** At level 4, an instance fails when it stops passing. */
+const converted = (old: Recent): Recent => ({ ...old, course: { ...settled, passedUntil: old.failedAt } })

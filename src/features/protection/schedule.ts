@@ -1,8 +1,15 @@
 /** Decides which step each service needs next, and when. It reads no clock itself. */
 import { Deadlines } from '../../server/leader/deadlines.ts'
 import type { StateReader } from '../../state/index.ts'
-import type { Step } from './commands.ts'
-import { isBelowThreshold, isProtecting, protections, recentInstances, type Protection } from './records.ts'
+import type { AdvanceProtectionCommand, AgeInstancesCommand, Step } from './commands.ts'
+import {
+  isBelowThreshold,
+  isProtecting,
+  protections,
+  recentInstances,
+  windowStartOf,
+  type Protection,
+} from './records.ts'
 
 export interface Now {
   readonly monotonicMs: number
@@ -14,48 +21,86 @@ interface Timer {
   readonly key: string
   readonly afterMs: number
   readonly protection: Protection
-  readonly step: Step
+  readonly command: AdvanceProtectionCommand | AgeInstancesCommand
 }
 
-export type DueStep = Pick<Timer, 'protection' | 'step'>
+export type DueStep = Pick<Timer, 'protection' | 'command'>
+
+type State = Pick<StateReader, 'table'>
 
 export class Schedule {
   readonly #deadlines = new Deadlines<Timer>({ keyOf: ({ key }) => key, msOf: ({ afterMs }) => afterMs })
+  /** The record of a service changes with those of its instances, so quiet services are not searched again. */
+  readonly #instanceTimers = new WeakMap<Protection, readonly Timer[]>()
 
   /** The monotonic time of the next step, or `Infinity`. */
   get next(): number {
     return this.#deadlines.next
   }
 
-  /** At most one step for each service. */
-  due(state: Pick<StateReader, 'table'>, now: Now): readonly DueStep[] {
-    const troubled = state.table(protections).rows().where('health', 'troubled')
-    const timers = troubled.flatMap((each) => [...windowTimers(each, state), ...phaseTimers(each, now)])
+  /** The latest step of each kind for each service. */
+  due(state: State, now: Now): readonly DueStep[] {
+    const rows = state.table(protections).rows()
+    const timers = [...rows.where('health', 'troubled'), ...rows.where('health', 'young')].flatMap((each) => [
+      ...this.#timersOfInstances(each, state),
+      ...phaseTimers(each, now),
+    ])
     this.#deadlines.follow(timers, now.monotonicMs)
     const due = this.#deadlines.due(now.monotonicMs)
-    return [...new Map(due.map((timer) => [timer.protection.service, timer])).values()]
+    return [...new Map(due.map((timer) => [kindOf(timer), timer])).values()]
+  }
+
+  #timersOfInstances(protection: Protection, state: State): readonly Timer[] {
+    const timers = this.#instanceTimers.get(protection) ?? [
+      ...ageTimers(protection, state),
+      ...windowTimers(protection, state),
+    ]
+    this.#instanceTimers.set(protection, timers)
+    return timers
   }
 }
 
-/** Oldest first. The state has no time of a failure, so a new leader starts these windows anew. */
-function windowTimers(protection: Protection, state: Pick<StateReader, 'table'>): readonly Timer[] {
+const kindOf = ({ command }: Timer): string =>
+  `${command.type === 'age-instances' ? command.field : command.step.kind} ${command.service}`
+
+/** The state has log indexes instead of times, so a new leader starts the timers of instances anew. */
+const oldestFirst = (indexes: readonly number[]): readonly number[] =>
+  [...new Set(indexes)].filter((index) => index > 0).toSorted((a, b) => a - b)
+
+function ageTimers(protection: Protection, state: State): readonly Timer[] {
+  const { service, policy } = protection
+  const aging = state.table(recentInstances).rows().where('aging', service)
+  const timers = (field: AgeInstancesCommand['field'], afterMs: number): readonly Timer[] =>
+    oldestFirst(aging.map(({ course }) => course?.[field] ?? 0)).map((upTo) => ({
+      key: `${field} ${upTo} ${afterMs} ${service}`,
+      afterMs,
+      protection,
+      command: { type: 'age-instances', service, field, upTo },
+    }))
+  return [...timers('newSince', policy.windowMs), ...timers('passedUntil', policy.durationMs)]
+}
+
+function windowTimers(protection: Protection, state: State): readonly Timer[] {
   if (isProtecting(protection)) return []
   const { service, policy } = protection
   const failed = state.table(recentInstances).rows().where('failed', service)
-  return [...new Set(failed.map(({ failedAt }) => failedAt))]
-    .toSorted((a, b) => a - b)
-    .map((upTo) => ({
-      key: `forget ${upTo} ${service}`,
-      afterMs: policy.windowMs,
-      protection,
-      step: { kind: 'forget', upTo },
-    }))
+  return oldestFirst(failed.map((each) => windowStartOf(each, protection))).map((upTo) => ({
+    key: `forget ${upTo} ${policy.windowMs} ${service}`,
+    afterMs: policy.windowMs,
+    protection,
+    command: { type: 'advance-protection', service, step: { kind: 'forget', upTo } },
+  }))
 }
 
 function phaseTimers(protection: Protection, { wallMs }: Now): readonly Timer[] {
   const { service, phase, sinceMs, policy } = protection
   const timer = (step: Step, afterMs: number): readonly Timer[] => [
-    { key: `${step.kind} ${sinceMs} ${policy.durationMs} ${service}`, afterMs, protection, step },
+    {
+      key: `${step.kind} ${sinceMs} ${policy.durationMs} ${service}`,
+      afterMs,
+      protection,
+      command: { type: 'advance-protection', service, step },
+    },
   ]
   const nowMs = Math.max(0, Math.round(wallMs))
   // The clock of an earlier leader may have been ahead, which must not extend the limit.

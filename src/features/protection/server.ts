@@ -1,14 +1,19 @@
 /** What servers need of protection. See `ServerFeature`. */
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { ProtectionLeader } from './leader.ts'
-import { isProtecting, protections, type Protection } from './records.ts'
+import { isKept, isProtecting, protections, recentInstances, type Protection } from './records.ts'
 
 export async function open({ registry, tools }: ServerPorts): Promise<FeatureOnServer> {
   let leader: ProtectionLeader | undefined
-  const active = (): readonly Protection[] =>
-    registry.state.table(protections).rows().where('health', 'troubled').filter(isProtecting)
-  tools.metrics.gauge('protection.services', () => active().length)
-  tools.metrics.gauge('protection.instances', () => active().reduce((sum, { failed }) => sum + failed, 0))
+  const keptOf = (protection: Protection): number => {
+    const warning = registry.state.table(recentInstances).rows().where('warning', protection.service)
+    const failed = isProtecting(protection) ? protection.failed : 0
+    return failed + warning.filter((each) => isKept(each, protection)).length
+  }
+  const kept = (): readonly number[] =>
+    registry.state.table(protections).rows().where('health', 'troubled').map(keptOf).filter(Boolean)
+  tools.metrics.gauge('protection.services', () => kept().length)
+  tools.metrics.gauge('protection.instances', () => kept().reduce((sum, count) => sum + count, 0))
   tools.metrics.gauge('protection.misconfigured', () => leader?.policies.servicesWithProblems)
   return {
     whileLeader() {

@@ -1,11 +1,18 @@
 /** The two tables of protection, with their hooks in the catalog. */
 import { table, type Table } from '../../state/schema/table.ts'
-import { advanceProtection, level, setProtection } from './commands.ts'
-import { keyOf, protectionRecord, protections, recentInstances, recentRecord } from './records.ts'
-import { onInstanceChange, showInstance } from './rules.ts'
+import {
+  advanceProtection,
+  ageInstances,
+  level,
+  protectService,
+  rulesLevel,
+  setProtection,
+} from './commands.ts'
+import { onInstanceChange, showInstance } from './hooks.ts'
+import { isAging, keyOf, protectionRecord, protections, recentInstances, recentRecord } from './records.ts'
 
 const shared = {
-  command: [setProtection, advanceProtection],
+  command: [setProtection, advanceProtection, protectService, ageInstances],
   level,
   consul: 'none',
   isDerived: true,
@@ -18,8 +25,14 @@ export const tables: readonly Table[] = [
     name: protections.name,
     record: protectionRecord,
     key: ({ service }) => service,
+    levelOf: ({ tally }) => (tally ? rulesLevel : level),
     // Only these need the leader's attention.
-    groups: { health: ({ phase, failed }) => (phase === 'ready' && failed === 0 ? undefined : 'troubled') },
+    groups: {
+      health: ({ phase, failed, tally }) => {
+        if (phase !== 'ready' || failed > 0 || tally?.warning) return 'troubled'
+        return tally?.aging ? 'young' : undefined
+      },
+    },
     snapshotKind: 70,
     decodedAs: 'Protection',
     showInstance,
@@ -30,9 +43,13 @@ export const tables: readonly Table[] = [
     name: recentInstances.name,
     record: recentRecord,
     key: keyOf,
+    levelOf: ({ course }) => (course ? rulesLevel : level),
     groups: {
       service: ({ service }) => service,
       failed: ({ service, failedAt }) => (failedAt > 0 ? service : undefined),
+      warning: ({ service, course }) => (course?.isWarning ? service : undefined),
+      spare: ({ service, failedAt, course }) => (course?.isSpare && failedAt === 0 ? service : undefined),
+      aging: ({ service, course }) => (isAging(course) ? service : undefined),
     },
     snapshotKind: 71,
     decodedAs: 'RecentInstance',

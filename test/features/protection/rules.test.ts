@@ -19,12 +19,92 @@ test('the failure below the threshold brings back those just before it, without 
   expect(seen).toEqual(['bcd', 'cd', 'abcd', 'abcd'])
 })
 
-test('a gossip storm and mass warnings count as failures', async () => {
+test('a gossip storm counts as a failure, and instances that warn meanwhile are kept too', async () => {
   const world = await new World().begin('abcd')
   world.check('abcd', 'serfHealth', 'passing')
-  world.check('ab', 'serfHealth', 'critical')
-  world.set('cd', 'warning')
+  world.check('abc', 'serfHealth', 'critical')
+  world.set('d', 'warning')
   expect(await world.passing()).toBe('abcd')
+})
+
+test('a warning brings no dead instance back', async () => {
+  const world = await new World().begin('abc')
+  world.set('a', 'critical')
+  world.set('b', 'warning')
+  expect(await world.passing()).toBe('bc')
+  world.set('c', 'critical')
+  expect(await world.passing()).toBe('abc')
+})
+
+test('mass warnings stay in ?passing for the duration, and use up no protection', async () => {
+  const world = await new World().begin('abcd')
+  world.set('x', 'warning')
+  world.set('a', 'warning')
+  expect(await world.passing()).toBe('bcd')
+  world.set('bcd', 'warning')
+  await world.pass(14 * minute)
+  expect(await world.passing()).toBe('abcd')
+  expect(world.logged).toMatchObject([{ sentence: expect.stringContaining('warn'), warning: 5 }])
+  await world.pass(minute)
+  expect(await world.passing()).toBe('')
+  world.set('a', 'critical')
+  expect(await world.passing()).toBe('')
+  world.set('bc', 'critical')
+  expect(await world.passing()).toBe('abcdx')
+})
+
+test('a flapping database does not wear it down, however long it stalls', async () => {
+  const world = await new World().begin('abcd')
+  world.set('abcd', 'critical')
+  for (const some of ['ab', 'bc', 'ad', 'ab']) {
+    await world.pass(3 * minute)
+    world.set(some, 'passing')
+    expect(await world.passing()).toBe(some)
+    await world.pass(3_000)
+    world.set(some, 'critical')
+    expect(await world.passing()).toBe('abcd')
+  }
+})
+
+test('an instance that flaps keeps a dead one no longer than the duration', async () => {
+  const world = await new World().begin('abc')
+  world.set('a', 'critical')
+  const seen: string[] = []
+  for (let round = 0; round < 32; round++) {
+    world.set('b', 'critical')
+    seen.push(await world.passing())
+    world.set('b', 'passing')
+    await world.pass(minute / 2)
+  }
+  expect([seen[1], seen.at(-1)]).toEqual(['abc', 'c'])
+})
+
+test('after the end, failed instances count for one more window', async () => {
+  const world = await new World().begin('abcd')
+  world.set('abcd', 'critical')
+  await world.pass(5 * minute)
+  world.set('ab', 'passing')
+  await world.pass(minute)
+  world.set('ab', 'critical')
+  expect(await world.passing()).toBe('ab')
+})
+
+test('a new instance replaces one only, and only within its window', async () => {
+  const world = new World()
+  world.meta = { 'protect-threshold': '1' }
+  await world.begin('abc')
+  await world.begin('w')
+  world.set('x', 'passing')
+  world.set('ab', 'critical')
+  expect(await world.passing()).toBe('bcwx')
+})
+
+test('a new instance that fails in the same write replaces nothing', async () => {
+  const world = await new World().begin('a')
+  world.set('a', 'passing', { id: 'web-2', port: 81 })
+  world.check('a', 'serfHealth', 'passing')
+  world.check('a', 'serfHealth', 'critical')
+  expect(await world.passing()).toBe('aa')
 })
 
 test('instances that failed before the window, never passed or were deregistered stay out', async () => {
@@ -115,7 +195,7 @@ test('it ends when enough instances pass again, and can start again at once', as
     { sentence: expect.stringContaining('enough instances pass'), passing: 2 },
   ])
   world.set('ab', 'critical')
-  expect(await world.passing()).toBe('ab')
+  expect(await world.passing()).toBe('abcd')
 })
 
 test('it runs out whoever leads, and none starts for as long again', async () => {
@@ -154,7 +234,7 @@ test('the highest threshold applies, and the leader says so once', async () => {
   world.set('d', 'passing', { meta: { 'protect-threshold': '0.9' } })
   await world.pass()
   world.set('e', 'passing', { meta: undefined })
-  await world.pass()
+  await world.pass(minute)
   expect(world.logged).toMatchObject([{ service: 'web', problem: expect.stringContaining('applies: 0.9') }])
   world.set('a', 'critical')
   expect(await world.passing()).toBe('abcde')
@@ -204,22 +284,22 @@ test('nothing is written for other services, or below format level 4', async () 
   expect(await world.passing()).toBe('ab')
 })
 
-test('a cluster with a lower format level restores a backup without the protection', async () => {
+test.each([3, 4])('a cluster of format level %d restores a backup without the protection', async (level) => {
   const world = await new World().begin('ab')
   const old = newStore()
-  old.apply(2, { type: 'raise-format-level', level: 3 })
+  old.apply(2, { type: 'raise-format-level', level })
   const [adoption, restoring] = [old.adoption(2), old.restore('log')]
   for (const chunk of world.server.registry.state.snapshot())
     for (const adopted of adoption.add(chunk)) restoring.add(adopted)
   restoring.finish(3)
-  expect([old.sizes().instances, adoption.losses]).toEqual([2, { 'records of protection': 3 }])
+  expect([old.sizes().instances, adoption.losses]).toMatchObject([2, { 'records of protection': 3 }])
 })
 
 test('after any changes, the counts are right, a restore shows the same, and streams miss nothing', async () => {
   const random = seededRandom(7)
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random.next() * items.length)] as T
   const world = new World()
-  world.meta = { 'protect-threshold': '0.7', 'protect-duration': '5s', 'protect-window': '2s' }
+  world.meta = { 'protect-threshold': '0.8', 'protect-duration': '2s', 'protect-window': '2s' }
   const { state } = world.server.registry
   const followed = new Map<string, unknown>()
   const phases = new Set<string>()
@@ -229,10 +309,12 @@ test('after any changes, the counts are right, a restore shows the same, and str
       () => world.set(node, 'passing'),
       () => world.set(node, 'passing'),
       () => world.set(node, 'critical'),
+      () => world.set(node, 'critical'),
+      () => world.set(node, 'warning'),
       () => world.set(node, 'warning', { name: pick(['WEB', 'other']) }),
       () => world.check(node, pick(['serfHealth', '_node_maintenance']), 'critical'),
       () => world.deregister(node, pick(['', 'serfHealth', '_node_maintenance'])),
-      () => world.pass(1_000),
+      () => world.pass(pick([1_000, 2_000])),
     ])()
     for (const { node: name, after } of state.instanceChanges('web').after(index) ?? []) {
       if (after) followed.set(name, after)
@@ -245,6 +327,11 @@ test('after any changes, the counts are right, a restore shows the same, and str
     expect([recent.where('service', 'web').length, recent.where('failed', 'web').length]).toEqual([
       passing + failed,
       failed,
+    ])
+    const { warning = 0, aging = 0 } = state.table(protections).rows().get('web')?.tally ?? {}
+    expect([recent.where('warning', 'web').length, recent.where('aging', 'web').length]).toEqual([
+      warning,
+      aging,
     ])
     phases.add(phase)
     const restored = newStore()

@@ -20,7 +20,7 @@ export class World {
   meta: Labels | undefined = { 'protect-threshold': '0.5' }
   #leader: ProtectionLeader | undefined
 
-  constructor(server = registryWorld(), level = 4) {
+  constructor(server = registryWorld(), level = 5) {
     this.server = server
     server.registry.nowMs = () => 1_700_000_000_000 + server.clock.nowMs()
     server.registry.apply({ type: 'raise-format-level', level })
@@ -48,10 +48,11 @@ export class World {
     }
   }
 
-  /** Registers passing instances, and waits until the leader has seen them. */
+  /** Registers passing instances, and waits until they are no longer new. */
   async begin(nodes: string): Promise<this> {
     this.set(nodes, 'passing')
     await this.pass()
+    await this.pass(60_000)
     return this
   }
 
