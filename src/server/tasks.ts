@@ -11,6 +11,7 @@ import type { Tools } from '../ports/tools.ts'
 import { metadataTopic, type StateReader } from '../state/index.ts'
 import { coreLeaderTasks, whileLeader } from './leader/leader.ts'
 import { gatherNeighbours } from './neighbours.ts'
+import { handoverTask } from './quota/handover.ts'
 import { bootstrapWhenComplete } from './raft-group/bootstrap.ts'
 import { warnOfRemoval } from './raft-group/departure.ts'
 import { warnOfForeign } from './raft-group/foreign-servers.ts'
@@ -55,6 +56,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
       { raft, registry, autopilot, sessions: registry.sessions, pool, credentials, clock, log },
       { issuesCertificates: config.tls.autoEncrypt.allowTls, versionLimits: config.limits.versions },
     ),
+    handoverTask({ nodeId: raft.status().id, operator: autopilot, servers, clock, log }),
     () => stopAll(features.map((feature) => feature.whileLeader?.({ pool, ask }))),
   ]
   registry.quota.start(pool)

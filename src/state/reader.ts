@@ -19,7 +19,7 @@ import type { Schema } from './schema/schema.ts'
 import type { TableRef } from './schema/table.ts'
 import type { CustomStore, StoreRef } from './schema/custom-store.ts'
 import type { StoreQueries, TableQueries } from './schema/table-queries.ts'
-import type { RegisterCommand, SetMetadataCommand } from './commands/command.ts'
+import type { Command, RegisterCommand, SetMetadataCommand } from './commands/command.ts'
 import type { Operation, TransactionOutcome } from './commands/operations.ts'
 import type { KeyEdit, KeyVersion, VersionLimits } from './tables/key-versions.ts'
 
@@ -111,6 +111,8 @@ export interface StateSizes {
 export interface StateUsage {
   /** Keys with their values, the catalog, sessions and the declared tables. */
   readonly recordBytes: number
+  /** The part of `recordBytes` that the catalog takes. */
+  readonly catalogBytes: number
   /** Versions of keys, the history of health, tombstones and lock delays. They have limits of their own, and deletes add to them. */
   readonly historyBytes: number
 }
@@ -139,6 +141,10 @@ export interface StateReader {
   readonly catalog: CatalogLookup
   sizes(): StateSizes
   usage(): StateUsage
+  /** True while the service has instances, and afterwards as long as its tombstone remains. */
+  remembersService(name: string): boolean
+  /** What a command of a feature would register in the catalog. */
+  registrationIn(command: Command): RegisterCommand | undefined
   kv(key: string): Query<KvRecord | undefined>
   /** The latest versions of a key, newest first. The current value is always one of them. */
   kvVersions(key: string): Query<readonly KeyVersion[]>

@@ -3,6 +3,7 @@ import { invariant } from '../base/invariant.ts'
 import type { Author } from './author.ts'
 import { Changes } from './changes.ts'
 import { applyCommand } from './commands/apply.ts'
+import { instancesTopic } from './topics.ts'
 import type { Command, CommandResult, RegisterCommand, SetMetadataCommand } from './commands/command.ts'
 import { StateQueries } from './queries.ts'
 import type { CatalogLookup, StateReader, StateSizes, StateUsage, Topic } from './reader.ts'
@@ -124,6 +125,14 @@ export class StateStore extends StateQueries implements StateReader {
 
   growth(command: Command, roomBytes = 0): number {
     return growthOf(this.tables, command, roomBytes)
+  }
+
+  remembersService(name: string): boolean {
+    return this.tables.scopes.has(instancesTopic(name))
+  }
+
+  registrationIn(command: Command): RegisterCommand | undefined {
+    return this.schema.registrationIn(command, this.tables)
   }
 
   crowding(command: Command): string | undefined {

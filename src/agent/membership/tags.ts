@@ -29,7 +29,10 @@ export const tlsTagOf = (accepts: readonly SecurityMode[]): Record<string, strin
 /** Another one: `limits.kv_versions` and `limits.kv_versions_size` of a server, e.g. `20/16777216`. */
 export const versionsTag = 'kv_versions'
 
-/** Another one: how large a state a server can hold, e.g. `40265318/memory/full` or `none/setting`. */
+/**
+ * Another one: how large a state a server can hold, e.g. `40265318/memory/full`, `4194304/disk/m40265318/short` or
+ * `none/setting`. Release 0.4.0 reads it up to `/full`.
+ */
 export const capacityTag = 'capacity'
 
 export interface Capacity {
@@ -37,23 +40,34 @@ export interface Capacity {
   readonly bytes: number
   readonly source: 'memory' | 'disk' | 'setting'
   readonly isDiskFull: boolean
+  /** What its memory could hold, if the source is the disk. Release 0.4.0 does not say. */
+  readonly memoryBytes?: number
+  /** Its disk is too small for the state, which the disks of a majority can store. */
+  readonly isShort?: boolean
 }
 
-export function formatCapacity({ bytes, source, isDiskFull }: Capacity): string {
-  return `${bytes === Infinity ? 'none' : bytes}/${source}${isDiskFull ? '/full' : ''}`
+export function formatCapacity({ bytes, source, isDiskFull, memoryBytes, isShort }: Capacity): string {
+  const more = [isDiskFull && 'full', memoryBytes !== undefined && `m${memoryBytes}`, isShort && 'short']
+  return [bytes === Infinity ? 'none' : bytes, source, ...more.filter(Boolean)].join('/')
 }
 
 function parseCapacity(tag: string | undefined): Capacity | undefined {
-  const [, bytes, source, full] =
-    /^(none|[1-9]\d{0,15})\/(memory|disk|setting)(\/full)?/.exec(tag ?? '') ?? []
+  const [, bytes, source, full, memory, short] =
+    /^(none|[1-9]\d{0,15})\/(memory|disk|setting)(\/full)?(?:\/m([1-9]\d{0,15}))?(\/short)?/.exec(
+      tag ?? '',
+    ) ?? []
   if (bytes === undefined) return undefined
-  const isDiskFull = full !== undefined
   return {
     bytes: bytes === 'none' ? Infinity : Number(bytes),
     source: source as Capacity['source'],
-    isDiskFull,
+    isDiskFull: full !== undefined,
+    ...(memory !== undefined && { memoryBytes: Number(memory) }),
+    ...(short !== undefined && { isShort: true }),
   }
 }
+
+export const lacksSpace = (capacity: Capacity | undefined): boolean =>
+  capacity !== undefined && (capacity.isDiskFull || capacity.isShort === true)
 
 export function tagsOf(config: AgentConfig, nodeId: string): Record<string, string> {
   const forgetAfterMs = config.gossip.ownReconnectTimeoutMs

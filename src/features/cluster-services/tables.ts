@@ -113,6 +113,7 @@ const change: CommandDeclaration<ChangeCommand> = {
     if (command.registration) register(state, command.registration, index)
     return { done: true }
   },
+  registration: ({ registration }, state) => registration && catalogCommand(state, registration),
   growth({ registration }, state) {
     if (!registration) return 0
     const { node, serviceId } = registration

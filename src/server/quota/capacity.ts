@@ -1,7 +1,7 @@
 /** How large a state each server can hold, and the quota that follows for the cluster. Pure. */
 import { MiB } from '../../base/syntax/bytes.ts'
 import { reservedBytes } from '../../base/files/disk-space.ts'
-import type { Capacity } from '../../agent/membership/tags.ts'
+import { lacksSpace, type Capacity } from '../../agent/membership/tags.ts'
 import type { DiskUse } from '../../agent/telemetry/disk-watch.ts'
 
 /** The heap of a server without data, including the area for new objects. */
@@ -17,6 +17,9 @@ const capacityBytesMin = 4 * MiB
 /** Free space changes all the time, and every change of a tag is gossiped to all members. */
 const announcedChangeMin = 0.1
 const upgradeHeadroom = 1.25
+/** Shares of what its disk can store: a server is short of space when the state exceeds the first, until it is below the second. */
+const shortShare = 0.8
+const recoveredShare = 0.7
 
 export interface Resources {
   /** `limits.state_max_size`: undefined for the default, `Infinity` for no quota. */
@@ -30,12 +33,14 @@ export function capacityOf({ settingBytes, memoryBytes, disk }: Resources): Capa
   const isDiskFull =
     settingBytes !== Infinity && disk !== undefined && disk.freeBytes < reservedBytes(disk.totalBytes)
   if (settingBytes !== undefined) return { bytes: settingBytes, source: 'setting', isDiskFull }
-  const inMemory = (memoryBytes - idleHeapBytes) * memoryShare
+  const inMemory = atLeastMin((memoryBytes - idleHeapBytes) * memoryShare)
   // A full disk is a failure of this server, which a majority tolerates. See `quotaOf`.
-  const onDisk = disk && !isDiskFull ? diskCapacity(disk) : Infinity
-  const bytes = Math.max(capacityBytesMin, Math.floor(Math.min(inMemory, onDisk)))
-  return { bytes, source: onDisk < inMemory ? 'disk' : 'memory', isDiskFull }
+  const onDisk = disk && !isDiskFull ? atLeastMin(diskCapacity(disk)) : Infinity
+  if (inMemory <= onDisk) return { bytes: inMemory, source: 'memory', isDiskFull }
+  return { bytes: onDisk, source: 'disk', isDiskFull, memoryBytes: inMemory }
 }
+
+const atLeastMin = (bytes: number): number => Math.max(capacityBytesMin, Math.floor(bytes))
 
 /** Counts the files of Raft as available, so that the result does not change with each snapshot. */
 function diskCapacity({ freeBytes, totalBytes, raftBytes }: DiskUse): number {
@@ -83,29 +88,82 @@ export function parseFloor(text: string): UpgradeFloor {
 
 export interface Quota {
   readonly bytes: number
-  /** The voter with the smallest capacity. */
+  /** The voter whose capacity it is. */
   readonly server: string
   readonly source: Capacity['source'] | 'upgrade'
-  /** A server with a full disk that the cluster depends on. If there is one, the state must not grow at all. */
+  /** A server with a full disk that is needed for a majority. If there is one, the state must not grow at all. */
   readonly fullServer: string | undefined
 }
 
+type Bound = Omit<Quota, 'fullServer'>
+
+/** What fits into the memory of every voter, and onto the disks of a majority that is running. */
 export function quotaOf(voters: readonly Voter[], floor: UpgradeFloor): Quota {
-  let quota: Quota = { bytes: Infinity, server: '', source: 'setting', fullServer: fullServerOf(voters) }
-  for (const { name, capacity } of voters) {
-    if (!capacity) continue
-    const raised = Math.floor(floor.bytes * Math.min(1, capacity.bytes / floor.capacityBytes))
-    const isRaised = capacity.source !== 'setting' && raised > capacity.bytes
-    const bytes = isRaised ? raised : capacity.bytes
-    if (bytes < quota.bytes)
-      quota = { ...quota, bytes, server: name, source: isRaised ? 'upgrade' : capacity.source }
-  }
-  return quota
+  const majority = voters
+    .filter(({ isAlive }) => isAlive)
+    .toSorted((a, b) => roomierFirst(a.capacity, b.capacity))
+    .slice(0, Math.floor(voters.length / 2) + 1)
+  const bounds = [...voters.flatMap(memoryBound), ...majority.flatMap(diskBound)]
+  let smallest: Bound = { bytes: Infinity, server: '', source: 'setting' }
+  for (const bound of bounds.map((each) => withFloor(each, floor)))
+    if (bound.bytes < smallest.bytes) smallest = bound
+  return { ...smallest, fullServer: majority.find(({ capacity }) => capacity?.isDiskFull)?.name }
 }
 
-function fullServerOf(voters: readonly Voter[]): string | undefined {
-  const full = voters.filter(({ capacity }) => capacity?.isDiskFull)
-  const usable = voters.filter(({ isAlive, capacity }) => isAlive && !capacity?.isDiskFull)
-  const needed = 2 * usable.length > voters.length ? full.filter(({ isLeader }) => isLeader) : full
-  return needed[0]?.name
+function memoryBound({ name: server, capacity }: Voter): readonly Bound[] {
+  if (capacity?.source === 'disk')
+    return [{ server, source: 'memory', bytes: capacity.memoryBytes ?? Infinity }]
+  return capacity ? [{ server, source: capacity.source, bytes: capacity.bytes }] : []
+}
+
+function diskBound({ name: server, capacity }: Voter): readonly Bound[] {
+  return capacity?.source === 'disk' ? [{ server, source: 'disk', bytes: capacity.bytes }] : []
+}
+
+function withFloor(bound: Bound, floor: UpgradeFloor): Bound {
+  const raised = Math.floor(floor.bytes * Math.min(1, bound.bytes / floor.capacityBytes))
+  return bound.source !== 'setting' && raised > bound.bytes
+    ? { ...bound, bytes: raised, source: 'upgrade' }
+    : bound
+}
+
+/** `Infinity` if the disk is not what limits the server. */
+function diskBytesOf(capacity: Capacity | undefined): number {
+  if (capacity?.isDiskFull) return 0
+  return capacity?.source === 'disk' ? capacity.bytes : Infinity
+}
+
+function roomierFirst(a: Capacity | undefined, b: Capacity | undefined): number {
+  return Math.sign(diskBytesOf(b) - diskBytesOf(a)) || 0
+}
+
+interface Demand {
+  readonly quota: Quota
+  readonly floor: UpgradeFloor
+  readonly usedBytes: number
+}
+
+/**
+ * Whether a disk stores clearly less than the quota, and the state is near that. No two disks have the same free space, so
+ * being the smallest is no fault.
+ */
+export function isShort(capacity: Capacity, { quota, floor, usedBytes }: Demand): boolean {
+  if (capacity.source !== 'disk') return false
+  const { bytes } = withFloor({ server: '', source: 'disk', bytes: capacity.bytes }, floor)
+  const share = capacity.isShort ? recoveredShare : shortShare
+  return (
+    bytes < quota.bytes * (1 - announcedChangeMin) && Math.max(usedBytes, capacityBytesMin) > bytes * share
+  )
+}
+
+/** The server that should lead instead of one that lacks space. It has more room, so it does not hand back. */
+export function successorOf<Server extends { readonly capacity?: Capacity | undefined }>(
+  own: Capacity | undefined,
+  healthy: readonly Server[],
+): Server | undefined {
+  if (!lacksSpace(own)) return undefined
+  const ownBytes = Math.max(capacityBytesMin, diskBytesOf(own))
+  return healthy
+    .filter(({ capacity }) => !lacksSpace(capacity) && diskBytesOf(capacity) > ownBytes)
+    .toSorted((a, b) => roomierFirst(a.capacity, b.capacity))[0]
 }

@@ -1,13 +1,14 @@
 /** What operators and clients read about the quota. */
 import { formatBytes } from '../../base/syntax/bytes.ts'
+import type { Capacity } from '../../agent/membership/tags.ts'
 import type { StateUsage } from '../../state/index.ts'
 import type { Quota } from './capacity.ts'
 
 const setting = 'limits.state_max_size'
 
 /** Deletes turn records into history, so history may never take more than half of the quota away from records. */
-export function countedUsage({ recordBytes, historyBytes }: StateUsage, { bytes }: Quota): StateUsage {
-  return { recordBytes, historyBytes: Math.min(historyBytes, bytes / 2) }
+export function countedUsage(usage: StateUsage, { bytes }: Quota): StateUsage {
+  return { ...usage, historyBytes: Math.min(usage.historyBytes, bytes / 2) }
 }
 
 export function describeUse(usage: StateUsage, quota: Quota): string {
@@ -15,6 +16,14 @@ export function describeUse(usage: StateUsage, quota: Quota): string {
   const history = `${formatBytes(historyBytes)} of them for versions of keys and tombstones`
   const limit = quota.bytes === Infinity ? '' : ` of its quota of ${formatBytes(quota.bytes)}`
   return `the state uses ${formatBytes(recordBytes + historyBytes)}${limit} (${history})`
+}
+
+export function describeShortage({ bytes, isDiskFull }: Capacity, usage: StateUsage, quota: Quota): string {
+  const room = isDiskFull ? 'is nearly full' : `has room for a state of at most ${formatBytes(bytes)}`
+  return (
+    `the disk of this server ${room}, and ${describeUse(usage, quota)}; free some space. Until then this server ` +
+    'counts as unhealthy, and leaves the leadership to one with more room'
+  )
 }
 
 /** Where the quota comes from, and how to get more room. */

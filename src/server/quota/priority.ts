@@ -2,7 +2,6 @@
 import { reservedIdPrefix } from '../../access/built-in.ts'
 import {
   isStoring,
-  type CatalogLookup,
   type ChangeAccessCommand,
   type Command,
   type Operation,
@@ -14,24 +13,30 @@ import { serfHealth } from '../leader/catalog-member.ts'
 /**
  * - `data` stops at the quota.
  * - `coordination` may use half of the reserve: locks, sessions, logins, changes of permissions, and members.
+ * - `deployment` has a part of it for instances of known services, because their predecessors are removed in any case.
  * - `health` may use all of it, because a lost check result sends traffic to a dead instance.
  */
-export type Priority = 'data' | 'coordination' | 'health'
+export type Priority = 'data' | 'deployment' | 'coordination' | 'health'
 
 /** Consul's clients mark the keys of a semaphore with these flags. */
 const semaphoreFlags = 0xe0f69a2baa414de0n
 const maintenanceCheck = /^_(node_maintenance$|service_maintenance:)/
 
-type State = Pick<StateReader, 'catalog' | 'access'>
+type State = Pick<StateReader, 'catalog' | 'access' | 'schema' | 'registrationIn' | 'remembersService'>
 
 export function priorityOf(command: Command, state: State): Priority {
+  if (state.schema.mayUseReserve(command)) return 'coordination'
   switch (command.type) {
     case 'register':
     case 'register-as-sent':
-      return registrationPriority(command, state.catalog)
+      return registrationPriority(command, state)
     case 'transaction': {
-      const all = command.operations.filter(isStoring).map((each) => operationPriority(each, state.catalog))
-      return (['data', 'coordination'] as const).find((priority) => all.includes(priority)) ?? 'health'
+      const storing = command.operations.filter(isStoring)
+      const all = storing.map((each) => operationPriority(each, storing, state))
+      return (
+        (['data', 'deployment', 'coordination'] as const).find((priority) => all.includes(priority)) ??
+        'health'
+      )
     }
     case 'kv-set':
       return command.flags === semaphoreFlags ? 'coordination' : 'data'
@@ -42,13 +47,16 @@ export function priorityOf(command: Command, state: State): Priority {
     case 'create-session':
     case 'bootstrap-access':
       return 'coordination'
-    default:
-      return 'data'
+    default: {
+      const registration = state.registrationIn(command)
+      return registration && isDeployment(registration, state) ? 'deployment' : 'data'
+    }
   }
 }
 
-function registrationPriority(command: RegisterCommand, catalog: CatalogLookup): Priority {
+function registrationPriority(command: RegisterCommand, state: State): Priority {
   const { node, service, checks } = command
+  const { catalog } = state
   const isKnown = service ? catalog.service(node.name, service.id) : catalog.nodeRecord(node.name)
   if (isKnown && checks.length > 0) {
     const stored = checks.map(({ id }) => catalog.check(node.name, id))
@@ -63,11 +71,27 @@ function registrationPriority(command: RegisterCommand, catalog: CatalogLookup):
   // The leader adds a member with its check, then the agent adds its addresses and metadata.
   const isMember = checks.length === 1 && checks[0]?.id === serfHealth
   const isAgent = !service && checks.length === 0 && catalog.check(node.name, serfHealth) !== undefined
-  return isMember || isAgent ? 'coordination' : 'data'
+  if (isMember || isAgent) return 'coordination'
+  return isDeployment(command, state) ? 'deployment' : 'data'
 }
 
-function operationPriority(operation: Operation, catalog: CatalogLookup): Priority {
-  if (operation.on === 'check') return catalog.check(operation.node, operation.check.id) ? 'health' : 'data'
+/** Checks may follow their instance in a write of their own. Without them it would count as healthy. */
+function isDeployment({ service, checks }: RegisterCommand, state: State): boolean {
+  if (service) return state.remembersService(service.name)
+  return checks.length > 0 && checks.every(({ serviceId }) => serviceId !== '')
+}
+
+function operationPriority(operation: Operation, all: readonly Operation[], state: State): Priority {
+  if (operation.on === 'check') {
+    if (state.catalog.check(operation.node, operation.check.id)) return 'health'
+    return operation.check.serviceId === '' ? 'data' : 'deployment'
+  }
+  if (operation.on === 'service')
+    return state.remembersService(operation.service.name) ? 'deployment' : 'data'
+  if (operation.on === 'node') {
+    const { name } = operation.node
+    return all.some((other) => other.on === 'service' && other.node === name) ? 'deployment' : 'data'
+  }
   if (operation.on !== 'key') return 'data'
   const isLock =
     operation.verb === 'lock' || operation.verb === 'unlock' || operation.flags === semaphoreFlags

@@ -11,6 +11,7 @@ import {
   capacityOf,
   floorFor,
   formatFloor,
+  isShort,
   isWorthAnnouncing,
   parseFloor,
   quotaOf,
@@ -18,6 +19,7 @@ import {
   type UpgradeFloor,
   type Voter,
 } from './capacity.ts'
+import { countedUsage } from './messages.ts'
 
 /** From this level on, no server can lead without a quota. */
 const quotaLevel = 4
@@ -57,7 +59,18 @@ export class SharedQuota {
 
   current(): Quota {
     const voters = this.#voters()
-    return quotaOf(voters, this.#floor(voters))
+    const floor = this.#floor(voters)
+    const quota = quotaOf(voters, floor)
+    const { recordBytes, historyBytes } = countedUsage(this.#parts.state.usage(), quota)
+    const own = this.#measure()
+    const isShortNow = isShort(own, { quota, floor, usedBytes: recordBytes + historyBytes })
+    if (isShortNow !== own.isShort) this.#announce({ ...own, isShort: isShortNow })
+    return quota
+  }
+
+  /** As of the last call of `current`. */
+  get own(): Capacity | undefined {
+    return this.#own
   }
 
   /** The value for the metadata `quota-floor`, if the leader should write it now. */
@@ -75,9 +88,13 @@ export class SharedQuota {
       disk: disk?.use,
     })
     if (this.#own && !isWorthAnnouncing(fresh, this.#own)) return this.#own
-    this.#own = fresh
-    this.#pool?.setTags({ ...this.#pool.self().tags, [capacityTag]: formatCapacity(fresh) })
-    return fresh
+    return this.#announce({ ...fresh, isShort: this.#own?.isShort ?? false })
+  }
+
+  #announce(capacity: Capacity): Capacity {
+    this.#own = capacity
+    this.#pool?.setTags({ ...this.#pool.self().tags, [capacityTag]: formatCapacity(capacity) })
+    return capacity
   }
 
   #voters(): readonly Voter[] {

@@ -6,9 +6,10 @@ import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Meter, Metrics } from '../../base/metrics.ts'
 import { writeBytesMax, type Command, type StateStore } from '../../state/index.ts'
+import { lacksSpace } from '../../agent/membership/tags.ts'
 import type { Quota } from './capacity.ts'
-import { countedUsage, describeRemedy, describeUse } from './messages.ts'
-import { priorityOf } from './priority.ts'
+import { countedUsage, describeRemedy, describeShortage, describeUse } from './messages.ts'
+import { priorityOf, type Priority } from './priority.ts'
 import { SharedQuota, type SharedQuotaParts, type TaggedPool } from './shared-quota.ts'
 
 const refreshMs = 5_000
@@ -19,11 +20,19 @@ const nearShare = 0.2
 const calmShare = 0.3
 const reserveShare = 1 / 8
 const reserveBytesMin = MiB
-/** Far more than a lock or a session needs, so that a few large values cannot drain the reserve. */
-const coordinationBytesMax = 32_768
+/** How much of the reserve may be in use after a write. So each kind has a part that leaks of the others cannot take. */
+const reserveShares: Readonly<Record<Exclude<Priority, 'data'>, number>> = {
+  coordination: 0.5,
+  deployment: 0.75,
+  health: 1,
+}
+/** The share of the reserve by which deployments may let the catalog grow. */
+const deploymentShare = 0.25
+/** Far more than a lock, a session or an instance needs, so that a few large ones cannot drain the reserve. */
+const reservedWriteBytesMax = 32_768
 const queuedMax = 4_096
 
-type Code = 'quota-near' | 'quota-exceeded' | 'disk-low'
+type Code = 'quota-near' | 'quota-exceeded' | 'disk-low' | 'disk-short'
 
 export interface QuotaReport extends Quota {
   readonly usedBytes: number
@@ -49,7 +58,10 @@ export class StateQuota {
   #pendingBytes = 0
   /** Size of the records when this server first needed the reserve. It is above the quota if that was lowered. */
   #reserveStart: number | undefined
+  /** The smallest size of the catalog since a write last fitted into the quota. */
+  #catalogStart: number | undefined
   #lastRefusedBytes = 0
+  #isShortageLogged = false
   #logged: Code | undefined
   #queue: Promise<unknown> = Promise.resolve()
   #queued = 0
@@ -69,7 +81,9 @@ export class StateQuota {
     const tick = (): void => {
       this.#refresh()
       this.#logChange()
-      const isTroubled = this.#logged !== undefined || this.#parts.disk?.warning !== undefined
+      this.#logShortage()
+      const isTroubled =
+        this.#logged !== undefined || this.#isShortageLogged || this.#parts.disk?.warning !== undefined
       this.#cancelTimer = this.#parts.clock.after(isTroubled ? troubledRefreshMs : refreshMs, tick)
     }
     tick()
@@ -89,10 +103,9 @@ export class StateQuota {
   /** What an operator should know now. Empty if all is well. */
   conditions(): readonly Condition<Code>[] {
     this.#refresh()
-    const ofQuota = this.#condition()
     const warning = this.#parts.disk?.warning
     const ofDisk: Condition<Code>[] = warning === undefined ? [] : [{ code: 'disk-low', message: warning }]
-    return ofQuota ? [ofQuota, ...ofDisk] : ofDisk
+    return [this.#condition() ?? [], ofDisk, this.#shortage() ?? []].flat()
   }
 
   floorToRecord(): string | undefined {
@@ -146,18 +159,18 @@ export class StateQuota {
     const room = this.#room(known) - this.#pendingBytes
     const bytes = Math.max(0, state.growth(command, room))
     if (bytes > writeBytesMax) throw tooLarge(bytes)
+    if (bytes > 0 && bytes <= room) this.#catalogStart = undefined
     if (room - bytes >= known.bytes * nearShare) return bytes
     const quota = this.#refresh()
     if (bytes > room) state.reclaim()
     this.#logChange()
-    const { recordBytes } = state.usage()
+    const { recordBytes, catalogBytes } = state.usage()
     this.#reserveStart = Math.min(this.#reserveStart ?? recordBytes, recordBytes)
     if (bytes === 0 || bytes <= this.#room(quota) - this.#pendingBytes) return bytes
-    const priority = state.schema.mayUseReserve(command) ? 'coordination' : priorityOf(command, state)
-    const mayUseReserve =
-      priority === 'health' || (priority === 'coordination' && bytes <= coordinationBytesMax)
-    const end = this.#reserveEnd(priority === 'health' ? 1 : 0.5)
-    if (mayUseReserve && recordBytes + this.#pendingBytes + bytes <= end) return bytes
+    this.#catalogStart = Math.min(this.#catalogStart ?? catalogBytes, catalogBytes)
+    const priority = priorityOf(command, state)
+    const mayUseReserve = priority === 'health' || (priority !== 'data' && bytes <= reservedWriteBytesMax)
+    if (mayUseReserve && this.#pendingBytes + bytes <= this.#reserveRoom(priority, quota)) return bytes
     // The state of another server may be out of date, and the caller can find the leader.
     if (raft.status().role !== 'leader') throw failure('raft.not-leader')
     throw this.#refusal(quota, { bytes, isReserveEmpty: mayUseReserve })
@@ -169,7 +182,7 @@ export class StateQuota {
     this.#logChange()
     const pending = this.#pendingBytes > 0 ? `, pending writes add ${formatBytes(this.#pendingBytes)}` : ''
     const reserve = write.isReserveEmpty
-      ? '; the reserve for locks, sessions and check results is used up too'
+      ? '; the reserve for locks, sessions, deployments and check results is used up too'
       : ''
     const use = `${describeUse(this.#parts.state.usage(), quota)}${pending}`
     const reason = `${use}, and this write would add ${formatBytes(write.bytes)}${reserve}. ${describeRemedy(quota)}`
@@ -182,6 +195,14 @@ export class StateQuota {
     return quota.bytes - recordBytes - historyBytes
   }
 
+  #reserveRoom(priority: keyof typeof reserveShares, quota: Quota): number {
+    const { recordBytes, catalogBytes } = this.#parts.state.usage()
+    const room = this.#reserveEnd(reserveShares[priority]) - recordBytes
+    if (priority !== 'deployment') return room
+    const grownBytes = catalogBytes - (this.#catalogStart ?? catalogBytes)
+    return Math.min(room, deploymentShare * reserveOf(quota) - grownBytes)
+  }
+
   /** The size of the records at which this share of the reserve is used up. */
   #reserveEnd(share: number): number {
     const quota = this.#quota ?? this.#refresh()
@@ -192,7 +213,7 @@ export class StateQuota {
     const quota = this.#shared.current()
     const { restores } = this.#parts.state
     const isLower = this.#quota !== undefined && growthLimit(quota) < growthLimit(this.#quota)
-    if (isLower || restores !== this.#restores) this.#reserveStart = undefined
+    if (isLower || restores !== this.#restores) this.#reserveStart = this.#catalogStart = undefined
     this.#restores = restores
     return (this.#quota = quota)
   }
@@ -206,6 +227,21 @@ export class StateQuota {
     const effect = isExceeded ? 'are refused' : 'will be refused at the quota'
     const message = `${use}; writes that add data ${effect}. ${describeRemedy(quota)}`
     return { code: isExceeded ? 'quota-exceeded' : 'quota-near', message }
+  }
+
+  #shortage(): Condition<Code> | undefined {
+    const { own } = this.#shared
+    if (!own || !lacksSpace(own)) return undefined
+    const quota = this.#quota ?? this.#refresh()
+    return { code: 'disk-short', message: describeShortage(own, this.#parts.state.usage(), quota) }
+  }
+
+  #logShortage(): void {
+    const { log } = this.#parts
+    const shortage = this.#shortage()
+    if (shortage && !this.#isShortageLogged) log.warn(shortage.message, { condition: shortage.code })
+    if (!shortage && this.#isShortageLogged) log.info('the disk of this server has room for the state again')
+    this.#isShortageLogged = shortage !== undefined
   }
 
   /** Logs each condition once, until there is clearly enough room again. */

@@ -1,7 +1,7 @@
 /** Determines the health of each server in the Raft group from Raft and gossip. Pure. */
 import type { Configuration, LogIndex, Replica, ServerId, Term } from '../../raft/index.ts'
 import type { AutopilotData } from '../../state/index.ts'
-import type { ServerMember } from '../../agent/membership/tags.ts'
+import { lacksSpace, type ServerMember } from '../../agent/membership/tags.ts'
 
 export interface ServerHealth extends Replica {
   readonly id: ServerId
@@ -31,7 +31,8 @@ export function judge(
   return new Map(
     configuration.servers.map(({ id }) => {
       const replica = replicas.get(id) ?? unheard
-      const healthy = view.member(id)?.status === 'alive' && keepsUp(replica, view)
+      const member = view.member(id)
+      const healthy = member?.status === 'alive' && !lacksSpace(member.capacity) && keepsUp(replica, view)
       const old = before.get(id)
       return [id, { ...replica, id, healthy, sinceMs: old?.healthy === healthy ? old.sinceMs : nowMs }]
     }),

@@ -1,6 +1,6 @@
 import { firstLevel, newestLevel } from '../../base/format-level.ts'
 import { coreConsulTypes } from '../../records/consul-types.ts'
-import type { Command, TableCommand } from '../commands/command.ts'
+import type { Command, RegisterCommand, TableCommand } from '../commands/command.ts'
 import {
   coreCommands,
   hasLevel4Service,
@@ -13,7 +13,7 @@ import type { Topic } from '../reader.ts'
 import { kinds, levelOfKind } from '../snapshot/snapshot-format.ts'
 import { permanentTopics } from '../topics.ts'
 import { changeCommandOf } from './change-table.ts'
-import type { CommandDeclaration, Mark, Table } from './table.ts'
+import type { CommandDeclaration, Mark, StateView, Table } from './table.ts'
 import { tableTopic } from './table-topics.ts'
 
 /** A kind of snapshot record that belongs to a declared table: its records, or its mark. */
@@ -74,6 +74,10 @@ export class Schema {
 
   mayUseReserve(command: Command): boolean {
     return this.#byType.get(command.type)?.mayUseReserve?.(command as TableCommand) ?? false
+  }
+
+  registrationIn(command: Command, state: StateView): RegisterCommand | undefined {
+    return this.#byType.get(command.type)?.registration?.(command as TableCommand, state)
   }
 
   /** The format level that the cluster must have before the command may be written to the log. */

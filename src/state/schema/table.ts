@@ -5,7 +5,7 @@ import type { RecordType } from '../../records/record.ts'
 import type { Catalog } from '../catalog/catalog.ts'
 import type { Overlay } from '../catalog/overlay.ts'
 import type { InstanceMark } from '../changes.ts'
-import type { CommandResult, TableCommand } from '../commands/command.ts'
+import type { CommandResult, RegisterCommand, TableCommand } from '../commands/command.ts'
 import type { CatalogLookup, Topic } from '../reader.ts'
 import type { ServiceInstance, SessionRecord, Stamped } from '../records.ts'
 import type { StateHash } from '../state-hash.ts'
@@ -70,6 +70,8 @@ export interface CommandDeclaration<Own extends TableCommand = TableCommand> {
   growth(command: Own, state: StateView): number
   /** Whether the command may use the reserve when the quota is reached, as locks do. */
   mayUseReserve?(command: Own): boolean
+  /** What the command registers in the catalog, so that it can replace an instance at the quota. */
+  registration?(command: Own, state: StateView): RegisterCommand | undefined
 }
 
 /** Why a change is invalid, or undefined. Pure. `state` already contains all changes of the command. */

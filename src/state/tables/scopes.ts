@@ -69,6 +69,11 @@ export class Scopes {
     })
   }
 
+  /** Also true for a removed name, until its tombstone is reaped. */
+  has(topic: Topic): boolean {
+    return this.#byTopic.has(topic)
+  }
+
   /** For answers that are cheap to compute. */
   indexOf(topic: Topic): number {
     return this.#byTopic.get(topic)?.index ?? this.tombstones.reaped

@@ -167,7 +167,7 @@ export class Tables implements StateWriter {
       if (table.isHistory) historyBytes += bytes
       else recordBytes += bytes
     }
-    return { recordBytes, historyBytes }
+    return { recordBytes, catalogBytes: catalog.usage.bytes, historyBytes }
   }
 
   /** Returns false if the level was as high already. */

@@ -4,10 +4,12 @@ import {
   capacityOf,
   floorFor,
   formatFloor,
+  isShort,
   isWorthAnnouncing,
   noFloor,
   parseFloor,
   quotaOf,
+  successorOf,
   type Voter,
 } from '../../../src/server/quota/capacity.ts'
 import { formatBytes, MiB } from '../../../src/base/syntax/bytes.ts'
@@ -34,8 +36,8 @@ test.each([
 
 test('a small disk lowers the capacity, and the files of Raft on it do not', () => {
   expect(onDisk(19 * GiB, 0).source).toBe('memory')
-  expect(onDisk(1_164 * MiB, 0)).toEqual(aCapacity(200 * MiB, { source: 'disk' }))
-  expect(onDisk(164 * MiB, 1_000 * MiB)).toEqual(aCapacity(200 * MiB, { source: 'disk' }))
+  const expected = aCapacity(200 * MiB, { source: 'disk', memoryBytes: onDisk(19 * GiB, 0).bytes })
+  expect([onDisk(1_164 * MiB, 0), onDisk(164 * MiB, 1_000 * MiB)]).toEqual([expected, expected])
 })
 
 test('the setting overrides memory and disk, and only "no quota" also ignores a full disk', () => {
@@ -55,6 +57,7 @@ test.each([
   aCapacity(5 * GiB),
   aCapacity(Infinity, { source: 'setting' }),
   aCapacity(MiB, { isDiskFull: true }),
+  aCapacity(MiB, { source: 'disk', memoryBytes: GiB, isShort: true }),
 ])('other servers read the capacity %o from the tags', (capacity) => {
   const member = serverMember('a', 'dc1')
   const tags = { ...member.tags, [capacityTag]: formatCapacity(capacity) }
@@ -62,22 +65,25 @@ test.each([
   expect(serverOf(member)?.capacity).toBeUndefined()
 })
 
-test('the quota follows the smallest voter, even while it is down, and ignores older releases', () => {
-  const small = aVoter('small', aCapacity(GiB, { source: 'disk' }), { isAlive: false })
+test('the quota follows the memory of the smallest voter, even while it is down, and ignores older releases', () => {
+  const small = aVoter('small', aCapacity(GiB), { isAlive: false })
   const voters = [aVoter('large', aCapacity(2 * GiB)), small, aVoter('old', undefined)]
   expect(quotaOf(voters, noFloor)).toEqual({
     bytes: GiB,
     server: 'small',
-    source: 'disk',
+    source: 'memory',
     fullServer: undefined,
   })
 })
 
-test('a full disk stops growth only if its server leads, or is needed for a majority', () => {
+test('a full disk stops growth only if its server is needed for a majority', () => {
   const [roomy, full] = [aCapacity(GiB), aCapacity(GiB, { isDiskFull: true })]
   const fullServer = (...voters: Voter[]): unknown => quotaOf(voters, noFloor).fullServer
   expect(fullServer(aVoter('a', roomy), aVoter('b', roomy), aVoter('c', full))).toBeUndefined()
-  expect(fullServer(aVoter('a', roomy), aVoter('b', roomy), aVoter('c', full, { isLeader: true }))).toBe('c')
+  expect(
+    fullServer(aVoter('a', roomy), aVoter('b', roomy), aVoter('c', full, { isLeader: true })),
+  ).toBeUndefined()
+  expect(fullServer(aVoter('a', full))).toBe('a')
   expect(fullServer(aVoter('a', roomy), aVoter('b', roomy, { isAlive: false }), aVoter('c', full))).toBe('c')
 })
 
@@ -96,4 +102,62 @@ test('the floor of an upgrade holds on the same servers, shrinks on smaller ones
 test('a cluster that fitted at its upgrade gets no floor on smaller servers', () => {
   const floor = floorFor(40 * MiB, [aVoter('a', aCapacity(100 * MiB))])
   expect(quotaOf([aVoter('a', aCapacity(20 * MiB))], floor).bytes).toBe(20 * MiB)
+})
+
+const withDisk = (megabytes: number, more: Partial<Capacity> = {}): Capacity =>
+  aCapacity(megabytes * MiB, { source: 'disk', memoryBytes: GiB, ...more })
+
+test.each([
+  [[90, 4, 80], [], 80],
+  [[90, 4, 5], [], 5],
+  [[90, 4, 80], [1], 80],
+  [[90, 4, 80], [0], 4],
+  [[90, 4, 80, 5, 70], [], 70],
+  [[90, 4, 80, 70], [], 70],
+  [[4], [], 4],
+])(
+  'disks for %j MiB, of which %j have failed, give a quota of %d MiB',
+  (disks, failed: number[], expected) => {
+    const voters = disks.map((size, at) =>
+      aVoter(`${size}`, withDisk(size), { isAlive: !failed.includes(at) }),
+    )
+    expect(quotaOf(voters, noFloor)).toMatchObject({
+      bytes: expected * MiB,
+      server: `${expected}`,
+      source: 'disk',
+    })
+  },
+)
+
+test('the memory of a server counts although its disk is smaller and outvoted', () => {
+  const small = aVoter('small', withDisk(4, { memoryBytes: 50 * MiB }), { isAlive: false })
+  expect(quotaOf([small, aVoter('a', withDisk(90)), aVoter('b', withDisk(90))], noFloor)).toMatchObject({
+    bytes: 50 * MiB,
+    server: 'small',
+    source: 'memory',
+  })
+})
+
+test.each([
+  ['holds next to nothing', withDisk(4), 0, true],
+  ['is nearly used up', withDisk(50), 41, true],
+  ['is smaller, but has room', withDisk(50), 39, false],
+  ['was short, and has little more room', withDisk(50, { isShort: true }), 39, true],
+  ['is about as large as the others', withDisk(95), 100, false],
+])('under a quota of 100 MiB, is a disk short that %s?', (_, capacity, usedMiB, expected) => {
+  const quota = quotaOf([aVoter('a', withDisk(100))], noFloor)
+  expect(isShort(capacity, { quota, floor: noFloor, usedBytes: usedMiB * MiB })).toBe(expected)
+})
+
+test('a leader that lacks space hands over to the roomiest server, and to none that would hand back', () => {
+  const [short, full] = [withDisk(4, { isShort: true }), aCapacity(GiB, { isDiskFull: true })]
+  const successor = (own: Capacity, ...others: Capacity[]): unknown =>
+    successorOf(
+      own,
+      others.map((capacity) => ({ capacity })),
+    )?.capacity
+  expect(successor(short, withDisk(50), withDisk(90))).toEqual(withDisk(90))
+  expect(successor(full, full, aCapacity(GiB))).toEqual(aCapacity(GiB))
+  expect(successor(withDisk(50), withDisk(90))).toBeUndefined()
+  expect(successor(full, full, withDisk(4), withDisk(9, { isShort: true }))).toBeUndefined()
 })

@@ -38,6 +38,10 @@ const lock = (key: string, bytes: number): Command => {
 const session = (number: number): Command => {
   return { type: 'create-session', session: aSession({ id: String(number).padStart(36, '0') }) }
 }
+const instance = (number: number): Command => register({ service: aService({ id: `web-${number}` }) })
+const removal = (number: number): Command => {
+  return { type: 'deregister', node: 'host-1', serviceId: `web-${number}`, checkId: '' }
+}
 const webCheck = aCheck({ serviceId: 'web-1' })
 
 /** The leader `a` of three servers. Its default quota is 4 MiB, and a write is applied in the next turn. */
@@ -141,12 +145,15 @@ describe('at the quota', () => {
 
   test.each<[string, Command]>([
     ['a longer value', put('big/0', 101_000)],
-    ['a service', register({ service: aService({ id: 'web-2' }) })],
+    ['a new service', register({ service: aService({ id: 'db', name: 'db' }) })],
     [
-      'a service with a failing check',
-      register({ service: aService({ id: 'w' }), checks: [aCheck({ id: 'w', status: 'critical' })] }),
+      'a new service with a failing check',
+      register({
+        service: aService({ id: 'w', name: 'w' }),
+        checks: [aCheck({ id: 'w', status: 'critical' })],
+      }),
     ],
-    ['a tag', register({ service: aService({ tags: ['x'.repeat(500)] }), checks: [webCheck] })],
+    ['a huge instance', register({ service: aService({ id: 'web-2', tags: ['x'.repeat(40_000)] }) })],
     ['a check', register({ checks: [aCheck({ id: 'new' })] })],
     ['a node without an agent', register({ node: aNode({ name: 'external' }) })],
     ['a token', { type: 'change-access', set: { tokens: [aToken({ accessorId: 'new' })] }, remove: {} }],
@@ -163,7 +170,7 @@ describe('at the quota', () => {
     ['a check-and-set that a pending delete could let pass', txn(onKey('cas', 'big/0', 400_000))],
     [
       'a service on a node that may be pending',
-      txn({ on: 'service', verb: 'set', node: 'x', service: aService(), index: 0 }),
+      txn({ on: 'service', verb: 'set', node: 'x', service: aService({ name: 'db' }), index: 0 }),
     ],
   ])('%s is refused', async (_, command) => {
     const leader = await full()
@@ -191,6 +198,21 @@ describe('at the quota', () => {
     ['maintenance mode', register({ checks: [aCheck({ id: '_node_maintenance', status: 'critical' })] })],
     ['a new member', register({ node: aNode({ name: 'joined' }), checks: [aCheck({ id: 'serfHealth' })] })],
     ['the metadata of an agent', register({ node: aNode({ meta: { rack: 'x'.repeat(500) } }) })],
+    ['another instance', instance(2)],
+    ['an instance on a new node', register({ node: aNode({ name: 'new' }), service: aService() })],
+    ['the check of an instance', register({ checks: [aCheck({ id: 'new', serviceId: 'web-1' })] })],
+    [
+      'a new version in a tag',
+      register({ service: aService({ tags: ['x'.repeat(500)] }), checks: [webCheck] }),
+    ],
+    [
+      'an instance with its node and check in a transaction',
+      txn(
+        { on: 'node', verb: 'set', node: aNode({ name: 'new' }), index: 0 },
+        { on: 'service', verb: 'set', node: 'new', service: aService(), index: 0 },
+        { on: 'check', verb: 'set', node: 'new', check: webCheck, index: 0 },
+      ),
+    ],
     ['a session', session(2)],
     ['a lock', lock('leader', 500)],
     ['a semaphore', { ...put('semaphore/.lock', 500), flags: 0xe0f69a2baa414de0n }],
@@ -218,12 +240,49 @@ describe('at the quota', () => {
     await leader.repeat(session)
     expect(leader.usedBytes / MiB).toBeCloseTo(4.5, 1)
     await expect(leader.write(session(-1))).rejects.toThrow(
-      'the reserve for locks, sessions and check results',
+      'the reserve for locks, sessions, deployments and check results',
     )
     await leader.repeat((at) => register({ checks: [{ ...webCheck, output: 'x'.repeat(at * 10_000) }] }))
     expect(leader.usedBytes / MiB).toBeCloseTo(5, 1)
     const critical = register({ checks: [aCheck({ id: 'serfHealth', status: 'critical' })] })
     await expect(leader.write(critical)).resolves.toEqual({ done: true })
+  })
+
+  test.each(['first', 'last'])(
+    'deployments that register %s go on for ever, also far above the quota',
+    async (when) => {
+      const leader = await full()
+      leader.stateBytesMax = MiB
+      for (let at = 1; at < 2_000; at++) {
+        const steps = [instance(at + 1), removal(at)]
+        for (const step of when === 'first' ? steps : steps.toReversed()) await leader.write(step)
+      }
+      expect(leader.log.store.sizes().instances).toBe(1)
+    },
+  )
+
+  test('a service whose last instance left long ago is a new one', async () => {
+    const leader = await full()
+    await leader.write(removal(1))
+    await leader.write({ type: 'reap-tombstones', upTo: leader.log.index, atMost: 100 })
+    leader.stateBytesMax = MiB
+    await expect(leader.write(instance(2))).rejects.toMatchObject(refused)
+  })
+
+  test('leaked instances leave room for sessions, and one that is removed can be replaced', async () => {
+    const leader = await full()
+    await leader.repeat((at) => instance(1_000 + at))
+    expect(leader.usedBytes / MiB).toBeCloseTo(4.25, 1)
+    expect(await leader.repeat(session)).toBeGreaterThan(100)
+    await leader.write(removal(1_000))
+    await leader.write(instance(9_999))
+  })
+
+  test('leaked sessions leave room for deployments', async () => {
+    const leader = await full()
+    await leader.repeat(session)
+    expect(await leader.repeat((at) => instance(1_000 + at))).toBeGreaterThan(100)
+    expect(leader.usedBytes / MiB).toBeCloseTo(4.75, 1)
   })
 
   test('a follower sends the caller to the leader', async () => {
@@ -364,11 +423,12 @@ test('if a smaller voter lowers the quota far below the state, the reserve begin
   expect(leader.usedBytes / MiB).toBeCloseTo(4.5, 1)
 })
 
-test('while the disk of the leader is nearly full, the state does not grow but sessions go on', async () => {
+test('while a nearly full disk is needed for a majority, the state does not grow but sessions go on', async () => {
   const leader = new Leader().start()
+  leader.others[0] = { id: 'b', node: 'b', status: 'failed' }
   Object.assign(leader.disk, { use: { freeBytes: MiB, totalBytes: 999 * MiB, raftBytes: 0 }, warning: 'low' })
   leader.clock.advance(5_000)
-  expect(leader.codes).toEqual(['quota-exceeded', 'disk-low'])
+  expect(leader.codes).toEqual(['quota-exceeded', 'disk-low', 'disk-short'])
   await expect(leader.write(put('a', 1))).rejects.toThrow('The disk of server a is nearly full')
   await leader.write(session(2))
   Object.assign(leader.disk, {

@@ -215,7 +215,7 @@ test('deleted records leave nothing behind once their tombstones are reaped', ()
   write(put('web'), put('api', { parent: 'web' }))
   write({ delete: 'web' }, { delete: 'api' })
   store.apply(5, { type: 'reap-tombstones', upTo: 4, atMost: 100 })
-  expect(store.usage()).toEqual({ recordBytes: 0, historyBytes: 0 })
+  expect(store.usage()).toEqual({ recordBytes: 0, catalogBytes: 0, historyBytes: 0 })
   expect(
     bytesOf(store)
       .toString('latin1')

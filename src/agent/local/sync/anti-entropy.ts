@@ -232,6 +232,8 @@ export class AntiEntropy {
     const refusal = await this.#fallback.apply(sent, known)
     if (refusal && !refusal.isDenied && !refusal.isOverQuota) return refusal.reason
     this.#denials.note(sent, refusal)
+    // The instance that replaces this one need not wait for the next read.
+    if (!refusal && sent.change.kind === 'deregister-service' && this.#denials.isOverQuota) this.#readIn(0)
     return undefined
   }
 

@@ -47,6 +47,11 @@ export class Denials {
     return new Map(Array.from(this.#denied, ([name, { reason }]) => [name, reason]))
   }
 
+  /** Whether the quota has refused something. */
+  get isOverQuota(): boolean {
+    return [...this.#denied.values()].some(({ isOverQuota }) => isOverQuota)
+  }
+
   /** Whether the change was rejected with the same token, and there is no sign that its permissions have changed. */
   has({ change, token }: SentChange, known: NodeContents): boolean {
     // The quota lets the results of registered checks pass.

@@ -245,6 +245,18 @@ test('services that the quota refuses wait for the next full comparison, and hol
   await agent.stop()
 })
 
+test('an instance that the quota refused is sent again when its predecessor is removed', async () => {
+  const { agent, catalog, clock } = await aWorld()
+  agent.start()
+  await agent.registerService(aService('old'), [], false)
+  catalog.isOverQuota = true
+  await agent.registerService(aService('new'), [], false)
+  catalog.isOverQuota = false
+  await agent.deregisterService('old')
+  await clock.advanceUntil(() => catalog.services.has('new'), 0)
+  await agent.stop()
+})
+
 test.each([
   [false, 'this node is up to date in the catalog again'],
   [true, 'the catalog answers again, but refuses some changes of this node'],
