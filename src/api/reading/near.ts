@@ -30,7 +30,7 @@ export function nearOf({ query, request, rights }: Call): string | undefined {
 
 /** Sorted for each request, because coordinates change all the time and no query waits for that. */
 export async function answerNear<T>(
-  state: StateReader,
+  state: Pick<StateReader, 'coordinateOf'>,
   { query, nodeOf, encode, visible }: Question<T>,
   { near, viewer }: { readonly near: string; readonly viewer: Authorizer | undefined },
 ): Promise<EncodedAnswer> {
@@ -67,7 +67,10 @@ export async function nearestFirst<Row>(
 /**
  * Distance of nodes, by name, in milliseconds. The estimate for a neighbour may be smaller than for the node itself.
  */
-export function distanceFrom(near: string, state: StateReader): (node: string) => number {
+export function distanceFrom(
+  near: string,
+  state: Pick<StateReader, 'coordinateOf'>,
+): (node: string) => number {
   const itself = near.toLowerCase()
   const from = state.coordinateOf(near)
   return (node) => {

@@ -7,6 +7,7 @@ import type { Random } from '../../base/random.ts'
 import type { ApiConfig } from '../../config/config.ts'
 import type { Author } from '../../state/author.ts'
 import type { Command } from '../../state/commands/command.ts'
+import type { StateReader } from '../../state/reader.ts'
 import type { Answers, Question } from './answers.ts'
 import type { BlockingQueries } from './blocking-queries.ts'
 import type { Call } from '../call.ts'
@@ -22,13 +23,22 @@ export interface Resident {
   readonly name: string
 }
 
+/** What it takes to answer from a query that the caller brings. The cache of a client agent has all of it. */
+export interface ReadContext {
+  readonly registry: Pick<Registry, 'datacenter' | 'contact' | 'readBarrier'> & {
+    readonly state: Pick<StateReader, 'coordinateOf'>
+  }
+  readonly answers: Answers
+  readonly blocking: Pick<BlockingQueries, 'untilNewer'>
+  readonly settings: Pick<ApiConfig, 'queries'>
+}
+
 /** What the handlers of the replicated registry use. */
-export interface RegistryContext {
+export interface RegistryContext extends ReadContext {
   readonly registry: Registry
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
-  readonly answers: Answers
   readonly blocking: BlockingQueries
   readonly copiedReads: CopiedReads
   readonly settings: ApiConfig
@@ -45,11 +55,7 @@ export interface RegistryContext {
 const aheadMsMax = 5_000
 
 /** Answers a read of the state, in the requested consistency mode, and for blocking queries after a change. */
-export async function read<T>(
-  context: RegistryContext,
-  call: Call,
-  question: Question<T>,
-): Promise<ApiReply> {
+export async function read<T>(context: ReadContext, call: Call, question: Question<T>): Promise<ApiReply> {
   const { registry, answers, blocking } = context
   const { rights } = call
   const options = readOptions(call, context, question.cacheable)

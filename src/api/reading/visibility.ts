@@ -115,7 +115,7 @@ export function visibleOnNodes<T extends Place>(): Visibility<readonly T[]> {
   }
 }
 
-type Tags = ReadonlyMap<string, readonly string[]>
+export type Tags = ReadonlyMap<string, readonly string[]>
 
 /** The name of each service, with the tags of all instances on nodes that the caller may see. */
 export function visibleTags(state: StateReader): Visibility<Tags> {

@@ -13,7 +13,7 @@ import { nodeJson } from '../../consul-json/node.ts'
 import { nodeServiceJson } from '../../consul-json/service.ts'
 import { instancesWanted, nodesWanted, taggedNodes } from '../reading/narrowing.ts'
 import { recordJson, wantsRegistered, type RecordJson } from '../reading/exact-records.ts'
-import { read, type RegistryContext } from '../reading/registry-context.ts'
+import { read, type ReadContext, type RegistryContext } from '../reading/registry-context.ts'
 import {
   tagsOn,
   visibleInstances,
@@ -21,6 +21,7 @@ import {
   visibleOnNode,
   visibleOnNodes,
   visibleTags,
+  type Tags,
   type Visibility,
 } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
@@ -33,12 +34,20 @@ export function listDatacenters({ registry }: RegistryContext, { request: { scop
 }
 
 export function listNodes(context: RegistryContext, call: Call): Promise<ApiReply> {
+  return answerNodes(context, call, context.registry.state.nodes())
+}
+
+export function answerNodes(
+  context: ReadContext,
+  call: Call,
+  query: Query<readonly NodeRecord[]>,
+): Promise<ApiReply> {
   noteAllBelow(call.rights.authorizer, 'node')
-  const { state, datacenter } = context.registry
+  const { datacenter } = context.registry
   const { form, keep } = nodesWanted(call.query)
   const filter = filterOf(call.query, nodeFields)
   return read(context, call, {
-    query: state.nodes(),
+    query,
     form: form + filter.form,
     visible: visibleNodes,
     nodeOf: ({ name }) => name,
@@ -53,16 +62,7 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
   const filter = filterOf(call.query, serviceNodeFields)
   const { form, keep } = nodesWanted(call.query)
   const isFiltered = filter.form !== ''
-  if (form === '' && !isFiltered) {
-    const visible = visibleTags(state)
-    return read(context, call, {
-      query: state.services(),
-      form: '',
-      visible,
-      cacheable: true,
-      encode: encodeTags,
-    })
-  }
+  if (form === '' && !isFiltered) return answerTags(context, call, state.services(), visibleTags(state))
   const isWanted = (node: NodeRecord, service: ServiceRecord): boolean =>
     keep(node) && (!isFiltered || filter.keep(serviceNodeJson({ node, service }, datacenter)))
   return read(context, call, {
@@ -74,7 +74,16 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
   })
 }
 
-function encodeTags(tags: ReadonlyMap<string, readonly string[]>): Buffer {
+export function answerTags(
+  context: ReadContext,
+  call: Call,
+  query: Query<Tags>,
+  visible: Visibility<Tags>,
+): Promise<ApiReply> {
+  return read(context, call, { query, form: '', visible, cacheable: true, encode: encodeTags })
+}
+
+function encodeTags(tags: Tags): Buffer {
   return encodeJson(Object.fromEntries(tags))
 }
 
@@ -84,7 +93,7 @@ export function readService(context: RegistryContext, call: Call): Promise<ApiRe
 
 /** Answers with these instances, and takes all parameters of `readService`. */
 export function readInstances(
-  context: RegistryContext,
+  context: ReadContext,
   call: Call,
   query: Query<readonly ServiceInstance[]>,
   visible: Visibility<readonly ServiceInstance[]> = visibleInstances,
@@ -109,12 +118,20 @@ export function readInstances(
 }
 
 export function readNode(context: RegistryContext, call: Call): Promise<ApiReply> {
+  return answerNode(context, call, nodeQuery(context.registry.state, call))
+}
+
+export function answerNode(
+  context: ReadContext,
+  call: Call,
+  query: Query<NodeWithServices | undefined>,
+): Promise<ApiReply> {
   noteName(call.rights.authorizer, 'node', nameOf(call, 'node name'))
-  const { state, datacenter } = context.registry
+  const { datacenter } = context.registry
   const filter = filterOf(call.query, serviceFields)
   const json = recordJson(call)
   return read(context, call, {
-    query: nodeQuery(state, call),
+    query,
     form: json.form + filter.form,
     visible: visibleOnNode(),
     encode: (found) =>
@@ -135,6 +152,14 @@ export function readNodeServices(
   context: RegistryContext,
   call: Call,
   query = nodeQuery(context.registry.state, call, wantsRegistered(call)),
+): Promise<ApiReply> {
+  return answerNodeServices(context, call, query)
+}
+
+export function answerNodeServices(
+  context: ReadContext,
+  call: Call,
+  query: Query<NodeWithServices | undefined>,
 ): Promise<ApiReply> {
   noteName(call.rights.authorizer, 'node', nameOf(call, 'node name'))
   const { datacenter } = context.registry

@@ -11,7 +11,7 @@ import { instanceJson } from '../../consul-json/instance.ts'
 import { checksWanted, healthyInstancesWanted, type NarrowedChecks } from '../reading/narrowing.ts'
 import { recordJson, wantsRegistered } from '../reading/exact-records.ts'
 import { protectionHeaders } from '../reading/protected-instances.ts'
-import { read, type RegistryContext } from '../reading/registry-context.ts'
+import { read, type ReadContext, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleChecks, visibleInstances, type Visibility } from '../reading/visibility.ts'
 import { nameOf } from './catalog.ts'
 
@@ -21,7 +21,7 @@ export function readService(context: RegistryContext, call: Call): Promise<ApiRe
 
 /** Answers with these instances, and takes all parameters of `readService`. */
 export function readInstances(
-  context: RegistryContext,
+  context: ReadContext,
   call: Call,
   query: Query<readonly ServiceInstance[]>,
   visible: Visibility<readonly ServiceInstance[]> = visibleInstances,
@@ -74,10 +74,10 @@ function noneOf<T>({ key, topics, run }: Query<readonly T[]>): Query<readonly T[
   return { key: `none ${key}`, topics, run: () => ({ index: run().index, value: [] }) }
 }
 
-const allOf = (query: Query<readonly CheckRecord[]>): NarrowedChecks => ({ query, keep: () => true })
+export const allOf = (query: Query<readonly CheckRecord[]>): NarrowedChecks => ({ query, keep: () => true })
 
-function readChecks(
-  context: RegistryContext,
+export function readChecks(
+  context: ReadContext,
   call: Call,
   { query, keep }: NarrowedChecks,
 ): Promise<ApiReply> {

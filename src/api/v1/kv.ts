@@ -4,13 +4,14 @@ import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import { expiryGuard } from '../../base/rules/key-expiry.ts'
 import type { Command } from '../../state/commands/command.ts'
+import type { ListQuery, Query } from '../../state/reader.ts'
 import type { KvRecord } from '../../state/records.ts'
 import type { Call } from '../call.ts'
 import { type Encoded, encodeRows } from '../../consul-json/encode.ts'
 import { kvText, versionText } from '../../consul-json/kv.ts'
 import type { QueryString } from '../query-string.ts'
 import { refuseForeign } from '../reading/read-options.ts'
-import { read, write, type RegistryContext } from '../reading/registry-context.ts'
+import { read, write, type ReadContext, type RegistryContext } from '../reading/registry-context.ts'
 import {
   visibleFoldersBelow,
   visibleKeysBelow,
@@ -44,13 +45,22 @@ export function readKv(context: RegistryContext, call: Call): Promise<ApiReply> 
   const { state } = context.registry
   refuseBadKey(context, key)
   if (query.has('keys') || query.has('recurse')) {
-    return query.has('keys') ? readKeys(context, call) : readRecords(context, call)
+    return query.has('keys') ? readKeys(context, call) : answerRecords(context, call, state.kvList(key))
   }
   requireKey(key)
   if (query.has('history')) return readHistory(context, call)
-  const isRaw = query.has('raw')
+  return answerKey(context, call, state.kv(key))
+}
+
+export function answerKey(
+  context: ReadContext,
+  call: Call,
+  query: Query<KvRecord | undefined>,
+): Promise<ApiReply> {
+  const { rest: key } = call
+  const isRaw = call.query.has('raw')
   const reply = read(context, call, {
-    query: state.kv(key),
+    query,
     form: isRaw ? 'raw ' : '',
     visible: visibleToAll,
     permission: () => ({ resource: 'key', access: 'read', name: key }),
@@ -97,9 +107,12 @@ function readKeys(context: RegistryContext, call: Call): Promise<ApiReply> {
   })
 }
 
-function readRecords(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function answerRecords(
+  context: ReadContext,
+  call: Call,
+  records: ListQuery<KvRecord>,
+): Promise<ApiReply> {
   noteAllBelow(call.rights.authorizer, 'key', call.rest)
-  const records = context.registry.state.kvList(call.rest)
   return read(context, call, {
     query: records,
     form: '',
