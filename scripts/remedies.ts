@@ -48,6 +48,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'gossip.query-refused': 'Follow the message.',
   'pattern.malformed':
     'Correct the expression. It uses the syntax of [RE2](https://github.com/google/re2/wiki/Syntax).',
+  'limits.too-costly':
+    'Simplify [the expression](limits.md#expressions), or divide it among several requests.',
   'limits.rpc-rate': 'Send fewer requests, or increase the setting and run `reload`.',
   'limits.server-rate': 'Retry later, or use another server. Nothing was changed.',
   'limits.leader-rate': 'Nothing was changed. Retry later, or increase the setting and run `reload`.',

@@ -1,14 +1,16 @@
 import { RE2JS, RE2JSException } from 're2js'
+import { unlimited, type Budget } from './budget.ts'
 import { failure } from './failure.ts'
+import { patternCost } from './pattern-cost.ts'
 
 /**
- * A regular expression in Go's syntax (RE2). Its run time is linear,
- * so expressions from untrusted users are safe.
+ * A regular expression in Go's syntax (RE2). Its run time is linear, but a character may take as many steps as there are
+ * instructions. So both methods throw `limits.too-costly` before they exceed the budget.
  */
 export interface Pattern {
-  foundIn(text: string): boolean
+  foundIn(text: string, budget?: Budget): boolean
   /** Returns the first match and its groups, or an empty list. */
-  groupsIn(text: string): readonly string[]
+  groupsIn(text: string, budget?: Budget): readonly string[]
 }
 
 /**
@@ -22,26 +24,167 @@ const sizeMax = 1_000
  */
 const lengthMax = 4_000
 
-/** Throws `pattern.malformed`. */
-export function compilePattern(source: string): Pattern {
-  const compiled = source.length > lengthMax ? undefined : compile(source)
-  if (!compiled || compiled.programSize() > sizeMax)
-    throw failure('pattern.malformed', { reason: 'error parsing regexp: expression too large' })
-  return {
-    foundIn: (text) => compiled.test(text),
-    groupsIn(text) {
-      const matcher = compiled.matcher(text)
-      if (!matcher.find()) return []
-      return Array.from({ length: matcher.groupCount() + 1 }, (_, group) => matcher.group(group) ?? '')
-    },
+const units = {
+  match: 0.2,
+  character: 0.01,
+  /** For each instruction in a new state of the automaton. */
+  state: 0.15,
+  /** Without the automaton, for each instruction and character. */
+  step: 0.02,
+} as const
+
+/** All programs together. Those that were dropped are compiled again when they are needed. */
+const programsBytesMax = 32 * 1_048_576
+/** The states of one automaton. With more it starts again, or gives up. */
+const statesBytesMax = 2 * 1_048_576
+/** What compiling leaves in memory. */
+const bytesPerUnit = 150
+
+/** Those that have a program, by their source. Oldest first. */
+const loaded = new Map<string, LoadedPattern>()
+let loadedBytes = 0
+
+/** Throws `pattern.malformed`, or `limits.too-costly` before compiling. */
+export function compilePattern(source: string, budget: Budget = unlimited): Pattern {
+  const known = loaded.get(source)
+  const cost = known?.cost ?? compileCost(source)
+  // Also for a known one, so that the answer does not depend on earlier requests.
+  budget.spend(cost)
+  // A part of a request would keep all of it in memory.
+  return known ?? new LoadedPattern(structuredClone(source), cost)
+}
+
+/** In the units of a `Budget`. */
+export const compileCost = (source: string): number => (source.length > lengthMax ? 0 : patternCost(source))
+
+/** Throws `pattern.malformed`. Keeps nothing, because only proxies run the expression. */
+export function checkPattern(source: string): void {
+  compile(source)
+}
+
+class LoadedPattern implements Pattern {
+  readonly cost: number
+  readonly #source: string
+  #program: Program | undefined
+  #bytes = 0
+
+  constructor(source: string, cost: number) {
+    this.cost = cost
+    this.#source = source
+    this.#load(unlimited)
+  }
+
+  foundIn(text: string, budget: Budget = unlimited): boolean {
+    const program = this.#program ?? this.#load(budget)
+    try {
+      return program.foundIn(text, budget)
+    } finally {
+      this.#weigh(program)
+    }
+  }
+
+  groupsIn(text: string, budget: Budget = unlimited): readonly string[] {
+    return (this.#program ?? this.#load(budget)).groupsIn(text, budget)
+  }
+
+  #load(budget: Budget): Program {
+    const twin = loaded.get(this.#source)
+    budget.spend(this.cost)
+    const program = new Program(compile(this.#source))
+    if (twin) twin.#drop()
+    loaded.set(this.#source, this)
+    this.#program = program
+    this.#weigh(program)
+    return program
+  }
+
+  #weigh({ statesBytes }: Program): void {
+    const bytes = Math.ceil(this.cost * bytesPerUnit) + statesBytes
+    loadedBytes += bytes - this.#bytes
+    this.#bytes = bytes
+    if (loadedBytes <= programsBytesMax) return
+    for (const other of loaded.values()) {
+      if (other !== this) other.#drop()
+      if (loadedBytes <= programsBytesMax) return
+    }
+  }
+
+  #drop(): void {
+    loaded.delete(this.#source)
+    loadedBytes -= this.#bytes
+    this.#bytes = 0
+    this.#program = undefined
+  }
+}
+
+type Automaton = ReturnType<RE2JS['re2']>['dfa']
+
+/**
+ * Charges for the work that a match really takes. The worst case is a thousand times the usual one, so charging that
+ * would refuse ordinary filters.
+ */
+class Program {
+  readonly #compiled: RE2JS
+  /** Undefined for plain text and for expressions without ambiguity, which take one step for each character. */
+  readonly #automaton: Automaton | undefined
+  #budget = unlimited
+
+  constructor(compiled: RE2JS) {
+    const engine = compiled.re2()
+    this.#compiled = compiled
+    // It would search the text once for each word of the expression, without being counted.
+    engine.prefilter = null
+    this.#automaton = engine.prefixComplete || engine.onepass ? undefined : this.#metered(engine.dfa)
+  }
+
+  get statesBytes(): number {
+    return this.#automaton ? statesBytesMax - this.#automaton.memBudget : 0
+  }
+
+  foundIn(text: string, budget: Budget): boolean {
+    budget.spend(units.match + units.character * text.length)
+    this.#budget = budget
+    return this.#compiled.test(text)
+  }
+
+  groupsIn(text: string, budget: Budget): readonly string[] {
+    const groups = this.#compiled.groupCount()
+    // One search finds the match and another its groups, whose positions each step copies.
+    budget.spend(this.#costOfSteps(text.length) * (2 + groups / 10))
+    const matcher = this.#compiled.matcher(text)
+    if (!matcher.find()) return []
+    return Array.from({ length: groups + 1 }, (_, group) => matcher.group(group) ?? '')
+  }
+
+  #costOfSteps(characters: number): number {
+    return units.step * this.#compiled.programSize() * characters
+  }
+
+  /** The library builds the states while it reads the text, and falls back to single steps if they are too many. */
+  #metered(automaton: Automaton): Automaton {
+    const [makeState, match] = [automaton.makeState.bind(automaton), automaton.match.bind(automaton)]
+    automaton.stateBudget = automaton.memBudget = statesBytesMax
+    automaton.makeState = (...args) => {
+      const state = makeState(...args) as { readonly nfaStates: readonly number[] } | null
+      this.#budget.spend(2 + units.state * (state?.nfaStates.length ?? 0))
+      return state
+    }
+    automaton.match = (input: { endPos(): number }, ...args) => {
+      const isFound = match(input, ...args) as boolean | null
+      if (isFound === null) this.#budget.spend(this.#costOfSteps(input.endPos()))
+      return isFound as boolean
+    }
+    return automaton
   }
 }
 
 function compile(source: string): RE2JS {
   try {
-    return RE2JS.compile(source)
+    const compiled = source.length > lengthMax ? undefined : RE2JS.compile(source)
+    if (compiled && compiled.programSize() <= sizeMax) return compiled
   } catch (error) {
     if (error instanceof RE2JSException) throw failure('pattern.malformed', { reason: error.message })
     throw error
   }
+  throw failure('pattern.malformed', { reason: 'error parsing regexp: expression too large' })
 }

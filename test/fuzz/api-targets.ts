@@ -18,6 +18,7 @@ import { formats } from '../../src/features/notifications/formats.ts'
 import { checkJson, parseTemplate } from '../../src/features/notifications/template.ts'
 import { exampleViews } from '../../src/features/notifications/view.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
+import { unlimited } from '../../src/base/budget.ts'
 import { compile, Unfit } from '../../src/api/filter/compile.ts'
 import { instanceFields } from '../../src/api/filter/fields.ts'
 import { parse, SyntaxFault } from '../../src/api/filter/parse.ts'
@@ -227,7 +228,7 @@ export const apiTargets: readonly Target[] = [
     name: 'filters',
     samples: bytesOf(expressions),
     open: () => (input) => {
-      refusing(() => compile(parse(input.toString()), instanceFields)(row), SyntaxFault, Unfit)
+      refusing(() => compile(parse(input.toString()), instanceFields)(row, unlimited), SyntaxFault, Unfit)
     },
   },
   {

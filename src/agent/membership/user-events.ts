@@ -4,6 +4,7 @@ import type { Logger } from '../../base/logger.ts'
 import { Reader } from '../../base/msgpack/reader.ts'
 import { Writer } from '../../base/msgpack/writer.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
+import { Budget } from '../../base/budget.ts'
 import { compilePattern } from '../../base/pattern.ts'
 import { isUuid } from '../../base/rules/uuid.ts'
 import type { GossipPool, ReceivedEvent as GossipEvent } from '../../gossip/index.ts'
@@ -115,17 +116,18 @@ function parse(payload: Buffer): Readonly<Record<string, unknown>> {
 
 function isMeant(event: ReceivedEvent, { pool, local }: FeedParts): boolean {
   const { nodeFilter, serviceFilter, tagFilter } = event
+  const budget = new Budget('the filters of the event take too long')
   try {
-    if (nodeFilter && !compilePattern(nodeFilter).foundIn(pool.self().name)) return false
+    if (nodeFilter && !compilePattern(nodeFilter, budget).foundIn(pool.self().name, budget)) return false
     if (!serviceFilter) return true
-    const [service, tag] = [compilePattern(serviceFilter), compilePattern(tagFilter)]
+    const [service, tag] = [compilePattern(serviceFilter, budget), compilePattern(tagFilter, budget)]
     return [...local.services().values()].some(
       ({ id, name, tags }) =>
-        (service.foundIn(id) || service.foundIn(name)) &&
-        (!tagFilter || tags.some((each) => tag.foundIn(each))),
+        (service.foundIn(id, budget) || service.foundIn(name, budget)) &&
+        (!tagFilter || tags.some((each) => tag.foundIn(each, budget))),
     )
   } catch (error) {
-    if (isFailure(error, 'pattern.malformed')) return false
+    if (isFailure(error, 'pattern.malformed') || isFailure(error, 'limits.too-costly')) return false
     throw error
   }
 }

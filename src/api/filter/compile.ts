@@ -1,11 +1,15 @@
 /** Compiles a filter expression to a test for rows. */
+import { unlimited, type Budget } from '../../base/budget.ts'
 import { isFailure } from '../../base/failure.ts'
 import { compilePattern, type Pattern } from '../../base/pattern.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import type { Comparison, Expression, Operator } from './expression.ts'
 import type { Field, Fields } from './fields.ts'
 
-export type Test = (value: unknown) => boolean
+/** Throws `limits.too-costly`. */
+export type Test = (value: unknown, budget: Budget) => boolean
+
+const units = { comparison: 0.1, item: 0.02, member: 0.1, character: 0.003 } as const
 
 /** The expression is valid, but does not match the fields of the rows. */
 export class Unfit extends Error {}
@@ -24,20 +28,23 @@ const fitting: Readonly<Record<Field['kind'], readonly Operator[]>> = {
   object: [],
 }
 
-/** Throws an `Unfit` with an error message that names the selector. */
-export function compile(expression: Expression, fields: Fields): Test {
-  if (expression.kind === 'comparison') return compileComparison(expression, fields)
+/** Throws an `Unfit` with an error message that names the selector, or `limits.too-costly`. */
+export function compile(expression: Expression, fields: Fields, compiling: Budget = unlimited): Test {
+  if (expression.kind === 'comparison') return compileComparison(expression, fields, compiling)
   if (expression.kind === 'not') {
-    const test = compile(expression.part, fields)
-    return (row) => !test(row)
+    const test = compile(expression.part, fields, compiling)
+    return (row, budget) => {
+      budget.spend(units.item)
+      return !test(row, budget)
+    }
   }
-  const tests = expression.parts.map((part) => compile(part, fields))
+  const tests = expression.parts.map((part) => compile(part, fields, compiling))
   return expression.kind === 'and'
-    ? (row) => tests.every((test) => test(row))
-    : (row) => tests.some((test) => test(row))
+    ? (row, budget) => tests.every((test) => test(row, budget))
+    : (row, budget) => tests.some((test) => test(row, budget))
 }
 
-function compileComparison(comparison: Comparison, fields: Fields): Test {
+function compileComparison(comparison: Comparison, fields: Fields, compiling: Budget): Test {
   const { selector, operator } = comparison
   const way: Field[] = [{ kind: 'object', fields }]
   for (const [at, name] of selector.entries()) {
@@ -52,7 +59,7 @@ function compileComparison(comparison: Comparison, fields: Fields): Test {
   // Builds the test from the value outwards to the row.
   return way.reduceRight(
     (test, from, at) => through(from, selector[at] as string, { test, operator }),
-    leaf(comparison, field),
+    leaf(comparison, field, compiling),
   )
 }
 
@@ -72,25 +79,34 @@ interface Inner {
 /** Wraps the test of a value for its container. For lists, any element may match. */
 function through(holder: Field, name: string, { test, operator }: Inner): Test {
   if (holder.kind === 'rows') {
-    return (rows) => ((rows ?? []) as readonly Members[]).some((row) => test(row?.[name]))
+    return (rows, budget) => {
+      const all = (rows ?? []) as readonly Members[]
+      budget.spend(units.item * (1 + all.length))
+      return all.some((row) => test(row?.[name], budget))
+    }
   }
-  if (holder.kind === 'object') return (value) => test((value as Members)?.[name])
+  if (holder.kind === 'object') return (value, budget) => test((value as Members)?.[name], budget)
   // In Consul, a missing name matches all operators except these, including `matches`.
   const absent = operator !== 'Equal' && operator !== 'In' && operator !== 'Is Not Empty'
-  return (value) => {
+  return (value, budget) => {
+    budget.spend(units.comparison)
     const members = (value ?? {}) as Readonly<Record<string, unknown>>
-    return Object.hasOwn(members, name) ? test(members[name]) : absent
+    return Object.hasOwn(members, name) ? test(members[name], budget) : absent
   }
 }
 
-function leaf(comparison: Comparison, field: Field): Test {
+function leaf(comparison: Comparison, field: Field, compiling: Budget): Test {
   const { operator } = comparison
-  const test = positive(comparison, field)
-  return /\bNot\b/.test(operator) ? (value) => !test(value) : test
+  const test = positive(comparison, field, compiling)
+  const isNegated = operator.includes('Not')
+  return (value, budget) => {
+    budget.spend(units.comparison)
+    return test(value, budget) !== isNegated
+  }
 }
 
 /** A field that is missing in JSON is empty, 0 or false. */
-function positive({ selector, operator, value = '' }: Comparison, field: Field): Test {
+function positive({ selector, operator, value = '' }: Comparison, field: Field, compiling: Budget): Test {
   const wanted = coerced(value, field, selector)
   switch (operator) {
     case 'Equal':
@@ -100,16 +116,25 @@ function positive({ selector, operator, value = '' }: Comparison, field: Field):
     }
     case 'Matches':
     case 'Not Matches': {
-      const pattern = patternOf(value)
-      return (found) => pattern.foundIn((found ?? '') as string)
+      const pattern = patternOf(value, compiling)
+      return (found, budget) => pattern.foundIn((found ?? '') as string, budget)
     }
     case 'Is Empty':
     case 'Is Not Empty':
-      return (found) => Object.keys(found ?? {}).length === 0
+      return (found, budget) => {
+        if (Array.isArray(found)) return found.length === 0
+        const { length } = Object.keys(found ?? {})
+        budget.spend(units.member * length)
+        return length === 0
+      }
     case 'In':
     case 'Not In':
       if (field.kind === 'dictionary') return (found) => Object.hasOwn(found ?? {}, value)
-      return (found) => ((found ?? '') as string | readonly string[]).includes(value)
+      return (found, budget) => {
+        const all = (found ?? '') as string | readonly string[]
+        budget.spend((typeof all === 'string' ? units.character : units.item) * all.length)
+        return all.includes(value)
+      }
   }
 }
 
@@ -129,7 +154,11 @@ function coerced(value: string, field: Field, selector: readonly string[]): stri
 /** Whole numbers in Go's syntax: with 0x, 0b, 0o or a leading 0, and with underscores between digits. */
 const integer = /^([+-]?)(?:(0x)((?:_?[\da-f])+)|(0b)((?:_?[01])+)|(0o?)((?:_?[0-7])+)|(0|[1-9](?:_?\d)*))$/i
 
+const integerLengthMax = 512
+
 function parseInteger(text: string): number | string {
+  // Converting digits takes more than linear time.
+  if (text.length > integerLengthMax) return 'value out of range'
   const found = integer.exec(text)
   if (!found) return 'invalid syntax'
   const [, sign, hex, hexDigits, binary, binaryDigits, octal, octalDigits, digits] = found
@@ -139,9 +168,9 @@ function parseInteger(text: string): number | string {
   return BigInt.asIntN(64, value) === value ? Number(value) : 'value out of range'
 }
 
-function patternOf(text: string): Pattern {
+function patternOf(text: string, budget: Budget): Pattern {
   try {
-    return compilePattern(text)
+    return compilePattern(text, budget)
   } catch (error) {
     if (!isFailure(error, 'pattern.malformed')) throw error
     throw new Unfit(`Failed to compile regular expression ${JSON.stringify(text)}: ${error.message}`)

@@ -1,42 +1,92 @@
+import { Budget, steppedUnitsMax } from '../../base/budget.ts'
 import { failure } from '../../base/failure.ts'
 import type { QueryString } from '../query-string.ts'
-import { compile, Unfit } from './compile.ts'
+import { compile, Unfit, type Test } from './compile.ts'
 import type { Fields } from './fields.ts'
 import { parse, SyntaxFault } from './parse.ts'
 
+/** The filter of one request. */
 export interface Filter {
   /** Identifies the filter in cache keys; empty without a filter. */
   readonly form: string
-  /** Whether a row matches, given in its JSON form. */
+  /** Whether a row matches, given in its JSON form. Throws `limits.too-costly`. Call it in steps. */
   keep(row: object): boolean
+  /** The work for all rows so far, in the units of a `Budget`. */
+  spent(): number
+  /** For streams, whose rows have no end: the following ones get a new budget. */
+  renew(): void
 }
 
-const none: Filter = { form: '', keep: () => true }
+interface Compiled {
+  readonly form: string
+  readonly test: Test
+}
+
+const none: Filter = { form: '', keep: () => true, spent: () => 0, renew() {} }
 
 /** Watchers repeat their requests. Oldest first. */
-const compiled = new WeakMap<Fields, Map<string, Filter>>()
+const compiled = new WeakMap<Fields, Map<string, Compiled>>()
 const compiledMax = 200
-/** In characters. Longer expressions are not cached, because each may take hundreds of times its length. */
+/** In characters. Longer expressions are not cached, because each may take dozens of times its length. */
 const keptLengthMax = 1_000
+/** Ordinary filters take less for a row, so they work for any number of rows. */
+const freeUnitsPerRow = 50
 
-/** Compiles `?filter`. Throws `api.failed`, status 500 as in Consul, if it does not match the fields. */
+const remedy = 'use fewer conditions and simpler regular expressions, or send several requests'
+const tooCostly = {
+  compiling: `the filter takes too long to compile; ${remedy}`,
+  row: `the filter takes too long for one row of the answer; ${remedy}`,
+  rows: `the filter takes too long for all rows of the answer; ${remedy}`,
+}
+
+/**
+ * Compiles `?filter`. Throws `api.failed`, status 500 as in Consul, if it does not match the fields, and
+ * `limits.too-costly`.
+ */
 export function filterOf(query: QueryString, fields: Fields): Filter {
   const expression = query.empty ? undefined : query.first('filter')
   if (!expression) return none
-  if (expression.length > keptLengthMax) return makeFilter(expression, fields)
-  const known = compiled.get(fields) ?? new Map<string, Filter>()
-  compiled.set(fields, known)
-  const filter = known.get(expression) ?? makeFilter(expression, fields)
-  known.delete(expression)
-  known.set(expression, filter)
-  if (known.size > compiledMax) known.delete(known.keys().next().value as string)
-  return filter
+  return withBudget(
+    expression.length > keptLengthMax ? compileFilter(expression, fields) : cached(expression, fields),
+  )
 }
 
-function makeFilter(expression: string, fields: Fields): Filter {
+function withBudget({ form, test }: Compiled): Filter {
+  const ofRow = new Budget(tooCostly.row)
+  const ofRows = new Budget(tooCostly.rows, steppedUnitsMax)
+  let spent = 0
+  return {
+    form,
+    keep(row) {
+      ofRow.renew()
+      const isKept = test(row, ofRow)
+      spent += ofRow.spent
+      if (ofRow.spent > freeUnitsPerRow) ofRows.spend(ofRow.spent - freeUnitsPerRow)
+      return isKept
+    },
+    spent: () => spent,
+    renew: () => ofRows.renew(),
+  }
+}
+
+function cached(given: string, fields: Fields): Compiled {
+  const known = compiled.get(fields) ?? new Map<string, Compiled>()
+  compiled.set(fields, known)
+  const filter = known.get(given)
+  if (filter) return filter
+  // A part of a request would keep all of it in memory.
+  const expression = structuredClone(given)
+  const fresh = compileFilter(expression, fields)
+  known.set(expression, fresh)
+  if (known.size > compiledMax) known.delete(known.keys().next().value as string)
+  return fresh
+}
+
+function compileFilter(expression: string, fields: Fields): Compiled {
   try {
-    const keep = compile(parse(expression), fields)
-    return { form: `filter ${JSON.stringify(expression)}`, keep }
+    const budget = new Budget(tooCostly.compiling)
+    const test = compile(parse(expression, budget), fields, budget)
+    return { form: `filter ${JSON.stringify(expression)}`, test }
   } catch (error) {
     if (!(error instanceof SyntaxFault || error instanceof Unfit)) throw error
     throw failure('api.failed', {

@@ -1,3 +1,4 @@
+import { unlimited, type Budget } from '../../base/budget.ts'
 import type { Expression, Operator } from './expression.ts'
 import { unquote } from './go-string.ts'
 import { Scanner } from './scanner.ts'
@@ -28,9 +29,9 @@ const reversed: readonly Spelling[] = [
 
 export class SyntaxFault extends Error {}
 
-/** Throws a `SyntaxFault` with the position of the error. */
-export function parse(text: string): Expression {
-  const scanner = new Scanner(text)
+/** Throws a `SyntaxFault` with the position of the error, or `limits.too-costly`. */
+export function parse(text: string, budget: Budget = unlimited): Expression {
+  const scanner = new Scanner(text, budget)
   const found = new Parser(scanner).whole()
   if (!found || scanner.faulty) throw new SyntaxFault(scanner.complaint())
   return found
@@ -66,7 +67,7 @@ class Parser {
     const parts = [first]
     for (;;) {
       const next = this.#attempt(() => (this.#words([kind], true) ? part() : undefined))
-      if (!next) return parts.length === 1 ? first : { kind, parts }
+      if (!next || this.#scanner.hasAllFaults) return parts.length === 1 ? first : { kind, parts }
       parts.push(next)
     }
   }
@@ -171,10 +172,10 @@ class Parser {
   #identifier(): string | undefined {
     const { text, at } = this.#scanner
     if (!/[a-z]/i.test(text.charAt(at))) {
-      this.#scanner.some(/[a-z]/i, '[a-zA-Z]')
+      this.#scanner.some(/[a-z]*/iy, '[a-zA-Z]')
       return undefined
     }
-    return this.#scanner.some(/\w/, '[a-zA-Z0-9_]')
+    return this.#scanner.some(/\w*/y, '[a-zA-Z0-9_]')
   }
 
   #index(): string | undefined {
@@ -202,12 +203,12 @@ class Parser {
     scanner.word('-')
     if (!scanner.word('0')) {
       if (!/[1-9]/.test(scanner.text.charAt(scanner.at))) {
-        scanner.some(/[1-9]/, '[1-9]')
+        scanner.some(/[1-9]*/y, '[1-9]')
         return undefined
       }
-      scanner.some(/\d/, '[0-9]')
+      scanner.some(/\d*/y, '[0-9]')
     }
-    this.#attempt(() => (scanner.word('.') && scanner.some(/\d/, '[0-9]')) || undefined)
+    this.#attempt(() => (scanner.word('.') && scanner.some(/\d*/y, '[0-9]')) || undefined)
     if (/^[ \t\r\n)]?$/.test(scanner.text.charAt(scanner.at))) return scanner.text.slice(from, scanner.at)
     scanner.fault('number', 'Invalid number literal')
     return undefined
@@ -225,6 +226,7 @@ class Parser {
       return undefined
     }
     const content = scanner.text.slice(from + 1, end)
+    scanner.spendOn(content)
     const meant = quote === '`' ? content.replaceAll('\r', '') : unquote(content)
     if (meant === undefined) scanner.fault('string', 'invalid syntax', from)
     scanner.at = end + 1

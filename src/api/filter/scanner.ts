@@ -1,5 +1,15 @@
+import type { Budget } from '../../base/budget.ts'
+
 /** Limits the error message, because finding each position takes time. */
 const faultsMax = 20
+
+/** They include compiling, except for regular expressions. */
+const units = { attempt: 0.15, character: 0.01, escape: 1 } as const
+
+interface Fault {
+  readonly at: number
+  readonly text: string
+}
 
 /**
  * Reads text from left to right, with backtracking. It records the furthest position and what was expected there, which
@@ -8,67 +18,92 @@ const faultsMax = 20
 export class Scanner {
   at = 0
   readonly text: string
-  readonly #faults = new Set<string>()
+  readonly #budget: Budget
+  /** By their position and text. */
+  readonly #faults = new Map<string, Fault>()
   #furthest = 0
-  #wanted = new Set<string>()
+  /** Words, and the notations of classes. */
+  #wanted: (string | { readonly shown: string })[] = []
 
-  constructor(text: string) {
+  constructor(text: string, budget: Budget) {
     this.text = text
+    this.#budget = budget
   }
 
   /** True if the text continues with this word, which is then consumed. */
   word(word: string): boolean {
-    if (!this.text.startsWith(word, this.at)) return this.#miss(JSON.stringify(word))
+    this.#budget.spend(units.attempt)
+    if (!this.text.startsWith(word, this.at)) return this.#miss(word)
     this.at += word.length
     return true
   }
 
-  /** Consumes as many characters as match, at least one. `shown` is the notation for the class in error messages. */
+  /** Consumes what a sticky expression matches, which may be nothing. `shown` is the notation for the class in error messages. */
   some(fitting: RegExp, shown: string): string {
     const from = this.at
-    while (fitting.test(this.text.charAt(this.at))) this.at++
-    this.#miss(shown)
+    fitting.lastIndex = from
+    if (fitting.test(this.text)) this.at = fitting.lastIndex
+    this.#budget.spend(units.attempt + units.character * (this.at - from))
+    this.#miss({ shown })
     return this.text.slice(from, this.at)
   }
 
+  /** For the content of a string, before it is unquoted. */
+  spendOn(content: string): void {
+    this.#budget.spend(units.character * content.length)
+    for (let at = content.indexOf('\\'); at >= 0; at = content.indexOf('\\', at + 2))
+      this.#budget.spend(units.escape)
+  }
+
   space(): boolean {
-    return this.some(/[ \t\r\n]/, '[ \\t\\r\\n]') !== ''
+    return this.some(/[ \t\r\n]*/y, '[ \\t\\r\\n]') !== ''
   }
 
   ended(): boolean {
-    return this.at === this.text.length || this.#miss('EOF')
+    return this.at === this.text.length || this.#miss({ shown: 'EOF' })
   }
 
   /** Records an error that no alternative can resolve. `rule` is the grammar rule it was read as. */
   fault(rule: string, reason: string, at = this.at): void {
-    if (this.#faults.size < faultsMax) this.#faults.add(`${this.#place(at)}: rule "${rule}": ${reason}`)
+    const text = `rule "${rule}": ${reason}`
+    if (this.#faults.size < faultsMax) this.#faults.set(`${at} ${text}`, { at, text })
   }
 
   get faulty(): boolean {
     return this.#faults.size > 0
   }
 
+  /** Reading on would not change the error message. */
+  get hasAllFaults(): boolean {
+    return this.#faults.size === faultsMax
+  }
+
   /** The error message for an invalid expression. */
   complaint(): string {
-    if (this.faulty) return [...this.#faults].join('\n')
-    const wanted = [...this.#wanted].filter((each) => each !== 'EOF').toSorted()
-    if (this.#wanted.has('EOF')) wanted.push('EOF')
+    if (this.faulty)
+      return [...this.#faults.values()].map(({ at, text }) => `${this.#place(at)}: ${text}`).join('\n')
+    const all = new Set(
+      this.#wanted.map((each) => (typeof each === 'string' ? JSON.stringify(each) : each.shown)),
+    )
+    const wanted = [...all].filter((each) => each !== 'EOF').toSorted()
+    if (all.has('EOF')) wanted.push('EOF')
     const last = wanted.pop()
     const list = wanted.length === 0 ? last : `${wanted.join(', ')} or ${last}`
     return `${this.#place(this.#furthest)}: no match found, expected: ${list}`
   }
 
-  #miss(wanted: string): false {
+  #miss(wanted: string | { readonly shown: string }): false {
     if (this.at > this.#furthest) {
       this.#furthest = this.at
-      this.#wanted = new Set()
+      this.#wanted = []
     }
-    if (this.at === this.#furthest) this.#wanted.add(wanted)
+    if (this.at === this.#furthest) this.#wanted.push(wanted)
     return false
   }
 
   /** Line, column in characters, and offset in bytes. A line end counts as column 0 of the next line. */
   #place(at: number): string {
+    this.#budget.spend(units.character * 2 * at)
     const before = this.text.slice(0, at)
     const lines = `${before}${this.text[at] === '\n' ? '\n' : ' '}`.split('\n')
     return `${lines.length}:${Array.from(lines.at(-1) ?? '').length} (${Buffer.byteLength(before)})`

@@ -4,6 +4,7 @@ import type { CheckStatus } from '../../state/records.ts'
 import type { AgentContext, OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { checkFields } from '../filter/fields.ts'
+import { filterInSteps } from '../../base/steps.ts'
 import { filterOf } from '../filter/filter.ts'
 import { agentCheckJson, parseStatus } from '../../consul-json/check.ts'
 import { checkDefinition, readCheckBody } from '../../consul-json/check-body.ts'
@@ -15,7 +16,7 @@ import { emptyReply, jsonReply } from '../replies.ts'
 
 const readUpdate = object({ Status: text, Output: text })
 
-export function list(context: AgentContext, { query, rights }: Call): ApiReply {
+export async function list(context: AgentContext, { query, rights }: Call): Promise<ApiReply> {
   const { self, local } = context
   const { keep } = filterOf(query, checkFields)
   const services = local.services()
@@ -29,7 +30,7 @@ export function list(context: AgentContext, { query, rights }: Call): ApiReply {
     const json = { ...own, ExposedPort: local.table?.exposedPort(id) ?? 0 }
     return [id, withSyncError(json, denials.get(`check ${id}`))] as const
   })
-  return jsonReply(Object.fromEntries(shown.filter(([, check]) => keep(check))), 200, headers)
+  return jsonReply(Object.fromEntries(await filterInSteps(shown, ([, check]) => keep(check))), 200, headers)
 }
 
 /**

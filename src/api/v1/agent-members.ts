@@ -5,20 +5,21 @@ import { failure } from '../../base/failure.ts'
 import type { AgentContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { memberFields } from '../filter/fields.ts'
+import { filterInSteps } from '../../base/steps.ts'
 import { filterOf } from '../filter/filter.ts'
 import { memberJson } from '../../consul-json/member.ts'
 import { emptyReply, jsonReply } from '../replies.ts'
 
-export function list({ membership, wan }: AgentContext, { query, rights }: Call): ApiReply {
+export function list({ membership, wan }: AgentContext, { query, rights }: Call): Promise<ApiReply> {
   const { keep } = filterOf(query, memberFields)
   const segment = query.first('segment')
-  const listOf = (members: readonly Member[]): ApiReply => {
+  const listOf = async (members: readonly Member[]): Promise<ApiReply> => {
     const { rows, headers } = rights.shown(members, ({ name }) => ({
       resource: 'node',
       access: 'read',
       name,
     }))
-    return jsonReply(rows.map(memberJson).filter(keep), 200, headers)
+    return jsonReply(await filterInSteps(rows.map(memberJson), keep), 200, headers)
   }
   if (query.first('wan')) {
     if (segment && segment !== '_all')

@@ -6,6 +6,7 @@ import type { ServiceData } from '../../state/records.ts'
 import type { AgentContext, OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { agentServiceFields } from '../filter/fields.ts'
+import { filterInSteps } from '../../base/steps.ts'
 import { filterOf } from '../filter/filter.ts'
 import { readServiceBody, serviceRegistration } from '../../consul-json/agent-service-body.ts'
 import { decodeBody } from '../../records/decode.ts'
@@ -18,7 +19,7 @@ import { emptyReply, jsonReply, textReply } from '../replies.ts'
 import { requireOwnNames } from './catalog-rights.ts'
 import { requireServiceChecks } from './check-rights.ts'
 
-export function list({ self, local }: AgentContext, { query, rights }: Call): ApiReply {
+export async function list({ self, local }: AgentContext, { query, rights }: Call): Promise<ApiReply> {
   const { keep } = filterOf(query, agentServiceFields)
   const { rows, headers } = rights.shown([...local.services()], ([, { name }]) => {
     return { resource: 'service', access: 'read', name }
@@ -29,7 +30,11 @@ export function list({ self, local }: AgentContext, { query, rights }: Call): Ap
     const json = agentServiceJson(service, self.datacenter)
     return [id, withSyncError(json, denials.get(id))] as const
   })
-  return jsonReply(Object.fromEntries(shown.filter(([, service]) => keep(service))), 200, headers)
+  return jsonReply(
+    Object.fromEntries(await filterInSteps(shown, ([, service]) => keep(service))),
+    200,
+    headers,
+  )
 }
 
 /** By service ID, for the services themselves and their checks. */

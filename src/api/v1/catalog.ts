@@ -1,6 +1,7 @@
 import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
+import { filterInSteps } from '../../base/steps.ts'
 import type { NodeWithServices, Query, StateReader } from '../../state/reader.ts'
 import type { NodeRecord, ServiceInstance, ServiceRecord } from '../../state/records.ts'
 import { cachedRead } from '../reading/cached-read.ts'
@@ -134,13 +135,13 @@ export function answerNode(
     query,
     form: json.form + filter.form,
     visible: visibleOnNode(),
-    encode: (found) =>
+    encode: async (found) =>
       encodeJson(
         found
           ? {
               Node: json.node(found.node, datacenter),
               Services: Object.fromEntries(
-                servicesKept(found, filter).map((service) => [service.id, json.service(service)]),
+                (await servicesKept(found, filter)).map((service) => [service.id, json.service(service)]),
               ),
             }
           : null,
@@ -169,10 +170,10 @@ export function answerNodeServices(
     query,
     form: `list ${json.form}${filter.form}`,
     visible: visibleOnNode(),
-    encode: (found) =>
+    encode: async (found) =>
       encodeJson({
         Node: found ? json.node(found.node, datacenter) : null,
-        Services: found ? servicesListed(found, filter, json) : null,
+        Services: found ? await servicesListed(found, filter, json) : null,
       }),
   })
 }
@@ -187,13 +188,20 @@ function nodeQuery(
 }
 
 /** Null if there are no services, and an empty list if the filter matches none, as in Consul. */
-function servicesListed(found: NodeWithServices, filter: Filter, json: RecordJson): readonly object[] | null {
+async function servicesListed(
+  found: NodeWithServices,
+  filter: Filter,
+  json: RecordJson,
+): Promise<readonly object[] | null> {
   if (found.services.length === 0 && filter.form === '') return null
-  return servicesKept(found, filter).map(json.service)
+  return (await servicesKept(found, filter)).map(json.service)
 }
 
-function servicesKept({ services }: NodeWithServices, { form, keep }: Filter): readonly ServiceRecord[] {
-  return form === '' ? services : services.filter((service) => keep(nodeServiceJson(service)))
+function servicesKept(
+  { services }: NodeWithServices,
+  { form, keep }: Filter,
+): readonly ServiceRecord[] | Promise<readonly ServiceRecord[]> {
+  return form === '' ? services : filterInSteps(services, (service) => keep(nodeServiceJson(service)))
 }
 
 export function nameOf({ rest }: Call, what: string): string {

@@ -1,6 +1,7 @@
 /** User events: any client can send them, and each agent lists those that it received. */
 import type { ReceivedEvent, UserEvent } from '../../ports/events.ts'
 import type { ApiReply } from '../../ports/request.ts'
+import { Budget } from '../../base/budget.ts'
 import { failure, isFailure } from '../../base/failure.ts'
 import { compilePattern } from '../../base/pattern.ts'
 import type { AgentContext } from '../agent-context.ts'
@@ -17,13 +18,14 @@ const eventHeader = 'x-proconsul-event'
 export function fire({ registry }: RegistryContext, { rest, query, request }: Call): ApiReply {
   refuseForeign(request, registry.datacenter)
   if (rest === '') throw failure('api.bad-request', { reason: 'Missing name' })
+  const budget = new Budget('the filters of the event take too long to compile; simplify them')
   const event: UserEvent = {
     id: request.headers[eventHeader] ?? registry.newId(),
     name: rest,
     payload: request.body,
-    nodeFilter: filterOf(query, 'node'),
-    serviceFilter: filterOf(query, 'service'),
-    tagFilter: filterOf(query, 'tag'),
+    nodeFilter: filterOf(query, 'node', budget),
+    serviceFilter: filterOf(query, 'service', budget),
+    tagFilter: filterOf(query, 'tag', budget),
   }
   if (event.tagFilter && !event.serviceFilter)
     throw failure('api.failed', { reason: 'Cannot provide tag filter without service filter' })
@@ -31,10 +33,10 @@ export function fire({ registry }: RegistryContext, { rest, query, request }: Ca
   return jsonReply(eventJson(event, 0))
 }
 
-function filterOf(query: QueryString, name: 'node' | 'service' | 'tag'): string {
+function filterOf(query: QueryString, name: 'node' | 'service' | 'tag', budget: Budget): string {
   const pattern = query.first(name) ?? ''
   try {
-    compilePattern(pattern)
+    compilePattern(pattern, budget)
     return pattern
   } catch (error) {
     if (!isFailure(error, 'pattern.malformed')) throw error

@@ -90,11 +90,14 @@ export async function watchInstances(context: RegistryContext, call: Call): Prom
   await runSteps(state.instances(service).prepare?.() ?? [])
   return follow<InstanceChange>(context, call, {
     changes: state.instanceChanges(service),
-    present: (viewer) =>
-      eventsOf(state.instances(service).run().value, (instance) =>
+    present(viewer) {
+      filter.renew()
+      return eventsOf(state.instances(service).run().value, (instance) =>
         !viewer || visibleInstances.isShown(instance, viewer) ? put(instance) : undefined,
-      ),
+      )
+    },
     event: ({ after, node, id, service: name }, viewer) => {
+      filter.renew()
       if (viewer && !(seesNode(viewer, node) && seesService(viewer, name))) return undefined
       const gone = { Node: node, ServiceID: id, ServiceName: name }
       return (after && put(after)) ?? { name: 'delete', data: JSON.stringify(gone) }

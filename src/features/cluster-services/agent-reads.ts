@@ -8,7 +8,7 @@ import type { BoundRoute } from '../../api/routing/route.ts'
 import * as checks from '../../api/v1/agent-checks.ts'
 import * as health from '../../api/v1/agent-health.ts'
 import * as services from '../../api/v1/agent-services.ts'
-import { forEachInSteps } from '../../base/steps.ts'
+import { forEachInSteps, runSteps, type Steps } from '../../base/steps.ts'
 import { agentCheckJson } from '../../consul-json/check.ts'
 import { agentServiceJson } from '../../consul-json/service.ts'
 import type { ServiceOwner } from '../../ports/local-services.ts'
@@ -123,7 +123,7 @@ function listChecks(parts: ReadParts, core: AgentContext, call: Call): Promise<A
 }
 
 interface List {
-  readonly own: () => ApiReply
+  readonly own: () => Promise<ApiReply>
   readonly entriesOf: (instance: ServiceRecord) => readonly (readonly [id: string, json: object])[]
   readonly keep: (json: object) => boolean
 }
@@ -132,7 +132,7 @@ interface List {
 async function extendList({ registry, view }: ReadParts, call: Call, list: List): Promise<ApiReply> {
   const { rights } = call
   await catchUp(registry, call, () => true)
-  const reply = list.own()
+  const reply = await list.own()
   const own = new Map(Object.entries(JSON.parse(reply.body.toString()) as object))
   const pieces: Buffer[] = []
   const add = (id: string, json: unknown): void => {
@@ -140,12 +140,20 @@ async function extendList({ registry, view }: ReadParts, call: Call, list: List)
   }
   for (const [id, json] of own) add(id, json)
   let isPartial = false
-  await forEachInSteps(view.rows(instanceTable).all(), (row) => {
-    const instance = instanceOf(view, row.id)
-    if (!instance) return
-    if (!rights.allows('service', 'read', instance.name)) isPartial = true
-    else for (const [id, json] of list.entriesOf(instance)) if (!own.has(id) && list.keep(json)) add(id, json)
-  })
+  const rows = view.rows(instanceTable).all()
+  const addOthers = function* (): Steps<void> {
+    for (const row of rows) {
+      const instance = instanceOf(view, row.id)
+      const isShown = instance && rights.allows('service', 'read', instance.name)
+      isPartial ||= isShown === false
+      for (const [id, json] of isShown ? list.entriesOf(instance) : []) {
+        if (!own.has(id) && list.keep(json)) add(id, json)
+        yield
+      }
+      yield
+    }
+  }
+  await runSteps(addOthers(), rows.length)
   const headers = { ...reply.headers, ...(isPartial ? rights.omissionHeader : {}) }
   return { ...reply, headers, body: Buffer.concat([Buffer.from('{'), ...pieces, Buffer.from('}')]) }
 }

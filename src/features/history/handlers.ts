@@ -1,7 +1,7 @@
 /** `GET /v1/health/history` and `GET /v1/health/timelines`. */
 import { noteInstances } from '../../access/read-scopes.ts'
 import type { Call } from '../../api/call.ts'
-import { filterOf } from '../../api/filter/filter.ts'
+import { filterOf, type Filter } from '../../api/filter/filter.ts'
 import { readOptions } from '../../api/reading/read-options.ts'
 import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
 import {
@@ -11,7 +11,7 @@ import {
   visibleChecks,
   type Visibility,
 } from '../../api/reading/visibility.ts'
-import { failure } from '../../base/failure.ts'
+import { failure, isFailure } from '../../base/failure.ts'
 import { filterInSteps, runSteps, type Steps } from '../../base/steps.ts'
 import { encodeKept } from '../../consul-json/encode.ts'
 import type { Authorizer } from '../../ports/access.ts'
@@ -49,7 +49,7 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
       afterIndex === undefined ? log.after(after ?? 0) : log.afterEntry(after ?? 0, afterIndex),
     )
   const reply = await read(context, call, {
-    query: narrowed(context, call, candidates, (entry) => isWanted(entry) && matches(entry)),
+    query: narrowed(context, call, candidates, { selects: isWanted, filter }),
     form: JSON.stringify([selection.form, since, until, after, afterIndex, before, limit, filter.form]),
     visible: visibleAmong(isWanted),
     async encode(entries) {
@@ -92,7 +92,7 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
   const concerns = (entry: Entry): boolean =>
     (entry.serviceId === '') === (of === 'nodes') && selection.has(entry)
   const reply = await read(context, call, {
-    query: narrowed(context, call, candidates, concerns),
+    query: narrowed(context, call, candidates, { selects: concerns }),
     // Strips move with the time, also while a request waits.
     get form() {
       return form + slotOf(nowSeconds())
@@ -117,14 +117,29 @@ function narrowed<T>(
   context: RegistryContext,
   call: Call,
   query: Query<T>,
-  selects: (entry: Entry) => boolean,
+  { selects, filter }: { readonly selects: (entry: Entry) => boolean; readonly filter?: Filter },
 ): Query<T> {
   const { rights } = call
   return waitingFor(query, {
     known: readOptions(call, context).index,
     log: context.registry.state.store(historyEntries).current,
-    concerns: (entry) => selects(entry) && (!rights.authorizer || isShown(entry, rights.authorizer)),
+    concerns: (entry) =>
+      selects(entry) && (!rights.authorizer || isShown(entry, rights.authorizer)) && mayMatch(entry, filter),
   })
+}
+
+/** Waiting cannot pause, so it ends when the filter has taken this much. The answer then applies the filter in steps. */
+const waitingUnitsMax = 20_000
+
+function mayMatch(entry: Entry, filter: Filter | undefined): boolean {
+  if (!filter?.form || filter.spent() > waitingUnitsMax) return true
+  try {
+    return filter.keep(entryJson(entry))
+  } catch (error) {
+    // A query must not throw. The answer reports it.
+    if (isFailure(error, 'limits.too-costly')) return true
+    throw error
+  }
 }
 
 function* first<Row>(limit: number, rows: readonly Row[], isWanted: (row: Row) => boolean): Steps<Row[]> {

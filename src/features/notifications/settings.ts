@@ -1,6 +1,7 @@
 /** Reads the watches of the type `health_changes`. */
 import { compile, Unfit } from '../../api/filter/compile.ts'
 import type { Field, Fields } from '../../api/filter/fields.ts'
+import { unlimited } from '../../base/budget.ts'
 import { parse } from '../../api/filter/parse.ts'
 import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
 import { featureSettings } from '../../config/feature-settings.ts'
@@ -53,8 +54,10 @@ const filterFields: Fields = {
   Output: word,
 }
 
-export const compileFilter = (filter: string): ((row: object) => boolean) =>
-  compile(parse(filter), filterFields)
+export const compileFilter = (filter: string): ((row: object) => boolean) => {
+  const test = compile(parse(filter), filterFields)
+  return (row) => test(row, unlimited)
+}
 
 /** Throws an error with a message if the watch is invalid. */
 export function readHealthWatch(json: Block): HealthWatch {

@@ -13,7 +13,7 @@ import { joined } from '../../api/reading/narrowing.ts'
 import { healthy, wanted } from './choice.ts'
 import { datacentersToSearch } from './failover.ts'
 import { instancesOf, run, type Found } from './run.ts'
-import { rendered } from './template.ts'
+import { checkTemplate, rendered } from './template.ts'
 import { protectedHeader } from '../../api/reading/protected-instances.ts'
 import { readOptions, refuseForeign, type ReadOptions } from '../../api/reading/read-options.ts'
 import { freshness, read, type RegistryContext } from '../../api/reading/registry-context.ts'
@@ -78,8 +78,7 @@ async function set(
   { registry }: RegistryContext,
   command: Omit<SetPreparedQueryCommand, 'type'>,
 ): Promise<number> {
-  // Renders the template once before saving, because later callers could not fix an error in it.
-  if (command.query) rendered(command.query, command.query.name)
+  if (command.query) checkTemplate(command.query)
   const type = command.query?.search.connect ? 'set-connect-query' : 'set-prepared-query'
   const { index, result } = await registry.write({ type, ...command })
   if ('refused' in result) {

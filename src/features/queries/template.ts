@@ -1,14 +1,19 @@
 /** Templates: prepared queries that apply to every name with their prefix. */
+import { Budget } from '../../base/budget.ts'
 import { failure, isFailure } from '../../base/failure.ts'
-import { compilePattern, type Pattern } from '../../base/pattern.ts'
+import { compileCost, compilePattern, type Pattern } from '../../base/pattern.ts'
 import type { PreparedQueryData, Search } from './record.ts'
 
 /** Compiled once for each query; records never change. */
 const patterns = new WeakMap<object, Pattern>()
 
+const units = { variable: 1, character: 0.05 } as const
+const tooCostly =
+  'the template of the query takes too long to fill in; use a shorter name, fewer variables or a simpler Regexp'
+
 /**
  * The query for this name. Queries that are not templates are the same for all names. Throws `api.failed` for an
- * invalid template.
+ * invalid template, and `limits.too-costly`.
  */
 export function rendered<T extends Pick<PreparedQueryData, 'name' | 'template' | 'search'>>(
   query: T,
@@ -16,7 +21,9 @@ export function rendered<T extends Pick<PreparedQueryData, 'name' | 'template' |
 ): T {
   const { template, search } = query
   if (template.type === '') return query
+  const budget = new Budget(tooCostly)
   const words: Words = {
+    budget,
     variables: new Map([
       ['name.full', name],
       ['name.prefix', query.name],
@@ -24,18 +31,25 @@ export function rendered<T extends Pick<PreparedQueryData, 'name' | 'template' |
       // Network segments are a feature of Consul Enterprise.
       ['agent.segment', ''],
     ]),
-    groups: groupsIn(name, template),
+    groups: groupsIn(name, template, budget),
   }
   const filled = withTexts(search, (text, place) => fill(text, `Service.${place}`, words))
   const tags = template.removeEmptyTags ? (filled.tags ?? []).filter((tag) => tag !== '') : filled.tags
   return { ...query, search: { ...filled, tags } }
 }
 
-function groupsIn(name: string, template: PreparedQueryData['template']): readonly string[] {
+/** Throws like `rendered`, because later callers could not fix an error in the template. */
+export function checkTemplate(query: PreparedQueryData): void {
+  const { type, regexp } = query.template
+  if (type !== '') new Budget('the Regexp takes too long to compile; simplify it').spend(compileCost(regexp))
+  rendered(query, query.name)
+}
+
+function groupsIn(name: string, template: PreparedQueryData['template'], budget: Budget): readonly string[] {
   if (template.regexp === '') return []
   const pattern = patterns.get(template) ?? compile(template.regexp)
   patterns.set(template, pattern)
-  return pattern.groupsIn(name)
+  return pattern.groupsIn(name, budget)
 }
 
 function compile(regexp: string): Pattern {
@@ -71,24 +85,26 @@ function withTexts(search: Search, edit: (text: string, place: string) => string
 }
 
 interface Words {
+  readonly budget: Budget
   readonly variables: ReadonlyMap<string, string>
   /** The groups of the regular expression, with the whole match first; empty without a match. */
   readonly groups: readonly string[]
 }
 
 /** Replaces variables such as `${name.suffix}` and `${match(1)}`. `$$` is a dollar sign. */
-function fill(text: string, place: string, { variables, groups }: Words): string {
+function fill(text: string, place: string, { variables, groups, budget }: Words): string {
   return text.replace(
     /\$\$|\$\{([^}]*)(\}?)/g,
     (found, inner: string | undefined, end: string, at: number) => {
+      budget.spend(units.variable)
       if (inner === undefined) return '$'
       const [, variable, group] = /^\s*(?:([a-z_][\w.]*)|match\(\s*(-?\d+)\s*\))\s*$/i.exec(inner) ?? []
       if (end === '' || (variable === undefined && group === undefined)) {
         const allowed = [...variables.keys(), 'match(1)'].map((each) => `\${${each}}`).join(', ')
         throw refusal(`Bad format '${text}' in ${place}: there is no ${found}, only ${allowed}`)
       }
-      if (variable === undefined) return groups[Number(group)] ?? ''
-      const word = variables.get(variable)
+      const word = variable === undefined ? (groups[Number(group)] ?? '') : variables.get(variable)
+      budget.spend(units.character * (word?.length ?? 0))
       if (word !== undefined) return word
       const column = at + 3 + inner.search(/\S/)
       throw refusal(

@@ -1,4 +1,5 @@
 /** Filters that select the members a query is meant for. */
+import { Budget } from '../../base/budget.ts'
 import { isFailure } from '../../base/failure.ts'
 import { compilePattern } from '../../base/pattern.ts'
 import type { PoolMember, Query } from '../ports.ts'
@@ -14,21 +15,22 @@ export function filtersOf({ nodes, tags = {} }: Pick<Query, 'nodes' | 'tags'>): 
   return nodes ? [encodeFilter({ kind: 'nodes', names: nodes }), ...byTag] : byTag
 }
 
-/** An unknown filter excludes this member. */
+/** A filter that is unknown or too costly excludes this member. */
 export function isFor(filters: readonly Buffer[], member: Pick<PoolMember, 'name' | 'tags'>): boolean {
-  return filters.length <= filtersMax && filters.every((filter) => passes(filter, member))
+  const budget = new Budget('the filters of the query take too long')
+  return filters.length <= filtersMax && filters.every((filter) => passes(filter, member, budget))
 }
 
-function passes(bytes: Buffer, { name, tags }: Pick<PoolMember, 'name' | 'tags'>): boolean {
+function passes(bytes: Buffer, { name, tags }: Pick<PoolMember, 'name' | 'tags'>, budget: Budget): boolean {
   const filter = decodeFilter(bytes)
   if (!filter) return false
   if (filter.kind === 'nodes') return filter.names.includes(name)
   try {
     // Every object has a `constructor` property, which is not a tag.
     const value = Object.hasOwn(tags, filter.tag) ? tags[filter.tag] : undefined
-    return compilePattern(filter.pattern).foundIn(value ?? '')
+    return compilePattern(filter.pattern, budget).foundIn(value ?? '', budget)
   } catch (error) {
-    if (isFailure(error, 'pattern.malformed')) return false
+    if (isFailure(error, 'pattern.malformed') || isFailure(error, 'limits.too-costly')) return false
     throw error
   }
 }

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { serviceNodeFields } from '../../../src/api/filter/fields.ts'
+import { steppedUnitsMax } from '../../../src/base/budget.ts'
 import { filterOf, type Filter } from '../../../src/api/filter/filter.ts'
 import { QueryString } from '../../../src/api/query-string.ts'
 import { RegistryError } from '../../../src/base/failure.ts'
@@ -126,8 +127,47 @@ describe('an invalid filter returns the error message of Consul', () => {
   })
 })
 
-test('an expression is compiled once', () => {
-  expect(filter('Node == once')).toBe(filter('Node == once'))
+const anyOf = (count: number, clause: (at: number) => string): string =>
+  Array.from({ length: count }, (_, at) => clause(at)).join(' or ')
+
+test.each([
+  ['10,000 names', anyOf(10_000, (at) => `Node == "web-${at}"`)],
+  ['500 regular expressions', anyOf(500, (at) => `Node matches "^web-${at}$"`)],
+])('a filter with %s works', (_, expression) => {
+  const { keep } = filter(expression)
+  expect([keep({ Node: 'web-499' }), keep({ Node: 'db' })]).toEqual([true, false])
+})
+
+test.each([
+  ['comparisons', anyOf(100_000, () => 'Node==a')],
+  ['regular expressions', anyOf(100, (at) => `Node matches ".{900}${at}"`)],
+  ['escapes', `Node == "${String.raw`\n`.repeat(400_000)}"`],
+])('one budget for compiling covers all %s', (_, expression) => {
+  expect(() => filter(expression)).toThrow('the filter takes too long to compile')
+})
+
+test('a row has a budget, because its filter cannot pause', () => {
+  const { keep } = filter(anyOf(1_000, (at) => `"${at}" in ServiceTags`))
+  expect(() => keep({ ServiceTags: Array.from({ length: 16_000 }, () => 'a') })).toThrow('for one row')
+  expect(keep({ ServiceTags: ['999'] })).toBe(true)
+})
+
+test('all rows of a request share a budget, and the next request has its own', () => {
+  const expression = anyOf(10, (at) => `"${at}" in Node`)
+  const row = { Node: 'a'.repeat(1_000_000) }
+  const first = filter(expression)
+  expect(() => Array.from({ length: 1_000 }, () => first.keep(row))).toThrow('for all rows')
+  expect(filter(expression).keep(row)).toBe(false)
+  first.renew()
+  expect(first.keep(row)).toBe(false)
+})
+
+test('an ordinary filter works for any number of rows', () => {
+  const ordinary = filter('Node contains web')
+  const row = { Node: `web${'a'.repeat(15_000)}` }
+  let kept = 0
+  while (ordinary.spent() < 2 * steppedUnitsMax) kept += Number(ordinary.keep(row))
+  expect(kept).toBeGreaterThan(400_000)
 })
 
 test('no expression hangs or breaks us, however long or deep', () => {

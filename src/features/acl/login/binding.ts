@@ -1,5 +1,6 @@
 /** Applies the binding rules of an auth method: what a new login may do. */
 import { isIdentityName, policyTemplate, unfitVariables } from '../../../access/templates.ts'
+import { Budget } from '../../../base/budget.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { BindingRuleData, Grants } from '../../../state/access.ts'
 import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
@@ -26,6 +27,9 @@ export function matchingRules(
   method: AuthMethod,
   surroundings: Surroundings,
 ): readonly BindingRuleData[] {
+  const budget = new Budget(
+    'the selectors of the binding rules take too long for the claims of this token; simplify their regular expressions',
+  )
   return rules.filter((rule) => {
     const selector = selectors.get(rule) ?? compileSelector(rule.selector, method.fields)
     selectors.set(rule, selector)
@@ -34,7 +38,7 @@ export function matchingRules(
       warn(rule, sentence, { error: selector.fault }, surroundings)
       return false
     }
-    return checkMapped(rule, selector, method, surroundings) && selector.test(fields)
+    return checkMapped(rule, selector, method, surroundings) && selector.test(fields, budget)
   })
 }
 
@@ -95,7 +99,8 @@ export const allowsNothing = (bindings: Bindings): boolean =>
 /** Throws `api.failed` for a rule that can never apply. */
 export function checkRule(rule: BindingRuleData, method: AuthMethod, surroundings: Surroundings): void {
   const { bindType, bindName, bindVariable } = rule
-  const selector = compileSelector(rule.selector, method.fields)
+  const budget = new Budget('the Selector takes too long to compile; divide it among several binding rules')
+  const selector = compileSelector(rule.selector, method.fields, budget)
   if ('fault' in selector) throw refusal(`invalid Binding Rule: Selector is invalid: ${selector.fault}`)
   if (bindName === '') throw refusal('Invalid Binding Rule: no BindName is set')
   if (bindVariable !== undefined && bindType !== 'templated-policy') {
@@ -133,7 +138,9 @@ function boundVariable({ bindName, bindVariable = '' }: BindingRuleData, variabl
 
 /** Replaces variables such as `${serviceaccount.name}`. Values become lower case, like service names. */
 function filledIn(text: string, variables: Variables): string {
-  return text.replace(/\$\{\s*([^}]*?)\s*\}/g, (_, variable: string) => {
+  return text.replace(/\$\{([^}]*)(\}?)/g, (found, inner: string, end: string) => {
+    if (end === '') return found
+    const variable = inner.trim()
     const value = variables.get(variable)
     if (value !== undefined) return value.toLowerCase()
     const known = [...variables.keys()].map((name) => `\${${name}}`).join(', ')

@@ -3,6 +3,7 @@ import { compile, Unfit, type Test } from '../../../api/filter/compile.ts'
 import type { Comparison, Expression } from '../../../api/filter/expression.ts'
 import type { Field, Fields } from '../../../api/filter/fields.ts'
 import { parse, SyntaxFault } from '../../../api/filter/parse.ts'
+import { unlimited, type Budget } from '../../../base/budget.ts'
 
 const text: Field = { kind: 'text' }
 
@@ -24,13 +25,17 @@ export interface Selector {
   readonly isStricterThanConsul: boolean
 }
 
-/** Returns the reason if the selector is invalid. An empty one selects everybody. */
-export function compileSelector(source: string, fields: Fields): Selector | { readonly fault: string } {
+/** Returns the reason if the selector is invalid. An empty one selects everybody. Throws `limits.too-costly`. */
+export function compileSelector(
+  source: string,
+  fields: Fields,
+  budget: Budget = unlimited,
+): Selector | { readonly fault: string } {
   if (source === '') return { test: () => true, names: [], isStricterThanConsul: false }
   try {
-    const expression = parse(source)
+    const expression = parse(source, budget)
     // Reports invalid fields and patterns, which the guards need not expect then.
-    compile(expression, fields)
+    compile(expression, fields, budget)
     const names = new Set<string>()
     let isStricterThanConsul = false
     const guarded = mapComparisons(expression, false, (comparison, isNegated) => {
@@ -59,7 +64,7 @@ function guardedComparison(
   const field = fields[holder]
   if (name === undefined || field?.kind !== 'dictionary') return undefined
   const test = compile(comparison, fields)
-  const admits = (claims: object): boolean => test({ [holder]: claims }) !== isNegated
+  const admits = (claims: object): boolean => test({ [holder]: claims }, unlimited) !== isNegated
   if (!admits({}) || admits({ [name]: field.each.kind === 'text' ? '' : [] })) return undefined
   const isPresent: Comparison = { kind: 'comparison', selector: [holder], operator: 'In', value: name }
   if (isNegated) return { kind: 'or', parts: [{ kind: 'not', part: isPresent }, comparison] }

@@ -6,8 +6,9 @@ import { refuseForeign } from '../../../api/reading/read-options.ts'
 import { read, write } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
 import { errorReply } from '../../../api/replies.ts'
+import type { Budget } from '../../../base/budget.ts'
 import { failure } from '../../../base/failure.ts'
-import { TimeSlice } from '../../../base/steps.ts'
+import { runSteps, type Steps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import * as decode from '../../../records/decode.ts'
@@ -26,7 +27,8 @@ import {
 } from './rights.ts'
 import { entryQuery, entryTable } from './table.ts'
 import { unsupportedKind } from './unsupported.ts'
-import { acceptedEntry } from './validation/validate.ts'
+import { patternsBudget } from './validation/patterns.ts'
+import { acceptInSteps } from './validation/validate.ts'
 
 export { listExported } from './exported.ts'
 export { readChanges } from './replication.ts'
@@ -86,10 +88,31 @@ async function readEntry(
   return errorReply(failure('api.not-found', { reason }), reply.headers)
 }
 
-export const putEntry = inPrimary((context, call) => {
-  const put = acceptedEntry(decodeEntry(decode.decodeBody(call.request.body, raw, trouble)))
+export const putEntry = inPrimary(async (context, call) => {
+  const json = decode.decodeBody(call.request.body, raw, trouble)
+  const put = await runSteps(accept(call, json, { budget: patternsBudget() }), 1)
   return applyChanges(context, call, [{ put, cas: casOf(call) }])
 })
+
+/** Only those who may write the entry make the server decode and validate it. */
+function* accept(
+  { rights }: Call,
+  json: unknown,
+  { budget, label }: { readonly budget: Budget; readonly label?: string },
+): Steps<ConfigEntry> {
+  const [kind, name] = [memberOf(json, 'kind'), memberOf(json, 'name')]
+  const require = (id: EntryId): void => {
+    const needed = writePermission(id)
+    rights.require(needed.resource, needed.access, needed.name)
+  }
+  // Decoding reports a kind or a name that is wrong.
+  if (isEntryKind(kind) && typeof name === 'string' && name !== '') require({ kind, name })
+  yield
+  const entry = decodeEntry(json, label)
+  if (entry.name !== '') require(entry)
+  yield
+  return yield* acceptInSteps(entry, budget)
+}
 
 export const deleteEntry = inPrimary(async (context, call) => {
   const { kind, name } = pathOf(call)
@@ -128,26 +151,23 @@ export const applyBatch = inPrimary(async (context, call) => {
   }
   if (operations.length === 0)
     throw failure('api.bad-request', { reason: 'the batch is empty; give at least one Set or Delete' })
-  const slice = new TimeSlice()
-  const changes: EntryChange[] = []
-  for (const [at, operation] of operations.entries()) {
-    changes.push(changeOf(operation, at))
-    if (slice.isUsedUp) await slice.renew()
-  }
-  return applyChanges(context, call, changes)
+  return applyChanges(context, call, await runSteps(changesOf(call, operations), operations.length))
 })
 
-function changeOf({ Set, Delete, CAS: cas }: ReturnType<typeof readBatch>[number], at: number): EntryChange {
-  if (!Set === !Delete)
-    throw failure('api.bad-request', { reason: `${trouble}: [${at}] needs either Set or Delete` })
-  const name = decode.text(memberOf(Set ?? Delete, 'name'))
-  if (Delete) return { delete: idToDelete(memberOf(Delete, 'kind'), name), cas }
-  return {
-    put: acceptedEntry(
-      decodeEntry(Set, `[${at}] ${decode.text(memberOf(Set, 'kind'))}/${name}`.slice(0, 200)),
-    ),
-    cas,
+function* changesOf(call: Call, operations: ReturnType<typeof readBatch>): Steps<EntryChange[]> {
+  const budget = patternsBudget()
+  const changes: EntryChange[] = []
+  for (const [at, { Set, Delete, CAS: cas }] of operations.entries()) {
+    if (!Set === !Delete)
+      throw failure('api.bad-request', { reason: `${trouble}: [${at}] needs either Set or Delete` })
+    const [kind, name] = [memberOf(Set ?? Delete, 'kind'), decode.text(memberOf(Set ?? Delete, 'name'))]
+    if (Delete) changes.push({ delete: idToDelete(kind, name), cas })
+    else {
+      const label = `[${at}] ${decode.text(kind)}/${name}`.slice(0, 200)
+      changes.push({ put: yield* accept(call, Set, { budget, label }), cas })
+    }
   }
+  return changes
 }
 
 async function applyChanges(
@@ -156,6 +176,8 @@ async function applyChanges(
   changes: readonly EntryChange[],
 ): Promise<ApiReply> {
   refuseForeign(request, context.registry.datacenter)
+  // Validating may have taken seconds.
+  if (rights.areOutdated) await rights.renew()
   for (const change of changes) {
     const needed = 'put' in change ? putPermissions(change.put) : [writePermission(change.delete)]
     for (const { resource, access, name } of needed) rights.require(resource, access, name)

@@ -4,6 +4,7 @@ import { refuseForeign } from '../../../api/reading/read-options.ts'
 import { write, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { failure } from '../../../base/failure.ts'
+import { runSteps } from '../../../base/steps.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { decodeBody, each, ignored, onlyDefault, unsupported } from '../../../records/decode.ts'
 import { record } from '../../../records/record.ts'
@@ -13,9 +14,9 @@ import { intentionSource, type IntentionSource } from '../entries/kinds/service-
 import { normalizeEntry } from '../entries/normalize.ts'
 import { requireAllSpellings } from '../entries/rights.ts'
 import { entriesOf } from '../entries/table.ts'
-import { unsupportedIn } from '../entries/unsupported.ts'
+import { patternsBudget } from '../entries/validation/patterns.ts'
 import { metaProblems } from '../entries/validation/rules.ts'
-import { entryBytesMax, problemIn } from '../entries/validation/validate.ts'
+import { entryBytesMax, findProblem } from '../entries/validation/validate.ts'
 import { emptyIntentions, noSuchId, type SourceChange } from './change.ts'
 import { intentionFields, type Intention } from './intention.ts'
 import { connectionIn, refusal } from './parameters.ts'
@@ -48,9 +49,9 @@ function readIntention(body: Buffer): Intention {
 
 export async function putByNames(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { source: sourceName, destination } = connectionIn(call.query)
-  const given = { ...readIntention(call.request.body), sourceName, destinationName: destination }
   call.rights.require('intention', 'write', destination)
-  const source = sourceOf(given)
+  const given = { ...readIntention(call.request.body), sourceName, destinationName: destination }
+  const source = await sourceOf(given)
   if (Object.keys(given.meta).length > 0) {
     await context.registry.readBarrier('default')
     // Clients send back what they have read, and that is the metadata of the entry.
@@ -74,7 +75,7 @@ export async function createWithId(context: RegistryContext, call: Call): Promis
   const given = readIntention(call.request.body)
   call.rights.require('intention', 'write', given.destinationName)
   if (given.id !== '') throw refusal('ID must be empty when creating a new intention')
-  const source = sourceWithId({ ...given, id: context.registry.newId(), createdAt: undefined })
+  const source = await sourceWithId({ ...given, id: context.registry.newId(), createdAt: undefined })
   return withId(await change(context, call, given.destinationName, { operation: 'create', source }), source)
 }
 
@@ -87,7 +88,7 @@ export async function updateById(context: RegistryContext, call: Call): Promise<
       `Cannot modify Destination of an intention once it exists, here from ${names}; create another one`,
     )
   }
-  const source = sourceWithId({ ...given, id: before.legacyId, createdAt: before.legacyCreateTime })
+  const source = await sourceWithId({ ...given, id: before.legacyId, createdAt: before.legacyCreateTime })
   return withId(await change(context, call, entry.name, { operation: 'update', source }), source)
 }
 
@@ -127,14 +128,14 @@ function withId(reply: ApiReply, { legacyId }: IntentionSource): ApiReply {
 }
 
 /** Checks it as the only source of its entry. */
-function sourceOf({
+async function sourceOf({
   sourceName,
   destinationName,
   action,
   permissions,
   description,
   sourceType,
-}: Intention): IntentionSource {
+}: Intention): Promise<IntentionSource> {
   if (sourceName === '') throw refusal('SourceName must be set')
   if (destinationName === '') throw refusal('DestinationName must be set')
   const source = {
@@ -146,7 +147,7 @@ function sourceOf({
     type: sourceType,
   }
   const entry = normalizeEntry({ ...emptyIntentions(destinationName), sources: [source] })
-  const problem = unsupportedIn(entry)[0] ?? problemIn(entry)
+  const problem = await runSteps(findProblem(entry, patternsBudget()), 1)
   if (problem === undefined) return entry.sources[0] as IntentionSource
   throw refusal(
     problem
@@ -156,7 +157,7 @@ function sourceOf({
   )
 }
 
-function sourceWithId(given: Intention): IntentionSource {
+async function sourceWithId(given: Intention): Promise<IntentionSource> {
   if (given.permissions.length > 0) {
     throw refusal(
       'Permissions must not be set when using the legacy APIs; use PUT /v1/connect/intentions/exact',
@@ -166,7 +167,7 @@ function sourceWithId(given: Intention): IntentionSource {
   if (problem !== undefined) throw refusal(problem)
   const nowMs = Date.now()
   return {
-    ...sourceOf(given),
+    ...(await sourceOf(given)),
     legacyId: given.id,
     legacyMeta: given.meta,
     legacyCreateTime: given.createdAt ?? nowMs,

@@ -1,5 +1,4 @@
 /** Rules for what matches and changes HTTP requests. Envoy would reject a bad rule, and keep the old ones in force. */
-import { compilePattern } from '../../../../base/pattern.ts'
 import type { HttpPermission } from '../kinds/service-intentions.ts'
 import type { QueryParam, RouteHeader } from '../kinds/service-router.ts'
 import type { HeaderModifiers } from '../kinds/shared.ts'
@@ -20,7 +19,6 @@ export function* matchProblems(match: Match): Problems {
   for (const [field, value] of Object.entries({ PathExact: pathExact, PathPrefix: pathPrefix })) {
     if (value !== '' && !value.startsWith('/')) yield `${field} ${quoted(value)} must begin with "/"`
   }
-  yield* regexProblems('PathRegex', pathRegex)
   yield* inEach('Header', match.header, headerProblems)
   for (const method of match.methods) yield* oneOf('Methods', method || ' ', methods)
   yield* distinct('Methods', match.methods)
@@ -32,28 +30,18 @@ function* headerProblems(header: RouteHeader & { readonly contains?: string }): 
   if (!headerName.test(name.replace(/^:/, ''))) yield `Name ${quoted(name)} is not the name of a header`
   const conditions = { Present: present, Exact: exact, Prefix: prefix, Suffix: suffix, Regex: regex }
   yield* exactlyOne(name, { ...conditions, ...(contains !== undefined && { Contains: contains }) })
-  yield* regexProblems('Regex', regex)
 }
 
 export function* queryProblems({ name, present, exact, regex }: QueryParam): Problems {
   yield* required('Name', name)
   yield* atMostBytes('Name', name, 1_024)
   yield* exactlyOne(name, { Present: present, Exact: exact, Regex: regex })
-  yield* regexProblems('Regex', regex)
 }
 
 function* exactlyOne(name: string, conditions: Readonly<Record<string, string | boolean>>): Problems {
   const given = Object.values(conditions).filter(Boolean).length
   if (given !== 1)
     yield `Name ${quoted(name)} has ${given} conditions; give exactly one of ${Object.keys(conditions).join(', ')}`
-}
-
-function* regexProblems(field: string, regex: string): Problems {
-  try {
-    if (regex !== '') compilePattern(regex)
-  } catch (error) {
-    yield `${field} ${quoted(regex)} is not a regular expression in the syntax of RE2: ${(error as Error).message}`
-  }
 }
 
 /** Header values and paths end at these. */

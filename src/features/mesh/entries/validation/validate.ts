@@ -1,11 +1,14 @@
 /** Checks one normalized entry by itself. `chain/check.ts` checks entries against each other. Pure. */
+import type { Budget } from '../../../../base/budget.ts'
 import { failure } from '../../../../base/failure.ts'
+import type { Steps } from '../../../../base/steps.ts'
 import { entryJson, entryLabel, type ConfigEntry } from '../entry.ts'
 import { normalizeEntry, withoutLegacyId } from '../normalize.ts'
 import { unsupportedIn } from '../unsupported.ts'
 import { meshProblems, proxyDefaultsProblems, serviceDefaultsProblems } from './defaults.ts'
 import { exportedProblems, ingressProblems, terminatingProblems } from './gateways.ts'
 import { intentionsProblems } from './intentions.ts'
+import { chargePatterns, patternProblem, patternsIn } from './patterns.ts'
 import { resolverProblems, routerProblems, splitterProblems } from './routing.ts'
 import { atMostBytes, metaProblems, required, type Problems } from './rules.ts'
 
@@ -15,21 +18,48 @@ const nameBytesMax = 512
 
 /** The entry to store for one that a user wrote as a whole. Throws `api.failed`, status 500 as in Consul. */
 export function acceptedEntry(given: ConfigEntry): ConfigEntry {
-  const entry = normalizeEntry(
+  const entry = asStored(given)
+  return unlessRefused(entry, unsupportedIn(entry)[0] ?? problemIn(entry))
+}
+
+/** The same for a request. It also throws `limits.too-costly`. */
+export function* acceptInSteps(given: ConfigEntry, budget: Budget): Steps<ConfigEntry> {
+  const entry = asStored(given)
+  return unlessRefused(entry, yield* findProblem(entry, budget))
+}
+
+/** The first reason to refuse a normalized entry. Regular expressions come last, and take one step each. */
+export function* findProblem(entry: ConfigEntry, budget: Budget): Steps<string | undefined> {
+  yield
+  const [problem = problemsIn(entry).next().value] = unsupportedIn(entry)
+  if (problem !== undefined) return problem
+  const patterns = [...patternsIn(entry)]
+  yield* chargePatterns(patterns, budget)
+  for (const pattern of patterns) {
+    yield
+    const found = patternProblem(pattern)
+    if (found !== undefined) return found
+  }
+  return undefined
+}
+
+function asStored(given: ConfigEntry): ConfigEntry {
+  return normalizeEntry(
     given.kind === 'service-intentions' ? { ...given, sources: given.sources.map(withoutLegacyId) } : given,
   )
-  const problem = unsupportedIn(entry)[0] ?? problemIn(entry)
+}
+
+function unlessRefused(entry: ConfigEntry, problem: string | undefined): ConfigEntry {
   if (problem === undefined) return entry
   throw failure('api.failed', { reason: `${entryLabel(entry).slice(0, 200)}: ${problem}` })
 }
 
 /** The first problem, with its field and value. */
 export function problemIn(entry: ConfigEntry): string | undefined {
-  const [problem] = problemsIn(entry)
-  return problem
+  return problemsIn(entry).next().value ?? Array.from(patternsIn(entry), patternProblem).find(Boolean)
 }
 
-function* problemsIn(entry: ConfigEntry): Problems {
+function* problemsIn(entry: ConfigEntry): Generator<string, undefined> {
   yield* required('Name', entry.name)
   yield* atMostBytes('Name', entry.name, nameBytesMax)
   yield* metaProblems('Meta', entry.meta)
