@@ -66,7 +66,7 @@ export const metricTable = {
   },
   'protection.instances': {
     kind: 'gauge',
-    help: 'Failed instances that protection keeps in use; on all servers',
+    help: 'Instances that protection keeps in use; on all servers',
   },
   'protection.started': { kind: 'counter', help: 'Protections that started; counted on the leader' },
   'protection.expired': {

@@ -1,4 +1,5 @@
 /** An instance of a service with its node, as JSON. */
+import { maskedOutput } from '../base/rules/protected-status.ts'
 import type { CheckRecord, CheckStatus, ServiceInstance } from '../state/records.ts'
 import { checkJson } from './check.ts'
 import { nodeJson, outerNodeJson } from './node.ts'
@@ -23,7 +24,7 @@ export function instanceJson(
 /** Many clients drop instances by the status of their checks, even from an answer to `?passing`. */
 function atWorst(status: CheckStatus, check: CheckRecord): CheckRecord {
   if (status === 'critical' || check.status === 'passing' || check.status === status) return check
-  return { ...check, status, output: `Protected against mass failure, but ${check.status}: ${check.output}` }
+  return { ...check, status, output: maskedOutput(check.status, check.output) }
 }
 
 /** A row of `/v1/catalog/service/:name`. */

@@ -85,6 +85,32 @@ test('a canary goes from 5 % to 100 % and back', async () => {
   pool.close()
 })
 
+test('with a splitter, the page shows its shares, and says for whom those of the weights hold', async () => {
+  const Subsets = { v1: { Filter: '"v1" in Service.Tags' }, v2: { Filter: '"v2" in Service.Tags' } }
+  const Splits = [
+    { Weight: 90, ServiceSubset: 'v1' },
+    { Weight: 10, ServiceSubset: 'v2' },
+  ]
+  const entries = [
+    { Kind: 'service-defaults', Name: 'shop', Protocol: 'http' },
+    { Kind: 'service-resolver', Name: 'shop', Subsets },
+    { Kind: 'service-splitter', Name: 'shop', Splits },
+  ]
+  for (const entry of entries) await agent.put('/v1/config', entry)
+  await open('services/shop')
+  await button('Shift traffic').click()
+  await page.getByRole('dialog').locator('.notice li', { hasText: 'shop · v210%' }).waitFor()
+  await page.getByLabel('Their share in percent').fill('0')
+  await confirm('Shift traffic')
+  await page.locator('.traffic .notice li', { hasText: 'shop · v190%' }).waitFor()
+  await page.locator('.traffic').getByText('Shares for DNS and the SDK').waitFor()
+  await page.locator('.share', { hasText: /^Weight 0$/ }).waitFor()
+  await button('Reset weights').click()
+  await confirm('Reset weights')
+  await eventually('the weights are reset', async () => (await client.catalog.overrides()).length === 0)
+  for (const { Kind } of entries.toReversed()) await agent.api.request('DELETE', `/v1/config/${Kind}/shop`)
+})
+
 test('an instance keeps its weight while its node is drained, and while it is gone', async () => {
   await open('services/shop')
   await button('Details of shop-3').click()

@@ -39,7 +39,7 @@ export function serviceDetail(page, name) {
   const traffic = new Traffic(name, {
     actions,
     overrides,
-    redraw: page.redraw,
+    page,
     instances: () => instances.value ?? [],
   })
   const rows = new InstanceRows(page.redraw, actions, overrides)

@@ -10,18 +10,22 @@ const statusOf = ({ Checks }) => worst(countChecks(Checks))
 
 /** @param {Instance} instance */
 export const weightOf = (instance) =>
-  statusOf(instance) === 'warning' ? instance.Service.Weights.Warning : instance.Service.Weights.Passing
+  statusOf(instance) === 'warning' && !instance.Protected
+    ? instance.Service.Weights.Warning
+    : instance.Service.Weights.Passing
 
 /**
- * The share of each instance, from 0 to 1. If all usable ones have weight 0, they get equal shares.
+ * The share of each instance, from 0 to 1. It is a copy of `src/base/rules/traffic.ts`, and a test holds both equal.
  *
  * @param {readonly Instance[]} instances
  */
 export function sharesOf(instances) {
-  const usable = instances.filter((instance) => statusOf(instance) !== 'critical')
+  const healthy = instances.filter((instance) => statusOf(instance) !== 'critical')
+  const usable = instances.filter((instance) => statusOf(instance) !== 'critical' || instance.Protected)
+  const isByWeight = (healthy.length > 0 ? healthy : usable).some((instance) => weightOf(instance) > 0)
   const total = usable.reduce((sum, instance) => sum + weightOf(instance), 0)
   return new Map(
-    usable.map((instance) => [instance, total > 0 ? weightOf(instance) / total : 1 / usable.length]),
+    usable.map((instance) => [instance, isByWeight ? weightOf(instance) / total : 1 / usable.length]),
   )
 }
 
@@ -67,9 +71,9 @@ export function weightsFor(percent, chosen, others) {
   return { chosen: first, others: second }
 }
 
-/** Only passing instances have their full weight. @param {readonly Instance[]} some */
+/** Only passing and protected instances have their full weight. @param {readonly Instance[]} some */
 const countOf = (some) =>
-  some.filter((instance) => statusOf(instance) === 'passing').length || some.length || 1
+  some.filter((instance) => statusOf(instance) === 'passing' || instance.Protected).length || some.length || 1
 
 /** @param {number} a @param {number} b @returns {number} */
 const greatestDivisor = (a, b) => (b === 0 ? a : greatestDivisor(b, a % b))

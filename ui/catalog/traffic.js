@@ -1,15 +1,17 @@
 /** Shows how the traffic of a service is divided, and changes that with overrides of weights. */
 import { h } from '../parts/dom.js'
 import { percent, say, sentence, verbatim } from '../parts/language.js'
+import { optional } from '../parts/live.js'
 import { originFields, originLine, removeOverride, setOverrides } from './overrides.js'
 import { byTag, sharesOf, sumOf, weightOf, weightsFor, withWeight } from './shares.js'
 
 /**
- * @import { Instance } from '../answers.d.ts'
+ * @import { Chain, Instance } from '../answers.d.ts'
  * @import { Actions } from '../parts/actions.js'
  * @import { Child } from '../parts/dom.js'
+ * @import { Live, Page } from '../parts/live.js'
  * @import { Overrides } from './overrides.js'
- * @typedef {{ actions: Actions, overrides: Overrides, redraw: () => void, instances: () => readonly Instance[] }} Parts
+ * @typedef {{ actions: Actions, overrides: Overrides, page: Page, instances: () => readonly Instance[] }} Parts
  */
 
 /** Some services have a tag for each instance. */
@@ -18,6 +20,8 @@ const tagsShownMax = 8
 export class Traffic {
   #name
   #parts
+  /** @type {Live<{ Chain: Chain }> | undefined} */
+  #chain
   /** @type {{ of?: readonly Instance[], shares: ReadonlyMap<Instance, number>, tags: ReadonlyMap<string, Instance[]>, isEven: boolean }} */
   #known = { shares: new Map(), tags: new Map(), isEven: true }
 
@@ -34,6 +38,37 @@ export class Traffic {
     return (this.#known = { of, shares: sharesOf(of), tags: byTag(of), isEven })
   }
 
+  /** Set if configuration entries divide the calls of the mesh before weights do. It is read only where shares are shown. */
+  get #routing() {
+    this.#chain ??= optional(`/v1/discovery-chain/${encodeURIComponent(this.#name)}`, this.#parts.page, 3_000)
+    const chain = this.#chain.value?.Chain
+    const start = chain?.Nodes[chain.StartNode]
+    if (!chain || !start) return undefined
+    const target = chain.Targets[start.Resolver?.Target ?? '']
+    const isWhole = target?.Service.toLowerCase() === this.#name.toLowerCase() && !target.ServiceSubset
+    return isWhole ? undefined : { chain, splits: start.Splits ?? [] }
+  }
+
+  /** Says for whom the shares by weight hold, and what the mesh does instead. */
+  #routingNotice() {
+    const routing = this.#routing
+    if (!routing) return false
+    const { Nodes, Targets } = routing.chain
+    const rows = routing.splits.map(({ Weight = 0, NextNode }) => {
+      const { Service = NextNode, ServiceSubset: subset } =
+        Targets[Nodes[NextNode]?.Resolver?.Target ?? ''] ?? {}
+      return shareRow(verbatim(subset ? `${Service} · ${subset}` : Service), Weight / 100)
+    })
+    return [
+      h(
+        'div.notice.warning.routed',
+        h('p', sentence('meshDivides', { name: this.#name })),
+        rows.length > 0 && h('ul.shares', rows),
+      ),
+      h('b', say('sharesOutsideMesh')),
+    ]
+  }
+
   shiftButton() {
     return this.#now.tags.size > 0 && h('button', { onclick: () => this.#askToShift() }, say('shiftTraffic'))
   }
@@ -41,12 +76,11 @@ export class Traffic {
   /** For the line of an instance, if weights differ. @param {Instance} instance */
   shareOf(instance) {
     const { shares, isEven } = this.#now
-    return (
-      !isEven &&
-      h(
-        'span.share',
-        say('shareAndWeight', { share: percent(shares.get(instance) ?? 0), weight: weightOf(instance) }),
-      )
+    if (isEven) return false
+    const [share, weight] = [percent(shares.get(instance) ?? 0), weightOf(instance)]
+    return h(
+      'span.share',
+      this.#routing ? say('weightIs', { weight }) : say('shareAndWeight', { share, weight }),
     )
   }
 
@@ -72,7 +106,7 @@ export class Traffic {
         h('div', h('b', say('weightsOverridden', { count: origins.length })), originLine(latest)),
         h('button', { onclick: () => this.#askToReset() }, say('resetWeights')),
       ),
-      rows.length > 0 && h('ul.shares', rows),
+      rows.length > 0 && [h('div', this.#routingNotice()), h('ul.shares', rows)],
     )
   }
 
@@ -92,7 +126,7 @@ export class Traffic {
     const [first = ''] = [...tags.keys()].toSorted((a, b) => shareOf(a) - shareOf(b))
     const initial = Math.round(100 * shareOf(first))
     const typed = { tag: first, percent: initial }
-    const { actions, redraw, instances } = this.#parts
+    const { actions, page, instances } = this.#parts
     const option = (/** @type {string} */ tag) =>
       h('option', { value: tag, selected: tag === first, translate: 'no' }, tag)
     actions.ask(() => {
@@ -105,7 +139,7 @@ export class Traffic {
       ]
       const choose = (/** @type {{ target: HTMLSelectElement }} */ { target }) => {
         typed.tag = target.value
-        redraw()
+        page.redraw()
       }
       return {
         title: say('shiftTraffic'),
@@ -117,6 +151,7 @@ export class Traffic {
             h('select', { onchange: choose }, [...tags.keys()].map(option)),
           ),
           this.#numberField(say('shareInPercent'), { initial, max: 100 }, (value) => (typed.percent = value)),
+          h('div', this.#routingNotice()),
           preview(groups),
           originFields(false),
         ],
@@ -144,6 +179,7 @@ export class Traffic {
         about: sentence('weightChanges', { name: service.ID }),
         fields: [
           this.#numberField(say('weight'), { initial, max: 65_535 }, (value) => (weight = value)),
+          h('div', this.#routingNotice()),
           preview(groups),
           originFields(false),
         ],
@@ -158,7 +194,7 @@ export class Traffic {
   #numberField(label, { initial, max }, take) {
     const oninput = (/** @type {{ target: HTMLInputElement }} */ { target }) => {
       if (target.validity.valid) take(target.valueAsNumber)
-      this.#parts.redraw()
+      this.#parts.page.redraw()
     }
     return h(
       'label.field',

@@ -210,8 +210,11 @@ export const texts = {
   weight: 'Weight',
   weightIs: 'Weight {weight}',
   shareAndWeight: '{share} · weight {weight}',
+  meshDivides:
+    'Calls through the mesh follow the splitter, router or resolver of {name} first. Weights only divide the calls within a subset, and weight 0 does not empty one.',
+  sharesOutsideMesh: 'Shares for DNS and the SDK',
   setWeight: 'Set weight',
-  weightChanges: '{name} gets traffic in proportion to its weight, and none with 0.',
+  weightChanges: '{name} gets traffic in proportion to its weight, and with 0 only if no other can take it.',
   weightsOverridden: {
     one: 'The weight of {count} instance is overridden',
     other: 'The weights of {count} instances are overridden',

@@ -188,8 +188,11 @@ export const texts = {
   weight: '权重',
   weightIs: '权重 {weight}',
   shareAndWeight: '{share} · 权重 {weight}',
+  meshDivides:
+    '经过服务网格的调用首先遵循 {name} 的分流器、路由器或解析器。权重只在子集内部分配调用，权重为 0 不会清空子集。',
+  sharesOutsideMesh: 'DNS 和 SDK 的流量占比',
   setWeight: '设置权重',
-  weightChanges: '{name} 按权重比例接收流量；权重为 0 时不接收流量。',
+  weightChanges: '{name} 按权重比例接收流量；权重为 0 时，仅在没有其他实例可用时接收流量。',
   weightsOverridden: '{count} 个实例的权重已被覆盖',
   resetWeights: '重置权重',
   weightsReturn: '{name} 的所有实例将恢复为注册时的权重。',

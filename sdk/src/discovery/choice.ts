@@ -1,10 +1,11 @@
 /** Spreads requests over the instances of a service. */
 import type { Instance } from './instance.ts'
+import { trafficWeights, type Weighed } from './traffic.ts'
 
 /** Instances that refused a connection rest this long, unless there is no other. */
 const restMs = 5_000
 
-type Place = Pick<Instance, 'host' | 'weight' | 'zone'>
+export type Place = Pick<Instance, 'host' | 'zone'> & Weighed
 
 /**
  * Each instance gets its share by weight, in an even order (smooth weighted round robin). Instances in the own zone are
@@ -43,16 +44,17 @@ export class Choice<One extends Place = Instance> {
     const awake = left.filter(({ host }) => (this.#restsUntil.get(host) ?? 0) <= this.#nowMs())
     const able = awake.length > 0 ? awake : left
     // Weight 0 means no requests, unless nobody in any zone can take them.
-    const willing = able.some(({ weight }) => weight > 0) ? able.filter(({ weight }) => weight > 0) : able
+    const weightOf = trafficWeights(able)
+    const willing = able.filter((instance) => weightOf(instance) > 0)
     const near = willing.filter(({ zone }) => this.#zone !== '' && zone === this.#zone)
-    return this.#fairest(near.length > 0 ? near : willing)
+    return this.#fairest(near.length > 0 ? near : willing, weightOf)
   }
 
-  #fairest(among: readonly One[]): One | undefined {
+  #fairest(among: readonly One[], weightOf: (instance: One) => number): One | undefined {
     let best: One | undefined
     let total = 0
     for (const instance of among) {
-      const weight = Math.max(1, instance.weight)
+      const weight = weightOf(instance)
       total += weight
       const credit = (this.#credits.get(instance.host) ?? 0) + weight
       this.#credits.set(instance.host, credit)

@@ -28,7 +28,7 @@ export const isUsable = ({ status, isProtected }: Instance): boolean =>
   status !== 'critical' || isProtected === true
 
 export function instanceOf({ Node, Service, Checks, Protected }: HealthEntry): Instance {
-  const status = worstOf(Checks.map((check) => check.Status))
+  const status = worstOf(Checks.map((check) => (Protected ? realStatusOf(check) : check.Status)))
   const address = Service.Address || Node.Address
   const meta = Service.Meta ?? {}
   const weights = Service.Weights as HealthEntry['Service']['Weights'] | undefined
@@ -59,6 +59,12 @@ export function atPort(instance: Instance, name: string): Instance | undefined {
 
 function hostOf(address: string, port: number): string {
   return `${address.includes(':') ? `[${address}]` : address}:${port}`
+}
+
+/** `passing` and `protect-status` show a better status for a protected instance, and put the real one in the output. */
+function realStatusOf({ Status, Output }: HealthEntry['Checks'][number]): Status {
+  const real = /^Protected against mass failure, but (warning|critical)/.exec(Output)?.[1]
+  return Status === 'critical' ? Status : ((real as Status | undefined) ?? Status)
 }
 
 function worstOf(all: readonly Status[]): Status {

@@ -1,11 +1,8 @@
 /** Spreads calls over the connected instances, by weight and zone. */
 import { connectivityState as states, experimental } from '@grpc/grpc-js'
-import { Choice } from '../discovery/choice.ts'
-import type { Instance } from '../discovery/instance.ts'
+import { Choice, type Place } from '../discovery/choice.ts'
 
 const name = 'consul_instances'
-
-type Place = Pick<Instance, 'host' | 'weight' | 'zone'>
 
 /** What the resolver knows about the instances, besides their addresses. */
 export interface BalancerConfig {

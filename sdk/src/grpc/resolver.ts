@@ -125,7 +125,13 @@ class Resolver implements experimental.Resolver {
       loadBalancingConfig: [
         balancingConfig({
           zone,
-          instances: instances.map(({ host, weight, zone }) => ({ host, weight, zone })),
+          instances: instances.map(({ host, weight, zone, status, isProtected }) => ({
+            host,
+            weight,
+            zone,
+            status,
+            ...(isProtected && { isProtected }),
+          })),
         }),
       ],
     }

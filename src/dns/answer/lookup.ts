@@ -13,18 +13,12 @@ import {
 } from './answer.ts'
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
+import { canTakeTraffic, judgeChosen, judgeOf, listedOf, type Judge } from './candidates.ts'
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
 import { atPort, findPort, portInTag } from './named-ports.ts'
 import { addressRecord, metaRecords, nsTargetAt, recordOf, soaRecord } from './records.ts'
-import {
-  addressWeights,
-  hasWeight,
-  isHealthy,
-  nodeAddress,
-  serviceAddress,
-  serviceRows,
-} from './service-rows.ts'
+import { addressWeights, nodeAddress, serviceAddress, serviceRows } from './service-rows.ts'
 import { serviceTtl } from './service-ttl.ts'
 import { subjectOf, type LocalNames, type ServiceName, type Subject } from './subject.ts'
 import { weightsOf, type Weights } from './weights.ts'
@@ -158,7 +152,13 @@ export class Lookup {
       const { usable, isAbove } = this.#usable(subject.names, asked)
       if (usable.length === 0) return this.#nothing(asked, isAbove ? rcode.none : rcode.noSuchName)
       const isTold = !subject.isSrvOnly || asked.type === recordType.srv
-      return isTold ? this.#service(usable, asked) : this.#nothing(asked, rcode.none)
+      return isTold
+        ? this.#service(
+            usable,
+            judgeOf(this.#settings, () => true),
+            asked,
+          )
+        : this.#nothing(asked, rcode.none)
     }
     const exists = subject.kind === 'between' && this.#isDatacenter(asked.datacenter)
     return this.#nothing(asked, exists ? rcode.none : rcode.noSuchName)
@@ -166,7 +166,7 @@ export class Lookup {
 
   #declared(declaration: DeclaredName, name: string, asked: Request, tag = ''): Answer {
     const { datacenter } = asked
-    const { onlyPassing, serviceTtl: ttls, nodeTtl } = this.#settings
+    const { serviceTtl: ttls, nodeTtl } = this.#settings
     const found = this.#read(
       this.#directory.declared(declaration, name, { datacenter, caller: this.#caller }),
     )
@@ -179,17 +179,16 @@ export class Lookup {
     if (found?.isLikeService && all.length === 0 && dot > 0) {
       return this.#declared(declaration, name.slice(dot + 1), asked, name.slice(0, dot))
     }
-    const isUsable = (each: Instance): boolean =>
-      isHealthy(each, onlyPassing) && (tag === '' || hasTag(each, (own) => own === tag))
-    const usable = found?.isLikeService ? all.filter(isUsable) : all
+    const isSelected = (each: Instance): boolean => tag === '' || hasTag(each, (own) => own === tag)
+    const judge = found?.isLikeService ? judgeOf(this.#settings, isSelected) : judgeChosen
+    const usable = all.filter(listedOf(all, judge, this.#settings))
     this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
     if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)
     const { isOrdered, isForCaller } = found
-    const weighted = this.#settings.weighted ? usable.filter(hasWeight) : []
     const ttl = found.isLikeService ? serviceTtl(ttls, name) : found.ttl
     const origin = { ttl, datacenter: found.datacenter ?? datacenter }
     return {
-      ...this.#service(weighted.length > 0 ? weighted : usable, asked, origin),
+      ...this.#service(usable, judge, asked, origin),
       isOrdered,
       isForCaller,
     }
@@ -213,18 +212,15 @@ export class Lookup {
       if (isFound || !this.#sought)
         this.#noteSought({ depth, datacenter }, { label: 'service', name: service, isFound })
       if (isFound) {
-        const isWell = (each: Instance): boolean => isHealthy(each, this.#settings.onlyPassing)
         const wanted = tag.toLowerCase()
         const tagPort = portInTag(wanted)
         const isWanted = (each: Instance): boolean =>
           (tag === '' || hasTag(each, (own) => own === wanted) || findPort(each, tagPort) !== undefined) &&
           (port === undefined || findPort(each, port) !== undefined)
         const most = type === recordType.srv ? srvMax : addressesMax
-        const isUsable = (each: Instance): boolean => isWell(each) && isWanted(each)
-        const weighted = this.#settings.weighted
-          ? this.#some(instances, most, (each) => isUsable(each) && hasWeight(each))
-          : []
-        const usable = weighted.length > 0 ? weighted : this.#some(instances, most, isUsable)
+        const isListed = listedOf(instances, judgeOf(this.#settings, isWanted), this.#settings)
+        const usable = this.#some(instances, most, isListed)
+        const isWell = (each: Instance): boolean => canTakeTraffic(each, this.#settings.onlyPassing)
         const isAbove =
           usable.length === 0 &&
           tag !== '' &&
@@ -269,6 +265,7 @@ export class Lookup {
 
   #service(
     instances: readonly Instance[],
+    judge: Judge,
     asked: Request,
     found: { readonly ttl?: number | undefined; readonly datacenter: string | undefined } = asked,
   ): Answer {
@@ -284,12 +281,12 @@ export class Lookup {
           // If there is another alias, the addresses belong to a different name.
           return found?.lead.length === 0 ? found.rows.slice(0, 3).map(({ record }) => record) : []
         })
-      const rows = serviceRows(instances, { ...asked, datacenter, ttl, additionalMeta, addressesOf })
+      const rows = serviceRows(instances, { ...asked, datacenter, ttl, additionalMeta, addressesOf, judge })
       if (rows.length === 0) return this.#nothing(asked, rcode.none)
       return answerOf({ rows, isShortened: true, externalTargets: [...externalTargets] })
     }
     const addresses = instances.map((each) => serviceAddress(each, asked.type))
-    const weights = this.#settings.weighted ? addressWeights(instances, asked.type) : undefined
+    const weights = this.#settings.weighted ? addressWeights(instances, asked.type, judge) : undefined
     const answer = this.#addresses(addresses, ttl, asked, weights)
     if (!answer) return this.#nothing(asked, rcode.none)
     return { ...answer, rowsMax: this.#settings.aRecordLimit || Number.POSITIVE_INFINITY }
@@ -401,7 +398,7 @@ export class Lookup {
     const owner = encodeName(domain, question) ?? root
     const ttl = this.#settings.nodeTtl
     return servers
-      .filter((each) => isHealthy(each, false))
+      .filter((each) => canTakeTraffic(each, false))
       .flatMap(({ node }) => {
         const full = `${node.name}.node.${this.#place.datacenter}.${domain}`
         const server = encodeName(full, question)

@@ -1,7 +1,8 @@
 /** SRV records of service instances, with additional records that save the client another query. */
-import type { CheckStatus } from '../../state/records.ts'
+import { followsWeights, trafficWeights } from '../../base/rules/traffic.ts'
 import { pointerPlaceholder, rowWithTarget, type Row, type Target } from './answer.ts'
 import type { Instance } from '../directory/directory.ts'
+import type { Judge } from './candidates.ts'
 import { parseIp } from '../../base/net/ip.ts'
 import { recordType } from './message.ts'
 import { encodeName, isHostName } from './name.ts'
@@ -16,16 +17,9 @@ export interface RowSettings {
   /** The labels that names are compressed against. Undefined if compression is disabled. */
   readonly question: readonly string[] | undefined
   readonly additionalMeta: boolean
+  readonly judge: Judge
   /** Returns records of a name in our own domain. They start with a pointer placeholder. */
   readonly addressesOf: (name: string) => readonly Buffer[]
-}
-
-const isCritical = ({ status }: { readonly status: CheckStatus }): boolean => status === 'critical'
-const isPassing = ({ status }: { readonly status: CheckStatus }): boolean => status === 'passing'
-
-export function isHealthy({ checks, protectedAs }: Instance, onlyPassing: boolean): boolean {
-  if (protectedAs) return true
-  return onlyPassing ? checks.every(isPassing) : !checks.some(isCritical)
 }
 
 /** Tagged addresses distinguish IPv4 and IPv6. Like Consul, we prefer IPv6. */
@@ -51,6 +45,8 @@ export function serviceAddress({ node, service }: Instance, type: number): strin
 export function serviceRows(instances: readonly Instance[], settings: RowSettings): Row[] {
   const rows = new Map<string, Row>()
   const targets = new Map<string, Target>()
+  // Clients of SRV records give equal shares if all have weight 0.
+  const isByWeight = followsWeights(instances, settings.judge)
   for (const instance of instances) {
     const { node, service } = instance
     const key = `${node.name} ${service.address} ${service.port}`
@@ -59,31 +55,27 @@ export function serviceRows(instances: readonly Instance[], settings: RowSetting
     if (!target || rows.has(key)) continue
     targets.set(name, target)
     const { ttl, owner, question } = settings
-    const record = srvRecord(target.name, { owner, ttl, weight: weightOf(instance), port: service.port })
+    const weight = isByWeight ? settings.judge(instance).weight : 0
+    const record = srvRecord(target.name, { owner, ttl, weight, port: service.port })
     const targetAt = owner.length + srvTargetAt
     rows.set(key, rowWithTarget(record, { target, targetAt, isShort: question !== undefined }))
   }
   return [...rows.values()]
 }
 
-export const hasWeight = (instance: Instance): boolean => weightOf(instance) > 0
-
 /** Returns the weight of each address for this record type: the sum over the instances that have it. */
-export function addressWeights(instances: readonly Instance[], type: number): ReadonlyMap<string, number> {
+export function addressWeights(
+  instances: readonly Instance[],
+  type: number,
+  judge: Judge,
+): ReadonlyMap<string, number> {
+  const weightOf = trafficWeights(instances, judge)
   const weights = new Map<string, number>()
   for (const instance of instances) {
     const address = serviceAddress(instance, type)
-    // Instances with weight 0 only get here if all have it.
-    weights.set(address, (weights.get(address) ?? 0) + Math.max(1, weightOf(instance)))
+    weights.set(address, (weights.get(address) ?? 0) + weightOf(instance))
   }
   return weights
-}
-
-/** Critical instances are returned in some cases, but should be used last. */
-function weightOf({ service, checks, protectedAs }: Instance): number {
-  if (protectedAs) return service.weights.passing
-  if (checks.some(isCritical)) return 0
-  return checks.every(isPassing) ? service.weights.passing : service.weights.warning
 }
 
 function targetName(instance: Instance, { datacenter, domain }: RowSettings): string {

@@ -1,4 +1,5 @@
 /** Decodes records from the API of a server, as far as DNS needs them. */
+import { realStatus } from '../../base/rules/protected-status.ts'
 import { readStatus } from '../../consul-json/check.ts'
 import { membersOf } from '../../records/decode.ts'
 import { node } from '../../records/node.ts'
@@ -16,7 +17,11 @@ export function readInstances(json: unknown): readonly Instance[] {
     return {
       node: node.fromJson(Node),
       service: { name, tags, address, port, taggedAddresses, weights, ...(ports && { ports }) },
-      checks: rowsOf(Checks).map((check) => ({ status: readStatus(membersOf(check)['Status']) })),
+      checks: rowsOf(Checks).map((check) => ({
+        status: readStatus(
+          Protected === true ? realStatus(membersOf(check), true) : membersOf(check)['Status'],
+        ),
+      })),
       ...(Protected === true && { protectedAs: 'critical' as const }),
     }
   })

@@ -46,7 +46,7 @@ export function store(protection: Protection, { before, after }: Change, entry: 
   const changed = after ?? before
   const counted = update(protection, count(count(protection, before, -1), after, 1), entry)
   const mayBeKept = isProtecting(protection) || before?.course?.isWarning || after?.course?.isWarning
-  if (changed && mayBeKept) state.catalog.refreshInstance(changed, index)
+  if (changed && mayBeKept) refresh(changed, protection, entry)
   return counted
 }
 
@@ -62,16 +62,21 @@ function count(protection: Protection, instance: Recent | undefined, step: 1 | -
 }
 
 /** Stores the record of a service, and tells readers about the instances that are now kept, or no longer. */
-export function update(before: Protection, after: Protection, { state, index }: Entry): Protection {
+export function update(before: Protection, after: Protection, entry: Entry): Protection {
+  const { state, index } = entry
   state.rows(protections).put(after, index)
-  const refresh = (group: 'failed' | 'warning'): void => {
-    for (const each of state.rows(recentInstances).where(group, after.service))
-      state.catalog.refreshInstance(each, index)
+  const refreshAll = (group: 'failed' | 'warning'): void => {
+    for (const each of state.rows(recentInstances).where(group, after.service)) refresh(each, after, entry)
   }
   const hasTurned = isProtecting(before) !== isProtecting(after)
-  if (hasTurned) refresh('failed')
-  if (hasTurned || keepsWarnings(before) !== keepsWarnings(after)) refresh('warning')
+  if (hasTurned) refreshAll('failed')
+  if (hasTurned || keepsWarnings(before) !== keepsWarnings(after)) refreshAll('warning')
   return after
+}
+
+function refresh(instance: Recent, { tally }: Protection, { state, index }: Entry): void {
+  state.catalog.refreshInstance(instance, index)
+  if (tally) state.catalog.mesh.destinationChanged(instance)
 }
 
 export function setPhase(

@@ -24,6 +24,8 @@ export function showInstance(instance: ServiceInstance, state: StateView): Servi
 }
 
 export function onInstanceChange(mark: InstanceMark, state: StateWriter): void {
+  if (state.rows(protections).size === 0) return
+  state.catalog.mesh.protectionMayDiffer(mark)
   const protection = protectionOf(mark.service, state)
   if (!protection) return
   const key = keyOf({ service: protection.service, node: foldCase(mark.node), id: mark.id })

@@ -1,5 +1,6 @@
 /** Selects and sorts the instances for a prepared query. */
 import { shuffle } from '../../base/random.ts'
+import { candidateOf, trafficWeights, worstStatus, type Candidate } from '../../base/rules/traffic.ts'
 import { distanceFrom, nearestFirst } from '../../api/reading/near.ts'
 import { isProtected } from '../../api/reading/protected-instances.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
@@ -8,25 +9,32 @@ import type { Labels, ServiceInstance } from '../../state/records.ts'
 
 type Test = (instance: ServiceInstance) => boolean
 
-/** Whether the checks that the search looks at are good enough. Protection plays no part. */
-export function healthy({ onlyPassing, ignoreCheckIds }: Search): Test {
+/** Judges by the checks that the search looks at. */
+function judgeOf({ onlyPassing, ignoreCheckIds }: Search): (instance: ServiceInstance) => Candidate {
   const ignored = new Set(ignoreCheckIds)
-  return ({ checks }) =>
-    checks.every(
-      ({ id, status }) => ignored.has(id) || status === 'passing' || (status === 'warning' && !onlyPassing),
-    )
+  return (instance) => {
+    const { checks, service } = instance
+    const status = worstStatus(ignored.size === 0 ? checks : checks.filter(({ id }) => !ignored.has(id)))
+    return candidateOf({ status, isProtected: isProtected(instance), weights: service.weights }, onlyPassing)
+  }
+}
+
+/** Whether it needs no protection. */
+export function healthy(search: Search): Test {
+  const judge = judgeOf(search)
+  return (instance) => judge(instance).standing === 'healthy'
 }
 
 /** Includes protected instances. */
 export function wanted(search: Search): Test {
   const { nodeMeta = {}, serviceMeta = {} } = search
-  const isHealthy = healthy(search)
+  const judge = judgeOf(search)
   const tags = (search.tags ?? []).map((tag) => tag.toLowerCase())
   const forbidden = new Set(tags.filter((tag) => tag.startsWith('!')).map((tag) => tag.slice(1)))
   const required = [...new Set(tags.filter((tag) => !tag.startsWith('!')))]
   return (instance) => {
     const { node, service } = instance
-    const isWell = isProtected(instance) || isHealthy(instance)
+    const isWell = judge(instance).standing !== 'out'
     if (!isWell || !hasAll(node.meta, nodeMeta) || !hasAll(service.meta, serviceMeta)) return false
     if (tags.length === 0) return true
     const own = new Set(service.tags.map((tag) => tag.toLowerCase()))
@@ -54,6 +62,7 @@ export interface Arranged {
 /** Instances at the same distance are shuffled, so that callers spread over them. */
 export async function arranged(
   instances: readonly ServiceInstance[],
+  search: Search,
   { near, limit }: Order,
   { random, registry: { state } }: Pick<RegistryContext, 'random' | 'registry'>,
 ): Promise<Arranged> {
@@ -63,5 +72,18 @@ export async function arranged(
   const rows = near === '' ? shuffled : await nearestFirst(shuffled, distanceOf)
   const [first, last] = [rows[0], rows.at(-1)]
   const isOrdered = first !== undefined && last !== undefined && distanceOf(first) !== distanceOf(last)
-  return { rows: limit > 0 ? rows.slice(0, limit) : rows, isOrdered }
+  return { rows: limit > 0 && limit < rows.length ? limited(rows, search, limit) : rows, isOrdered }
+}
+
+/** Drops those that get no traffic first, and keeps the order. */
+function limited(
+  rows: readonly ServiceInstance[],
+  search: Search,
+  limit: number,
+): readonly ServiceInstance[] {
+  const weightOf = trafficWeights(rows, judgeOf(search))
+  const takers = rows.filter((each) => weightOf(each) > 0)
+  if (takers.length >= limit) return takers.slice(0, limit)
+  let room = limit - takers.length
+  return rows.filter((each) => weightOf(each) > 0 || room-- > 0)
 }

@@ -46,7 +46,7 @@ export async function run(context: RegistryContext, search: Search, asked: Asked
     : await searchElsewhere(context, search, asked)
   // Healthy instances of another datacenter go before the protected ones of this one.
   if (elsewhere && (elsewhere.isHealthy || instances.length === 0)) return { ...elsewhere, isPartial }
-  const { rows: found, isOrdered } = await arranged(instances, asked, context)
+  const { rows: found, isOrdered } = await arranged(instances, search, asked, context)
   const rows = await encoded(context, found)
   const { datacenter } = context.registry
   const failovers = elsewhere?.failovers ?? 0
@@ -92,7 +92,7 @@ export async function answerSearch(context: RegistryContext, call: Call): Promis
   await call.rights.renew()
   const limit = Number(call.query.first('limit') ?? 0)
   const { instances } = await find(context, search, call)
-  const { rows } = await arranged(instances, { near: '', limit }, context)
+  const { rows } = await arranged(instances, search, { near: '', limit }, context)
   const body = await wholeOf(await encoded(context, rows))
   const headers = {
     'Content-Type': 'application/json',

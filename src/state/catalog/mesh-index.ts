@@ -1,7 +1,7 @@
 /** Finds the instances through which the mesh reaches a service: its proxies, and its native instances. */
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import type { ServiceNames } from '../reader.ts'
-import type { ServiceData, ServiceInstance, ServiceRecord } from '../records.ts'
+import type { CheckRecord, CheckStatus, ServiceData, ServiceInstance, ServiceRecord } from '../records.ts'
 import { OrderedMap } from '../tables/ordered-map.ts'
 import { connectTopic, foldCase } from '../topics.ts'
 import type { Instance } from './host.ts'
@@ -23,6 +23,8 @@ export interface MeshIndexEvents {
   move(topic: string, isEnded: boolean): void
   /** The name got its first instance of one sort, or lost the last. */
   nameChanged(name: string): void
+  /** Whether sidecars follow the protection of their instances, which depends on the format level. */
+  followsProtection(): boolean
 }
 
 export class MeshIndex {
@@ -46,7 +48,9 @@ export class MeshIndex {
 
   /** Sorted by node, then by id. */
   instances(service: string): readonly ServiceInstance[] {
-    return this.#byName.get(foldCase(service))?.valuesArray().map(withDestination) ?? []
+    const followsProtection = this.#events.followsProtection()
+    const listed = this.#byName.get(foldCase(service))?.valuesArray() ?? []
+    return listed.map((each) => withDestination(each, followsProtection))
   }
 
   names(): ServiceNames {
@@ -79,10 +83,18 @@ export class MeshIndex {
     if (name !== undefined) this.#events.move(connectTopic(name), false)
   }
 
-  /** Called when the overlay or the maintenance of an instance changed, which its sidecars show too. */
+  /** Called when the overlay, the maintenance or the protection of an instance changed, which its sidecars show too. */
   destinationChanged(place: Place): void {
     if (this.#sidecars.size === 0) return
     for (const { service } of this.#sidecars.get(slotOf(place)) ?? []) this.instanceChanged(service)
+  }
+
+  /** Called after a change of an instance. While it or its sidecar is protected, its health decides what the sidecar shows. */
+  protectionMayDiffer(place: Place): void {
+    if (this.#sidecars.size === 0 || !this.#events.followsProtection()) return
+    for (const { host, shown } of this.#sidecars.get(slotOf(place)) ?? []) {
+      if (shown.protectedAs ?? host.instance(place.id)?.shown.protectedAs) this.instanceChanged(shown.service)
+    }
   }
 
   #add(instance: Instance, service: ServiceRecord, name: string, tell?: MeshIndexEvents): void {
@@ -132,23 +144,36 @@ function count(counts: Map<string, number>, name: string, step: number, tell?: M
 /** A row that has not changed stays the same object. */
 const combined = new WeakMap<ServiceInstance, { readonly from: readonly unknown[]; row: ServiceInstance }>()
 
-/** A sidecar takes on the overlay and the maintenance of the instance behind it. Its own overlay goes first. */
-function withDestination({ host, shown }: Instance): ServiceInstance {
+/** A sidecar takes on the overlay, maintenance and protection of the instance behind it. Its own overlay goes first. */
+function withDestination({ host, shown }: Instance, followsProtection: boolean): ServiceInstance {
   const { id, name, proxy } = shown.service
-  const behind = proxy && host.instance(proxy.destinationServiceId)?.service
-  if (!behind || foldCase(behind.name) !== foldCase(proxy.destinationServiceName)) return shown
-  const overlay = host.overlayOf(behind.id)
-  const maintenance = overlay?.check ?? host.check(maintenanceCheckId(behind.id))
-  if (!overlay && !maintenance) return shown
+  const behind = proxy && host.instance(proxy.destinationServiceId)
+  if (!behind || foldCase(behind.service.name) !== foldCase(proxy.destinationServiceName)) return shown
+  const overlay = host.overlayOf(behind.service.id)
+  const maintenance = overlay?.check ?? host.check(maintenanceCheckId(behind.service.id))
+  const protectedAs = followsProtection ? protectionOf(shown, behind.shown) : shown.protectedAs
+  if (!overlay && !maintenance && protectedAs === shown.protectedAs) return shown
+  const from = [overlay, maintenance, protectedAs]
   const known = combined.get(shown)
-  if (known && known.from[0] === overlay && known.from[1] === maintenance) return known.row
+  if (known?.from.every((each, at) => each === from[at])) return known.row
   const inherited = { ...shown.service, ...overlay?.fields(shown.service) }
   const service = { ...inherited, ...host.overlayOf(id)?.fields(inherited) }
   const owner = { node: service.node, serviceId: id, serviceName: name, serviceTags: service.tags }
   // Maintenance also ends protection.
   const row = maintenance
     ? { node: shown.node, service, checks: [...shown.checks, { ...maintenance, ...owner }] }
-    : { ...shown, service }
-  combined.set(shown, { from: [overlay, maintenance], row })
+    : { node: shown.node, service, checks: shown.checks, ...(protectedAs && { protectedAs }) }
+  combined.set(shown, { from, row })
   return row
+}
+
+const isCritical = ({ status }: CheckRecord): boolean => status === 'critical'
+
+function protectionOf(sidecar: ServiceInstance, behind: ServiceInstance): CheckStatus | undefined {
+  if (!behind.protectedAs) return behind.checks.some(isCritical) ? undefined : sidecar.protectedAs
+  const isDown = sidecar.checks.some(
+    (each) => isCritical(each) && each.serviceId !== '' && each.type !== 'alias',
+  )
+  const needsIt = !isDown && sidecar.checks.some(({ status }) => status !== 'passing')
+  return sidecar.protectedAs ?? (needsIt ? behind.protectedAs : undefined)
 }

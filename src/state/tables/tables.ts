@@ -20,6 +20,7 @@ import type { Watchers } from '../watchers.ts'
 
 /** Snapshots contain every topic that has changed, and those of older levels must not contain new ones. */
 const serviceNamesLevel = 4
+const sidecarProtectionLevel = 5
 
 type MetadataKey = SetMetadataCommand['key']
 
@@ -81,6 +82,7 @@ export class Tables implements StateWriter {
         this.scopes.move(topic, this.applied)
         if (isEnded) this.scopes.end(topic, this.applied)
       },
+      followsProtection: () => this.formatLevel >= sidecarProtectionLevel,
       nameChanged: (name) => {
         if (this.formatLevel < serviceNamesLevel) return
         this.scopes.move(serviceNamesTopic, this.applied)

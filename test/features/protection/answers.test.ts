@@ -84,3 +84,17 @@ test('prepared queries prefer healthy instances elsewhere, then their own protec
   here.set('ab', 'critical')
   expect(await execute()).toEqual(['abc', 'dc1', 'true'])
 })
+
+test('the limit of a prepared query drops weight 0 first, and its whole answer lists it', async () => {
+  const world = await new World().begin('abc')
+  world.set('ab', 'passing', { weights: { passing: 0, warning: 0 } })
+  const { api } = world.server
+  await ask(api, 'POST /v1/query', { body: { Name: 'q', Service: { Service: 'web' } } })
+  const execute = async (limit: number): Promise<string> =>
+    nodesOf(((await ask(api, `GET /v1/query/q/execute?limit=${limit}`)).json as { Nodes: Row[] }).Nodes)
+  for (let round = 0; round < 10; round++) {
+    expect(await execute(1)).toBe('c')
+    expect(await execute(2)).toMatch(/^(c[ab]|[ab]c)$/)
+  }
+  expect(await execute(0)).toHaveLength(3)
+})

@@ -206,6 +206,12 @@ test('calls follow subsets, a split and a router, and none fails while they chan
     ],
   })
   await splitsTenToNinety('cart', 'new', 'old')
+  // The only instance of a subset keeps its calls with weight 0.
+  await put('/v1/catalog/override', { Node: 'app', ServiceID: 'new', Weights: { Passing: 0 } })
+  await entry('service-defaults', 'canary', { Protocol: 'grpc' })
+  await entry('service-resolver', 'canary', { Redirect: { Service: 'cart', ServiceSubset: 'v2' } })
+  await reaches(plain, 'canary', ['new'])
+  await splitsTenToNinety('cart', 'new', 'old')
   const Destination = { ServiceSubset: 'v1' }
   await entry('service-router', 'cart', {
     Routes: [
@@ -250,6 +256,28 @@ test('calls follow a redirect, a failover and a hash ring, and find a host name'
   backends.set('named', named)
   await put('/v1/agent/service/register', { Name: 'named', Address: 'localhost', Port: named.port })
   await reaches(plain, 'named', ['named'])
+})
+
+test('weight 0 goes before a failover, and protected instances after it', async () => {
+  const Meta = { 'protect-threshold': '0.5' }
+  const set = (id: string, status: string): Promise<void> => put(`/v1/agent/check/${status}/service:${id}`)
+  for (const id of ['blue', 'green'])
+    await register('stock', id, { Meta, Check: { TTL: '1h', Status: 'passing' } })
+  await register('reserve', 'reserve')
+  await entry('service-resolver', 'stock', { Failover: { '*': { Service: 'reserve' } } })
+  await put('/v1/catalog/override', { Node: 'app', ServiceID: 'blue', Weights: { Passing: 0 } })
+  await reaches(plain, 'stock', ['green'])
+  await set('green', 'fail')
+  await reaches(plain, 'stock', ['blue'])
+  // The leader turns protection on a moment after the first registration.
+  await eventually('both have failed under protection', async () => {
+    for (const status of ['pass', 'fail']) for (const id of ['blue', 'green']) await set(id, status)
+    const { body } = await api.request('GET', '/v1/health/service/stock')
+    return (JSON.parse(body.toString()) as { Protected?: true }[]).every((each) => each.Protected)
+  })
+  await reaches(plain, 'stock', ['reserve'])
+  await put('/v1/agent/service/maintenance/reserve', {}, 'enable=true')
+  await reaches(plain, 'stock', ['green'])
 })
 
 test('a service that the token may not read fails at once, harms no other, and recovers with the right', async () => {

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../base/clock.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
 import type { DnsConfig } from '../../../config/dns.ts'
-import { isHealthy } from '../../../dns/answer/service-rows.ts'
+import { canTakeTraffic } from '../../../dns/answer/candidates.ts'
 import { pending, type Directory, type Pending } from '../../../dns/directory/directory.ts'
 import type { Authorizer } from '../../../ports/access.ts'
 import type { NodeWithServices, Query, Topic } from '../../../state/reader.ts'
@@ -60,7 +60,7 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
       if (!isCutOff(held) || !seesOwn(name)) return queryOf(held, listed)
       const all = withOwnInstances(listed === pending ? [] : listed, name, own())
       // Without the other instances, "none is healthy" would be a guess.
-      const isUsable = all.some((instance) => isHealthy(instance, parts.settings().onlyPassing))
+      const isUsable = all.some((instance) => canTakeTraffic(instance, parts.settings().onlyPassing))
       return queryOf(held, listed !== pending || isUsable ? all : pending)
     },
     node(name, datacenter) {

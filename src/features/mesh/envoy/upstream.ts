@@ -2,7 +2,8 @@
 import type { Chain, ChainResolver } from '../chain/chain.ts'
 import type { MeshEntry } from '../entries/kinds/mesh.ts'
 import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
-import type { UpstreamState } from '../watch/proxy-state.ts'
+import { inFailoverOrder } from '../watch/endpoints.ts'
+import type { Endpoint, TargetState, UpstreamState } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from '../xds/resource.ts'
 import { balancerFields, connectionFields, withEndpoints, type Cluster } from './clusters.ts'
 import { extension, resource } from './json.ts'
@@ -85,11 +86,29 @@ const meshCluster = memoized(
   }),
 )
 
+/** Whether a later member goes first. The aggregate cluster keeps its order, because a new one would lose its connections. */
+function isPassedOver(
+  targetId: string,
+  { members }: ResolverCluster,
+  targets: ReadonlyMap<string, TargetState>,
+): boolean {
+  const all = members.flatMap((each) => targets.get(each.targetId) ?? [])
+  const at = all.findIndex((each) => each === targets.get(targetId))
+  return at >= 0 && inFailoverOrder(all.slice(at))[0] !== all[at]
+}
+
+const withheld = memoized((endpoints: readonly Endpoint[]): readonly Endpoint[] =>
+  endpoints.some(({ isHealthy }) => isHealthy)
+    ? endpoints.map((each) => ({ ...each, isHealthy: false }))
+    : endpoints,
+)
+
 export const upstreamClusters: (upstream: UpstreamState, caller: Caller) => readonly Resource[] = memoized(
   ({ chain, targets }: UpstreamState, caller: Caller) => {
     const member = (name: string, targetId: string, of?: ResolverCluster): Resource[] => {
       const { sni = '', identities = [], endpoints = [] } = targets.get(targetId) ?? {}
-      return withEndpoints(meshCluster(caller, chain, of, name, sni, identities.join(' ')), endpoints)
+      const offered = of && isPassedOver(targetId, of, targets) ? withheld(endpoints) : endpoints
+      return withEndpoints(meshCluster(caller, chain, of, name, sni, identities.join(' ')), offered)
     }
     if (!chain) return [...targets.values()].flatMap(({ id, sni }) => member(sni, id))
     return [...resolverClusters(chain).values()].flatMap((cluster) => [

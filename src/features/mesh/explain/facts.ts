@@ -1,4 +1,5 @@
 /** What is known about the way from one service to another, and what an explanation says about it. */
+import type { Health } from '../../../base/rules/traffic.ts'
 import type { ServiceProxy } from '../../../records/proxy.ts'
 import type { HeldLeaf, Roots } from '../ca/records.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
@@ -42,8 +43,8 @@ export interface Instance {
   readonly kind: string
   readonly proxy: ServiceProxy
   readonly checks: readonly Check[]
-  /** For its present status. */
-  readonly weight: number
+  readonly weights: Health['weights']
+  readonly isProtected: boolean
   /** It is registered with the agent that was asked. */
   readonly isLocal: boolean
 }

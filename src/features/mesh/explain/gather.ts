@@ -1,4 +1,5 @@
 /** Asks an agent for the facts of an explanation. It only reads, and never asks for a leaf, which would sign one. */
+import { realStatus } from '../../../base/rules/protected-status.ts'
 import { decodeJson } from '../../../follow/follow.ts'
 import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
@@ -8,6 +9,7 @@ import { chainPath, readChain, type Chain } from '../chain/chain.ts'
 import { numberSetting, textSetting } from '../envoy/settings.ts'
 import { defaultPolicyHeader, matchPath, readMatches } from '../intentions/intention.ts'
 import type { StreamJson } from '../xds/handlers.ts'
+import { healthOf } from '../watch/endpoints.ts'
 import { branchesOf, type Target } from './branches.ts'
 import { callersOf, upstreamsOf } from './caller.ts'
 import {
@@ -178,6 +180,7 @@ interface RowJson {
     readonly Weights?: { readonly Passing: number; readonly Warning: number } | null
   }
   readonly Checks: readonly Readonly<Record<'CheckID' | 'Name' | 'Status' | 'Output', string>>[] | null
+  readonly Protected?: boolean
 }
 
 /** Without the name of the agent's node, an instance counts as local only if no other has its ID. */
@@ -188,14 +191,15 @@ function instancesOf(
 ): Instance[] {
   const rows = (json as readonly RowJson[] | null) ?? []
   const byId = Map.groupBy(rows, ({ Service }) => Service.ID)
-  return rows.map(({ Node, Service, Checks }) => {
+  return rows.map((row) => {
+    const { Node, Service, Checks } = row
+    const { weights, isProtected } = healthOf(row)
     const checks = (Checks ?? []).map(({ CheckID, Name, Status, Output }) => ({
       id: CheckID,
       name: Name,
-      status: Status,
+      status: realStatus({ Status, Output }, isProtected),
       output: Output,
     }))
-    const isPassing = checks.every(({ status }) => status === 'passing')
     const isThisNode = node === undefined ? byId.get(Service.ID)?.length === 1 : Node.Node === node
     return {
       node: Node.Node,
@@ -203,7 +207,8 @@ function instancesOf(
       kind: Service.Kind ?? '',
       proxy: serviceProxy.fromJson(Service.Proxy),
       checks,
-      weight: (isPassing ? Service.Weights?.Passing : Service.Weights?.Warning) ?? 1,
+      weights,
+      isProtected,
       isLocal: isThisNode && local[Service.ID]?.Datacenter === Node.Datacenter,
     }
   })

@@ -1,5 +1,6 @@
-/** Why an instance gets no calls. */
+/** Which instances get calls, and why the others do not. */
 import { nodeMaintenanceId, serviceMaintenancePrefix } from '../../../base/rules/check-ids.ts'
+import { candidateOf, trafficWeights, worstStatus, type Candidate } from '../../../base/rules/traffic.ts'
 import type { Check, Instance } from './facts.ts'
 import { oneLine, placeOf, shellWord } from './words.ts'
 
@@ -12,6 +13,33 @@ export interface Fault {
 
 const isMaintenance = ({ id }: Check): boolean =>
   id === nodeMaintenanceId || id.startsWith(serviceMaintenancePrefix)
+
+export interface Shares {
+  /** The instances that get calls when their target does. */
+  readonly called: readonly Instance[]
+  /** The number of those that need no protection for that. */
+  readonly healthy: number
+  /** One for each of the others. */
+  readonly faults: readonly Fault[]
+}
+
+export function sharesOf(target: readonly Instance[], onlyPassing: boolean): Shares {
+  const judge = (each: Instance): Candidate =>
+    candidateOf({ ...each, status: worstStatus(each.checks) }, onlyPassing)
+  const weightOf = trafficWeights(target, judge)
+  const faults = target.flatMap((each): Fault | readonly Fault[] => {
+    const fault = faultOf(each, onlyPassing)
+    if (weightOf(each) > 0)
+      return fault ? { ...fault, message: `${fault.message}, but protection keeps it in use` } : []
+    const remedy = 'raise its weight, or remove its override'
+    return fault ?? { message: `${placeOf(each)} has the weight 0`, remedy, isDown: false }
+  })
+  return {
+    called: target.filter((each) => weightOf(each) > 0),
+    healthy: target.length - faults.length,
+    faults,
+  }
+}
 
 /** Undefined for a healthy instance. Of several failing checks, it names the one that explains the others. */
 export function faultOf(instance: Instance, onlyPassing = false): Fault | undefined {
@@ -39,10 +67,7 @@ export function faultOf(instance: Instance, onlyPassing = false): Fault | undefi
       'repair it, or remove OnlyPassing from the subset',
       check,
     )
-  if (check) return fault(`fails the check "${check.name}"`, 'repair what the check reports', check)
-  return instance.weight > 0
-    ? undefined
-    : fault('has the weight 0', 'raise its weight, or remove its override')
+  return check && fault(`fails the check "${check.name}"`, 'repair what the check reports', check)
 }
 
 function startOf({ id, node, kind }: Instance): string {

@@ -1,13 +1,13 @@
 /** Whether a target has healthy instances, and if not, why. */
 import { nameOf, type Target } from './branches.ts'
-import { about, valueOf, type Finding, type Instance, type TargetFacts } from './facts.ts'
-import { faultOf } from './health.ts'
+import { about, valueOf, type Finding, type TargetFacts } from './facts.ts'
+import { sharesOf, type Shares } from './health.ts'
 import { hidden, some } from './words.ts'
 
 const say = about('instances')
 
-export function healthyOf(target: Target, facts: TargetFacts | undefined): Instance[] {
-  return (valueOf(facts?.selected) ?? []).filter((each) => !faultOf(each, target.subset.onlyPassing))
+export function sharesIn(target: Target, facts: TargetFacts | undefined): Shares {
+  return sharesOf(valueOf(facts?.selected) ?? [], target.subset.onlyPassing)
 }
 
 export function explainInstances(target: Target, facts: TargetFacts | undefined): Finding {
@@ -16,12 +16,11 @@ export function explainInstances(target: Target, facts: TargetFacts | undefined)
     return say('unknown', `${name} was not read, because the chain has too many targets`, 'give -path')
   const { selected } = facts
   if ('problem' in selected) return say('unknown', `${name}: ${selected.problem}`)
-  const healthy = healthyOf(target, facts)
-  const faults = selected.value.flatMap((each) => faultOf(each, target.subset.onlyPassing) ?? [])
+  const { called, healthy, faults } = sharesIn(target, facts)
   const reasons = faults.length > 0 ? `; ${some(faults.map(({ message }) => message))}` : ''
-  const summary = `${name}: ${healthy.length} of ${selected.value.length} healthy${reasons}`
-  if (healthy.length > 0) {
-    if (healthy.every(({ kind }) => kind === 'terminating-gateway')) return behindGateway(target, facts)
+  const summary = `${name}: ${healthy} of ${selected.value.length} healthy${reasons}`
+  if (called.length > 0) {
+    if (called.every(({ kind }) => kind === 'terminating-gateway')) return behindGateway(target, facts)
     return say(faults.length > 0 ? 'warning' : 'ok', summary, faults[0]?.remedy)
   }
   if (selected.isPartial)
@@ -56,15 +55,14 @@ function withoutInstances(target: Target, { unfiltered, plain }: TargetFacts): F
 function behindGateway(target: Target, { plain = { problem: 'not read' } }: TargetFacts): Finding {
   const name = `${nameOf(target)}, behind a terminating gateway`
   if ('problem' in plain) return say('unknown', `${name}: ${plain.problem}`)
-  const faults = plain.value.flatMap((each) => faultOf(each, target.subset.onlyPassing) ?? [])
-  const healthy = plain.value.length - faults.length
+  const { called, healthy, faults } = sharesOf(plain.value, target.subset.onlyPassing)
   const summary = [
     `${name}: ${healthy} of ${plain.value.length} healthy`,
     some(faults.map(({ message }) => message)),
   ]
     .filter(Boolean)
     .join('; ')
-  if (healthy > 0) return say(faults.length > 0 ? 'warning' : 'ok', summary, faults[0]?.remedy)
+  if (called.length > 0) return say(faults.length > 0 ? 'warning' : 'ok', summary, faults[0]?.remedy)
   if (plain.isPartial) return say('unknown', `${name}: the token sees no healthy instance`, hidden)
   return say('failed', summary, faults[0]?.remedy ?? `register an instance of ${target.service}`)
 }

@@ -1,5 +1,6 @@
 /** Whether one service can reach another, and why. Pure. */
 import { formatDurationMs } from '../../../base/duration.ts'
+import { failoverOrder } from '../../../base/rules/traffic.ts'
 import { isHttpLike } from '../chain/chain.ts'
 import { numberSetting } from '../envoy/settings.ts'
 import { explainAccess } from './access.ts'
@@ -7,7 +8,7 @@ import { branchesOf, nameOf, type Branch } from './branches.ts'
 import { callersOf, explainCaller, upstreamsOf } from './caller.ts'
 import { about, valueOf, type Facts, type Finding, type Instance, type Status } from './facts.ts'
 import { explainAuthority, explainElsewhere, explainEnvoy, explainLeaf, type Side } from './host.ts'
-import { explainInstances, healthyOf } from './instances.ts'
+import { explainInstances, sharesIn } from './instances.ts'
 
 export interface Explanation {
   readonly verdict: 'yes' | 'partly' | 'no' | 'unknown'
@@ -84,18 +85,22 @@ function explainChain(facts: Facts): Finding[] {
 function explainBranch(facts: Facts, { targets, request, description }: Branch): Finding[] {
   const read = targets.map((target) => {
     const known = facts.targets.get(target.id)
-    return { target, known, healthy: healthyOf(target, known), finding: explainInstances(target, known) }
+    return { target, known, ...sharesIn(target, known), finding: explainInstances(target, known) }
   })
-  const at = read.findIndex(({ healthy, finding }) => healthy.length > 0 || finding.status === 'unknown')
+  const isOpen = ({ finding }: { readonly finding: Finding }): boolean => finding.status === 'unknown'
+  const first = failoverOrder(read, (each) => each.healthy > 0 || isOpen(each)).find(
+    (each) => each.called.length > 0 || isOpen(each),
+  )
+  const at = first ? read.indexOf(first) : -1
   const taken = read[Math.max(at, 0)]
   if (!taken) return []
-  const { target, known, healthy } = taken
+  const { target, known, called } = taken
   const call = { source: facts.question.source, destination: target.service, request, agent: facts.agent }
   const access = known && explainAccess(call, known.intentions)
-  const isGateway = healthy.some(({ kind }) => kind === 'terminating-gateway')
+  const isGateway = called.some(({ kind }) => kind === 'terminating-gateway')
   const side = {
     service: target.service,
-    instances: healthy.length > 0 ? healthy : (valueOf(known?.selected) ?? []),
+    instances: called.length > 0 ? called : (valueOf(known?.selected) ?? []),
     needsEnvoy: access?.hasPermissions
       ? 'an intention with Permissions'
       : isGateway
@@ -106,15 +111,15 @@ function explainBranch(facts: Facts, { targets, request, description }: Branch):
   }
   const decision = [...(access ? [access.finding] : []), ...explainSide(facts, side)]
   return [
-    ...(description ? [route('ok', description + answerTimeout(facts, healthy))] : []),
-    ...(at > 0 && healthy.length > 0 ? [route('warning', `calls fail over to ${nameOf(target)}`)] : []),
+    ...(description ? [route('ok', description + answerTimeout(facts, called))] : []),
+    ...(at > 0 && called.length > 0 ? [route('warning', `calls fail over to ${nameOf(target)}`)] : []),
     ...read.map(({ finding }, index) =>
       at < 0 || index === at || finding.status === 'ok'
         ? finding
         : { ...finding, status: 'warning' as const },
     ),
     // If it is open whether this target takes the calls, another one may.
-    ...(healthy.length === 0 && at >= 0 && at < read.length - 1 ? softened(decision, 'unknown') : decision),
+    ...(called.length === 0 && at >= 0 && at < read.length - 1 ? softened(decision, 'unknown') : decision),
   ]
 }
 

@@ -7,6 +7,7 @@ import { ads, distinct, resource } from '../envoy/json.ts'
 import { memoized } from '../envoy/memo.ts'
 import { anyHost, everyPath, routeConfiguration } from '../envoy/routes.ts'
 import { resolverClusters, type ResolverCluster } from '../envoy/upstream.ts'
+import { inFailoverOrder } from '../watch/endpoints.ts'
 import type { Endpoint, TargetState, UpstreamState } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from '../xds/resource.ts'
 import { connectionManager, tlsFromFiles } from './json.ts'
@@ -29,7 +30,7 @@ export const channelResources: (
   for (const resolver of resolverClusters(chain).values()) {
     const members = resolver.members.flatMap(({ targetId }) => targets.get(targetId) ?? [])
     const own = `${name}: ${resolver.resolver.target}`
-    const groups = localities(members, usesHash(resolver.loadBalancer))
+    const groups = localities(inFailoverOrder(members), usesHash(resolver.loadBalancer))
     // A client that knows endpoints from an earlier stream keeps them.
     const isUnknown = groups.length === 0 && members.some((each) => each.isUnknown)
     resources.push(edsCluster({ name: own, fields: clusterFields(resolver, isMutual ? members : undefined) }))

@@ -1,5 +1,6 @@
 /** Metrics of the built-in proxy, in the format of Prometheus. */
 import { escaped } from '../../catalog-metrics/exposition.ts'
+import { isReallyHealthy } from '../watch/endpoints.ts'
 import type { SidecarState } from '../watch/proxy-state.ts'
 import { formatSocket, type UpstreamPlan } from './plan.ts'
 import type { Tally } from './tally.ts'
@@ -62,9 +63,7 @@ export const proxyMetrics: Readonly<Record<string, ProxyMetric>> = {
     help: 'Healthy instances of an upstream, with those of its failover',
     read: ({ upstreams }) =>
       upstreams.map(({ plan }) => {
-        const healthy = plan.targets.flatMap(({ endpoints }) =>
-          endpoints.filter(({ isHealthy }) => isHealthy),
-        )
+        const healthy = plan.targets.flatMap(({ endpoints }) => endpoints.filter(isReallyHealthy))
         return [healthy.length, labelsOf(plan)]
       }),
   },

@@ -2,6 +2,7 @@
 import { formatAddress, parseAddress, type Address } from '../../../base/net/address.ts'
 import type { ServiceProxy, Upstream } from '../../../records/proxy.ts'
 import { isObject } from '../../../records/types.ts'
+import { inFailoverOrder } from '../watch/endpoints.ts'
 import type { Registration, SidecarState, SidecarUpstream, TargetState } from '../watch/proxy-state.ts'
 
 /** A TCP address or a Unix socket. `mode` is in octal, or empty. */
@@ -142,7 +143,7 @@ function upstreamOf({ definition, state }: SidecarUpstream, warnOfProxy: Warn): 
     connectTimeoutMs:
       positive(config.connect_timeout_ms, 'connect_timeout_ms', warn) ??
       Math.min(resolver?.connectTimeoutMs || 5_000, numberMax),
-    targets: ids.flatMap((id) => state.targets.get(id) ?? []),
+    targets: inFailoverOrder(ids.flatMap((id) => state.targets.get(id) ?? [])),
   }
 }
 

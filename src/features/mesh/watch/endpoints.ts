@@ -1,5 +1,14 @@
 /** Turns rows of `/v1/health/` and of prepared queries into endpoints. */
-import type { Endpoint } from './proxy-state.ts'
+import { realStatus } from '../../../base/rules/protected-status.ts'
+import {
+  candidateOf,
+  chosenCandidateOf,
+  failoverOrder,
+  trafficWeights,
+  worstStatus,
+  type Health,
+} from '../../../base/rules/traffic.ts'
+import type { Endpoint, TargetState } from './proxy-state.ts'
 
 export interface HealthRow {
   readonly Node: {
@@ -14,39 +23,73 @@ export interface HealthRow {
     readonly TaggedAddresses?: { readonly wan?: { readonly Address: string; readonly Port: number } } | null
     readonly Weights?: { readonly Passing: number; readonly Warning: number } | null
   }
-  readonly Checks: readonly { readonly Status: string }[] | null
+  readonly Checks: readonly { readonly Status: string; readonly Output?: string }[] | null
+  readonly Protected?: boolean
 }
 
 export interface EndpointRules {
-  readonly onlyPassing: boolean
+  /** Undefined for the rows of a prepared query, which has judged their checks already. */
+  readonly onlyPassing: boolean | undefined
   /** The rows are of another datacenter. */
   readonly isRemote: boolean
 }
 
-/** Instances without a port cannot be reached, and are left out. */
-export function endpointsOf(rows: readonly HealthRow[] | null, rules: EndpointRules): readonly Endpoint[] {
-  return (rows ?? [])
-    .map((row) => endpointOf(row, rules))
-    .filter(({ port }) => port > 0)
+/** The rows are those of one target. Instances without a port cannot be reached, and are left out. */
+export function endpointsOf(
+  rows: readonly HealthRow[] | null,
+  { onlyPassing, isRemote }: EndpointRules,
+): readonly Endpoint[] {
+  const instances = (rows ?? [])
+    .map((row) => ({
+      place: placeOf(row, isRemote),
+      candidate:
+        onlyPassing === undefined
+          ? chosenCandidateOf(healthOf(row))
+          : candidateOf(healthOf(row), onlyPassing),
+    }))
+    .filter(({ place }) => place.port > 0)
+  const weightOf = trafficWeights(instances, ({ candidate }) => candidate)
+  return instances
+    .map((each): Endpoint => {
+      const weight = weightOf(each)
+      const isKept = weight > 0 && each.candidate.standing === 'kept'
+      return { ...each.place, isHealthy: weight > 0, weight: Math.max(1, weight), ...(isKept && { isKept }) }
+    })
     .sort((a, b) => compare(a.node, b.node) || compare(a.id, b.id))
 }
 
 const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b))
 
-function endpointOf(
-  { Node, Service, Checks }: HealthRow,
-  { onlyPassing, isRemote }: EndpointRules,
-): Endpoint {
-  const isPassing = (Checks ?? []).every(({ Status }) => Status === 'passing')
-  const isUsable = (Checks ?? []).every(({ Status }) => Status === 'passing' || Status === 'warning')
-  const weight = (isPassing ? Service.Weights?.Passing : Service.Weights?.Warning) ?? 1
+export function healthOf({
+  Service,
+  Checks,
+  Protected = false,
+}: Pick<HealthRow, 'Checks' | 'Protected'> & {
+  readonly Service: Pick<HealthRow['Service'], 'Weights'>
+}): Health {
+  return {
+    status: worstStatus((Checks ?? []).map((check) => ({ status: realStatus(check, Protected) }))),
+    isProtected: Protected,
+    weights: { passing: Service.Weights?.Passing ?? 1, warning: Service.Weights?.Warning ?? 1 },
+  }
+}
+
+function placeOf(
+  { Node, Service }: HealthRow,
+  isRemote: boolean,
+): Pick<Endpoint, 'node' | 'id' | 'address' | 'port'> {
   const wan = isRemote ? Service.TaggedAddresses?.wan : undefined
   return {
     node: Node.Node,
     id: Service.ID,
     address: wan?.Address || Service.Address || (isRemote && Node.TaggedAddresses?.wan) || Node.Address,
     port: wan?.Port || Service.Port,
-    isHealthy: (onlyPassing ? isPassing : isUsable) && weight > 0,
-    weight: Math.max(1, weight),
   }
+}
+
+export const isReallyHealthy = ({ isHealthy, isKept }: Endpoint): boolean => isHealthy && !isKept
+
+/** The targets of a resolver in the order in which calls try them. */
+export function inFailoverOrder(targets: readonly TargetState[]): readonly TargetState[] {
+  return failoverOrder(targets, ({ endpoints }) => endpoints.some(isReallyHealthy))
 }

@@ -124,9 +124,11 @@ export interface Endpoint {
   /** An IP address or a host name: that of the service, else of its node. Across datacenters, the WAN address. */
   readonly address: string
   readonly port: number
-  /** False if it is critical, has the weight 0, or is not passing in a subset with `OnlyPassing`. */
+  /** It gets calls when its target does. See `base/rules/traffic.ts`. */
   readonly isHealthy: boolean
-  /** The weight for its status. At least 1. */
+  /** Only protection lets it get them, so a failover to healthy instances goes first. */
+  readonly isKept?: true
+  /** Its share of the target's calls. At least 1. */
   readonly weight: number
 }
 

@@ -194,7 +194,10 @@ export function preparedQuery(
     decode(reply) {
       const { Service, Datacenter, Nodes } = decodeJson(reply) as QueryResult
       const identities = [serviceUri({ trustDomain, datacenter: Datacenter, service: Service })]
-      const endpoints = endpointsOf(Nodes, { onlyPassing: false, isRemote: Datacenter !== own.datacenter })
+      const endpoints = endpointsOf(Nodes, {
+        onlyPassing: undefined,
+        isRemote: Datacenter !== own.datacenter,
+      })
       return { name, chain: undefined, targets: new Map([[sni, { id: sni, sni, identities, endpoints }]]) }
     },
   }

@@ -27,7 +27,8 @@ function sidecar(name: string, changes: Partial<Instance> = {}): Instance {
     kind: 'connect-proxy',
     proxy,
     checks: [],
-    weight: 1,
+    weights: { passing: 1, warning: 1 },
+    isProtected: false,
     isLocal: true,
     ...changes,
   }
@@ -175,7 +176,23 @@ test.each<[string, Partial<Facts>, string, string]>([
     'db-proxy on here is in maintenance',
   ],
   ['a failed host', called(sidecar('db', failing('serfHealth'))), 'no', 'has no running agent'],
-  ['a drained instance', called(sidecar('db', { weight: 0 })), 'no', 'has the weight 0'],
+  ['weight 0 alone', called(sidecar('db', { weights: { passing: 0, warning: 0 } })), 'yes', '1 of 1 healthy'],
+  [
+    'weight 0 beside another',
+    {
+      targets: new Map([
+        ['db', target([sidecar('db'), sidecar('db', { weights: { passing: 0, warning: 0 } })])],
+      ]),
+    },
+    'yes',
+    'has the weight 0',
+  ],
+  [
+    'a protected instance',
+    called(sidecar('db', { ...failing('db'), isProtected: true })),
+    'yes',
+    'but protection keeps it in use',
+  ],
   ['a warning is healthy', called(sidecar('db', failing('a', 'a', 'warning'))), 'yes', '1 of 1 healthy'],
   [
     'one healthy instance is enough',

@@ -1,0 +1,76 @@
+/**
+ * Who gets traffic, as in docs/draining.md. The SDK and the web UI have copies, which test/base/traffic.test.ts holds
+ * equal to this.
+ */
+
+type Status = 'passing' | 'warning' | 'critical'
+
+export interface Health {
+  /** The worst real status of its checks. Maintenance is critical, and ends protection. */
+  readonly status: Status
+  readonly isProtected: boolean
+  readonly weights: { readonly passing: number; readonly warning: number }
+}
+
+export interface Candidate {
+  /** `kept`: only protection lets it take traffic. */
+  readonly standing: 'healthy' | 'kept' | 'out'
+  /** Its own, which may be 0. */
+  readonly weight: number
+}
+
+/** An unknown status is critical. */
+export function worstStatus(checks: readonly { readonly status: string }[]): Status {
+  let worst: Status = 'passing'
+  for (const { status } of checks) {
+    if (status === 'warning') worst = status
+    else if (status !== 'passing') return 'critical'
+  }
+  return worst
+}
+
+export function candidateOf({ status, isProtected, weights }: Health, onlyPassing: boolean): Candidate {
+  const isHealthy = status === 'passing' || (status === 'warning' && !onlyPassing)
+  const standing = isHealthy ? 'healthy' : isProtected ? 'kept' : 'out'
+  if (status === 'passing' || isProtected) return { standing, weight: weights.passing }
+  return { standing, weight: status === 'warning' ? weights.warning : 0 }
+}
+
+/** For the answer to a prepared query, which has a critical instance only if it ignores that check. */
+export function chosenCandidateOf(health: Health): Candidate {
+  const { standing, weight } = candidateOf(health, false)
+  return { standing: standing === 'out' ? 'healthy' : standing, weight }
+}
+
+/** False if all that can take traffic get equal shares. In long lists, it usually looks at the first few only. */
+export function followsWeights<T>(target: readonly T[], judge: (instance: T) => Candidate): boolean {
+  let hasHealthy = false
+  let hasKeptWeight = false
+  for (const instance of target) {
+    const { standing, weight } = judge(instance)
+    if (standing === 'healthy' && weight > 0) return true
+    hasHealthy ||= standing === 'healthy'
+    hasKeptWeight ||= standing === 'kept' && weight > 0
+  }
+  return hasKeptWeight && !hasHealthy
+}
+
+/** Returns the weight with which each instance of this target gets traffic, or 0 for none. */
+export function trafficWeights<T>(
+  target: readonly T[],
+  judge: (instance: T) => Candidate,
+): (instance: T) => number {
+  const isByWeight = followsWeights(target, judge)
+  return (instance) => {
+    const { standing, weight } = judge(instance)
+    if (standing === 'out') return 0
+    return isByWeight ? weight : 1
+  }
+}
+
+/** The first that can take traffic gets it, so targets with a healthy instance go before those with only kept ones. */
+export function failoverOrder<T>(targets: readonly T[], hasHealthy: (target: T) => boolean): readonly T[] {
+  return targets.length < 2
+    ? targets
+    : [...targets.filter(hasHealthy), ...targets.filter((each) => !hasHealthy(each))]
+}

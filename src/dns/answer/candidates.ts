@@ -1,0 +1,42 @@
+/** Applies the rule for who gets traffic to the instances that DNS knows. */
+import {
+  candidateOf,
+  chosenCandidateOf,
+  trafficWeights,
+  worstStatus,
+  type Candidate,
+  type Health,
+} from '../../base/rules/traffic.ts'
+import type { DnsConfig } from '../../config/dns.ts'
+import type { Instance } from '../directory/directory.ts'
+
+export type Judge = (instance: Instance) => Candidate
+
+const out: Candidate = { standing: 'out', weight: 0 }
+
+function healthOf({ checks, protectedAs, service }: Instance): Health {
+  return { status: worstStatus(checks), isProtected: protectedAs !== undefined, weights: service.weights }
+}
+
+export function canTakeTraffic(instance: Instance, onlyPassing: boolean): boolean {
+  return candidateOf(healthOf(instance), onlyPassing).standing !== 'out'
+}
+
+/** For the instances of a service, of which a name selects some. */
+export function judgeOf({ onlyPassing }: DnsConfig, isSelected: (instance: Instance) => boolean): Judge {
+  return (instance) => (isSelected(instance) ? candidateOf(healthOf(instance), onlyPassing) : out)
+}
+
+/** For those that a feature has chosen already. */
+export const judgeChosen: Judge = (instance) => chosenCandidateOf(healthOf(instance))
+
+/** Returns whether an instance belongs in the answer. */
+export function listedOf(
+  instances: readonly Instance[],
+  judge: Judge,
+  { weighted }: DnsConfig,
+): (instance: Instance) => boolean {
+  if (!weighted) return (instance) => judge(instance).standing !== 'out'
+  const weightOf = trafficWeights(instances, judge)
+  return (instance) => weightOf(instance) > 0
+}
