@@ -1,6 +1,7 @@
 /** Data directories that older releases wrote, as `record.ts` made them: everything in them is still there. */
 import { execFileSync } from 'node:child_process'
-import { readFileSync, rmSync } from 'node:fs'
+import { X509Certificate } from 'node:crypto'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { stateMachine } from '../../src/server/machine.ts'
@@ -10,7 +11,7 @@ import { silentLogger } from '../../src/base/logger.ts'
 import { EntryType, type Entry } from '../../src/raft/core/types.ts'
 import { Interpreter } from '../../src/raft/driver/interpreter.ts'
 import { FileSnapshotStore, DiskLog } from '../../src/raft/index.ts'
-import { type StateStore, timeOf } from '../../src/state/index.ts'
+import { authorOf, type StateStore, timeOf } from '../../src/state/index.ts'
 import { FrameReader } from '../../src/state/snapshot/frames.ts'
 import { kinds } from '../../src/state/snapshot/snapshot-format.ts'
 import { AgentProcess } from '../support/agent-process.ts'
@@ -18,6 +19,7 @@ import { eventually } from '../support/eventually.ts'
 import { memoryFolder } from '../support/memory-folder.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { newStore } from '../support/new-store.ts'
+import { rootTable } from '../../src/features/mesh/ca/tables.ts'
 import { preparedQueries } from '../../src/features/queries/table.ts'
 
 const net = await claimNet()
@@ -74,9 +76,12 @@ async function replay(dataDir: string, seen: (entry: Entry, state: StateStore) =
   await log.close()
 }
 
+const jsonOf = <T>(release: string, name: string): T =>
+  JSON.parse(readFileSync(join(import.meta.dirname, release, `${name}.json`), 'utf8')) as T
+
 const bytesOf = (state: StateStore): Buffer => Buffer.concat([...state.snapshot()])
 
-const releases = ['0.1.0', '0.2.0', '0.3.0']
+const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0']
 const servers = releases.flatMap((release) => [
   { release, name: 'killed' },
   { release, name: 'stopped' },
@@ -141,6 +146,14 @@ const written = [
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61],
     missing: [kinds.indexOffset] as number[],
   },
+  {
+    release: '0.4.0',
+    level: 4,
+    codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat([
+      2, 70, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111, 122,
+    ]),
+    missing: [kinds.indexOffset] as number[],
+  },
 ]
 
 test.each(written)('every kind of entry, command and record of $release is there', async (expected) => {
@@ -152,8 +165,9 @@ test.each(written)('every kind of entry, command and record of $release is there
     // The end of a large command begins with anything.
     if (type === EntryType.command && before !== EntryType.part) {
       commands.add(data.readUInt8())
-      // The command follows the time.
+      // The command follows the time and the author.
       if (timeOf(data) !== undefined) commands.add(data.readUInt8(5))
+      if (authorOf(data) !== undefined) commands.add(data.readUInt8(8 + data.readUInt16BE(6)))
     }
     entries.add(type)
     before = type
@@ -179,7 +193,9 @@ test.each(releases)('a backup of %s can be restored', async (release) => {
   adoption.end()
   restore.finish(index)
   expect(String(state.kv('plain').run().value?.value)).toBe('value')
-  expect(state.table(preparedQueries).all().run().value).toMatchObject([{ name: 'find-db' }])
+  expect(state.table(preparedQueries).all().run().value).toContainEqual(
+    expect.objectContaining({ name: 'find-db' }),
+  )
 })
 
 interface Check {
@@ -189,17 +205,17 @@ interface Check {
 }
 
 test.each(releases)('a client of %s keeps its services and checks, with their results', async (release) => {
-  const expected = JSON.parse(readFileSync(join(import.meta.dirname, release, 'client.json'), 'utf8')) as {
-    services: object
-    checks: Record<string, Check>
-  }
+  const expected = jsonOf<{ services: object; checks: Record<string, Check> }>(release, 'client')
   const client = new AgentProcess(`${net}.2`, 'client', [
     `-data-dir=${unpack(release, 'client')}`,
     '-enable-script-checks',
   ])
   await client.start()
   try {
-    expect(await client.get('/v1/agent/services')).toEqual(expected.services)
+    // `SyncError` says how far this run has come in reaching a server.
+    const stored = (services: object): unknown =>
+      Object.entries(services).map(([id, service]) => [id, { ...service, SyncError: undefined }])
+    expect(stored(await client.get('/v1/agent/services'))).toEqual(stored(expected.services))
     const checks = await client.get<Record<string, Check>>('/v1/agent/checks')
     // The others are run at the start, and say something new.
     const lasting = ([id, { Status, Output, ...check }]: [string, Check]): unknown =>
@@ -208,4 +224,55 @@ test.each(releases)('a client of %s keeps its services and checks, with their re
   } finally {
     await client.kill()
   }
+})
+
+/** Later releases may add fields to these answers. */
+async function expectAnswers(agent: AgentProcess, answers: Record<string, object>): Promise<void> {
+  for (const [target, answer] of Object.entries(answers))
+    expect(await agent.get(target), target).toMatchObject(answer)
+}
+
+describe('the records of format level 4', () => {
+  const clusterServices = '-hcl=cluster_services { enabled = true allowed_cidrs = ["127.0.44.128/25"] }'
+
+  test('of a server of 0.4.0 give the same answers, and its authority goes on signing', async () => {
+    const dataDir = unpack('0.4.0', 'killed')
+    expect(['raft/metadata', 'raft-owner'].filter((file) => !existsSync(join(dataDir, file)))).toEqual([])
+    const flags = ['-server', '-bootstrap-expect=1', `-data-dir=${dataDir}`, clusterServices]
+    const server = new AgentProcess(`${net}.1`, 'killed', flags)
+    const backup = newStore()
+    const restore = backup.restore()
+    const { state, index } = await saved('0.4.0', 'killed')
+    restore.add(state)
+    restore.finish(index)
+    await server.start()
+    try {
+      await eventually('it leads', () => server.put('/v1/kv/first', '2'))
+      await expectAnswers(server, jsonOf('0.4.0', 'answers'))
+      expect(JSON.stringify(await server.get('/v1/health/history?service=shop&since=87600h'))).toContain(
+        'down',
+      )
+      await server.put('/v1/agent/check/pass/service:shop-1')
+      const { CertPEM } = await eventually('it signs', () =>
+        server.get<{ CertPEM: string }>('/v1/agent/connect/ca/leaf/api'),
+      )
+      const [root] = backup.table(rootTable).rows().all()
+      expect(new X509Certificate(CertPEM).verify(new X509Certificate(root?.rootCert ?? '').publicKey)).toBe(
+        true,
+      )
+    } finally {
+      await server.kill()
+    }
+  })
+
+  test('in the cache of a client of 0.4.0 are answered without servers', async () => {
+    const flags = [`-data-dir=${unpack('0.4.0', 'cached')}`]
+    const client = new AgentProcess(`${net}.2`, 'cached', flags)
+    await client.start()
+    try {
+      await expectAnswers(client, jsonOf('0.4.0', 'cached'))
+    } finally {
+      await client.kill()
+    }
+  })
 })

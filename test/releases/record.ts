@@ -2,17 +2,19 @@
  * Writes the data directories that later releases must open: runs an older release, has it write every kind of command
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.3.0
+ *     node scripts/run.mjs test/releases/record.ts 0.4.0
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { need } from '../interop/program.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { oldRelease, type Release } from '../support/old-release.ts'
+import { Receiver } from '../support/receiver.ts'
+import { level4Answers, level4Flags, writeLevel4 } from './record-level-4.ts'
 
 const release = process.argv[2] as Release
 const program = oldRelease(release)
@@ -26,7 +28,11 @@ const accessFlags = release === '0.1.0' ? [] : [`-hcl=${access}`]
 
 const isBefore030 = release === '0.1.0' || release === '0.2.0'
 const consulFlags = isBefore030 ? [] : ['-accept-consul-agents']
+const isBefore040 = isBefore030 || release === '0.3.0'
 const agents: AgentProcess[] = []
+/** It accepts only the first notification, so that later ones stay in the queue. */
+const receiver = await Receiver.start()
+receiver.answer = () => (receiver.requests.length === 1 ? [200, 'ok'] : [503, 'later'])
 
 function agent(host: string, name: string, flags: readonly string[]): AgentProcess {
   const process = new AgentProcess(host, name, [`-data-dir=${join(folder, name)}`, ...flags])
@@ -221,10 +227,17 @@ async function fill(server: AgentProcess): Promise<void> {
   if (isBefore030) return
   await writeVersions(server)
   await writeAsConsul(server)
+  if (!isBefore040) await writeLevel4(server, receiver)
 }
 
 async function startServer(host: string, name: string): Promise<AgentProcess> {
-  const server = agent(host, name, ['-server', '-bootstrap-expect=1', ...accessFlags, ...consulFlags])
+  const server = agent(host, name, [
+    '-server',
+    '-bootstrap-expect=1',
+    ...accessFlags,
+    ...consulFlags,
+    ...(isBefore040 ? [] : level4Flags(receiver)),
+  ])
   await server.start()
   await eventually('it leads', async () => (await server.put('/v1/kv/first', '1')) === 'true')
   if (release !== '0.1.0') {
@@ -234,9 +247,14 @@ async function startServer(host: string, name: string): Promise<AgentProcess> {
   return server
 }
 
+function writeJson(name: string, value: unknown): void {
+  writeFileSync(join(target, name), `${JSON.stringify(value, undefined, 2)}\n`)
+}
+
 async function recordServers(): Promise<void> {
   const killed = await startServer('127.0.44.1', 'killed')
   await fill(killed)
+  if (!isBefore040) writeJson('answers.json', await level4Answers(killed))
   await save(killed, 'killed')
   await killed.kill()
   pack('killed')
@@ -293,21 +311,56 @@ async function recordClient(): Promise<void> {
   }
   await client.put('/v1/agent/check/update/ttl', { Status: 'warning', Output: 'so so' })
   await client.put('/v1/agent/service/maintenance/web-1?enable=true&reason=new%20disks')
+  if (!isBefore040) {
+    const Ports = [
+      { Name: 'http', Port: 8080, Default: true },
+      { Name: 'grpc', Port: 9090 },
+    ]
+    await client.put('/v1/agent/service/register', { Name: 'api', Ports })
+    const Proxy = { Upstreams: [{ DestinationName: 'db', LocalBindPort: 9191 }] }
+    await client.put('/v1/agent/service/register', {
+      Name: 'cart',
+      Port: 81,
+      Connect: { SidecarService: { Proxy } },
+    })
+  }
   const answers = {
     services: await client.get('/v1/agent/services'),
     checks: await client.get('/v1/agent/checks'),
   }
-  writeFileSync(join(target, 'client.json'), `${JSON.stringify(answers, undefined, 2)}\n`)
+  writeJson('client.json', answers)
   await client.kill()
   pack('client')
 }
 
-rmSync(target, { recursive: true, force: true })
+/** Since 0.4.0, a client saves its cache. */
+async function recordCache(): Promise<void> {
+  const server = agent('127.0.44.5', 'of-cache', ['-server', '-bootstrap-expect=1'])
+  const client = agent('127.0.44.6', 'cached', [`-retry-join=${server.host}`])
+  await Promise.all([server.start(), client.start()])
+  await eventually('it leads', () => server.put('/v1/kv/first', '1'))
+  await writeCatalog(server)
+  const targets = ['health/service/db', 'catalog/service/db', 'catalog/node/outside', 'catalog/services']
+  const answers: Record<string, unknown> = {}
+  const file = join(client.dataDir, 'cache.jsonl')
+  await eventually('the cache is saved', async () => {
+    for (const each of targets) answers[`/v1/${each}?stale`] = await client.get(`/v1/${each}?stale`)
+    const text = readFileSync(file, 'utf8')
+    return ['service:db', 'node:outside', 'services:'].every((subject) => text.includes(`"${subject}"`))
+  })
+  writeJson('cached.json', answers)
+  await client.kill()
+  pack('cached')
+}
+
+// The log in this folder comes from `record-log.ts`.
 mkdirSync(target, { recursive: true })
 try {
   await recordServers()
   await recordClient()
+  if (!isBefore040) await recordCache()
 } finally {
+  receiver.stop()
   await Promise.all(agents.map((each) => each.kill()))
   rmSync(folder, { recursive: true, force: true })
 }
