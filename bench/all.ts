@@ -32,8 +32,8 @@ const benchmarks: readonly Benchmark[] = [
   {
     name: 'Keys and catalog',
     command:
-      'main.ts put get health catalog register --release=0.3.0 --seconds=2 --rounds=5 --first-warm-up=8 --warm-up=5',
-    smoke: '--release=0.3.0 --seconds=1 --rounds=1 --warm-up=0',
+      'main.ts put get health catalog register --release=0.4.0 --seconds=2 --rounds=5 --first-warm-up=8 --warm-up=5',
+    smoke: '--release=0.4.0 --seconds=1 --rounds=1 --warm-up=0',
     seconds: 700,
   },
   {

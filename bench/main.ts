@@ -4,7 +4,7 @@
  *
  *     npm run bench                       all; Consul and etcd are found in PATH or .peers, or by CONSUL=FILE
  *     npm run bench -- put get            scenarios whose names contain one of the words; also dns, failover
- *     npm run bench -- --release=0.3.0    also beside that release; both run from their bundles
+ *     npm run bench -- --release=0.4.0    also beside that release; both run from their bundles
  *     npm run bench -- --encryption       ours with a gossip key beside ours without
  *     npm run bench -- --access-control   ours with access control beside ours without
  *     npm run bench -- --seconds=10 --rounds=3 --warm-up=10 --first-warm-up=10 --kills=20

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Unpacks an older release from the history of this repository into .peers/, with its packages, to run it beside this one.
 #
-#     scripts/get-release.sh 0.3.0     prints its folder
+#     scripts/get-release.sh 0.4.0     prints its folder
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -7,7 +7,7 @@ import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess, proconsul, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
-import { oldRelease } from '../support/old-release.ts'
+import { lastRelease, oldRelease } from '../support/old-release.ts'
 import { OpensslAuthority } from '../support/openssl.ts'
 
 const net = await claimNet()
@@ -108,14 +108,14 @@ test('with access control, a client without a token gets no certificate, and can
   )
 })
 
-test('a client of 0.3.0 gets a certificate', async () => {
-  const { client } = await start({ clientProgram: oldRelease('0.3.0') })
+test('a client of the last release gets a certificate', async () => {
+  const { client } = await start({ clientProgram: oldRelease(lastRelease) })
   await client.start()
   await eventually('it writes', () => client.put('/v1/kv/colour', 'green'))
 })
 
-test('a server of 0.3.0 issues a certificate that is not for HTTPS, and the client says so', async () => {
-  const { client } = await start({ serverProgram: oldRelease('0.3.0') })
+test('at format level 3, a server of the last release issues a certificate that is not for HTTPS, and the client says so', async () => {
+  const { client } = await start({ serverProgram: oldRelease(lastRelease), hcl: 'format_level = 3' })
   await client.start()
   await says(client, 'not valid for HTTPS; upgrade all servers')
   await eventually('it writes', () => client.put('/v1/kv/colour', 'green'))

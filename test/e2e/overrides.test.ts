@@ -6,7 +6,7 @@ import { run, type AgentProcess } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
-import { oldRelease } from '../support/old-release.ts'
+import { lastRelease, oldRelease } from '../support/old-release.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const cluster = new TestCluster(await claimNet(), ['-hcl=telemetry { prometheus_retention_time = "1h" }'])
@@ -34,7 +34,7 @@ const register = (host: AgentProcess, Name: string) =>
   host.put('/v1/agent/service/register', { Name, Port: 80, Tags: [host.name], EnableTagOverride: true })
 
 beforeAll(async () => {
-  old.program = oldRelease('0.3.0')
+  old.program = oldRelease(lastRelease)
   await cluster.start(...hosts)
   for (const host of hosts) await register(host, 'web')
   await untilDnsHas('web.service', hosts)
@@ -59,7 +59,7 @@ test('an override shows in DNS, prepared queries and streams', async () => {
   expect((await cli('services override')).stdout).toMatch(/^old +web +web +weight 0 \(warning 0\) .* trial$/m)
 })
 
-test('agents of this release and of 0.3.0 do not fight overrides when they compare their node', async () => {
+test('agents of this release and of the last one do not fight overrides when they compare their node', async () => {
   await client.catalog.setOverride(
     hosts.flatMap(({ name: Node }) => [
       { Node, Maintenance: 'disks' },

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, onTestFailed, onTestFinished, te
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
-import { oldRelease } from '../support/old-release.ts'
+import { lastRelease, oldRelease } from '../support/old-release.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 type Three = readonly [AgentProcess, AgentProcess, AgentProcess]
@@ -153,11 +153,11 @@ describe('three servers', () => {
   })
 })
 
-test('an idle leader of release 0.3.0 repairs a server, whose log that release can then use again', async () => {
+test('an idle leader of the last release repairs a server, whose log that release can then use again', async () => {
   const cluster = new TestCluster(mixedNet, ['-raft-multiplier=2'])
   onTestFailed(() => console.log(cluster.output()))
   const { program } = cluster.servers[0] as AgentProcess
-  const old = oldRelease('0.3.0')
+  const old = oldRelease(lastRelease)
   for (const server of cluster.servers) server.program = old
   try {
     await cluster.start()
