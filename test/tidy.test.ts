@@ -210,8 +210,17 @@ test('every source file is reached from an entry point', () => {
   expect(sources.filter((file) => !reached.has(file))).toEqual([])
 })
 
-test('the changelog has an Unreleased block', () => {
-  expect(read('CHANGELOG.md')).toMatch(/^## Unreleased\n\n- /m)
+test('the changelog has a heading for every release, and one for the version in the making', () => {
+  const captured = (file: string, pattern: RegExp): string[] =>
+    [...read(file).matchAll(pattern)].map(([, text = '']) => text)
+  const { version } = JSON.parse(read('package.json')) as { version: string }
+  const released = captured('scripts/get-release.sh', /^ +([\d.]+)\) commit=/gm).toReversed()
+  const headings = captured('CHANGELOG.md', /^## (\S+)/gm)
+  const newest = headings.slice(0, headings.length - released.length)
+  expect(headings.slice(newest.length)).toEqual(released)
+  // A release may have its heading before its commit is known, and needs no empty block above it.
+  const upcoming = released.includes(version) ? [[]] : [[version], ['Unreleased', version]]
+  expect([['Unreleased'], ...upcoming]).toContainEqual(newest)
 })
 
 test('only the route table looks at the paths of API requests', () => {
