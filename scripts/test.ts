@@ -6,18 +6,22 @@
  *     npm test -- unit              one suite, or several
  *     npm test -- unit test/state   only files whose path contains this
  *     npm test -- unit -t "kv"      options go to vitest
+ *     npm test -- --strict          a skipped test fails, unless test/allowed-skips.ts lists it
  */
 import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { allowedSkips } from '../test/allowed-skips.ts'
 import { quickSuites, suites } from '../test/suites.ts'
 import { failuresIn, type Report } from './test-report.ts'
+import { outdatedEntries, skipsIn, type Skip } from './test-skips.ts'
 
 interface Outcome {
   readonly passed: number
   /** A text for each failure. They are repeated at the end, where they are visible. */
   readonly failures: readonly string[]
+  readonly skips?: readonly Skip[]
 }
 
 const bin = join(import.meta.dirname, '../node_modules/.bin')
@@ -50,6 +54,30 @@ async function check(commands: readonly string[]): Promise<Outcome> {
   return { passed: commands.length - failures.length, failures }
 }
 
+/** The pattern of `-t`, in whichever way it is written. */
+async function nameFilter(options: readonly string[]): Promise<RegExp | undefined> {
+  if (options.length === 0) return undefined
+  const { parseCLI } = await import('vitest/node')
+  const pattern = parseCLI(['vitest', 'run', ...options]).options.testNamePattern
+  return pattern === undefined ? undefined : new RegExp(pattern)
+}
+
+function strictFailures(report: Report, skips: readonly Skip[]): string[] {
+  const list = 'test/allowed-skips.ts'
+  return [
+    ...skips
+      .filter(({ reason }) => reason === undefined)
+      .map(
+        ({ name }) =>
+          `${name}\n  | it was skipped; install what it needs, or list it with a reason in ${list}`,
+      ),
+    ...outdatedEntries(report, allowedSkips).map(
+      ({ file, test }) =>
+        `${list}\n  | ${file} has no test that begins with "${test}"; correct or remove the entry`,
+    ),
+  ]
+}
+
 async function vitest(files: readonly string[], options: readonly string[]): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-test-'))
   const file = join(folder, 'report.json')
@@ -68,7 +96,9 @@ async function vitest(files: readonly string[], options: readonly string[]): Pro
     // An unhandled rejection and an empty run are failures without a failed test.
     if (failures.length === 0 && (!isFine || report.numPassedTests === 0))
       failures.push('vitest: no test ran, or an error outside of tests; see above')
-    return { passed: report.numPassedTests, failures }
+    const skips = skipsIn(report, allowedSkips, await nameFilter(options))
+    if (isStrict) failures.push(...strictFailures(report, skips))
+    return { passed: report.numPassedTests, failures, skips }
   } catch (error) {
     return { passed: 0, failures: [`vitest gave no report: ${String(error)}`] }
   } finally {
@@ -85,7 +115,8 @@ async function timed(name: string, run: () => Promise<Outcome>): Promise<Outcome
   return outcome
 }
 
-const args = process.argv.slice(2)
+const isStrict = process.argv.includes('--strict')
+const args = process.argv.slice(2).filter((arg) => arg !== '--strict')
 const firstOption = args.findIndex((arg) => arg.startsWith('-'))
 const words = firstOption === -1 ? args : args.slice(0, firstOption)
 const options = args.slice(words.length)
@@ -109,6 +140,8 @@ if (chosen.some((name) => filesOf.has(name))) {
   )
 }
 
+for (const { name, reason } of outcomes.flatMap(({ skips = [] }) => skips))
+  console.log(`SKIPPED ${name}${reason === undefined ? '' : ` (${reason})`}`)
 const failures = outcomes.flatMap((outcome) => outcome.failures)
 for (const failure of failures) console.log(`FAILED ${failure}`)
 console.log(`${outcomes.reduce((sum, { passed }) => sum + passed, 0)} passed, ${failures.length} failed`)

@@ -22,7 +22,12 @@ const processFiles = Object.values(processSuites).flat()
 const inProcessFiles = without(filesOf('**/*'), processFiles)
 
 const sim = without(filesOf('sim/**/*'), filesOf('sim/deep'))
-const deep = [...filesOf('sim/deep'), ...filesOf('raft/crash/**/*'), ...filesOf('mutations/**/*')]
+const deep = [
+  ...filesOf('sim/deep'),
+  ...filesOf('raft/crash/**/*'),
+  ...filesOf('gossip/driver/keyring-crash'),
+  ...filesOf('mutations/**/*'),
+]
 
 export const suites: Readonly<Record<string, readonly string[]>> = {
   unit: without(inProcessFiles, [...sim, ...deep]),

@@ -124,28 +124,29 @@ describe.each([
     expect([...answers]).toEqual([['serf', 'it is 0.5\n']])
   })
 
-  test.runIf(key)('the key is changed from either side, and nobody is lost', async () => {
-    showOutput()
-    const [first, second, third] = keys
-    // Whoever has no time to answer is named, and asked again, as operators would.
-    const bySerf = (change: string): Promise<boolean> =>
-      eventually(`serf does ${change}`, async () => (await serf.say('keys', change)).includes('Success'))
-    const byOurs = (change: string): Promise<boolean> =>
-      eventually(`we do ${change}`, async () => {
-        return (await run(['keyring', `-http-addr=${ours.host}:8500`, change])).code === 0
+  if (key)
+    test('the key is changed from either side, and nobody is lost', async () => {
+      showOutput()
+      const [first, second, third] = keys
+      // Whoever has no time to answer is named, and asked again, as operators would.
+      const bySerf = (change: string): Promise<boolean> =>
+        eventually(`serf does ${change}`, async () => (await serf.say('keys', change)).includes('Success'))
+      const byOurs = (change: string): Promise<boolean> =>
+        eventually(`we do ${change}`, async () => {
+          return (await run(['keyring', `-http-addr=${ours.host}:8500`, change])).code === 0
+        })
+      for (const change of [`-install=${second}`, `-use=${second}`, `-remove=${first}`]) await bySerf(change)
+      for (const change of [`-install=${third}`, `-use=${third}`, `-remove=${second}`]) await byOurs(change)
+      const listed = await eventually('all have the same key', async () => {
+        const output = await serf.say('keys', '-list')
+        return output.includes('[3/3]') && output
       })
-    for (const change of [`-install=${second}`, `-use=${second}`, `-remove=${first}`]) await bySerf(change)
-    for (const change of [`-install=${third}`, `-use=${third}`, `-remove=${second}`]) await byOurs(change)
-    const listed = await eventually('all have the same key', async () => {
-      const output = await serf.say('keys', '-list')
-      return output.includes('[3/3]') && output
+      expect(listed).toContain(third)
+      expect(listed).not.toContain(second)
+      // Somebody who is too busy to answer counts as failed for a moment.
+      for (const name of ['serf', 'inside']) await sees(ours, name, 'alive')
+      for (const name of ['ours', 'inside']) await serf.sees(name, 'alive')
     })
-    expect(listed).toContain(third)
-    expect(listed).not.toContain(second)
-    // Somebody who is too busy to answer counts as failed for a moment.
-    for (const name of ['serf', 'inside']) await sees(ours, name, 'alive')
-    for (const name of ['ours', 'inside']) await serf.sees(name, 'alive')
-  })
 
   test('members that leave have left, killed ones have failed, and both can return', async () => {
     showOutput()

@@ -5,7 +5,6 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { Secret } from '../../../src/base/secret.ts'
 import { openKeyring, type Keyring } from '../../../src/gossip/driver/keyring.ts'
-import { canRecord, record } from '../../raft/crash/recording.ts'
 
 const key = (fill: number, bytes = 32): Buffer => Buffer.alloc(bytes, fill)
 const text = (fill: number): string => key(fill).toString('base64')
@@ -95,21 +94,6 @@ describe('the file of a keyring', () => {
     expect(warnings).toEqual([
       expect.stringMatching(/the configured key is not in the keyring on disk.* delete the file/),
     ])
-  })
-
-  test.skipIf(!canRecord())('survives a power loss as soon as a change is confirmed', () => {
-    const program = join(import.meta.dirname, 'install-key.ts')
-    const recorded = join(folder, 'recorded')
-    const operations = record([program], { folder: recorded, scratch: folder })
-    const steps = operations.map(({ kind, ...rest }) =>
-      [kind, 'path' in rest ? rest.path : rest.text].join(' '),
-    )
-    expect(steps.slice(steps.indexOf('rename serf/local.keyring.new'))).toEqual([
-      'rename serf/local.keyring.new',
-      'sync serf',
-      'line installed',
-    ])
-    expect(steps).toContain('sync serf/local.keyring.new')
   })
 
   test('is optional', async () => {

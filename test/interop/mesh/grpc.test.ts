@@ -12,7 +12,7 @@ import { EnvoyProcess } from '../../support/envoy.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
 import { Folder, Program } from '../program.ts'
-import { buildPeers, isThorough, languages, Peer, startBackend } from './grpc/peers.ts'
+import { allLanguages, buildPeers, languages, Peer, startBackend } from './grpc/peers.ts'
 
 const net = await claimNet()
 const host = `${net}.2`
@@ -157,6 +157,15 @@ beforeEach(() =>
     ),
   ),
 )
+
+// The other tests use the same peers, so these show which languages a run leaves out.
+test.for(allLanguages)('the library for %s finds a service', async (language, { skip }) => {
+  skip(!languages.includes(language), `GRPC_LANGUAGES lacks ${language}`)
+  const [name, peers] = [`for-${language}`, plain.filter((peer) => peer.language === language)]
+  await register(name, name)
+  expect(peers).toHaveLength(1)
+  await reaches(peers, name, [name])
+})
 
 test('calls to an unknown name fail at once, and then follow instances that come, drain and die', async () => {
   for (const peer of plain) expect(await peer.call('shop', 2), peer.language).toEqual({ UNAVAILABLE: 2 })
@@ -375,7 +384,7 @@ test('after a rotation of the root, a new certificate is accepted by the old one
 })
 
 // Agents spread the renewals after a rotation over 20 s.
-test.runIf(isThorough)('running programs take their renewed certificate', async () => {
+test('running programs take their renewed certificate', async () => {
   await eventually('the certificate is a new one', () => read('cert.pem') !== oldCertificate)
   const serial = new X509Certificate(read('cert.pem')).serialNumber
   const presented = async (port: number): Promise<string | undefined> => {

@@ -22,6 +22,8 @@ const commands = {
 
 export type Language = keyof typeof commands
 
+export const allLanguages = Object.keys(commands) as readonly Language[]
+
 /** Go and Java take minutes to download and compile, so they run only with `GRPC_LANGUAGES=node,python,go,java`. */
 export const languages: readonly Language[] = (process.env['GRPC_LANGUAGES'] ?? 'node,python')
   .split(',')
@@ -29,9 +31,6 @@ export const languages: readonly Language[] = (process.env['GRPC_LANGUAGES'] ?? 
     if (Object.hasOwn(commands, name)) return name as Language
     throw new Error(`GRPC_LANGUAGES: ${name} is none of ${Object.keys(commands).join(', ')}`)
   })
-
-/** The variable also turns on the tests that take too long for every run. */
-export const isThorough = process.env['GRPC_LANGUAGES'] !== undefined
 
 export async function buildPeers(): Promise<void> {
   const build = async (program: string, ...args: string[]): Promise<void> => {

@@ -1,0 +1,97 @@
+/** `scripts/test.ts` reports skipped tests, and fails on them with `--strict`. It runs here in a project of its own. */
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { allowedSkips, type AllowedSkip } from './allowed-skips.ts'
+import { run } from './support/agent-process.ts'
+
+const root = join(import.meta.dirname, '..')
+const folder = mkdtempSync(join(tmpdir(), 'proconsul-skips-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+const write = (file: string, text: string): void => writeFileSync(join(folder, file), text)
+const file = 'test/example.test.ts'
+
+mkdirSync(join(folder, 'test'))
+symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+for (const name of ['test', 'test-report', 'test-skips', 'slowest-files'])
+  cpSync(join(root, `scripts/${name}.ts`), join(folder, `scripts/${name}.ts`))
+write('package.json', '{ "type": "module" }')
+write('test/suites.ts', `export const suites = { unit: ['${file}'] }, quickSuites = ['unit']`)
+write(
+  file,
+  `import { describe, test } from 'vitest'
+  test('runs', () => {})
+  test.skipIf(true)('by skipIf', () => {})
+  test.runIf(false).each([1])('by runIf %i', () => {})
+  test('by its context', ({ skip }) => skip())
+  test.todo('as a plan')
+  describe.skipIf(true)('in a group', () => test('too', () => {}))`,
+)
+const skipped = ['by skipIf', 'by runIf 1', 'by its context', 'as a plan', 'in a group too']
+
+/** The exit code, the names in the lines SKIPPED and FAILED, and the last line. */
+async function outcomeOf(allowed: readonly AllowedSkip[], ...options: readonly string[]): Promise<object> {
+  write('test/allowed-skips.ts', `export const allowedSkips = ${JSON.stringify(allowed)}`)
+  const runner = [
+    '-c',
+    'cd "$0" && exec "$@"',
+    folder,
+    process.execPath,
+    'scripts/test.ts',
+    'unit',
+    ...options,
+  ]
+  const { code, stdout } = await run(runner, {}, 'sh')
+  const lines = stdout.trim().split('\n')
+  const after = (word: string): string[] =>
+    lines
+      .filter((line) => line.startsWith(word))
+      .map((line) => line.slice(word.length).replace(`${file}: `, ''))
+  return { code, skipped: after('SKIPPED '), failed: after('FAILED '), last: lines.at(-1) }
+}
+
+test('a plain run reports every kind of skip, and passes', async () => {
+  expect(await outcomeOf([])).toEqual({ code: 0, skipped, failed: [], last: '1 passed, 0 failed' })
+})
+
+test('a strict run fails on skips that are not listed, and on entries without a test', async () => {
+  const allowed = [
+    { file, test: 'by ', reason: 'why' },
+    { file, test: 'renamed', reason: 'why' },
+    { file: 'test/other.test.ts', reason: 'why' },
+  ]
+  expect(await outcomeOf(allowed, '--strict')).toEqual({
+    code: 1,
+    skipped: skipped.map((name) => (name.startsWith('by ') ? `${name} (why)` : name)),
+    failed: ['as a plan', 'in a group too', 'test/allowed-skips.ts'],
+    last: '1 passed, 3 failed',
+  })
+})
+
+test('a strict run passes with listed skips, and tests that -t leaves out are no skips', async () => {
+  expect(
+    await outcomeOf([{ file, test: 'by skipIf', reason: 'why' }], '-t', 'runs|skipIf', '--strict'),
+  ).toEqual({
+    code: 0,
+    skipped: ['by skipIf (why)'],
+    failed: [],
+    last: '1 passed, 0 failed',
+  })
+})
+
+test('every run of CI is strict, and every allowed skip has a file and a reason', () => {
+  const runs = readFileSync(join(root, '.ci/run'), 'utf8').match(/^ *npm test.*/gm)
+  expect(runs).toEqual([expect.stringContaining(' --strict '), expect.stringContaining(' --strict ')])
+  expect(allowedSkips.filter((each) => !existsSync(join(root, each.file)) || each.reason === '')).toEqual([])
+})
