@@ -159,23 +159,20 @@ test('an idle leader of the last release repairs a server, whose log that releas
   const { program } = cluster.servers[0] as AgentProcess
   const old = oldRelease(lastRelease)
   for (const server of cluster.servers) server.program = old
-  try {
-    await cluster.start()
-    const [a, b] = await leaderFirst(cluster)
-    await write(a, 'key', 20)
-    await b.kill()
-    b.program = program
-    await b.start()
-    await expectKeys(b, 'key', 20)
-    await b.kill()
-    truncateSync(newestLog(b), 20_000)
-    const logs = await restart(b)
-    await logs(repaired)
-    await b.kill('SIGTERM')
-    b.program = old
-    await b.start()
-    await expectKeys(b, 'key', 20)
-  } finally {
-    await cluster.stop()
-  }
-}, 180_000)
+  onTestFinished(() => cluster.stop())
+  await cluster.start()
+  const [a, b] = await leaderFirst(cluster)
+  await write(a, 'key', 20)
+  await b.kill()
+  b.program = program
+  await b.start()
+  await expectKeys(b, 'key', 20)
+  await b.kill()
+  truncateSync(newestLog(b), 20_000)
+  const logs = await restart(b)
+  await logs(repaired)
+  await b.kill('SIGTERM')
+  b.program = old
+  await b.start()
+  await expectKeys(b, 'key', 20)
+})
