@@ -17,6 +17,7 @@ const processSuites = {
   containers: filesOf('containers/**/*'),
   install: filesOf('install/**/*'),
   chaos: filesOf('chaos/**/*'),
+  model: filesOf('model/**/*'),
 }
 const processFiles = Object.values(processSuites).flat()
 const inProcessFiles = without(filesOf('**/*'), processFiles)
