@@ -71,7 +71,7 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
   if (resolver) shutdown.push(resolver.stop)
   const started: FeatureOnClient[] = []
   for (const feature of parts.used) {
-    const running = await feature.onClient?.({ ask, tokens: access?.tokens })
+    const running = await feature.onClient?.({ ask, tokens: access?.tokens, classify: routes.classify })
     if (!running) continue
     shutdown.push(() => running.stop())
     started.push(running)

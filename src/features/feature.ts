@@ -4,6 +4,7 @@ import type { AgentContext } from '../api/agent-context.ts'
 import type { RegistryContext } from '../api/reading/registry-context.ts'
 import type { AccessControl } from '../api/rights.ts'
 import type { Endpoint, Handlers } from '../api/routing/route.ts'
+import type { RouteTable } from '../api/routing/route-table.ts'
 import type { Stop } from '../base/stop.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { FeatureSettings } from '../config/feature-settings.ts'
@@ -100,6 +101,7 @@ export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
 }
 
 export interface ClientPorts {
+  readonly classify: RouteTable['classify']
   /** Sends a request of the feature itself to any server of the datacenter. */
   readonly ask: ApiHandler
   /** Undefined if access control is disabled. */

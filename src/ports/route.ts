@@ -73,6 +73,8 @@ export interface RouteFacts {
    * must answer through one call of `read`. The copy is kept on disk, so the answer must not contain secrets.
    */
   readonly isCopied?: boolean
+  /** The answer lists the instances for the name in the path. Without servers, a client agent corrects its own. */
+  readonly listsInstances?: InstanceList
   /** Its caller uses what the path names, and so counts as a consumer. */
   readonly consumes?: Consumption
   /** `discovery_max_stale` applies to it. */
@@ -83,6 +85,13 @@ export interface RouteFacts {
   readonly needsAccessControl?: boolean
   /** Reads from a reply in which datacenter its rows were found, if that may differ from the one that was asked. */
   readonly datacenterInReply?: (body: Buffer) => string | undefined
+}
+
+export interface InstanceList {
+  /** Those of the service itself, those through which the mesh reaches it, or only its gateways. */
+  readonly of: 'service' | 'mesh' | 'gateways'
+  /** Rows have the format of health, not that of the catalog. */
+  readonly hasChecks: boolean
 }
 
 export interface Consumption {

@@ -17,3 +17,9 @@ export interface RequestScope {
   /** Why a read must be refused with status 400. Writes ignore it. */
   readonly refusal: string | undefined
 }
+
+/**
+ * The age of a copy of the state that nobody has confirmed at a known time. A year exceeds every `max_stale` that is
+ * meant as a limit, but not the default of DNS, which must keep answering.
+ */
+export const unknownAgeMs = 365 * 86_400_000

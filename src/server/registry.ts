@@ -22,6 +22,7 @@ import type { GroupOperator, RaftView, TimelineEntry } from '../ports/operator.t
 import type { Consistency, KeyedPool, Registry, Restored, StateSnapshot } from '../ports/registry.ts'
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
 import type { ClassifiedRequest } from '../ports/route.ts'
+import { unknownAgeMs } from '../ports/scope.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
 import type { Resources } from '../agent/telemetry/resources.ts'
@@ -39,12 +40,6 @@ import { unchangedAt } from './unchanged.ts'
 
 /** How long a restore waits for the one before. The HTTP API closes connections that stall for a minute. */
 const restoreMsMax = 30_000
-
-/**
- * The age of a state that no leader has confirmed since the server started. A year exceeds every `max_stale` that is
- * meant as a limit, but not the default of DNS, which must keep answering.
- */
-const unknownAgeMs = 365 * 86_400_000
 
 interface RegistryParts {
   /** Of this server. */

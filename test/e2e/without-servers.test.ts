@@ -42,6 +42,38 @@ async function readStale(service: string): Promise<string> {
     .join()
 }
 
+const deploy = (service: object): Promise<string> =>
+  client.put('/v1/agent/service/register', { ...service, Check: { TTL: '1h', Status: 'passing' } })
+
+/** The ports of the agent's own services, by DNS and by HTTP. */
+async function ownPorts(): Promise<readonly (readonly string[])[]> {
+  const names = [
+    ['', 'app'],
+    ['main', 'db'],
+    ['replica', 'db'],
+    ['', 'job'],
+  ] as const
+  const byDns = names.map(async ([tag, name]) => {
+    const { answers } = await new DnsClient(client.host).ask({
+      name: `${tag && `${tag}.`}${name}.service.consul`,
+      type: 'SRV',
+    })
+    return answers.map(({ data }) => data.split(' ')[2]).join()
+  })
+  const byHttp = names.map(async ([tag, name]) => {
+    const { body } = await get(`/v1/health/service/${name}?stale&passing${tag && `&tag=${tag}`}`)
+    return (JSON.parse(body.toString()) as { Service: { Port: number } }[])
+      .map(({ Service }) => Service.Port)
+      .join()
+  })
+  return Promise.all([Promise.all(byDns), Promise.all(byHttp)])
+}
+
+const [deployedBefore, deployed] = [
+  ['8001', '5432', '', ''],
+  ['8002', '', '5433', '1'],
+]
+
 /** Reads `web` all the time, and notes each answer that differs from the one before. */
 class Reader {
   readonly seen: string[] = []
@@ -92,10 +124,25 @@ beforeAll(async () => {
   await cluster.start(client)
   await register('web', '10.0.0.1')
   await register('pay-eu', '10.0.0.7')
+  await first.put('/v1/catalog/register', {
+    Node: 'target',
+    Address: '10.0.0.9',
+    Service: { Service: 'pay-us' },
+  })
   await register('unused', '10.0.0.8')
   await first.api.request('POST', '/v1/query', { body: '{"Name":"shop","Service":{"Service":"web"}}' })
   await first.put('/v1/kv/primary', 'secret-value')
   await client.put('/v1/agent/service/register', { Name: 'mine', Port: 80 })
+  for (const [ID, Port] of [
+    ['app-1', 8001],
+    ['db', 5432],
+    ['job', 1],
+    ['drained', 1],
+  ] as const) {
+    await deploy({ ID, Name: ID.replace('-1', ''), Port, Tags: ['main'] })
+  }
+  await client.put('/v1/agent/service/maintenance/job?enable=true')
+  await first.put('/v1/catalog/override', { Node: 'client-1', ServiceID: 'drained', Maintenance: 'repair' })
   // Each server has all of this.
   for (const server of cluster.servers) await server.get('/v1/kv/primary')
 })
@@ -136,7 +183,9 @@ test('readers notice nothing when all servers are switched off', async () => {
   ]) {
     expect((await get(target)).status).toBe(200)
   }
-  const expected = ['10.0.0.2', '10.0.0.7', '"services:"']
+  expect(await ownPorts()).toEqual([deployedBefore, deployedBefore])
+  const own = await get('/v1/health/service/job?stale')
+  const expected = ['10.0.0.2', '10.0.0.7', '"services:"', '"service:job"', 'repair']
   await eventually('the cache is on disk', async () => expected.every((text) => saved().includes(text)))
   const seen = await whileReading(async () => {
     await Promise.all(cluster.servers.map((server) => server.kill()))
@@ -145,6 +194,21 @@ test('readers notice nothing when all servers are switched off', async () => {
     })
   })
   expect(seen).toEqual([[both], [both]])
+  const after = await get('/v1/health/service/job?stale')
+  expect([after.body.toString(), after.headers['x-consul-index']]).toEqual([
+    own.body.toString(),
+    own.headers['x-consul-index'],
+  ])
+})
+
+test('a deployment on the host shows in DNS and HTTP without servers', async () => {
+  await Promise.all([
+    client.put('/v1/agent/service/deregister/app-1'),
+    deploy({ ID: 'app-2', Name: 'app', Port: 8002 }),
+    deploy({ Name: 'db', Port: 5433, Tags: ['replica'] }),
+    client.put('/v1/agent/service/maintenance/job?enable=false'),
+  ])
+  expect(await ownPorts()).toEqual([deployed, deployed])
 })
 
 test('without servers, only ?cached returns a key, and what the cache lacks is an error', async () => {
@@ -162,6 +226,8 @@ test('after a restart, the agent has catalog and health, the services in its con
   expect([await resolve('web.service'), await readStale('web')]).toEqual([both, both])
   expect([await resolve('pay-eu.service'), await readStale('pay-eu')]).toEqual(['10.0.0.7', '10.0.0.7'])
   expect([await resolve('mine.service'), await resolve('client-1.node')]).toEqual([client.host, client.host])
+  expect(await ownPorts()).toEqual([deployed, deployed])
+  expect(await Promise.all(['drained.service', 'target.node'].map(resolve))).toEqual(['code 2', '10.0.0.9'])
   const { headers, body } = await get('/v1/catalog/services?cached')
   expect(Object.keys(JSON.parse(body.toString()) as object)).toContain('unused')
   expect(headers).toMatchObject({ 'x-cache': 'HIT', 'x-consul-knownleader': 'false' })
@@ -169,7 +235,7 @@ test('after a restart, the agent has catalog and health, the services in its con
   expect(Number(headers['age'])).toBeGreaterThanOrEqual(2)
   expect((await get('/v1/kv/primary?cached')).status).toBe(500)
   const { stdout } = await run(['info'], { CONSUL_HTTP_ADDR: `${client.host}:8500` })
-  expect(stdout).toMatch(/cache:\n\tage = \d+ms\n[^]*\tservices = 2\n/)
+  expect(stdout).toMatch(/cache:\n\tage = \d+ms\n[^]*\tservices = 6\n/)
 })
 
 test('the servers return, first one with an empty disk, and readers only ever see the next change', async () => {
@@ -189,6 +255,7 @@ test('the servers return, first one with an empty disk, and readers only ever se
     [both, all],
     [both, all],
   ])
+  expect(await ownPorts()).toEqual([deployed, deployed])
 })
 
 test('a damaged file only costs the cache', async () => {

@@ -4,7 +4,7 @@ import type { ChecksConfig } from '../../config/checks.ts'
 import type { Definitions } from '../../config/definitions.ts'
 import { adviseOnChecks, adviseOnService } from './advice.ts'
 import { Aliases } from './checks/alias.ts'
-import { AntiEntropy } from './sync/anti-entropy.ts'
+import { AntiEntropy, type CatalogSync } from './sync/anti-entropy.ts'
 import { cutOutput, expiredOutput } from './checks/check-output.ts'
 import { mayRun, outputLimit, probeFor, refuseScripts } from './checks/check-terms.ts'
 import { definitionFault, hold, idsOf, withSidecars } from './defined.ts'
@@ -76,6 +76,7 @@ export class LocalServices implements LocalAgent {
   readonly #files: RegistrationFiles | undefined
   readonly #saver: RegistrationSaver
   readonly #entropy: AntiEntropy
+  readonly catalogSync: CatalogSync
   readonly #tokens: RegistrationTokens
   readonly #sidecarPorts: LocalAgentSettings['sidecarPorts']
   readonly table = new ServiceTable(() => this.#changed())
@@ -98,7 +99,7 @@ export class LocalServices implements LocalAgent {
     this.#tokens = new RegistrationTokens({ isDefined, ofFiles: fileToken }, registered?.tokens)
     this.#saver = new RegistrationSaver({ clock, files, compose: (kind, id) => this.#recordOf(kind, id) })
     this.#node = nodeOf(settings)
-    this.#entropy = new AntiEntropy({
+    this.catalogSync = this.#entropy = new AntiEntropy({
       clock,
       random,
       log,

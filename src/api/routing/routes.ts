@@ -64,7 +64,10 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
 
   ...sharing({ isDiscovery: true, isShareable: true, hasAddresses: true, permission: 'by-record' }, [
-    get('/v1/health/service/', health.readService, { consumes: { kind: 'service' } }),
+    get('/v1/health/service/', health.readService, {
+      consumes: { kind: 'service' },
+      listsInstances: { of: 'service', hasChecks: true },
+    }),
     get('/v1/health/node/', health.readNodeChecks),
     get('/v1/health/checks/', health.readServiceChecks),
     get('/v1/health/state/', health.readChecksInState),
@@ -78,7 +81,10 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     }),
     get('/v1/catalog/nodes', catalog.listNodes, { scope: 'partition' }),
     get('/v1/catalog/services', catalog.listServices),
-    get('/v1/catalog/service/', catalog.readService, { consumes: { kind: 'service' } }),
+    get('/v1/catalog/service/', catalog.readService, {
+      consumes: { kind: 'service' },
+      listsInstances: { of: 'service', hasChecks: false },
+    }),
     get('/v1/catalog/node/', catalog.readNode),
     get('/v1/catalog/node-services/', catalog.readNodeServices),
   ]),

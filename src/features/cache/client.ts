@@ -1,13 +1,12 @@
 /** Assembles the cache of a client agent. */
 import { join } from 'node:path'
-import { taggedAddressesOf } from '../../agent/membership/tagged-addresses.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import { aclSettings } from '../acl/settings.ts'
-import type { AgentBasics, AgentPorts, ClientPorts, FeatureOnAgent, FeatureOnClient } from '../feature.ts'
+import type { AgentBasics, ClientPorts, FeatureOnAgent, FeatureOnClient } from '../feature.ts'
 import { Cache } from './client/cache.ts'
 import { cachedDirectory } from './client/directory.ts'
-import type { OwnRecords } from './client/own-records.ts'
+import { OwnNode } from './client/own/own-node.ts'
 import { Pins } from './client/pins.ts'
 import { CachedReads } from './client/reads.ts'
 import { Saver } from './client/saver.ts'
@@ -17,23 +16,20 @@ import { cacheSettings } from './settings.ts'
 /** What changes after the start. */
 interface Current {
   config: AgentConfig
-  local: AgentPorts['local'] | undefined
 }
 
 interface Running extends FeatureOnClient {
+  readonly ownNode: OwnNode
   reconfigure(): void
   stats(): Readonly<Record<string, string>>
 }
 
 export function openCache(agent: AgentBasics): FeatureOnAgent {
-  const current: Current = { config: agent.config, local: undefined }
+  const current: Current = { config: agent.config }
   let running: Running | undefined
   return {
     onClient: async (ports) => (running = await startCache(agent, ports, current)),
-    start({ local }) {
-      current.local = local
-      return () => {}
-    },
+    start: ({ local }) => running?.ownNode.start(local) ?? (() => {}),
     reconfigure(config) {
       current.config = config
       running?.reconfigure()
@@ -45,8 +41,8 @@ export function openCache(agent: AgentBasics): FeatureOnAgent {
 async function startCache(agent: AgentBasics, ports: ClientPorts, current: Current): Promise<Running> {
   const { config, conditions } = agent
   const { clock, random, metrics } = agent.tools
-  const { ask, tokens } = ports
-  const { datacenter, dataDir } = config
+  const { ask, tokens, classify } = ports
+  const { datacenter, nodeName, dataDir } = config
   const acl = settingsOf(config, aclSettings)
   const log = agent.tools.log.child({ area: 'cache' })
   const settings = () => settingsOf(current.config, cacheSettings)
@@ -64,15 +60,27 @@ async function startCache(agent: AgentBasics, ports: ClientPorts, current: Curre
   for (const each of secrets()) cache.unlock(each)
   const pins = new Pins({ cache, clock, patterns: () => settings().services, secrets })
   pins.update()
-  const readParts = { cache, datacenter, defaults: config.queries, bytesMax, clock, random, log, metrics }
+  const ownSecrets = (): readonly string[] => [tokens?.get('agent') ?? '', secret()]
+  const ownNode = new OwnNode({ cache, clock, datacenter, nodeName, classify, secrets: ownSecrets })
+  const readParts = {
+    cache,
+    ownNode,
+    datacenter,
+    defaults: config.queries,
+    bytesMax,
+    clock,
+    random,
+    log,
+    metrics,
+  }
   const status = { cache, clock, bytesMax }
   measureCache(status, metrics)
   conditions.add(() => [...cacheConditions(status), ...(saver?.conditions() ?? [])])
-  const own = (): OwnRecords => ownRecords(current)
   return {
+    ownNode,
     beforeForwarder: (forward) => new CachedReads({ ...readParts, forward }).handle,
     directory: (remote, viewer) =>
-      cachedDirectory({ cache, clock, remote, viewer, secret, own, settings: () => current.config.dns }),
+      cachedDirectory({ cache, clock, remote, viewer, secret, ownNode, settings: () => current.config.dns }),
     reconfigure: pins.update,
     stats: () => cacheStats(status),
     async stop() {
@@ -81,11 +89,4 @@ async function startCache(agent: AgentBasics, ports: ClientPorts, current: Curre
       cache.stop()
     },
   }
-}
-
-/** DNS starts after the local services. */
-function ownRecords({ config, local }: Current): OwnRecords {
-  const { nodeName: name, advertiseHost: address, nodeMeta: meta } = config
-  const node = { name, address, taggedAddresses: taggedAddressesOf(config), meta }
-  return { node, local: local as AgentPorts['local'] }
 }

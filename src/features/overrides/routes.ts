@@ -9,6 +9,8 @@ export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryCont
   { permission: 'by-record' },
   [
     get('/v1/catalog/overrides', (api) => api.listOverrides, {
+      // A client agent needs those of its node when it answers without servers.
+      isCopied: true,
       exposes: ['/v1/catalog/node/', '/v1/catalog/service/', '/v1/health/state/'],
     }),
     ...sharing(

@@ -3,7 +3,6 @@
  * and for servers the service `consul`. Pure.
  */
 import type {
-  CheckData,
   CheckRecord,
   Command,
   NodeRecord,
@@ -13,23 +12,9 @@ import type {
 } from '../../state/index.ts'
 import type { PoolMember } from '../../gossip/index.ts'
 import { serverOf } from '../../agent/membership/tags.ts'
+import { healthCheck, serfHealth } from '../../state/catalog/serf-health.ts'
 
-export const serfHealth = 'serfHealth'
-
-function healthCheck(alive: boolean): CheckData {
-  return {
-    id: serfHealth,
-    name: 'Serf Health Status',
-    status: alive ? 'passing' : 'critical',
-    notes: '',
-    output: alive ? 'Agent alive and reachable' : 'Agent not live or unreachable',
-    serviceId: '',
-    type: '',
-    interval: '',
-    timeout: '',
-    definition: {},
-  }
-}
+export { serfHealth }
 
 function consulService(member: PoolMember): ServiceData | undefined {
   if (!serverOf(member)) return undefined

@@ -145,7 +145,7 @@ function count(counts: Map<string, number>, name: string, step: number, tell?: M
 const combined = new WeakMap<ServiceInstance, { readonly from: readonly unknown[]; row: ServiceInstance }>()
 
 /** A sidecar takes on the overlay, maintenance and protection of the instance behind it. Its own overlay goes first. */
-function withDestination({ host, shown }: Instance, followsProtection: boolean): ServiceInstance {
+export function withDestination({ host, shown }: Instance, followsProtection: boolean): ServiceInstance {
   const { id, name, proxy } = shown.service
   const behind = proxy && host.instance(proxy.destinationServiceId)
   if (!behind || foldCase(behind.service.name) !== foldCase(proxy.destinationServiceName)) return shown

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { Saver } from '../../../src/features/cache/client/saver.ts'
-import { nodesIn, TestHost } from './world.ts'
+import { tokens } from '../../support/access-control.ts'
+import { nodesIn, TestHost, wallStartMs } from './world.ts'
 
 const web = '/v1/health/service/web?cached'
 
@@ -14,8 +15,8 @@ function newFile(): string {
   return join(folder, 'cache.jsonl')
 }
 
-async function start(file: string, { laterMs = 0, scope = 'dc1' } = {}) {
-  const host = new TestHost()
+async function start(file: string, { laterMs = 0, scope = 'dc1', settings = {} } = {}) {
+  const host = new TestHost(settings)
   const warnings: unknown[] = []
   const log = { ...silentLogger, warn: (_: string, fields = {}) => void warnings.push(fields) }
   const wallNowMs = (): number => host.wallNowMs() + laterMs
@@ -47,6 +48,47 @@ test('the file has the catalog for the same token, with its age, and neither key
     '90',
     500,
   ])
+})
+
+test('with a clock that is behind, the age is unknown and exceeds every limit', async () => {
+  const { host } = await start(await savedFile(), { laterMs: -3_600_000 })
+  host.connect(undefined)
+  const reply = await host.get(web, 'secret')
+  const limited = await host.get(`${web}&max_stale=24h`, 'secret')
+  expect([nodesIn(reply), reply.headers['Age'], limited.status]).toEqual([['n1'], String(365 * 86_400), 500])
+})
+
+test.each([
+  ['has expired', { expiresAtMs: wallStartMs + 60_000 }, 'extend-cache'],
+  ['down_policy has stopped', {}, 'deny'],
+])('a clock that is behind does not revive a token that %s', async (_, more, downPolicy) => {
+  const all = tokens({ secret: 'service "web" { policy = "read" } node "n1" { policy = "read" }' }).access
+  const of = async (secret: string) => ({ ...(await all.callers.of(secret)), ...more })
+  const [file, settings] = [newFile(), { access: { ...all, callers: { of } }, downPolicy }]
+  const first = await start(file, { settings })
+  first.host.reached.register('web')
+  await first.host.get(web, 'secret')
+  await first.saver.stop()
+  const statuses = []
+  for (const laterMs of [1_000, -3_600_000]) {
+    const { host } = await start(file, { settings, laterMs })
+    host.connect(undefined)
+    statuses.push((await host.get(web, 'secret')).status)
+  }
+  expect(statuses).toEqual([200, 500])
+})
+
+test.each([
+  [1_500, ['n1', 'n2']],
+  [30_000, ['n1']],
+])('the first reader after a restart waits a while for a join that takes %i ms', async (joinMs, nodes) => {
+  const { host } = await start(await savedFile())
+  for (const node of ['n1', 'n2']) host.reached.register('web', node)
+  host.joined = new Promise((resolve) => host.clock.after(3_000 + joinMs, resolve))
+  host.cache.unlock('secret')
+  await host.pass(3_000)
+  expect([nodesIn(await host.get(web, 'secret')), host.forwarded]).toEqual([nodes, []])
+  expect(host.clock.nowMs()).toBeLessThan(3_000 + 2_500)
 })
 
 test('entries wait for a program that needs long to come back with its token', async () => {

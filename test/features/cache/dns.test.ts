@@ -1,16 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { denied } from '../../../src/access/authorizers.ts'
 import { pending, type Directory, type Instance } from '../../../src/dns/directory/directory.ts'
 import { cachedDirectory, type DirectoryParts } from '../../../src/features/cache/client/directory.ts'
 import { newNamesMax } from '../../../src/features/cache/client/flood-guard.ts'
 import { Pins } from '../../../src/features/cache/client/pins.ts'
-import type { CheckData, ServiceData } from '../../../src/state/records.ts'
-import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { tokens } from '../../support/access-control.ts'
+import { TestAgent } from './own-agent.ts'
 import { TestHost } from './world.ts'
 
 function dnsOf(host: TestHost, changes: Partial<DirectoryParts> = {}) {
-  const [services, checks] = [new Map<string, ServiceData>(), new Map<string, CheckData>()]
   const fromServer = { key: '', topics: ['/'], run: () => ({ index: 1, value: 'from a server' }) }
   const directory = cachedDirectory({
     cache: host.cache,
@@ -19,7 +16,7 @@ function dnsOf(host: TestHost, changes: Partial<DirectoryParts> = {}) {
     secret: () => '',
     viewer: undefined,
     settings: () => ({ allowStale: true, maxStaleMs: 60_000, onlyPassing: false }),
-    own: () => ({ node: aNode({ name: 'here' }), local: { services: () => services, checks: () => checks } }),
+    ownNode: host.ownNode,
     ...changes,
   })
   const describe = ({ node, checks: own }: Instance): string =>
@@ -31,7 +28,7 @@ function dnsOf(host: TestHost, changes: Partial<DirectoryParts> = {}) {
     const { value } = directory.instances(name, datacenter).run()
     return Array.isArray(value) ? value.map(describe) : value
   }
-  return { directory, services, checks, find }
+  return { directory, find }
 }
 
 test('DNS and HTTP share an entry, and a change wakes the cached answer', async () => {
@@ -71,32 +68,67 @@ test('without servers, an entry answers until max_stale, and an unknown name nev
 
 test('without servers, the instances of this agent are as it knows them', async () => {
   const host = new TestHost()
-  const { find, services, checks } = dnsOf(host)
+  const { find } = dnsOf(host)
+  const agent = new TestAgent(host)
   host.reached.register('web')
   host.reached.register('web', 'here', 'critical')
-  for (const name of ['web', 'new', 'ill']) {
-    services.set(name, aService({ id: name, name }))
-    checks.set(name, aCheck({ id: name, serviceId: name, status: name === 'ill' ? 'critical' : 'passing' }))
-  }
+  for (const id of ['web', 'new', 'ill'])
+    agent.register({ id, name: id }, id === 'ill' ? 'critical' : 'passing')
   expect([await find('web'), await find('new')]).toEqual([['here critical', 'n1 passing'], []])
   host.connect(undefined)
   await host.pass(5_000)
   // Other hosts may have healthy instances of `ill`.
   const found = [await find('web'), await find('new'), await find('ill')]
-  expect(found).toEqual([['n1 passing', 'here passing'], ['here passing'], pending])
-  const hidden = dnsOf(host, { viewer: () => denied })
-  hidden.services.set('new', aService({ name: 'new' }))
-  expect(await hidden.find('new')).toBe(pending)
+  expect(found).toEqual([['here passing,passing', 'n1 passing'], ['here passing,passing'], pending])
 })
 
 test('the instances of this agent do not wait until a frozen server counts as lost', async () => {
   const host = new TestHost()
-  const { find, services } = dnsOf(host)
-  services.set('own', aService({ id: 'own', name: 'own' }))
+  const { find } = dnsOf(host)
   host.isFrozen = true
+  new TestAgent(host).register({ id: 'own', name: 'own' })
   expect(await find('own')).toBe(pending)
   await host.pass(1_000)
-  expect([await find('own'), await find('other')]).toEqual([['here '], pending])
+  expect([await find('own'), await find('other')]).toEqual([['here passing,passing'], pending])
+})
+
+test('without servers, a drained instance of this agent stays drained, although its name was never asked for', async () => {
+  const host = new TestHost()
+  const { find } = dnsOf(host)
+  const agent = new TestAgent(host)
+  for (const id of ['drained', 'other']) agent.register({ id, name: id })
+  await agent.sync()
+  await agent.override({ ServiceID: 'drained', Maintenance: 'repair' })
+  host.connect(undefined)
+  await host.pass(1_000)
+  expect([await find('drained'), await find('other')]).toEqual([pending, ['here passing,passing']])
+})
+
+test('without servers, a token does not find an instance of this agent that it may not read', async () => {
+  const rules = 'node_prefix "" { policy = "read" } service "open" { policy = "read" }'
+  const { access } = tokens({ secret: rules })
+  const { authorizer } = await access.callers.of('secret')
+  const host = new TestHost({ access, ownSecrets: ['secret'] })
+  const { find } = dnsOf(host, { secret: () => 'secret', viewer: () => authorizer })
+  const agent = new TestAgent(host)
+  await host.pass()
+  host.connect(undefined)
+  for (const id of ['open', 'closed']) agent.register({ id, name: id })
+  expect([await find('open'), await find('closed')]).toEqual([['here passing,passing'], pending])
+})
+
+test('without servers, the node of a cached instance resolves', async () => {
+  const host = new TestHost()
+  const { directory, find } = dnsOf(host)
+  host.reached.register('web', 'N1')
+  await find('web')
+  host.connect(undefined)
+  const nodes = (): unknown[] => ['n1', 'n2'].map((name) => directory.node(name).run().value)
+  nodes()
+  await host.pass()
+  expect(nodes()).toMatchObject([{ node: { name: 'N1' } }, pending])
+  await host.pass(61_000)
+  expect(nodes()).toEqual([pending, pending])
 })
 
 describe('in a flood of missing names', () => {
@@ -138,11 +170,15 @@ describe('in a flood of missing names', () => {
   })
 
   test('without servers they are unknown, and the instances of this agent are found', async () => {
-    const { host, flood, find, services } = await flooded()
+    const { host, flood, find } = await flooded()
     host.connect(undefined)
     await host.pass(1_000)
-    services.set('own', aService({ id: 'own', name: 'own' }))
-    expect([await flood(), await find('own'), host.cache.size]).toEqual([[pending], ['here '], 2])
+    new TestAgent(host).register({ id: 'own', name: 'own' })
+    expect([await flood(), await find('own'), host.cache.size]).toEqual([
+      [pending],
+      ['here passing,passing'],
+      3,
+    ])
   })
 
   test('a server is asked again when it is over', async () => {

@@ -9,11 +9,14 @@ import { silentLogger as log } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { Cache } from '../../../src/features/cache/client/cache.ts'
+import { OwnNode } from '../../../src/features/cache/client/own/own-node.ts'
 import { CachedReads } from '../../../src/features/cache/client/reads.ts'
 import { streamPath } from '../../../src/features/cache/protocol.ts'
 import { cacheRoutes } from '../../../src/features/cache/routes.ts'
 import { Publisher } from '../../../src/features/cache/server/publisher.ts'
 import { meshCatalogHandlers } from '../../../src/features/mesh/catalog/server.ts'
+import * as overrideHandlers from '../../../src/features/overrides/handlers.ts'
+import { overrideRoutes } from '../../../src/features/overrides/routes.ts'
 import { queryHandlers } from '../../../src/features/queries/api.ts'
 import { replyOf, type ApiHandler, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
 import type { CheckStatus } from '../../../src/state/records.ts'
@@ -35,7 +38,9 @@ export class TestServer {
     const cacheHandlers: typeof queryHandlers = (core) =>
       bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics))
     const parts = { registry: this.registry, clock, random: seededRandom(1), log, metrics, access, routes }
-    const features = [queryHandlers, meshCatalogHandlers, cacheHandlers]
+    const overrides: typeof queryHandlers = (core) =>
+      bindFeatureRoutes(overrideRoutes, overrideHandlers, core)
+    const features = [overrides, queryHandlers, meshCatalogHandlers, cacheHandlers]
     const all = { ...parts, features, residentAt: () => undefined, defaultPolicy: 'allow' } as const
     const api = classified(createRegistryApi(all, apiConfig))
     this.api = (request) =>
@@ -71,6 +76,7 @@ export interface HostSettings {
   readonly bytesMax?: number
   readonly discoveryMaxStaleMs?: number
   readonly clock?: ManualClock
+  readonly ownSecrets?: readonly string[]
 }
 
 export type Answered = Awaited<ReturnType<typeof ask>>
@@ -80,6 +86,7 @@ export const wallStartMs = Date.parse('2026-12-24T08:00:00Z')
 export class TestHost {
   readonly clock: ManualClock
   readonly cache: Cache
+  readonly ownNode: OwnNode
   /** Undefined while no server is reachable. */
   server: TestServer | undefined
   /** The reads of programs that reached a server. */
@@ -89,6 +96,8 @@ export class TestHost {
   received = ''
   /** Streams that receive something meanwhile stay silent for good. */
   isFrozen = false
+  /** Requests for streams wait for it. */
+  joined: Promise<void> | undefined
   readonly #reads: CachedReads
   #connection = new Cancellation()
 
@@ -102,9 +111,19 @@ export class TestHost {
     this.cache = new Cache({ ...tools, ask: this.#openStream, wallNowMs: this.wallNowMs, acl, bytesMax })
     const defaults = { ...apiConfig.queries, discoveryMaxStaleMs }
     const { cache } = this
+    const secrets = (): readonly string[] => settings.ownSecrets ?? ['']
+    this.ownNode = new OwnNode({
+      cache,
+      clock,
+      datacenter: 'dc1',
+      nodeName: 'here',
+      classify: routes.classify,
+      secrets,
+    })
     this.#reads = new CachedReads({
       ...tools,
       cache,
+      ownNode: this.ownNode,
       forward: this.#forward,
       datacenter: 'dc1',
       defaults,
@@ -163,6 +182,7 @@ export class TestHost {
 
   readonly #openStream = async (request: ApiRequest): Promise<ApiReply> => {
     this.opened.push(request.body.toString())
+    if (this.joined) await this.joined
     if (!this.server) return replyOf(failure('agent.no-servers'))
     const connection = this.#connection
     const cancellation = new Cancellation()

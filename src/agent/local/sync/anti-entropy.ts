@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/clock.ts'
+import { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { type Random, shuffle } from '../../../base/random.ts'
 import type { CheckData } from '../../../state/records.ts'
@@ -28,6 +29,16 @@ export interface AntiEntropyParts {
   readonly onEarlierResult: (check: CheckData) => void
 }
 
+/** For those who answer about this node while the catalog cannot. */
+export interface CatalogSync {
+  /** What the catalog should contain. */
+  registrations(): NodeContents
+  /** Whether the last pass got no response at all. */
+  isUnanswered(): boolean
+  /** Notified after each local change. */
+  readonly changes: Pick<Listeners, 'add'>
+}
+
 const readEveryMs = 60_000
 const retryMsMin = 250
 const retryMsMax = 30_000
@@ -52,7 +63,8 @@ interface Outcome {
  * acknowledged changes, so that a local change costs one request. Rejected changes are still different in the next
  * pass.
  */
-export class AntiEntropy {
+export class AntiEntropy implements CatalogSync {
+  readonly changes = new Listeners()
   readonly #parts: AntiEntropyParts
   readonly #waiting = new Set<() => void>()
   /** The next pass publishes the output of these checks, although it is not due. */
@@ -84,6 +96,14 @@ export class AntiEntropy {
     return this.#denials.reasons()
   }
 
+  registrations(): NodeContents {
+    return this.#parts.local()
+  }
+
+  isUnanswered(): boolean {
+    return this.#silences > 0
+  }
+
   start(): void {
     this.#started = true
     this.#changed = true
@@ -101,6 +121,7 @@ export class AntiEntropy {
 
   /** Something changed locally. While the cluster does not respond, the next attempt includes the change. */
   changed(): void {
+    this.changes.notify()
     if (this.#changed) return
     this.#changed = true
     this.#schedule()

@@ -4,11 +4,14 @@
  */
 import { createHash } from 'node:crypto'
 import { forEachInSteps } from '../../../base/steps.ts'
+import { unknownAgeMs } from '../../../ports/scope.ts'
 import { isKeyKind, type Change, type Head, type Subject } from '../protocol.ts'
 import type { Cache, Held } from './cache.ts'
 import { Entry, type Contact, type Content, type Origin } from './entry.ts'
 
 const format = 1
+/** Time servers correct a clock by this much without it having been wrong. */
+const clockStepMs = 1_000
 
 export interface FileParts {
   /** What the file is valid for, besides its format: the datacenter, and whether access control is enabled. */
@@ -69,17 +72,21 @@ export function restoreCache(cache: Cache, text: string, { scope, nowMs, wallNow
   if (createHash('sha256').update(text.slice(0, end)).digest('hex') !== text.slice(end)) {
     throw new Error('its checksum is wrong')
   }
-  const [first, ...lines] = text.slice(0, end - 1).split('\n')
+  const [first, ...texts] = text.slice(0, end - 1).split('\n')
   if (first !== JSON.stringify({ format, scope }))
     throw new Error('another release or configuration wrote it')
-  // The wall clock may have been set back.
+  const lines = texts.map((each) => JSON.parse(each) as Line)
+  // A time in the future means that the clock was set back, by an unknown amount.
+  const isAgeKnown = lines.every(({ heardAtMs }) => heardAtMs <= wallNowMs + clockStepMs)
   const own = (atMs: number): number => nowMs - Math.max(0, wallNowMs - atMs)
-  for (const line of lines.map((each) => JSON.parse(each) as Line)) {
+  const confirmed = (atMs: number): number => (isAgeKnown ? own(atMs) : nowMs - unknownAgeMs)
+  // Such a clock cannot tell whether a token has expired.
+  for (const line of lines.filter(({ head }) => isAgeKnown || head.expiresAtMs === undefined)) {
     const entry = new Entry(line.subject, own(line.usedAtMs))
     entry.apply({ ...line, edits: line.rows.map((row) => ({ row })) }, line.head)
     entry.isRepeated = line.isRepeated
     entry.loadedAtMs = entry.createdAtMs
-    const times = { heardAtMs: own(line.heardAtMs), currentAtMs: own(line.currentAtMs) }
+    const times = { heardAtMs: confirmed(line.heardAtMs), currentAtMs: confirmed(line.currentAtMs) }
     entry.contact = { ...times, knownLeader: false, position: -1 }
     // The time without a running agent says nothing about its use.
     if (!line.isRepeated) entry.usedAtMs = nowMs

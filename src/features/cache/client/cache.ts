@@ -87,6 +87,7 @@ export class Cache implements ViewOwner {
     if (!entry) return undefined
     if (when === 'pinned') entry.isPinned = true
     else if (nowMs - entry.loadedAtMs >= occasionMs) entry.isRepeated = true
+    if (when !== 'pinned') view.noteReader(entry)
     entry.usedAtMs = nowMs
     return { view, entry }
   }
@@ -273,7 +274,7 @@ export class Cache implements ViewOwner {
       for (const entry of view.entries.values()) {
         if (bytesMax() === 0 || isIdle(view, entry, nowMs)) this.#drop({ view, entry })
         // Its age grows, so it may have become too old for a reader.
-        else if (wakesAll || !view.isConfirmed(entry)) entry.wake()
+        else if (wakesAll || !view.isConfirmed(entry) || !entry.contact?.knownLeader) entry.wake()
       }
       if (view.entries.size === 0 && nowMs >= view.refusedUntilMs) this.#removeView(view)
     }

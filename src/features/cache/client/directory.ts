@@ -6,13 +6,15 @@ import { canTakeTraffic } from '../../../dns/answer/candidates.ts'
 import { pending, type Directory, type Pending } from '../../../dns/directory/directory.ts'
 import type { Authorizer } from '../../../ports/access.ts'
 import type { NodeWithServices, Query, Topic } from '../../../state/reader.ts'
-import type { ServiceInstance } from '../../../state/records.ts'
+import type { NodeRecord, ServiceInstance } from '../../../state/records.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { Subject } from '../protocol.ts'
 import type { Cache, Held } from './cache.ts'
 import type { Contact } from './entry.ts'
 import { FloodGuard, isListed } from './flood-guard.ts'
-import { withOwnInstances, type OwnRecords } from './own-records.ts'
+import type { OwnNode } from './own/own-node.ts'
+import { withOwnInstances } from './own/records.ts'
+import type { Own } from './own/rows.ts'
 
 export interface DirectoryParts {
   readonly cache: Cache
@@ -23,11 +25,11 @@ export interface DirectoryParts {
   /** Its rights as far as the agent knows them. Undefined while access control is disabled. */
   readonly viewer: (() => Authorizer) | undefined
   readonly settings: () => Pick<DnsConfig, 'allowStale' | 'maxStaleMs' | 'onlyPassing'>
-  readonly own: () => OwnRecords
+  readonly ownNode: OwnNode
 }
 
 export function cachedDirectory(parts: DirectoryParts): Directory {
-  const { cache, remote, viewer, own } = parts
+  const { cache, remote, viewer, ownNode } = parts
 
   const floods = { service: new FloodGuard(parts.clock), node: new FloodGuard(parts.clock) }
 
@@ -42,14 +44,7 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
     const list = !cache.has(parts.secret(), subject) && floods[kind].note() ? use(`${kind}s:`) : undefined
     return list && !isListed(list.entry, name) ? list : use(subject)
   }
-  const seesOwn = (service?: string): boolean => {
-    const rights = viewer?.()
-    if (!rights) return true
-    return (
-      rights.allows('node', 'read', own().node.name) &&
-      (!service || rights.allows('service', 'read', service))
-    )
-  }
+  const ownOf = (held: Held): Own | undefined => ownNode.own(held, viewer?.() ?? { allows: () => true })
 
   return {
     instances(service, datacenter) {
@@ -57,8 +52,9 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
       const held = find('service', name, datacenter)
       if (!held) return remote.instances(service, datacenter)
       const listed = valueOf<readonly ServiceInstance[]>(held, parts, [])
-      if (!isCutOff(held) || !seesOwn(name)) return queryOf(held, listed)
-      const all = withOwnInstances(listed === pending ? [] : listed, name, own())
+      const own = listed !== pending || isCutOff(held) ? ownOf(held) : undefined
+      if (!own) return queryOf(held, listed)
+      const all = withOwnInstances(listed === pending ? [] : listed, own, name)
       // Without the other instances, "none is healthy" would be a guess.
       const isUsable = all.some((instance) => canTakeTraffic(instance, parts.settings().onlyPassing))
       return queryOf(held, listed !== pending || isUsable ? all : pending)
@@ -66,9 +62,14 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
     node(name, datacenter) {
       const held = find('node', foldCase(name), datacenter)
       if (!held) return remote.node(name, datacenter)
-      const { node } = own()
-      const isOwn = isCutOff(held) && foldCase(name) === foldCase(node.name) && seesOwn()
-      return queryOf(held, isOwn ? { node } : valueOf<NodeWithServices | undefined>(held, parts, undefined))
+      const found = valueOf<NodeWithServices | undefined>(held, parts, undefined)
+      if (found === pending && !isCutOff(held)) return queryOf(held, found)
+      const own = ownOf(held)
+      const node = own?.host.record
+      if (node && foldCase(name) === foldCase(node.name) && (own.seesNode || (found && found !== pending))) {
+        return queryOf(held, { node })
+      }
+      return queryOf(held, found === pending ? nodeOfInstance(held, parts, foldCase(name)) : found)
     },
     datacenters: () => remote.datacenters(),
     declared: (declaration, name, scope) => remote.declared(declaration, name, scope),
@@ -85,6 +86,32 @@ function valueOf<T>({ view, entry }: Held, { clock, settings }: DirectoryParts, 
   const ageMs = clock.nowMs() - (entry.contact as Contact).currentAtMs
   if (ageMs >= settings().maxStaleMs) return pending
   return isList ? missing : (entry.value as T)
+}
+
+/** The targets of SRV records must resolve as long as the records do. The newest entry with the node counts. */
+function nodeOfInstance(
+  { view }: Held,
+  parts: DirectoryParts,
+  name: string,
+): { readonly node: NodeRecord } | Pending {
+  let newest: NodeRecord | undefined
+  for (const entry of view.entries.values()) {
+    if (entry.kind !== 'service') continue
+    const instances = valueOf<readonly ServiceInstance[]>({ view, entry }, parts, [])
+    const node = instances === pending ? undefined : nodesOf(instances).get(name)
+    if (node && node.modifyIndex >= (newest?.modifyIndex ?? 0)) newest = node
+  }
+  return newest ? { node: newest } : pending
+}
+
+const nodesByList = new WeakMap<readonly ServiceInstance[], ReadonlyMap<string, NodeRecord>>()
+
+/** By case-folded name. */
+function nodesOf(instances: readonly ServiceInstance[]): ReadonlyMap<string, NodeRecord> {
+  const nodes =
+    nodesByList.get(instances) ?? new Map(instances.map(({ node }) => [foldCase(node.name), node]))
+  nodesByList.set(instances, nodes)
+  return nodes
 }
 
 const isCutOff = ({ view, entry }: Held): boolean => view.isCutOff(entry)

@@ -16,7 +16,9 @@ import { exactHeader, type RouteFacts } from '../../../ports/route.ts'
 import type { ListQuery, Query } from '../../../state/reader.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { Kind, ReplyFrame, Subject } from '../protocol.ts'
+import { shapes } from '../rows.ts'
 import type { Content, Entry } from './entry.ts'
+import type { Shown } from './own/shown.ts'
 
 /** The query returns the value of the entry, whose type follows from its kind. */
 type Answer = (context: ReadContext, call: Call, query: Query<never> & ListQuery<never>) => Promise<ApiReply>
@@ -93,17 +95,22 @@ export interface AnswerParts {
   readonly answers: Answers
   readonly defaults: ReadDefaults
   readonly contact: ReturnType<Registry['contact']>
+  /** Set if it differs from the content of the entry. */
+  readonly shown: Shown | undefined
 }
 
 /** Never waits for a change. Rights play no part, because the entry only has rows that its token may see. */
 export function answerFrom(entry: Entry, call: Call, parts: AnswerParts): ApiReply | Promise<ApiReply> {
-  const { datacenter, answers, contact } = parts
+  const { datacenter, answers, contact, shown } = parts
   const content = entry.content as Content
   const found = endpoints.get(call.request.route)
-  if (!found) return storedReply(content, contact)
+  if (!found) return storedReply(content.marks.frame as ReplyFrame, shown ?? content, contact)
   const registry = { datacenter, state: noCoordinates, contact: () => contact, readBarrier: () => undefined }
   const context = { registry, answers, blocking: neverWaiting, settings: { queries: parts.defaults } }
-  const answer = { index: content.index, value: entry.value as never }
+  const answer = {
+    index: (shown ?? content).index,
+    value: (shown ? shapes[entry.kind].join(shown.rows) : entry.value) as never,
+  }
   const key = `${entry.topic}.${content.generation}`
   return found.answer(context, call, { key, topics: [], run: () => answer, pages: () => undefined })
 }
@@ -111,11 +118,15 @@ export function answerFrom(entry: Entry, call: Call, parts: AnswerParts): ApiRep
 const neverWaiting = { untilNewer: (): Promise<void> => Promise.resolve() }
 const noCoordinates = { coordinateOf: (): undefined => undefined }
 
-const bodies = new WeakMap<Content, Buffer>()
+/** By the rows, which change whenever the frame does. */
+const bodies = new WeakMap<readonly unknown[], Buffer>()
 
-function storedReply(content: Content, contact: AnswerParts['contact']): ApiReply {
-  const { status, headers, before, after } = content.marks.frame as ReplyFrame
-  const body = bodies.get(content) ?? Buffer.from(before + content.rows.join(',') + after)
-  bodies.set(content, body)
-  return { status, headers: { ...freshness({ contact: () => contact }, content.index), ...headers }, body }
+function storedReply(
+  { status, headers, before, after }: ReplyFrame,
+  { rows, index }: Pick<Content, 'rows' | 'index'>,
+  contact: AnswerParts['contact'],
+): ApiReply {
+  const body = bodies.get(rows) ?? Buffer.from(before + rows.join(',') + after)
+  bodies.set(rows, body)
+  return { status, headers: { ...freshness({ contact: () => contact }, index), ...headers }, body }
 }

@@ -53,6 +53,8 @@ export class Entry {
   hasExisted = false
   /** The configuration names it. */
   isPinned = false
+  /** The agent follows it for itself, so its age concerns nobody. */
+  isInternal = false
   /** Requests that wait for it to arrive or to change. */
   waiting = 0
   isDropped = false

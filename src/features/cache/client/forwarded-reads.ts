@@ -8,12 +8,14 @@ import { codeOf, isUnconfirmed } from '../../../base/error-code.ts'
 import { ownBytes } from '../../../base/own-bytes.ts'
 import { pause } from '../../../base/pause.ts'
 import { withTimeout } from '../../../base/timeout.ts'
+import { objectsIn } from '../../../consul-rpc/subscribe/rows.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
 import type { Cache, Held } from './cache.ts'
 import { contentParameters } from './endpoints.ts'
 import { LastReplies, type LastReply } from './last-replies.ts'
+import type { OwnNode } from './own/own-node.ts'
 import { isUnknownToken } from './stream.ts'
 
 /** If the cache has an answer, a server gets this long for a better one. */
@@ -28,6 +30,8 @@ export interface ForwardParts {
   readonly clock: Clock
   readonly defaults: ReadDefaults
   readonly bytesMax: () => number
+  readonly ownNode: OwnNode
+  readonly datacenter: string
 }
 
 export type LeaderContact = ReturnType<Registry['contact']>
@@ -122,13 +126,28 @@ export class ForwardedReads {
     const { clock, defaults } = this.#parts
     const last = this.#replies.get(keyOf(held, call.request))
     if (!last || held.entry.isDropped || !held.view.permits(last.receivedAtMs)) return undefined
-    const { reply, receivedAtMs } = last
+    const { receivedAtMs } = last
+    const reply = this.#withOwnRows(held, call, last)
     const ageMs =
       Math.round(clock.nowMs() - receivedAtMs) + Number(reply.headers['X-Consul-Lastcontact'] ?? 0)
     const options = optionsAt({ knownLeader, lastContactMs: ageMs }, call, defaults)
     if (options.mode !== 'stale') return undefined
     const age = { 'X-Consul-Knownleader': String(knownLeader), 'X-Consul-Lastcontact': String(ageMs) }
     return { ...reply, headers: { ...reply.headers, ...age, ...options.headers } }
+  }
+
+  #withOwnRows(held: Held, { request }: Call, last: LastReply): ApiReply {
+    const { ownNode, datacenter } = this.#parts
+    const { reply } = last
+    const { route, scope } = request
+    const isHere = (scope.datacenter ?? datacenter) === datacenter && scope.peer === undefined
+    if (!route.listsInstances || !isHere || !ownNode.applies(held)) return reply
+    const index = Number(reply.headers['X-Consul-Index'])
+    last.sent ??= { rows: objectsIn(reply.body.toString()), index, generation: 0 }
+    const shown = ownNode.shownReply(held, request, last.sent)
+    if (!shown) return reply
+    const headers = { ...reply.headers, 'X-Consul-Index': String(shown.index) }
+    return { ...reply, headers, body: Buffer.from(`[${shown.rows.join(',')}]`) }
   }
 }
 

@@ -1,5 +1,6 @@
 /** The last reply to each read that no entry can answer, such as a prepared query. It only serves while servers fail. */
 import type { ApiReply } from '../../../ports/request.ts'
+import type { Sent } from './own/shown.ts'
 
 const countMax = 1_024
 
@@ -7,6 +8,8 @@ export interface LastReply {
   readonly reply: ApiReply
   readonly askedAtMs: number
   readonly receivedAtMs: number
+  /** A list of instances as rows, once the agent has had to correct its own. */
+  sent?: Sent
 }
 
 export class LastReplies {

@@ -29,12 +29,10 @@ import {
   type ForwardParts,
   type LeaderContact,
 } from './forwarded-reads.ts'
-import { OwnWrites } from './own-writes.ts'
+import { OwnWrites } from './own/writes.ts'
 import { isRevocation } from './stream.ts'
 
-export interface ReadParts extends ForwardParts, Tools {
-  readonly datacenter: string
-}
+export interface ReadParts extends ForwardParts, Tools {}
 
 const current: LeaderContact = { knownLeader: true, lastContactMs: 0 }
 
@@ -146,7 +144,7 @@ export class CachedReads {
     const isMiss = !entry.contact
     let { request } = call
     if (view.standingOf(entry) === 'loading') await this.#untilLoaded(held, call)
-    if (index > 0 && this.#accepted(held, call) && (entry.content as Content).index <= index) {
+    if (index > 0 && this.#accepted(held, call) && this.#indexOf(held) <= index) {
       const untilMs = clock.nowMs() + waitMs
       await this.#untilChanged(held, call, { index, waitMs })
       if (view.standingOf(entry) === 'loading') await this.#untilLoaded(held, call)
@@ -190,12 +188,24 @@ export class CachedReads {
     return { knownLeader: knownLeader && isConfirmed, lastContactMs }
   }
 
-  async #answer({ view, entry }: Held, call: Call, options: ReadOptions, isMiss: boolean): Promise<ApiReply> {
-    const { datacenter, defaults } = this.#parts
+  #indexOf(held: Held): number {
+    return (this.#parts.ownNode.shown(held) ?? (held.entry.content as Content)).index
+  }
+
+  async #answer(held: Held, call: Call, options: ReadOptions, isMiss: boolean): Promise<ApiReply> {
+    const { view, entry } = held
+    const { datacenter, defaults, ownNode } = this.#parts
+    const shown = ownNode.shown(held)
     const { marks } = entry.content as Content
     const contact = this.#contactOf(entry, view.isConfirmed(entry))
     this.#hits.add(1)
-    const reply = await answerFrom(entry, call, { datacenter, defaults, answers: this.#answers, contact })
+    const reply = await answerFrom(entry, call, {
+      datacenter,
+      defaults,
+      answers: this.#answers,
+      contact,
+      shown,
+    })
     // The handler has made this object for this reply.
     const headers = Object.assign(reply.headers as Record<string, string>, options.headers)
     if (marks.isPartial) Object.assign(headers, new Rights(undefined, call.request).omissionHeader)
@@ -215,11 +225,16 @@ export class CachedReads {
   ): Promise<void> {
     const { view, entry } = held
     const { generation } = entry.content as Content
+    const { ownNode } = this.#parts
+    const firstIndex = this.#indexOf(held)
     entry.isRepeated = entry.isWatched = true
     const isOver = (): boolean => {
       if (view.standingOf(entry) === 'loading') return false
       const content = entry.content as Content
-      return content.index > index || content.generation !== generation || !this.#accepted(held, call)
+      if (content.generation !== generation || !this.#accepted(held, call)) return true
+      const shown = ownNode.shown(held)
+      // The caller may have a higher index from before a restart of the agent.
+      return shown ? shown.index !== firstIndex : content.index > index
     }
     return this.#until(entry, isOver, { waitMs, cancellation: call.request.cancellation })
   }

@@ -16,7 +16,9 @@ export interface StatusParts {
 
 /** Entries from disk whose token nobody has used since the start do not count: no server can confirm them. */
 function inUse({ cache }: StatusParts): readonly Held[] {
-  return [...cache.held()].filter(({ view, entry }) => view.secret !== undefined && entry.contact)
+  return [...cache.held()].filter(
+    ({ view, entry }) => view.secret !== undefined && entry.contact && !entry.isInternal,
+  )
 }
 
 /** Of the oldest entry. */
@@ -35,11 +37,11 @@ export function measureCache(parts: StatusParts, metrics: Metrics): void {
 
 export function cacheStats(parts: StatusParts): Readonly<Record<string, string>> {
   const { cache, clock, bytesMax } = parts
-  const [all, used] = [[...cache.held()], inUse(parts)]
+  const [all, used] = [[...cache.held()].filter(({ entry }) => !entry.isInternal), inUse(parts)]
   const count = (isWanted: (held: Held) => boolean): string => String(all.filter(isWanted).length)
   return {
     age: `${Math.round(ageMs(used, clock))}ms`,
-    entries: String(cache.size),
+    entries: String(all.length),
     keys: count(({ entry }) => isKeyKind(entry.kind)),
     limit_bytes: String(bytesMax()),
     services: count(({ entry }) => entry.kind === 'service' && entry.hasExisted),

@@ -19,6 +19,8 @@ import type { Contact, Entry, Origin } from './entry.ts'
 
 /** Readers wait this long for a stream that is being opened, before they take what the cache has. */
 const startMs = 1_000
+/** After a start, the agent must first join. Entries from disk wait this long for that, from their first reader. */
+const joinMs = 2_000
 /** A stream that is silent for so long is lost. */
 const silentMsMax = 10_000
 /** The delay after a failure doubles from the first to the second. It is random, so that hosts do not return together. */
@@ -74,6 +76,8 @@ export class Stream {
   #cancelRetry: Stop | undefined
   #failures = 0
   #leaderAttempts = 0
+  /** Undefined until an entry from disk has had a reader, or a server has answered. */
+  #joinUntilMs: number | undefined
 
   /** The stream leaves out the entries that are not wanted when it opens. */
   constructor(parts: StreamParts, owner: StreamOwner, isWanted: (entry: Entry) => boolean = () => true) {
@@ -86,10 +90,18 @@ export class Stream {
   get isStarting(): boolean {
     const attempt = this.#attempt
     if (this.isDown) return false
-    if (this.#isScheduled) return true
+    if (this.#isScheduled || this.#parts.clock.nowMs() < (this.#joinUntilMs ?? -Infinity)) return true
     return (
       attempt !== undefined && !attempt.contact && this.#parts.clock.nowMs() - attempt.beganAtMs < startMs
     )
+  }
+
+  /** A reader wants an entry from disk. */
+  awaitJoin(): void {
+    if (this.#joinUntilMs !== undefined) return
+    const { clock } = this.#parts
+    this.#joinUntilMs = clock.nowMs() + joinMs
+    clock.after(joinMs + 1, () => this.entries.forEach((entry) => entry.wake()))
   }
 
   follows(entry: Entry): boolean {
@@ -206,6 +218,7 @@ export class Stream {
     const oldestMs = Math.min(...entries.map(({ contact }) => contact?.currentAtMs ?? -Infinity))
     attempt.contact = { ...latest, currentAtMs: Math.min(heardAtMs, Math.max(latest.currentAtMs, oldestMs)) }
     this.isDown = false
+    this.#joinUntilMs = Number.NEGATIVE_INFINITY
     this.#failures = this.#leaderAttempts = 0
     const { epoch, rights } = attempt.head
     // The rights may be newer than all rows.

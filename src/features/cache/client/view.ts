@@ -87,6 +87,10 @@ export class View implements StreamOwner {
     this.#cancelSweep = undefined
   }
 
+  noteReader(entry: Entry): void {
+    if (entry.contact?.position === -1) this.#main.awaitJoin()
+  }
+
   standingOf(entry: Entry): Standing {
     if (entry.isDropped || entry.content?.marks.refused) return 'refused'
     const stream = this.#streamOf(entry)

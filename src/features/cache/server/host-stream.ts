@@ -42,7 +42,11 @@ export class HostStream {
   constructor(parts: StreamParts, rights: Rights, epoch: string) {
     this.#parts = parts
     this.#rights = rights
-    this.head = { epoch, rights: rights.authorizer?.id, expiresAtMs: rights.expiresAtMs }
+    const { authorizer } = rights
+    const readsAll =
+      authorizer &&
+      (['node', 'service'] as const).filter((each) => authorizer.allowsAllBelow(each, 'read', ''))
+    this.head = { epoch, rights: authorizer?.id, readsAll, expiresAtMs: rights.expiresAtMs }
     this.#lines = [encodeMessage({ head: this.head })]
     this.openedAtMs = this.sentAtMs = parts.context.clock.nowMs()
   }

@@ -11,10 +11,20 @@ const ofService = { hasAddresses: true, permission: serviceRead, consumes: { kin
 export const meshCatalogRoutes: readonly FeatureRoute<typeof handlers, RegistryContext>[] = sharing(
   { isDiscovery: true, isShareable: true, isCopied: true },
   [
-    get('/v1/health/connect/', (api) => api.readConnectHealth, ofService),
-    get('/v1/health/ingress/', (api) => api.readIngressHealth, ofService),
+    get('/v1/health/connect/', (api) => api.readConnectHealth, {
+      ...ofService,
+      listsInstances: { of: 'mesh', hasChecks: true },
+    }),
+    get('/v1/health/ingress/', (api) => api.readIngressHealth, {
+      ...ofService,
+      listsInstances: { of: 'gateways', hasChecks: true },
+    }),
     // As in Consul, a caller who may not read the service gets no row here, and also no error.
-    get('/v1/catalog/connect/', (api) => api.readConnectCatalog, { ...ofService, permission: 'by-record' }),
+    get('/v1/catalog/connect/', (api) => api.readConnectCatalog, {
+      ...ofService,
+      permission: 'by-record',
+      listsInstances: { of: 'mesh', hasChecks: false },
+    }),
     get('/v1/catalog/gateway-services/', (api) => api.readGatewayServices, { permission: serviceRead }),
     get('/v1/internal/mesh/virtual-ip/', (api) => api.readVirtualIp, {
       permission: serviceRead,

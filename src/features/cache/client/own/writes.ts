@@ -1,4 +1,4 @@
-import type { Clock } from '../../../base/clock.ts'
+import type { Clock } from '../../../../base/clock.ts'
 
 /** By then every stream has reached the write or has ended. In a rebuilt cluster, it would never get there. */
 const keptMs = 60_000

@@ -1,0 +1,203 @@
+/** Puts the agent's registrations in place of what the cache has about its node, while the catalog cannot follow them. */
+import type { CatalogSync } from '../../../../agent/local/sync/anti-entropy.ts'
+import { callOf } from '../../../../api/call.ts'
+import type { RouteTable } from '../../../../api/routing/route-table.ts'
+import type { Clock } from '../../../../base/clock.ts'
+import type { Stop } from '../../../../base/stop.ts'
+import type { Authorizer } from '../../../../ports/access.ts'
+import { apiRequest } from '../../../../ports/request.ts'
+import type { ClassifiedRequest } from '../../../../ports/route.ts'
+import type { CheckRecord, NodeRecord, ServiceInstance } from '../../../../state/records.ts'
+import { foldCase } from '../../../../state/topics.ts'
+import { nameOf } from '../../protocol.ts'
+import type { Cache, Held } from '../cache.ts'
+import type { Content, Entry } from '../entry.ts'
+import type { View } from '../view.ts'
+import { ownHost, type OwnHost } from './host.ts'
+import { overlaysIn, OwnOverrides } from './overrides.ts'
+import { withOwnChecks, withOwnInstances, withOwnNode, withOwnTags } from './records.ts'
+import { withOwnTexts } from './replies.ts'
+import type { Own } from './rows.ts'
+import { isRaised, nextShown, type Sent, type Shown } from './shown.ts'
+
+/** Tokens may change, and one that was refused may be accepted later. */
+const refreshMs = 2_000
+
+export interface LocalNode {
+  readonly catalogSync: CatalogSync
+  denials(): ReadonlyMap<string, string>
+}
+
+export interface OwnNodeParts {
+  readonly cache: Cache
+  readonly clock: Clock
+  readonly datacenter: string
+  readonly nodeName: string
+  readonly classify: RouteTable['classify']
+  /** Of the tokens with which the agent may read its overrides. */
+  readonly secrets: () => readonly string[]
+}
+
+export class OwnNode {
+  readonly #parts: OwnNodeParts
+  /** By entry or last reply. Only for those that the agent has changed, or may have to. */
+  readonly #shown = new WeakMap<object, Shown & { readonly madeWith: OwnHost | undefined }>()
+  #running: { readonly local: LocalNode; readonly overrides: OwnOverrides } | undefined
+  /** Undefined after a local change. */
+  #host: OwnHost | undefined
+  #overridesUsed: Content | undefined
+
+  constructor(parts: OwnNodeParts) {
+    this.#parts = parts
+  }
+
+  /** Until then, all readers get what servers have sent. */
+  start(local: LocalNode): Stop {
+    const { cache, clock, secrets } = this.#parts
+    const overrides = new OwnOverrides(cache, this.#parts.nodeName)
+    this.#running = { local, overrides }
+    let cancel: Stop
+    let refused = ''
+    const refresh = (): void => {
+      // The catalog refuses a registration after the local change.
+      const now = [...local.denials().keys()].join()
+      if (now !== refused) [this.#host, refused] = [undefined, now]
+      overrides.follow(secrets())
+      cancel = clock.after(refreshMs, refresh)
+    }
+    refresh()
+    let isWaking = false
+    const unwatch = local.catalogSync.changes.add(() => {
+      this.#host = undefined
+      if (isWaking) return
+      isWaking = true
+      clock.soon(() => {
+        isWaking = false
+        for (const held of cache.held()) if (this.applies(held)) held.entry.wake()
+      })
+    })
+    return () => {
+      cancel()
+      unwatch()
+    }
+  }
+
+  /** Whether the agent knows its node better than this entry does. */
+  applies({ view, entry }: Held): boolean {
+    if (!this.#running) return false
+    return (
+      view.isCutOff(entry) ||
+      entry.contact?.knownLeader === false ||
+      this.#running.local.catalogSync.isUnanswered()
+    )
+  }
+
+  /** Undefined if readers get the content of the entry as it is. */
+  shown(held: Held): Shown | undefined {
+    const { view, entry } = held
+    return this.#show(held, entry, entry.content as Content, (own) => this.#rowsOf(entry, view, own))
+  }
+
+  /** The same for the rows of a last reply. `held` tells the rights of its token and whether servers are there. */
+  shownReply(held: Held, request: ClassifiedRequest, sent: Sent): Shown | undefined {
+    return this.#show(held, sent, sent, (own) => this.#textsOf(sent.rows, request, own))
+  }
+
+  /** For DNS, which may know more about the rights than the entry shows. Undefined if the entry stands. */
+  own(held: Held, viewer?: Pick<Authorizer, 'allows'>): Own | undefined {
+    return this.applies(held) ? withRights(this.#currentHost(), held, viewer) : undefined
+  }
+
+  #show(
+    held: Held,
+    owner: object,
+    sent: Sent,
+    rowsWith: (own: Own) => readonly unknown[],
+  ): Shown | undefined {
+    const madeWith = this.applies(held) ? this.#currentHost() : undefined
+    let shown = this.#shown.get(owner)
+    if (!shown && !madeWith) return undefined
+    if (!shown || shown.sent !== sent || shown.madeWith !== madeWith) {
+      const rows = madeWith ? rowsWith(withRights(madeWith, held)) : sent.rows
+      shown = { ...nextShown(shown, sent, rows), madeWith }
+      if (madeWith || isRaised(shown)) this.#shown.set(owner, shown)
+      else this.#shown.delete(owner)
+    }
+    return isRaised(shown) ? shown : undefined
+  }
+
+  #currentHost(): OwnHost {
+    const { local, overrides } = this.#running as { local: LocalNode; overrides: OwnOverrides }
+    const { content } = overrides
+    if (content !== this.#overridesUsed) [this.#host, this.#overridesUsed] = [undefined, content]
+    return (this.#host ??= ownHost(
+      local.catalogSync.registrations(),
+      content && overlaysIn(content),
+      local.denials(),
+    ))
+  }
+
+  #rowsOf({ kind, subject, content }: Entry, view: View, own: Own): readonly unknown[] {
+    const { rows } = content as Content
+    const name = nameOf(subject)
+    const isOwn = name === foldCase(own.host.record.name)
+    const checks = (isListed: (check: CheckRecord) => boolean): readonly unknown[] =>
+      withOwnChecks(rows as readonly CheckRecord[], own, isListed)
+    switch (kind) {
+      case 'service':
+        return withOwnInstances(rows as readonly ServiceInstance[], own, name)
+      case 'service-checks':
+        return checks(({ serviceName }) => foldCase(serviceName) === name)
+      case 'node-checks':
+        return isOwn ? checks(() => true) : rows
+      case 'checks':
+        return checks(({ status }) => name === 'any' || status === name)
+      case 'node':
+        return isOwn ? withOwnNode(rows as readonly NodeRecord[], own, true) : rows
+      case 'nodes':
+        return withOwnNode(rows as readonly NodeRecord[], own, false)
+      case 'services':
+        return withOwnTags(rows as readonly string[], own, (service) => this.#changedInstances(view, service))
+      case 'reply':
+        return content?.marks.frame?.before === '['
+          ? this.#textsOf(rows, this.#parts.classify(apiRequest('GET', name)), own)
+          : rows
+      default:
+        return rows
+    }
+  }
+
+  #changedInstances(view: View, service: string): readonly ServiceInstance[] | undefined {
+    const entry = view.entries.get(`service:${foldCase(service)}`)
+    const isUsable = entry && view.standingOf(entry) === 'usable'
+    return isUsable
+      ? (this.shown({ view, entry })?.rows as readonly ServiceInstance[] | undefined)
+      : undefined
+  }
+
+  #textsOf(rows: readonly unknown[], request: ClassifiedRequest, own: Own): readonly unknown[] {
+    const list = request.route.listsInstances
+    if (!list) return rows
+    const { rest: service, query } = callOf(request)
+    return withOwnTexts(rows as readonly string[], own, {
+      list,
+      service,
+      query,
+      datacenter: this.#parts.datacenter,
+    })
+  }
+}
+
+function withRights(own: OwnHost, { view, entry }: Held, viewer?: Pick<Authorizer, 'allows'>): Own {
+  const { head } = view
+  const isValid = view.permits(entry.contact?.heardAtMs ?? Number.NEGATIVE_INFINITY)
+  const readsAll = (resource: 'node' | 'service'): boolean =>
+    isValid && (head?.rights === undefined || head.readsAll?.includes(resource) === true)
+  const sees = (resource: 'node' | 'service', name: string): boolean =>
+    readsAll(resource) || viewer?.allows(resource, 'read', name) === true
+  return {
+    ...own,
+    seesNode: sees('node', own.host.record.name),
+    seesService: (name) => sees('service', name),
+  }
+}

@@ -1,0 +1,117 @@
+/** What the registrations of the agent change in each kind of entry that holds records. Pure. */
+import { isMaintenanceId } from '../../../../base/rules/check-ids.ts'
+import type { Instance } from '../../../../state/catalog/host.ts'
+import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '../../../../state/records.ts'
+import { foldCase } from '../../../../state/topics.ts'
+import { withOwnRows, type Own, type Place, type RowForm } from './rows.ts'
+
+const placeOf = (node: string, id = '', serviceName = ''): Place => ({ node, id, serviceId: id, serviceName })
+
+const isInMaintenance = (checks: readonly Pick<CheckRecord, 'id'>[]): boolean =>
+  checks.some(({ id }) => isMaintenanceId(id))
+
+const hasNoWeight = ({ weights }: Pick<ServiceRecord, 'weights'>): boolean => weights.passing === 0
+
+/** The part of a cached instance that matters here. */
+export interface CachedInstance extends Pick<ServiceInstance, 'protectedAs'> {
+  readonly node: Pick<NodeRecord, 'name'>
+  readonly service: Pick<ServiceRecord, 'id' | 'name' | 'address' | 'port' | 'weights' | 'taggedAddresses'>
+  readonly checks: readonly Pick<CheckRecord, 'id'>[]
+}
+
+export const instanceForm: RowForm<CachedInstance> = {
+  placeOf: ({ node, service }) => placeOf(node.name, service.id, service.name),
+  isDrained: ({ service, checks }) => isInMaintenance(checks) || hasNoWeight(service),
+}
+
+export function instancesOn({ host }: Own): readonly Instance[] {
+  return host.services().map(({ id }) => host.instance(id) as Instance)
+}
+
+/** Adds what only servers decide: the virtual address, and the protection of an instance that is still the same. */
+export function withServerFacts(own: ServiceInstance, cached: CachedInstance | undefined): ServiceInstance {
+  if (cached?.service.name !== own.service.name) return own
+  const { address, port, taggedAddresses } = own.service
+  const virtual = cached.service.taggedAddresses?.['consul-virtual']
+  const service = virtual
+    ? { ...own.service, taggedAddresses: { ...taggedAddresses, 'consul-virtual': { ...virtual, port } } }
+    : own.service
+  const { protectedAs } = cached
+  const isSame = cached.service.address === address && cached.service.port === port
+  const isFailing = own.checks.some(({ status }) => status !== 'passing') && !isInMaintenance(own.checks)
+  return { ...own, service, ...(protectedAs && isSame && isFailing && { protectedAs }) }
+}
+
+/** `name` is case-folded, here and below. */
+export function withOwnInstances(
+  rows: readonly ServiceInstance[],
+  own: Own,
+  name: string,
+): readonly ServiceInstance[] {
+  return withOwnRows<ServiceInstance>(rows, own, instanceForm, (cached) =>
+    instancesOn(own)
+      .filter(({ service }) => foldCase(service.name) === name)
+      .map(({ shown }) => withServerFacts(shown, cached.get(shown.service.id))),
+  )
+}
+
+const checkForm: RowForm<CheckRecord> = {
+  placeOf: (check) => check,
+  isDrained: ({ id }) => isMaintenanceId(id),
+}
+
+export function withOwnChecks(
+  rows: readonly CheckRecord[],
+  own: Own,
+  isListed: (check: CheckRecord) => boolean,
+): readonly CheckRecord[] {
+  const { host, knowsOverrides } = own
+  return withOwnRows(rows, own, checkForm, (cached) => {
+    const isOverride = (check: CheckRecord): boolean =>
+      isMaintenanceId(check.id) &&
+      !host.check(check.id) &&
+      (check.serviceId === '' || !!host.instance(check.serviceId))
+    const kept = knowsOverrides ? [] : [...cached.values()].filter(isOverride)
+    return [...host.shownChecks().filter(isListed), ...kept].toSorted((a, b) => (a.id < b.id ? -1 : 1))
+  })
+}
+
+type NodeRow = NodeRecord | ServiceRecord
+
+const nodeForm: RowForm<NodeRow> = {
+  placeOf: (row) => ('node' in row ? placeOf(row.node, row.id, row.name) : placeOf(row.name)),
+  isDrained: (row) => 'node' in row && hasNoWeight(row),
+}
+
+/** For the list of nodes, or with `hasServices` for the entry of the own node. */
+export function withOwnNode(rows: readonly NodeRow[], own: Own, hasServices: boolean): readonly NodeRow[] {
+  const { node, services } = own.host.shown
+  return withOwnRows(rows, own, nodeForm, () => (hasServices ? [node, ...services] : [node]))
+}
+
+/**
+ * The list of services does not say which node has a name or a tag. `changedInstances` returns the instances of a name on
+ * all nodes, if they are known and differ from the catalog's.
+ */
+export function withOwnTags(
+  rows: readonly string[],
+  own: Own,
+  changedInstances: (name: string) => readonly ServiceInstance[] | undefined,
+): readonly string[] {
+  const listed = new Map(rows.map((row) => JSON.parse(row) as [string, readonly string[]]))
+  const tags = new Map<string, Set<string>>()
+  const add = ({ name, tags: more }: Pick<ServiceRecord, 'name' | 'tags'>): void =>
+    void tags.set(name, new Set([...(tags.get(name) ?? []), ...more]))
+  for (const [name, before] of listed) {
+    const instances = changedInstances(name)
+    if (!instances) add({ name, tags: before })
+    for (const { service } of instances ?? []) add(service)
+  }
+  for (const service of own.seesNode ? own.host.shown.services : []) {
+    if (!own.isRefused(service.id) && (listed.has(service.name) || own.seesService(service.name)))
+      add(service)
+  }
+  const names = [...tags.keys()].toSorted()
+  const after = names.map((name) => JSON.stringify([name, [...(tags.get(name) ?? [])].toSorted()]))
+  return after.length === rows.length && after.every((row, at) => row === rows[at]) ? rows : after
+}

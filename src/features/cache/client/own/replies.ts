@@ -1,0 +1,104 @@
+/** What the registrations of the agent change in a list of instances that the cache only has as text. Pure. */
+import { instanceFields, serviceNodeFields } from '../../../../api/filter/fields.ts'
+import { filterOf } from '../../../../api/filter/filter.ts'
+import type { QueryString } from '../../../../api/query-string.ts'
+import { healthyInstancesWanted, instancesWanted } from '../../../../api/reading/narrowing.ts'
+import { instanceJson, serviceNodeJson } from '../../../../consul-json/instance.ts'
+import type { InstanceList } from '../../../../ports/route.ts'
+import { serviceFields } from '../../../../records/service.ts'
+import { meshNameOf, withDestination } from '../../../../state/catalog/mesh-index.ts'
+import type { CheckStatus, ServiceInstance } from '../../../../state/records.ts'
+import { foldCase } from '../../../../state/topics.ts'
+import { instanceForm, instancesOn, withServerFacts, type CachedInstance } from './records.ts'
+import { withOwnRows, type Own } from './rows.ts'
+
+export interface ListRead {
+  readonly list: InstanceList
+  readonly service: string
+  readonly query: QueryString
+  readonly datacenter: string
+}
+
+/** Each row is the JSON of one instance. */
+export function withOwnTexts(rows: readonly string[], own: Own, read: ListRead): readonly string[] {
+  const { list, query } = read
+  const name = foldCase(read.service)
+  const parse = list.hasChecks ? parseHealthRow : parseCatalogRow
+  const near = query.first('near')
+  const isNearest = foldCase(near ?? '') === foldCase(own.host.record.name)
+  const form = {
+    placeOf: (row: string) => instanceForm.placeOf(parse(row)),
+    isDrained: (row: string) => instanceForm.isDrained(parse(row)),
+    precedes: near ? (): boolean => isNearest : undefined,
+  }
+  const encode = encoderOf(read)
+  return withOwnRows(rows, own, form, (cached) =>
+    instancesOn(own).flatMap((instance) => {
+      const { service } = instance
+      const old = cached.get(service.id)
+      // Only servers know which gateways stand in for a service.
+      const isListed =
+        list.of === 'service'
+          ? foldCase(service.name) === name
+          : (list.of === 'mesh' && foldCase(meshNameOf(service) ?? '') === name) ||
+            (old !== undefined && service.kind.endsWith('-gateway'))
+      if (!isListed) return []
+      const shown = list.of === 'service' ? instance.shown : withDestination(instance, false)
+      return encode(withServerFacts(shown, old === undefined ? undefined : parse(old))) ?? []
+    }),
+  )
+}
+
+/** The function returns undefined for an instance that the parameters leave out. */
+function encoderOf({ list, query, datacenter }: ListRead): (instance: ServiceInstance) => string | undefined {
+  const health = list.hasChecks ? healthyInstancesWanted(query) : undefined
+  const { keep } = health ?? instancesWanted(query)
+  const filter = filterOf(query, health ? instanceFields : serviceNodeFields)
+  return (instance) => {
+    if (!keep(instance)) return undefined
+    const json = health
+      ? instanceJson(instance, datacenter, health.protectedAs)
+      : serviceNodeJson(instance, datacenter)
+    return filter.keep(json) ? JSON.stringify(json) : undefined
+  }
+}
+
+type Json = Readonly<Record<string, unknown>>
+
+interface HealthRow {
+  readonly Node: { readonly Node: string }
+  readonly Service: Json
+  readonly Checks: readonly { readonly CheckID: string; readonly Status: CheckStatus }[]
+  readonly Protected?: boolean
+}
+
+function parseHealthRow(row: string): CachedInstance {
+  const { Node, Service, Checks, Protected } = JSON.parse(row) as HealthRow
+  const shown = (status: CheckStatus): boolean => Checks.some(({ Status }) => Status === status)
+  return {
+    node: { name: Node.Node },
+    service: serviceIn(Service, '', Service['Service']),
+    checks: Checks.map(({ CheckID }) => ({ id: CheckID })),
+    ...(Protected && { protectedAs: (['critical', 'warning'] as const).find(shown) ?? 'passing' }),
+  }
+}
+
+function parseCatalogRow(row: string): CachedInstance {
+  const json = JSON.parse(row) as Json
+  return {
+    node: { name: json['Node'] as string },
+    service: serviceIn(json, 'Service', json['ServiceName']),
+    checks: [],
+  }
+}
+
+function serviceIn(json: Json, prefix: string, name: unknown): CachedInstance['service'] {
+  return {
+    id: json[`${prefix}ID`] as string,
+    name: name as string,
+    address: json[`${prefix}Address`] as string,
+    port: json[`${prefix}Port`] as number,
+    weights: serviceFields.weights.type.fromJson(json[`${prefix}Weights`]),
+    taggedAddresses: serviceFields.taggedAddresses.type.fromJson(json[`${prefix}TaggedAddresses`]),
+  }
+}

@@ -1,0 +1,31 @@
+/** Keeps the index of an answer right while the agent changes its rows. Pure. */
+import { isAlike } from './rows.ts'
+
+/** What a server has sent. */
+export interface Sent {
+  readonly rows: readonly unknown[]
+  readonly index: number
+  /** Changes when the index may have gone back. */
+  readonly generation: number
+}
+
+/** What readers get. */
+export interface Shown {
+  readonly rows: readonly unknown[]
+  readonly index: number
+  readonly sent: Sent
+}
+
+/** Other rows get a higher index, or clients would ignore them. So it may exceed that of the server for a while. */
+export function nextShown(last: Shown | undefined, sent: Sent, rows: readonly unknown[]): Shown {
+  const lowest = rows === sent.rows ? sent.index : sent.index + 1
+  if (!last || !isRaised(last) || last.sent.generation !== sent.generation)
+    return { rows, index: lowest, sent }
+  const isSame =
+    rows.length === last.rows.length &&
+    rows.every((row, at) => row === last.rows[at] || (rows !== sent.rows && isAlike(row, last.rows[at])))
+  if (isSame && last.index >= lowest) return { ...last, sent }
+  return { rows, index: Math.max(lowest, last.index + 1), sent }
+}
+
+export const isRaised = ({ index, sent }: Shown): boolean => index > sent.index

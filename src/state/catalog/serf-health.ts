@@ -1,0 +1,19 @@
+/** The check that says whether the agent of a node is alive. */
+import type { CheckData } from '../records.ts'
+
+export const serfHealth = 'serfHealth'
+
+export function healthCheck(alive: boolean): CheckData {
+  return {
+    id: serfHealth,
+    name: 'Serf Health Status',
+    status: alive ? 'passing' : 'critical',
+    notes: '',
+    output: alive ? 'Agent alive and reachable' : 'Agent not live or unreachable',
+    serviceId: '',
+    type: '',
+    interval: '',
+    timeout: '',
+    definition: {},
+  }
+}
