@@ -1,6 +1,6 @@
 /** Builds the bundles that users install, of this clone and of older releases, so that both are measured alike. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -37,6 +37,31 @@ export function releaseBundle(release: string): string {
   symlinkSync(packages, join(folder, 'node_modules'))
   run(process.execPath, join(folder, 'scripts/build.ts'))
   // The launcher prefers sources.
+  rmSync(join(folder, 'src'), { recursive: true })
+  return join(folder, 'bin/proconsul')
+}
+
+/** A file below `src/`, the name of a constant or field in it that has a number, and another number. */
+export type Constant = readonly [file: string, name: string, value: number]
+
+/** The text of a source file with another value. Throws unless the file gives this name exactly one number. */
+export function withConstant(source: string, [file, name, value]: Constant): string {
+  const pattern = new RegExp(`(?<=\\b${name}(?: =|:) )\\d\\w*(?: \\* \\w+)*`, 'g')
+  const found = source.match(pattern)?.length ?? 0
+  if (found !== 1) throw new Error(`src/${file} gives ${name} a number ${found} times; expected once`)
+  return source.replace(pattern, String(value))
+}
+
+/** Returns the command `proconsul` of this clone, built with other values for what has no setting. */
+export function bundleWith(constants: readonly Constant[]): string {
+  const folder = workFolder()
+  for (const part of ['bin', 'package.json', 'proto', 'scripts', 'sdk/src', 'src', 'ui'])
+    cpSync(join(root, part), join(folder, part), { recursive: true })
+  for (const constant of constants) {
+    const file = join(folder, 'src', constant[0])
+    writeFileSync(file, withConstant(readFileSync(file, 'utf8'), constant))
+  }
+  run(process.execPath, join(folder, 'scripts/build.ts'))
   rmSync(join(folder, 'src'), { recursive: true })
   return join(folder, 'bin/proconsul')
 }

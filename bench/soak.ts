@@ -1,189 +1,194 @@
 /**
- * Shows whether agents keep more and more memory, files or threads: runs three servers and two client agents under a
- * steady mixed load while agents fail and return, and prints what each uses every 30 s.
+ * Shows whether agents keep more and more: runs three servers and two client agents with every feature under a steady load
+ * with ever-new names, while agents fail and return. Prints what each uses every minute, and exits with code 1 unless that
+ * ends on a plateau. It builds its own bundle, with the short retention times of `soak/shortened.ts`.
  *
- *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
- *     node scripts/run.mjs bench/soak.ts /tmp/proconsul [--minutes=60] [--rate=25]
+ *     node scripts/run.mjs bench/soak.ts [--minutes=60] [--rate=10]
  */
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { DnsClient } from '../test/support/dns-client.ts'
-import { type BenchAgent, BenchCluster } from './clusters.ts'
-import { memoryOf } from './memory.ts'
+import { gunzipSync } from 'node:zlib'
+import { keptMemory, withMemoryProbe } from '../test/support/agent-memory.ts'
+import { eventually } from '../test/support/eventually.ts'
+import { Receiver } from '../test/support/receiver.ts'
+import { bundleWith } from './bundles.ts'
+import type { BenchAgent } from './clusters.ts'
 import { option } from './option.ts'
 import { processorTime } from './processor-time.ts'
-import { steadyProduct } from './products.ts'
+import { clusterWithEveryFeature } from './soak/cluster.ts'
+import { ask, Deployment, oneOf, restarting } from './soak/deployment.ts'
+import { plateauOf, type Tolerance } from './soak/plateau.ts'
+import { shortenedConstants } from './soak/shortened.ts'
 
 const minutes = option('minutes', 60)
-/** Operations per second, of which some are two or three requests. */
-const rate = option('rate', 25)
-const program = process.argv.slice(2).find((argument) => !argument.startsWith('--'))
-const operationsMax = 1_000
-const patienceMs = 15_000
+/** Operations per second, of which some are several requests. A deployment comes with every fiftieth. */
+const rate = option('rate', 10)
+const operationsPerDeployment = 50
+const deploymentMs = 90_000
+const runningMax = 1_000
+/** More would mean that the load has not reached the features. */
+const failedShareMax = 0.1
+const MiB = 1_048_576
 
-const product = steadyProduct(program)
-const cluster = new BenchCluster(
-  {
-    ...product,
-    args: (place) => [...product.args(place), '-log-level=info', `-log-file=${place.dataDir}/agent.log`],
-  },
-  46,
-  2,
-)
-const clients = cluster.agents.slice(3)
-const below = (end: number): number => Math.floor(Math.random() * end)
-const oneOf = <T>(from: readonly T[]): T => from[below(from.length)] as T
-
-async function ask(agent: BenchAgent, method: string, target: string, body = ''): Promise<string> {
-  const [path = '', query = ''] = target.split('?')
-  const signal = AbortSignal.timeout(patienceMs)
-  const reply = await agent.api.request(method, path, { query, body, signal })
-  if (reply.status >= 500) throw new Error(reply.body.toString())
-  return reply.body.toString()
+const tolerances: Readonly<Record<string, Tolerance>> = {
+  'heap MB': { share: 0.03, amount: 1 },
+  'buffers MB': { share: 0.03, amount: 0.5 },
+  'resident MB': { share: 0.05, amount: 0 },
+  'snapshot KB': { share: 0.05, amount: 0 },
+  // They follow the requests in progress, and so the speed of the machine.
+  descriptors: { share: 0.5, amount: 0 },
 }
 
-async function lock(agent: BenchAgent): Promise<void> {
-  const session = await ask(agent, 'PUT', '/v1/session/create', '{"TTL":"10s","Behavior":"delete"}')
-  const { ID } = JSON.parse(session) as { ID: string }
-  await ask(agent, 'PUT', `/v1/kv/lock/${below(50)}?acquire=${ID}`, 'held')
-  // The others expire.
-  if (below(2)) await ask(agent, 'PUT', `/v1/session/destroy/${ID}`)
-}
+const folder = mkdtempSync(join(tmpdir(), 'proconsul-soak-'))
+const receiver = await Receiver.start()
+const cluster = clusterWithEveryFeature(bundleWith(shortenedConstants), folder, receiver.origin)
+const [, , failingServer, , failingClient] = cluster.agents as BenchAgent[] & Record<2 | 4, BenchAgent>
+Object.assign(process.env, withMemoryProbe)
 
-async function register(agent: BenchAgent): Promise<void> {
-  const number = below(300)
-  if (below(3) === 0) {
-    await ask(agent, 'PUT', `/v1/agent/service/deregister/s${number}`)
-    return
-  }
-  const service = { ID: `s${number}`, Name: `service-${number % 30}`, Port: 1_000 + number }
-  const check = { TTL: '30s', Status: 'passing' }
-  await ask(agent, 'PUT', '/v1/agent/service/register', JSON.stringify({ ...service, Check: check }))
-}
+const load = { isOver: false, running: 0 }
+const outcomes = new Map<string, { done: number; failed: number; lastError: string }>()
+const deployed = new Set<Deployment>()
 
-async function watch(agent: BenchAgent): Promise<void> {
-  const path = `/v1/health/service/service-${below(30)}`
-  const { headers } = await agent.api.request('GET', path)
-  await ask(agent, 'GET', `${path}?index=${String(headers['x-consul-index'])}&wait=10s`)
-}
-
-const value = (): string => 'v'.repeat(50 + below(500))
-const operations: readonly ((agent: BenchAgent) => Promise<unknown>)[] = [
-  (agent) => ask(agent, 'PUT', `/v1/kv/soak/${below(300)}`, value()),
-  (agent) => ask(agent, 'PUT', `/v1/kv/soak/${below(300)}`, value()),
-  (agent) => ask(agent, 'GET', `/v1/kv/soak/${below(300)}`),
-  (agent) => ask(agent, 'GET', `/v1/kv/soak/${below(300)}`),
-  (agent) => ask(agent, 'DELETE', `/v1/kv/soak/${below(300)}`),
-  (agent) => ask(agent, 'GET', '/v1/catalog/services'),
-  ({ host }) => new DnsClient(host).ask({ name: `service-${below(30)}.service.consul`, type: 'SRV' }),
-  () => register(oneOf(clients)),
-  lock,
-  watch,
-]
-
-const load = { isOver: false, done: 0, running: 0, failures: new Map<string, number>() }
-
-async function operate(): Promise<void> {
+/** Resolves with whether it worked. */
+async function attempt(what: string, work: () => Promise<unknown>): Promise<boolean> {
+  const outcome = outcomes.get(what) ?? { done: 0, failed: 0, lastError: '' }
+  outcomes.set(what, outcome)
   load.running += 1
   try {
-    await oneOf(operations)(oneOf(cluster.agents.filter(({ process }) => process !== undefined)))
-    load.done += 1
+    await work()
+    outcome.done += 1
+    return true
   } catch (error) {
-    const what = String(error).slice(0, 100)
-    load.failures.set(what, (load.failures.get(what) ?? 0) + 1)
+    outcome.failed += 1
+    outcome.lastError = String(error).replaceAll(/\s+/g, ' ').slice(0, 160)
+    return false
+  } finally {
+    load.running -= 1
   }
-  load.running -= 1
+}
+
+async function deployAndRemove(): Promise<void> {
+  const deployment = new Deployment(cluster)
+  if (await attempt('deploy', () => deployment.deploy())) deployed.add(deployment)
+  await sleep(deploymentMs)
+  deployed.delete(deployment)
+  // For its last operations.
+  await sleep(20_000)
+  await attempt('remove', () => deployment.remove())
 }
 
 async function operateSteadily(): Promise<void> {
   const beganAtMs = performance.now()
-  for (let begun = 0; !load.isOver; await sleep(20)) {
-    const due = ((performance.now() - beganAtMs) / 1_000) * rate
-    for (; begun < due; begun++) if (load.running < operationsMax) void operate()
+  for (let begun = 0; !load.isOver; await sleep(100)) {
+    for (const due = ((performance.now() - beganAtMs) / 1_000) * rate; begun < due; begun++) {
+      if (load.running >= runningMax) continue
+      if (begun % operationsPerDeployment === 0) void deployAndRemove()
+      else if (deployed.size > 0) void attempt(...oneOf(Object.entries(oneOf([...deployed]).operations)))
+    }
   }
 }
 
-/** A client agent fails every two minutes, and a follower every ten. Each is always the same, so that others grow old. */
-async function failAndReturn(): Promise<void> {
-  for (let minute = 1; !load.isOver; minute++) {
-    await sleep(60_000, undefined, { ref: false })
-    const leader = await cluster.leader()
-    const follower = cluster.servers.findLast((server) => server !== leader) as BenchAgent
-    const failing = minute % 10 === 5 ? follower : minute % 2 ? undefined : (clients[1] as BenchAgent)
-    if (failing === undefined || load.isOver) continue
-    await cluster.kill(failing)
-    await sleep(5_000)
-    if (!load.isOver) cluster.startAgent(failing)
-  }
+async function untilServing({ api, host }: BenchAgent): Promise<void> {
+  await eventually(`${host} gets a leaf`, () => ask(api, 'GET /v1/agent/connect/ca/leaf/first'))
 }
 
-const columns = ['memory MB', 'heap MB', 'files', 'threads', 'disk MB', 'log KB', 'processor s'] as const
+/** Always the same two agents fail, so that the others grow old. */
+async function failAndReturn(minute: number): Promise<void> {
+  if (minute % 5 !== 0) return
+  const failing = minute % 10 === 0 ? failingServer : failingClient
+  restarting.add(failing)
+  await cluster.kill(failing)
+  await sleep(5_000)
+  cluster.startAgent(failing)
+  await attempt('restart', () => untilServing(failing))
+  restarting.delete(failing)
+}
 
-async function use(agent: BenchAgent): Promise<number[]> {
+async function snapshotBytes({ api }: BenchAgent): Promise<number> {
+  return gunzipSync((await api.request('GET', '/v1/snapshot', { query: 'stale' })).body).length
+}
+
+/** In the order of `tolerances`, and then the processor time. */
+async function usedBy(agent: BenchAgent): Promise<number[]> {
   const pid = agent.process?.pid
-  const folder = cluster.dataDir(agent)
-  const text = await ask(agent, 'GET', '/v1/agent/metrics?format=prometheus')
-  const metric = (name: string): string | undefined =>
-    new RegExp(`^consul_.*runtime_${name} (\\S+)`, 'm').exec(text)?.[1]
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
-  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-  const bytesOf = (file: string): number => statSync(join(folder, file), { throwIfNoEntry: false })?.size ?? 0
-  return [
-    memoryOf(pid).unshared,
-    // What is left after a collection, where the agent knows it.
-    Number(metric('live_bytes') ?? metric('alloc_bytes')) / 1_048_576,
-    readdirSync(`/proc/${pid}/fd`).length,
-    Number(/Threads:\s+(\d+)/.exec(status)?.[1]),
-    files.reduce((sum, file) => sum + bytesOf(file), 0) / 1_048_576,
-    bytesOf('agent.log') / 1_024,
-    processorTime(pid ?? 0),
-  ]
+  await ask(agent.api, 'GET /v1/agent/metrics?format=prometheus')
+  const { heap, buffers, resident } = await keptMemory(pid)
+  // All servers have the same state.
+  const snapshot = agent === cluster.servers[0] ? await snapshotBytes(agent) : 0
+  const descriptors = readdirSync(`/proc/${pid}/fd`).length
+  return [heap / MiB, buffers / MiB, resident / MiB, snapshot / 1_024, descriptors, processorTime(pid ?? 0)]
 }
 
-/** All that an agent used, sample by sample. */
-const used = new Map<BenchAgent, number[][]>()
-const row = (cells: readonly unknown[]): string => `| ${cells.join(' | ')} |`
-const name = (agent: BenchAgent): string => `agent ${cluster.agents.indexOf(agent) + 1}`
+const samples = new Map(cluster.agents.map((agent): [BenchAgent, number[][]] => [agent, []]))
+const printRow = (...cells: readonly unknown[]): void => console.log(`| ${cells.join(' | ')} |`)
+const nameOf = (agent: BenchAgent): string =>
+  `${cluster.servers.includes(agent) ? 'server' : 'client'} ${cluster.agents.indexOf(agent) + 1}`
 
-async function look(minute: number): Promise<void> {
-  for (const agent of cluster.agents) {
-    const now = await use(agent).catch(() => undefined)
-    if (now === undefined) continue
-    used.set(agent, [...(used.get(agent) ?? []), now])
-    console.log(row([minute.toFixed(1), name(agent), ...now.map((value) => value.toFixed(1))]))
+async function sample(minute: number): Promise<void> {
+  for (const [agent, series] of samples) {
+    let used: number[] = []
+    await attempt('measure', async () => (used = await usedBy(agent)))
+    series.push(used)
+    printRow(minute, nameOf(agent), ...used.map((value) => value.toFixed(1)))
   }
 }
 
-function printGrowth(): void {
-  console.log(`\n${row(['Median of the second and the last third', ...columns.slice(0, -1)])}`)
-  for (const [agent, samples] of used) {
-    const third = Math.floor(samples.length / 3)
-    const median = (from: number, column: number): string =>
-      samples
-        .slice(from, from + third)
-        .map((sample) => sample[column] ?? NaN)
-        .toSorted((a, b) => a - b)
-        [third >> 1]?.toFixed(0) ?? '?'
-    const cells = columns.slice(0, -1).map((_, at) => `${median(third, at)}, ${median(2 * third, at)}`)
-    console.log(row([name(agent), ...cells]))
+/** Returns what has grown. */
+function judgeGrowth(): string[] {
+  console.log()
+  printRow('Median of the second and the last third', ...Object.keys(tolerances))
+  return [...samples].flatMap(([agent, series]) => {
+    const plateaus = Object.entries(tolerances).map(([column, tolerance], at) => ({
+      column,
+      ...plateauOf(
+        series.map((used) => used[at] ?? NaN),
+        tolerance,
+      ),
+    }))
+    printRow(
+      nameOf(agent),
+      ...plateaus.map(({ earlier, later }) => `${earlier.toFixed(1)}, ${later.toFixed(1)}`),
+    )
+    return plateaus.filter(({ isFlat }) => !isFlat).map(({ column }) => `${column} of ${nameOf(agent)} grew`)
+  })
+}
+
+/** Returns what has not worked. */
+function judgeLoad(): string[] {
+  console.log()
+  printRow('Operation', 'Done', 'Failed', 'Last error')
+  for (const [what, { done, failed, lastError }] of outcomes) printRow(what, done, failed, lastError)
+  console.log(`\n${receiver.requests.length} notifications`)
+  const failing = [...outcomes].filter(([, { done, failed }]) => failed > failedShareMax * (done + failed))
+  const silent = receiver.requests.length === 0 ? ['no notification arrived'] : []
+  return [...failing.map(([what]) => `"${what}" failed too often`), ...silent]
+}
+
+const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve))
+
+async function soak(): Promise<void> {
+  await cluster.start()
+  for (const agent of cluster.agents) await untilServing(agent)
+  printRow('minute', 'agent', ...Object.keys(tolerances), 'processor s')
+  void operateSteadily()
+  const beganAtMs = performance.now()
+  for (let minute = 1; minute <= minutes; minute++) {
+    await sleep(Math.max(0, beganAtMs + minute * 60_000 - performance.now()))
+    await sample(minute)
+    if (minute < minutes) await failAndReturn(minute)
   }
 }
 
 try {
-  await cluster.start()
-  console.log(row(['minute', 'agent', ...columns]))
-  const working = operateSteadily()
-  void failAndReturn()
-  for (let half = 1; half <= 2 * minutes; half++) {
-    await sleep(30_000)
-    await look(half / 2)
-  }
+  await Promise.race([soak(), interrupted])
   load.isOver = true
-  await working
-  printGrowth()
-  console.log(`\n${load.done} operations; failures: ${JSON.stringify(Object.fromEntries(load.failures))}`)
+  const findings = [...judgeGrowth(), ...judgeLoad()]
+  console.log(findings.length === 0 ? 'Verdict: a plateau' : `Verdict: ${findings.join('; ')}`)
+  process.exitCode = findings.length === 0 ? 0 : 1
 } finally {
   await cluster.stop()
+  rmSync(folder, { recursive: true })
 }
 process.exit()
