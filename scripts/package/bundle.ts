@@ -28,7 +28,9 @@ const replacements: Readonly<Record<string, (code: string) => string>> = {
   },
   // The file in the package is one level below its root.
   'src/cli/commands/completion.ts': (code) => code.replace('../../../bin', '../bin'),
-  // Without its optional native part, it would drop a byte-order mark at the start of long texts.
+  // Its optional native part is not faster with our records, and each text that it returns keeps those around it alive.
+  'node_modules/msgpackr/node-index.js': () => "export * from './index.js'",
+  // Without that part, it would drop a byte-order mark at the start of long texts.
   'node_modules/msgpackr/unpack.js': (code) =>
     code.replace('new TextDecoder()', "new TextDecoder('utf-8', { ignoreBOM: true })"),
   'node_modules/classic-level/binding.js': () =>
@@ -97,8 +99,6 @@ export async function bundle(): Promise<Bundle> {
   const build = await rolldown({
     input: { proconsul: join(root, 'src/cli/main.ts'), index: join(root, 'src/index.ts') },
     platform: 'node',
-    // Optional for msgpackr, and not faster with our records.
-    external: ['msgpackr-extract'],
     plugins: [replace()],
   })
   const { output } = await build.generate({
