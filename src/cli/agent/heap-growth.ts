@@ -13,10 +13,16 @@ interface Collection extends PerformanceEntry {
   readonly detail: { readonly kind: number }
 }
 
-/** By how much the heap may grow until the next collection. With 0, as for large registries, V8 decides. */
-export function growthPercent(liveBytes: number): number {
-  const percent = Math.round((100 * growthBytes) / liveBytes)
-  return percent < 40 ? 0 : Math.min(percent, 300)
+/** V8 decides about heaps that have more live objects than this. */
+const liveBytesMax = 2.5 * growthBytes
+
+/**
+ * By how much the heap may grow after the next collection; with 0, V8 decides. V8 applies this to what survives that
+ * collection, which may be all that is in use now. A percentage that suited the last one would let a heap triple just when
+ * thousands of clients have connected.
+ */
+export function growthPercent(usedBytes: number, liveBytes: number): number {
+  return liveBytes > liveBytesMax ? 0 : Math.min(Math.ceil((100 * growthBytes) / usedBytes), 300)
 }
 
 /**
@@ -30,12 +36,19 @@ export async function letHeapGrowAfter<T>(start: Promise<T>): Promise<T> {
 }
 
 function letHeapGrow(): void {
-  const adjust = (): void =>
-    setFlagsFromString(`--heap-growing-percent=${growthPercent(getHeapStatistics().used_heap_size)}`)
+  let liveBytes = 0
+  let percent: number | undefined
+  const adjust = (isAfterFullCollection: boolean): void => {
+    const usedBytes = getHeapStatistics().used_heap_size
+    if (isAfterFullCollection) liveBytes = usedBytes
+    const wanted = growthPercent(usedBytes, liveBytes)
+    if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`)
+    percent = wanted
+  }
   const collections = new PerformanceObserver((seen) => {
     const entries = seen.getEntries() as Collection[]
-    if (entries.some(({ detail }) => detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR)) adjust()
+    adjust(entries.some(({ detail }) => detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR))
   })
   collections.observe({ entryTypes: ['gc'] })
-  adjust()
+  adjust(true)
 }

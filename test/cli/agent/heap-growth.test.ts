@@ -2,9 +2,16 @@ import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { growthPercent } from '../../../src/cli/agent/heap-growth.ts'
 
+const MiB = 1_048_576
+
 test('a heap may grow by 64 MB, but a large one only as much as V8 wants', () => {
-  const percentAt = (megabytes: number): number => growthPercent(megabytes * 1_048_576)
+  const percentAt = (megabytes: number): number => growthPercent(megabytes * MiB, megabytes * MiB)
   expect([10, 32, 64, 128, 160, 200, 2_000].map(percentAt)).toEqual([300, 200, 100, 50, 40, 0, 0])
+})
+
+test('it grows no further if all survives that has come since the last collection', () => {
+  const percentAt = (megabytes: number): number => growthPercent(megabytes * MiB, 32 * MiB)
+  expect([64, 128, 256].map(percentAt)).toEqual([100, 50, 25])
 })
 
 test('modules that load while a server starts can use their compiled code', () => {
