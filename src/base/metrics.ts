@@ -271,6 +271,10 @@ export const metricTable = {
   'xds.server.rejections': { kind: 'counter', help: 'Updates that a proxy rejected; the log has the reason' },
 
   'runtime.alloc_bytes': { kind: 'gauge', help: 'Memory in use by objects' },
+  'runtime.external_bytes': {
+    kind: 'gauge',
+    help: 'Memory in use by buffers, outside the heap and its limit',
+  },
   'runtime.live_bytes': {
     kind: 'gauge',
     help: 'Memory in use by objects on a server, after the last full garbage collection',

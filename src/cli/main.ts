@@ -12,6 +12,9 @@ import { signalsOf } from './signals.ts'
 /** An agent keeps running when its output fails, and so does a proxy. For any other command the output is the purpose. */
 const isAgent = process.argv[2] === 'agent' || process.argv.slice(2, 4).join(' ') === 'connect proxy'
 
+// Node.js cuts short buffers from shared blocks of 64 KiB, and each one that is kept holds its whole block. No limit sees that.
+if (isAgent) Buffer.poolSize = 0
+
 const flushMsMax = 2_000
 
 const outputTo = (stream: typeof process.stdout | typeof process.stderr, name: string): World['print'] =>

@@ -13,6 +13,7 @@ const idleDelayMs = 10
 /** Measures memory, garbage collection and the event loop. The returned function stops this. */
 export function measureRuntime(metrics: Metrics, clock: Clock): () => void {
   metrics.gauge('runtime.alloc_bytes', () => getHeapStatistics().used_heap_size)
+  metrics.gauge('runtime.external_bytes', () => getHeapStatistics().external_memory)
   metrics.gauge('runtime.sys_bytes', unsharedBytes)
 
   const pauses = metrics.meter('runtime.gc_pause_ns')

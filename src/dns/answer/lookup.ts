@@ -1,4 +1,5 @@
 /** Finds the records for a name, and prepares the answer. */
+import { ownBytes } from '../../base/own-bytes.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Query, Topic } from '../../state/reader.ts'
 import type { DeclaredName } from '../declared-name.ts'
@@ -390,7 +391,7 @@ export class Lookup {
     const [server, mailbox] = [`ns.${domain}`, `hostmaster.${domain}`].map(
       (name) => encodeName(name, question) ?? root,
     ) as [Buffer, Buffer]
-    return rowOf(soaRecord(owner, [server, mailbox], this.#settings.soa), true)
+    return rowOf(ownBytes(soaRecord(owner, [server, mailbox], this.#settings.soa)), true)
   }
 
   #nameServers({ domain, question }: Request): Row[] {

@@ -1,4 +1,5 @@
 /** One subject as all tokens with the same rights see it. Encodes each change once, however many hosts follow it. */
+import { ownBytes } from '../../../base/own-bytes.ts'
 import { forEachInSteps } from '../../../base/steps.ts'
 import type { Authorizer } from '../../../ports/access.ts'
 import type { StateReader } from '../../../state/reader.ts'
@@ -129,7 +130,7 @@ export class Feed {
   }
 
   #remember(base: string, line: Buffer): void {
-    const recent = [...this.#recent.slice(1 - recentMax), { base, line }]
+    const recent = [...this.#recent.slice(1 - recentMax), { base, line: ownBytes(line) }]
     let bytes = recent.reduce((sum, each) => sum + each.line.length, 0)
     while (recent.length > 1 && bytes > recentBytesMax) bytes -= recent.shift()?.line.length ?? 0
     this.#recent = recent
