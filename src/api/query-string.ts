@@ -1,4 +1,5 @@
 import { failure } from '../base/failure.ts'
+import { ownPart } from '../base/own-text.ts'
 
 /** The parameters after `?`, decoded as Go's `url.ParseQuery` does. Repeated names are allowed. */
 export class QueryString {
@@ -64,7 +65,7 @@ function split(raw: string): string[] {
     if (part === '') continue
     const equals = part.indexOf('=')
     const name = equals < 0 ? part : part.slice(0, equals)
-    const value = equals < 0 ? '' : part.slice(equals + 1)
+    const value = equals < 0 ? '' : ownPart(part.slice(equals + 1), raw)
     if (isPlain) parts.push(name, value)
     else parts.push(decode(name), decode(value))
   }

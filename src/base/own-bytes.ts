@@ -1,6 +1,6 @@
 /**
  * Returns the same bytes for long-term storage. A slice keeps its whole block of memory alive, such as a
- * batch of log entries or the 64 KiB pool from which Node.js allocates short buffers. Buffers that fill
+ * batch of log entries or, in a program that embeds an agent, Node's pool of short buffers. Buffers that fill
  * most of their block are returned unchanged, and others are copied, so memory use is at most twice the sum
  * of the lengths. `Buffer.from` would copy into the pool again: when keys are overwritten at random, it
  * grows to six times the size of the live values.

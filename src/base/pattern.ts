@@ -1,6 +1,7 @@
 import { RE2JS, RE2JSException } from 're2js'
 import { unlimited, type Budget } from './budget.ts'
 import { failure } from './failure.ts'
+import { ownText } from './own-text.ts'
 import { patternCost } from './pattern-cost.ts'
 
 /**
@@ -51,7 +52,7 @@ export function compilePattern(source: string, budget: Budget = unlimited): Patt
   // Also for a known one, so that the answer does not depend on earlier requests.
   budget.spend(cost)
   // A part of a request would keep all of it in memory.
-  return known ?? new LoadedPattern(structuredClone(source), cost)
+  return known ?? new LoadedPattern(ownText(source), cost)
 }
 
 /** In the units of a `Budget`. */

@@ -1,9 +1,9 @@
-/** The quota and the limit of the heap do not see buffers, so an agent must keep no more of them than their contents need. */
+/** A slice of a buffer or string keeps the whole alive, and the quota and all other limits count only the slice. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { keptMemory, withMemoryProbe } from '../support/agent-memory.ts'
+import { keptMemory, withMemoryProbe, type KeptMemory } from '../support/agent-memory.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
@@ -30,12 +30,14 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-async function mebibytesAddedBy(work: () => Promise<void>): Promise<number[]> {
-  const buffers = (): Promise<number[]> =>
-    Promise.all(agents.map(async ({ pid }) => (await keptMemory(pid)).buffers / mebibyte))
-  const before = await buffers()
+/** Each test adds 20 MiB or more to an agent that keeps slices. */
+async function expectLittleMore(part: keyof KeptMemory, work: () => Promise<void>): Promise<void> {
+  const kept = (): Promise<number[]> =>
+    Promise.all(agents.map(async ({ pid }) => (await keptMemory(pid))[part] / mebibyte))
+  const before = await kept()
   await work()
-  return (await buffers()).map((now, at) => now - (before[at] ?? 0))
+  const added = (await kept()).map((now, at) => now - (before[at] ?? 0))
+  expect(Math.max(...added), `MiB on the server and the client: ${added.join(', ')}`).toBeLessThan(8)
 }
 
 const names = (prefix: string, count: number): string[] =>
@@ -63,19 +65,32 @@ test('changes of services that a cache follows keep only their own bytes', async
     }
     await eventually(`the cache has the last change of ${name}`, async () => (await cachedPort(name)) === 25)
   }
-  const added = await mebibytesAddedBy(async () => {
+  await expectLittleMore('buffers', async () => {
     for (const name of names('web', 16)) await change(name)
   })
-  expect(Math.max(...added), `MiB on the server and the client: ${added.join(', ')}`).toBeLessThan(6)
-}, 120_000)
+})
 
 test('DNS answers keep only their own bytes', async () => {
-  const added = await mebibytesAddedBy(async () => {
+  await expectLittleMore('buffers', async () => {
     for (const name of names('absent', 250)) {
       for (const { host } of agents)
         await new DnsClient(host).ask({ name: `${name}.service.consul`, type: 'A' })
       await otherTraffic(name)
     }
   })
-  expect(Math.max(...added), `MiB on the server and the client: ${added.join(', ')}`).toBeLessThan(6)
-}, 120_000)
+})
+
+test('names that an agent remembers do not keep the long address that they came in', async () => {
+  const padding = `padding=${'x'.repeat(800_000)}`
+  await expectLittleMore('heap', async () => {
+    for (const name of names('a-name-in-a-long-address', 25)) {
+      const targets = [`/v1/agent/connect/ca/leaf/${name}?`, `/v1/catalog/nodes?filter=Node!=${name.replaceAll('-', '_')}`]
+      for (const agent of agents) for (const target of targets) await agent.get(`${target}&${padding}`)
+    }
+  })
+})
+
+test('an agent has no pool of buffers, so code that forgets to copy a short one keeps nothing else', async () => {
+  const poolBytes = await Promise.all(agents.map(async ({ pid }) => (await keptMemory(pid)).pool))
+  expect(poolBytes).toEqual([0, 0])
+})

@@ -10,6 +10,8 @@ export interface KeptMemory {
   /** Outside the heap, and so outside its limit. */
   readonly buffers: number
   readonly resident: number
+  /** The size of the blocks that short buffers share. */
+  readonly pool: number
 }
 
 /** The environment that an agent must start with. */

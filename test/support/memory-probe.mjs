@@ -18,8 +18,9 @@ async function report() {
   // V8 frees buffers in the background, and finishes that before the next collection.
   collect()
   const { heapUsed, arrayBuffers, rss } = process.memoryUsage()
+  const kept = { heap: heapUsed, buffers: arrayBuffers, resident: rss, pool: Buffer.poolSize }
   const file = join(tmpdir(), `proconsul-memory-${process.pid}`)
-  writeFileSync(`${file}.new`, JSON.stringify({ heap: heapUsed, buffers: arrayBuffers, resident: rss }))
+  writeFileSync(`${file}.new`, JSON.stringify(kept))
   renameSync(`${file}.new`, file)
 }
 

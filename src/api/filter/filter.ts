@@ -69,13 +69,11 @@ function withBudget({ form, test }: Compiled): Filter {
   }
 }
 
-function cached(given: string, fields: Fields): Compiled {
+function cached(expression: string, fields: Fields): Compiled {
   const known = compiled.get(fields) ?? new Map<string, Compiled>()
   compiled.set(fields, known)
-  const filter = known.get(given)
+  const filter = known.get(expression)
   if (filter) return filter
-  // A part of a request would keep all of it in memory.
-  const expression = structuredClone(given)
   const fresh = compileFilter(expression, fields)
   known.set(expression, fresh)
   if (known.size > compiledMax) known.delete(known.keys().next().value as string)

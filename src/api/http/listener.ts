@@ -8,6 +8,7 @@ import { formatAddress, type Address } from '../../base/net/address.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
+import { ownPart } from '../../base/own-text.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import { isApiPath } from '../routing/classify.ts'
 import { scopeOf } from '../routing/scope.ts'
@@ -187,7 +188,7 @@ class HttpListener implements Listener {
     underWay.lastAnswer = response
     const target = incoming.url?.startsWith('/') ? incoming.url : originForm(incoming.url ?? '/')
     const mark = target.indexOf('?')
-    const path = mark < 0 ? target : target.slice(0, mark)
+    const path = mark < 0 ? target : ownPart(target.slice(0, mark), target)
     const query = mark < 0 ? '' : target.slice(mark + 1)
     const cancellation = new Cancellation()
     const route = isApiPath(path)
