@@ -84,7 +84,10 @@ test('names that an agent remembers do not keep the long address that they came 
   const padding = `padding=${'x'.repeat(800_000)}`
   await expectLittleMore('heap', async () => {
     for (const name of names('a-name-in-a-long-address', 25)) {
-      const targets = [`/v1/agent/connect/ca/leaf/${name}?`, `/v1/catalog/nodes?filter=Node!=${name.replaceAll('-', '_')}`]
+      const targets = [
+        `/v1/agent/connect/ca/leaf/${name}?`,
+        `/v1/catalog/nodes?filter=Node!=${name.replaceAll('-', '_')}`,
+      ]
       for (const agent of agents) for (const target of targets) await agent.get(`${target}&${padding}`)
     }
   })
