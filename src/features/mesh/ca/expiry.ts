@@ -1,6 +1,7 @@
 /** What is wrong with the authority, long before a service would lack a certificate. */
+import { X509Certificate } from 'node:crypto'
 import type { Condition } from '../../../base/condition.ts'
-import { activeRootOf, signerOf } from './authority.ts'
+import { activeRootOf, crossCertsOf, signerOf } from './authority.ts'
 import { builtInProvider, settingsIn } from './configuration.ts'
 import type { Authority } from './tables.ts'
 
@@ -15,6 +16,17 @@ export function lacksKey({ configuration: { provider } }: Authority): string {
     `no leaf can be signed or renewed without the key of the active root, and ${why}; ` +
     'run proconsul connect ca set-config -force-without-cross-signing with the provider "consul"'
   )
+}
+
+/** The leader does not replace such a root by itself, because the wrong clock may be its own. */
+function notValidYet(root: Authority['roots'][number], nowMs: number): Condition[] {
+  const crossStarts = crossCertsOf(root, nowMs).map((pem) => new X509Certificate(pem).validFromDate.getTime())
+  const startMs = Math.max(root.notBeforeMs, ...crossStarts)
+  if (startMs <= nowMs) return []
+  const message =
+    `the root of the service mesh is not valid until ${new Date(startMs).toISOString()}, so proxies refuse all calls; if the ` +
+    'clock of this server is right, rotate it in the primary datacenter: give proconsul connect ca set-config another key or type of key'
+  return [{ code: 'mesh-root-not-valid', message }]
 }
 
 /** `problem`: why the leader's last pass failed. */
@@ -33,6 +45,7 @@ export function conditionsOf(
   } else if (authority && root && !signer)
     found.push({ code: 'mesh-authority', message: lacksKey(authority) })
   if (!authority || !root) return found
+  found.push(...notValidYet(root, nowMs))
   const ends = (endMs: number): string =>
     `${endMs > nowMs ? 'expires' : 'expired'} at ${new Date(endMs).toISOString()}`
   const { LeafCertTTL } = settingsIn(authority.configuration.config)

@@ -139,7 +139,8 @@ export class Keeper {
     try {
       if (known instanceof Error) throw known
       if (!known || !needsIntermediate(before, known, nowMs)) return before
-      return await withIntermediate(before, { roots: known, sign: (key) => this.#sign(key) }, nowMs)
+      const primary = { roots: known, sign: (key: string) => this.#sign(key) }
+      return await withIntermediate(before, primary, () => this.#parts.registry.nowMs())
     } catch (cause) {
       const reason = `cannot follow the authority of the primary datacenter ${this.#parts.primaryDatacenter}`
       throw new Error(`${reason}: ${(cause as Error).message}`, { cause })

@@ -73,3 +73,29 @@ test('its agents replace their leaves at once when the primary one has another t
   expect((await secondary.renewed(old, 1)).serviceUri).toContain('//rebuilt.consul/')
   expect(secondary.nowMs() - startMs).toBeLessThan(2_000)
 })
+
+test('an intermediate that is not valid yet is reported, and replaced when the clock of the primary is right', async () => {
+  const primary = await CaWorld.founded()
+  primary.skewMs = 8 * hourMs
+  const secondary = await CaWorld.founded({ primary })
+  const early = secondary.root?.signingKeyId
+  await secondary.until(() => secondary.conditions.length > 0, 100)
+  expect(secondary.conditions[0]?.message).toContain('compare the clocks of both leaders')
+  expect(secondary.root?.signingKeyId).toBe(early)
+  primary.skewMs = 0
+  await secondary.until(() => secondary.conditions.length === 0, 100)
+  expect(verdictOf(await secondary.identity('db'), primary.nowMs())).toBe('OK')
+})
+
+test.each([8, -20])(
+  'a primary whose clock is wrong by %d hours does not replace a valid intermediate',
+  async (hours) => {
+    const primary = await CaWorld.founded({ initial })
+    const secondary = await CaWorld.founded({ primary, initial })
+    const first = secondary.root?.signingKeyId
+    primary.skewMs = hours * hourMs
+    await secondary.pass(5.1 * hourMs, 60_000)
+    await secondary.until(() => secondary.conditions.length > 0, 100)
+    expect(secondary.root?.signingKeyId).toBe(first)
+  },
+)

@@ -170,3 +170,45 @@ test('bad requests for a leaf name the problem', async () => {
   expect(await world.askLeaf('web?index=x')).toMatchObject({ status: 400, text: 'Invalid index' })
   expect((await world.askLeaf('a'.repeat(2_000))).text).toContain('1024 characters')
 })
+
+test('a leaf from a server whose clock is ahead is reported, and replaced when the clock is right', async () => {
+  const world = await CaWorld.founded()
+  world.skewMs = 8 * hourMs
+  const early = await world.leaf('web')
+  await world.pass(600_000, 1_000)
+  expect(world.certificates.leaves.conditions()).toEqual([
+    {
+      code: 'mesh-leaf-not-valid',
+      message: expect.stringMatching(/"web" is not valid until .*compare the clocks/),
+    },
+  ])
+  expect(world.certificates.leaves.list()[0]?.problem).toContain('not valid until')
+  expect(world.sent.length).toBeLessThan(30)
+  world.skewMs = 0
+  const correctedAtMs = world.nowMs()
+  const next = await world.renewed(early, 100)
+  expect(next.validAfterMs).toBeLessThan(correctedAtMs + 10_000)
+  expect(world.certificates.leaves.conditions()).toEqual([])
+})
+
+test('an agent whose clock stays behind keeps its first leaf, which becomes valid', async () => {
+  const world = await CaWorld.founded()
+  world.skewMs = 300_000
+  const first = await world.leaf('web')
+  await world.pass(200_000, 1_000)
+  expect(await world.leaf('web')).toEqual(first)
+  await world.pass(400_000, 1_000)
+  expect([await world.leaf('web'), world.certificates.leaves.conditions()]).toEqual([first, []])
+})
+
+test('a root from a server whose clock was ahead is reported until it is rotated', async () => {
+  const world = await CaWorld.founded()
+  world.skewMs = 8 * hourMs
+  await world.configure({ PrivateKeyBits: 384 })
+  world.skewMs = 0
+  expect(world.conditions).toEqual([
+    { code: 'mesh-root-not-valid', message: expect.stringContaining('rotate it') },
+  ])
+  await world.configure({ PrivateKeyBits: 256 })
+  expect([world.conditions, verdictOf(await world.identity('web'))]).toEqual([[], 'OK'])
+})

@@ -52,6 +52,8 @@ export class CaWorld {
   readonly certificates: AgentCertificates
   /** Whether the agent reaches the server. */
   isConnected = true
+  /** How far the clock of the server is ahead. */
+  skewMs = 0
   /** What the agent has asked the leader to sign. */
   readonly sent: { readonly body: string; readonly token: string | undefined }[] = []
 
@@ -67,7 +69,7 @@ export class CaWorld {
     const clock = (this.clock = primary?.clock ?? new ManualClock())
     this.startMs = primary?.startMs ?? options.startMs ?? Date.now()
     const datacenter = primary ? 'dc2' : 'dc1'
-    Object.assign(registry, { datacenter, nowMs: this.nowMs })
+    Object.assign(registry, { datacenter, nowMs: () => this.nowMs() + this.skewMs })
     if (primary) registry.others.set('dc1', primary.server)
     registry.apply({ type: 'raise-format-level', level })
     registry.apply({ type: 'set-metadata', key: 'cluster-id', value: primary ? 'second' : clusterId })

@@ -51,14 +51,27 @@ export class Leaves {
 
   /** Does not count as a use, so it keeps no leaf alive. */
   list(): HeldLeaf[] {
-    return [...this.#all.values()].flatMap(({ name: { service }, last, refusal }) => {
+    return [...this.#all.values()].flatMap(({ name: { service }, last, refusal, isEarly }) => {
       if (!last) return []
       const { serialNumber, validAfterMs, validBeforeMs } = last
-      return { service, serialNumber, validAfterMs, validBeforeMs, problem: refusal?.body.toString() ?? '' }
+      const problem = refusal?.body.toString() ?? (isEarly ? `it ${notValidUntil(validAfterMs)}` : '')
+      return { service, serialNumber, validAfterMs, validBeforeMs, problem }
     })
   }
 
   conditions(): Condition[] {
+    return [...this.#early(), ...this.#overdue()]
+  }
+
+  #early(): Condition[] {
+    const [first, ...others] = [...this.#all.values()].filter(({ isEarly }) => isEarly)
+    if (!first?.last) return []
+    const more = others.length > 0 ? ` and ${others.length} more` : ''
+    const message = `the certificate of the service ${JSON.stringify(first.name.service)}${more} ${notValidUntil(first.last.validAfterMs)}`
+    return [{ code: 'mesh-leaf-not-valid', message }]
+  }
+
+  #overdue(): Condition[] {
     const overdue = [...this.#all.values()].filter(({ isOverdue }) => isOverdue)
     const [first] = overdue.toSorted((a, b) => (a.last?.validBeforeMs ?? 0) - (b.last?.validBeforeMs ?? 0))
     if (!first?.last) return []
@@ -98,6 +111,9 @@ export class Leaves {
     })
   }
 }
+
+const notValidUntil = (startMs: number): string =>
+  `is not valid until ${new Date(startMs).toISOString()}; compare the clocks of this host and the leader. The agent keeps asking for another`
 
 function tooMany(): Error {
   return failure('api.busy', {

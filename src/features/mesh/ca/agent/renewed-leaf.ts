@@ -58,6 +58,8 @@ export class RenewedLeaf {
   #rotateAtMs = Infinity
   #notBeforeMs = 0
   #failures = 0
+  /** Leaves in a row that were not valid yet. */
+  #earlyOnes = 0
   #signing: Promise<void> | undefined
   #cancelTimer: Stop | undefined
   #isStopped = false
@@ -75,6 +77,11 @@ export class RenewedLeaf {
   get valid(): Leaf | undefined {
     const { last } = this
     return last && last.validBeforeMs > this.#parts.wallNowMs() ? last : undefined
+  }
+
+  /** True while the leaf is not valid yet: the clock of its signer was ahead, or ours is behind. */
+  get isEarly(): boolean {
+    return (this.last?.validAfterMs ?? -Infinity) > this.#parts.wallNowMs()
   }
 
   /** True if the last attempts failed, and not only because the leader was busy for a moment. */
@@ -116,7 +123,8 @@ export class RenewedLeaf {
     if (isCurrent) this.#rotateAtMs = Infinity
     else if (this.#rotateAtMs === Infinity || spreadMs === 0)
       this.#rotateAtMs = clock.nowMs() + random.next() * spreadMs
-    const dueInMs = Math.min(this.#renewAtMs - wallNowMs(), this.#rotateAtMs - clock.nowMs())
+    const renewInMs = this.isEarly ? 0 : this.#renewAtMs - wallNowMs()
+    const dueInMs = Math.min(renewInMs, this.#rotateAtMs - clock.nowMs())
     const delayMs = Math.max(dueInMs, this.#notBeforeMs - clock.nowMs())
     if (delayMs <= 0) void this.sign()
     else this.#cancelTimer = clock.after(Math.min(Math.ceil(delayMs), lookMs), () => this.plan())
@@ -138,22 +146,38 @@ export class RenewedLeaf {
       rootId: json.RootID,
       signingKeyId: json.SigningKeyID,
     }
-    const { roots, clock, random, log } = this.#parts
+    const { roots, log } = this.#parts
     const isKnown = (): boolean =>
       roots.copy?.roots.roots.some((root) => root.active && root.signingKeyId === signed.signingKeyId) ??
       false
     // Whoever reads the roots after this leaf must find its root there.
     if (!isKnown()) await roots.fetch()
+    if (this.isOverdue) log.info('renewed the certificate of a service', { service: this.name.service })
+    this.#take(signed, { isKnown: isKnown() })
+  }
+
+  #take(fresh: Signed, { isKnown }: { readonly isKnown: boolean }): void {
+    const { clock, random, wallNowMs } = this.#parts
+    const held = this.#signed
+    // If our clock is behind, every new leaf is early, and only one that is kept ever becomes valid.
+    const isNoBetter =
+      held &&
+      this.isEarly &&
+      held.signingKeyId === fresh.signingKeyId &&
+      held.rootId === fresh.rootId &&
+      held.leaf.validAfterMs <= fresh.leaf.validAfterMs
+    const signed = isNoBetter ? held : fresh
     const { validAfterMs, validBeforeMs } = signed.leaf
     const lifetimeMs = validBeforeMs - validAfterMs
-    if (this.isOverdue) log.info('renewed the certificate of a service', { service: this.name.service })
     this.#signed = signed
     this.#renewAtMs = validAfterMs + lifetimeMs * (0.6 + 0.3 * random.next())
     this.#rotateAtMs = Infinity
     // A wrong clock or outdated roots must not turn into a flood of requests.
-    const isDueAgain = !isKnown() || this.#renewAtMs <= this.#parts.wallNowMs()
-    this.#notBeforeMs =
-      clock.nowMs() + (isDueAgain ? Math.max(1_000, Math.min(rotationSpreadMs, lifetimeMs / 10)) : 0)
+    const isDueAgain = !isKnown || this.#renewAtMs <= wallNowMs()
+    const pauseMs = isDueAgain ? Math.max(1_000, Math.min(rotationSpreadMs, lifetimeMs / 10)) : 0
+    this.#earlyOnes = this.isEarly ? this.#earlyOnes + 1 : 0
+    const earlyPauseMs = this.isEarly ? retryDelayMs(this.#earlyOnes) * (1 - random.next() / 2) : 0
+    this.#notBeforeMs = clock.nowMs() + Math.max(pauseMs, earlyPauseMs)
     this.#failures = 0
     this.refusal = undefined
   }
