@@ -65,6 +65,7 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
   )
   const sharing = (next: ClassifiedHandler) => shareReads(next, parts.tools, config.queries)
   shutdown.push(collectStartGarbage(clock))
+  if (autoEncrypt) parts.resources.conditions.add(() => autoEncrypt.conditions())
   const direct = routes.classified(handle)
   const ask = autoEncrypt?.beforeResolving(direct) ?? direct
   const resolver = await access?.onClient(ask)

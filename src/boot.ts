@@ -71,6 +71,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
     shutdown,
   )
   const { local } = host
+  network.autoEncrypt?.onChange(() => local.syncSoon())
   const ports = { local, pool: pools.lan, catalog, tokens, callers: role.control?.callers }
   for (const feature of used) if (feature.start) shutdown.push(feature.start(ports))
   const departure = new Departure({ server, pools, local }, config)

@@ -84,7 +84,7 @@ export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promis
 }
 
 /** Gets and renews this agent's certificate, if the servers issue it. */
-function requestCertificates({ config, tools: { clock, log }, network, tokens }: GossipParts): Stop {
+function requestCertificates({ config, tools: { clock, random, log }, network, tokens }: GossipParts): Stop {
   const { autoEncrypt, credentials, keyrings, servers } = network
   if (!autoEncrypt) return () => {}
   const { datacenter, nodeName: node, acl, tls } = config
@@ -94,6 +94,18 @@ function requestCertificates({ config, tools: { clock, log }, network, tokens }:
   const wanted = tls.autoEncrypt
   return stopAll([
     () => link.close(),
-    autoEncrypt.start({ link, servers, ring: keyrings.lan, node, token, wanted, clock, log }),
+    credentials.onRefused(() => autoEncrypt.refused()),
+    autoEncrypt.start({
+      link,
+      servers,
+      ring: keyrings.lan,
+      node,
+      token,
+      wanted,
+      clock,
+      random,
+      wallNowMs: Date.now,
+      log,
+    }),
   ])
 }

@@ -84,6 +84,7 @@ export class Credentials implements PeerCredentials {
   #incoming: SecureContext | undefined
   #clientAuthority: string | undefined
   readonly #listeners = new Listeners()
+  readonly #refusals = new Listeners()
   readonly #failures: FailedHandshakes
   readonly #calls: Readonly<Record<PoolName, KeyedCalls | undefined>>
 
@@ -109,6 +110,11 @@ export class Credentials implements PeerCredentials {
   /** `run` is called when keys or certificates have changed. */
   onChange(run: () => void): () => void {
     return this.#listeners.add(run)
+  }
+
+  /** `run` is called when a trusted server has closed a connection before it was of use, as it does to refuse a certificate. */
+  onRefused(run: () => void): () => void {
+    return this.#refusals.add(run)
   }
 
   /** The configured certificates and rules. */
@@ -209,7 +215,10 @@ export class Credentials implements PeerCredentials {
     return {
       channel: ChannelCredentials.createFromSecureContext(context, { checkServerIdentity: checkIdentity }),
       options: { 'grpc.ssl_target_name_override': name },
-      onFailure: (reason) => this.#failures.add(address, reason, { wasAccepted }),
+      onFailure: (reason) => {
+        this.#failures.add(address, reason, { wasAccepted })
+        if (wasAccepted) this.#refusals.notify()
+      },
     }
   }
 

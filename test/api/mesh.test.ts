@@ -33,7 +33,7 @@ test('with auto_encrypt, the root is the authority of clients, also as PEM, and 
   const { api, registry } = registryWorld()
   registry.apply({ type: 'set-metadata', key: 'mesh-root', value: await createMeshRoot('c1', 0) })
   const before = await ask(api, 'GET /v1/connect/ca/roots?pem=true')
-  const value = await createClientAuthority(Date.UTC(2030, 0))
+  const value = await createClientAuthority()
   registry.apply({ type: 'set-metadata', key: 'client-authority', value })
   const certificate = value.slice(0, value.indexOf('-----BEGIN PRIVATE'))
   const { text, headers } = await ask(api, 'GET /v1/connect/ca/roots?pem=true')

@@ -7,7 +7,7 @@ import { certificateIssuer, createClientAuthority } from '../../src/agent/tls/cl
 import type { Caller } from '../../src/ports/access.ts'
 import type { Registry } from '../../src/ports/registry.ts'
 
-const authority = await createClientAuthority(Date.now())
+const authority = await createClientAuthority()
 const registry = {
   state: { metadata: () => authority, formatLevel: 4 },
   nowMs: Date.now,

@@ -1,8 +1,10 @@
-/** For `auto_encrypt.tls`: requests a certificate from a server, and a new one before it expires. */
+/** For `auto_encrypt.tls`: requests a certificate from a server, and a new one before it expires or when it is refused. */
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
 import { Listeners } from '../../base/listeners.ts'
 import type { Logger } from '../../base/logger.ts'
+import type { Random } from '../../base/random.ts'
 import type { KeyRing } from '../../rpc/ring-identity.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
 import { apiRequest, type ApiHandler } from '../../ports/request.ts'
@@ -11,10 +13,12 @@ import type { AgentLink } from '../link/index.ts'
 import type { ServerDirectory } from '../membership/server-directory.ts'
 import { proofOf, type CertificateQuestion } from './client-authority.ts'
 
-/**
- * Much shorter than the lifetime, because the servers may get another authority, or this host may have been suspended.
- */
+/** Much shorter than the lifetime, because this host may have been suspended. */
 const renewMs = 600_000
+/** All agents are refused together when the servers get another authority, so their requests are spread over this time. */
+const refusedSpreadMs = 3_000
+/** Between requests, because a refusal may have a cause that no certificate removes. */
+const refusedPauseMs = 10_000
 const retryMinMs = 250
 const retryMaxMs = 30_000
 const toldMax = 100
@@ -28,6 +32,8 @@ interface Parts {
   readonly token: () => string
   readonly wanted: Pick<AutoEncryptConfig, 'forHttps' | 'dnsSan' | 'ipSan'>
   readonly clock: Clock
+  readonly random: Random
+  readonly wallNowMs: () => number
   readonly log: Logger
 }
 
@@ -50,6 +56,10 @@ export class AutoEncrypt implements TlsSource {
   #parts: Parts | undefined
   /** Warnings since the last certificate without any. */
   readonly #told = new Set<string>()
+  /** A server has refused the certificate since it was issued. */
+  #isRefused = false
+  /** Brings the next request forward. Undefined if that comes soon anyway. */
+  #hurry: (() => void) | undefined
 
   constructor(configured: TlsSource) {
     this.#configured = configured
@@ -88,19 +98,36 @@ export class AutoEncrypt implements TlsSource {
 
   /**
    * Wraps the handler that asks a server about a caller's token. An agent without a token has no certificate, so it
-   * could not check the token of the operator who wants to give it one. It requests its first certificate with that token.
+   * could not check the token of the operator who wants to give it one. It requests its first certificate with that token,
+   * and also the one that replaces a refused one.
    */
   beforeResolving(ask: ApiHandler): ApiHandler {
     return async (request) => {
       const token = request.headers['x-consul-token']
-      if (this.#parts && token && !this.#pair.certificate) await this.#request(this.#parts, token)
+      if (this.#parts && token && (!this.#pair.certificate || this.#isRefused))
+        await this.#request(this.#parts, token)
       return ask(request)
     }
   }
 
+  /** Call when a server may have refused the certificate. The new one needs the same proofs as the first. */
+  refused(): void {
+    this.#isRefused = true
+    this.#hurry?.()
+  }
+
+  conditions(): readonly Condition[] {
+    const fault = this.#parts && clockFault(this.#pair.certificate, this.#parts.wallNowMs())
+    if (!fault) return []
+    const message = `the certificate that a server issued to this agent ${fault}; check that it reaches a server, and compare their clocks`
+    return [{ code: 'certificate-not-valid', message }]
+  }
+
   /** The returned function stops the requests. */
   start(parts: Parts): () => void {
+    const { clock, random } = parts
     const ask = async (retryMs: number): Promise<void> => {
+      this.#hurry = undefined
       const problems = await this.#request(parts, parts.token())
       const isDone = problems?.length === 0
       if (isDone) this.#told.clear()
@@ -108,19 +135,30 @@ export class AutoEncrypt implements TlsSource {
       // A new cluster raises its format level within seconds, but an upgrade may take days.
       const maxMs = problems?.[0]?.warning === notForHttps ? renewMs : retryMaxMs
       const nextRetryMs = isDone ? retryMinMs : Math.min(2 * retryMs, maxMs)
-      if (this.#parts) this.#stop = parts.clock.after(isDone ? renewMs : retryMs, () => void ask(nextRetryMs))
+      if (!this.#parts) return
+      const [askedAtMs, delayMs] = [clock.nowMs(), isDone ? renewMs : retryMs]
+      const askIn = (ms: number): void => {
+        this.#stop()
+        this.#stop = clock.after(ms, () => void ask(nextRetryMs))
+      }
+      askIn(delayMs)
+      if (delayMs <= refusedPauseMs) return
+      this.#hurry = () => {
+        this.#hurry = undefined
+        askIn(Math.max(0, askedAtMs + refusedPauseMs - clock.nowMs()) + random.next() * refusedSpreadMs)
+      }
     }
     this.#parts = parts
     void ask(retryMinMs)
     return () => {
-      this.#parts = undefined
+      this.#parts = this.#hurry = undefined
       this.#stop()
     }
   }
 
-  /** Uses the first certificate that a server issues. Resolves with what went wrong; undefined if no server is known. */
+  /** Uses the first valid certificate that a server issues. Resolves with what went wrong; undefined if no server is known. */
   async #request(parts: Parts, token: string): Promise<readonly Problem[] | undefined> {
-    const { link, servers, ring, node, wanted, log } = parts
+    const { link, servers, ring, node, wanted, wallNowMs, log } = parts
     const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' })
     const publicKey = keys.publicKey.export({ type: 'spki', format: 'pem' }).toString()
     const https = wanted.forHttps && { https: { dnsNames: wanted.dnsSan, ipAddresses: wanted.ipSan } }
@@ -138,9 +176,16 @@ export class AutoEncrypt implements TlsSource {
         problems.push({ server, warning, reason: reply.body.toString() })
       } else {
         const certificate = reply.body.toString()
-        if (!this.#pair.certificate) log.info('a server has issued a certificate to this agent')
+        const fault = clockFault(certificate, wallNowMs())
+        if (fault) problems.push({ server, warning: wrongClock, reason: `it ${fault}` })
+        // The wrong clock may be ours, so such a certificate is still better than none.
+        if (fault && this.#isUsable(wallNowMs())) continue
+        if (!this.#pair.certificate || this.#isRefused)
+          log.info('a server has issued a certificate to this agent')
+        this.#isRefused = false
         this.#pair = { certificate, key: keys.privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() }
         this.#settle()
+        if (fault) continue
         if (!https || new X509Certificate(certificate).checkHost('localhost', { subject: 'never' })) return []
         return [{ server, warning: notForHttps, reason: 'the cluster has a format level below 4' }]
       }
@@ -148,8 +193,14 @@ export class AutoEncrypt implements TlsSource {
     return problems.length > 0 ? problems : undefined
   }
 
+  #isUsable(nowMs: number): boolean {
+    const { certificate } = this.#pair
+    return certificate !== undefined && !this.#isRefused && !clockFault(certificate, nowMs)
+  }
+
   #tell({ warning, ...fields }: Problem, log: Logger): void {
-    const key = `${warning} ${fields.reason}`
+    // Each certificate has other dates.
+    const key = `${warning} ${warning === wrongClock ? fields.server : fields.reason}`
     if (!this.#told.has(key)) log.warn(warning, fields)
     if (this.#told.size >= toldMax) this.#told.clear()
     this.#told.add(key)
@@ -161,6 +212,17 @@ export class AutoEncrypt implements TlsSource {
     this.#listeners.notify()
   }
 }
+
+/** Undefined if the certificate is valid by the clock of this host. */
+function clockFault(certificate: string | undefined, nowMs: number): string | undefined {
+  if (certificate === undefined) return undefined
+  const { validFromDate, validToDate } = new X509Certificate(certificate)
+  if (nowMs < validFromDate.getTime()) return `is not valid until ${validFromDate.toISOString()}`
+  return nowMs > validToDate.getTime() ? `expired at ${validToDate.toISOString()}` : undefined
+}
+
+const wrongClock =
+  'a server issued a certificate that is not valid now; compare its clock with that of this host'
 
 const unreachable =
   'got no certificate from a server; it must be reachable, have a certificate that ca_file trusts, and set auto_encrypt.allow_tls'

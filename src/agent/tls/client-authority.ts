@@ -18,7 +18,11 @@ import { type ApiHandler, replyOf } from '../../ports/request.ts'
 import { whyNotForClients } from '../../config/tls-names.ts'
 
 const name = { CN: clientAuthorityName }
-const authorityYears = 10
+/** It is never replaced, so it must not depend on the clock of the server that creates it. */
+const authorityPeriod = {
+  notBefore: new Date('2020-01-01T00:00:00Z'),
+  notAfter: new Date('2120-01-01T00:00:00Z'),
+}
 /** Like Consul's, so that clients keep working during a long outage of the servers. */
 const certificateMs = 72 * 3_600_000
 /** Tolerated clock difference. */
@@ -29,14 +33,17 @@ const namesMax = 200
 const httpsLevel = 4
 
 /** A certificate followed by its key, in PEM, for the state of the cluster. */
-export async function createClientAuthority(nowMs: number): Promise<string> {
+export async function createClientAuthority(): Promise<string> {
   const { createCertificate } = await import('../../rpc/certificate.ts')
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-  const notAfter = new Date(nowMs)
-  notAfter.setUTCFullYear(notAfter.getUTCFullYear() + authorityYears)
-  const period = { notBefore: new Date(nowMs - toleranceMs), notAfter }
   const issuer = { name, key: privateKey }
-  const certificate = createCertificate({ subject: name, publicKey, issuer, ...period, isAuthority: true })
+  const certificate = createCertificate({
+    subject: name,
+    publicKey,
+    issuer,
+    ...authorityPeriod,
+    isAuthority: true,
+  })
   return certificate + privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
 }
 

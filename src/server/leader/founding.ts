@@ -29,7 +29,7 @@ export function foundCluster(
         await registry.write({ type: 'set-metadata', key: 'mesh-root', value })
       }
       if (issuesCertificates && state.metadata('client-authority') === undefined) {
-        const value = await createClientAuthority(registry.nowMs())
+        const value = await createClientAuthority()
         await registry.write({ type: 'set-metadata', key: 'client-authority', value })
       }
       if (state.autopilot().run().value === undefined) {

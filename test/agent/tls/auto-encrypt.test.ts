@@ -1,11 +1,24 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { AutoEncrypt } from '../../../src/agent/tls/auto-encrypt.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import { seededRandom } from '../../../src/base/random.ts'
+import { createCertificate } from '../../../src/rpc/certificate.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import { apiRequest, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
 import { TestAuthority, TestCertificates } from '../../rpc/secured.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+
+const hourMs = 3_600_000
+
+/** As a server issues it whose clock is ahead by so much. */
+function issued(aheadMs = 0): string {
+  const { publicKey, privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const [name, nowMs] = [{ CN: 'web-1' }, Date.now() + aheadMs]
+  const period = { notBefore: new Date(nowMs - hourMs), notAfter: new Date(nowMs + 72 * hourMs) }
+  return createCertificate({ subject: name, publicKey, issuer: { name, key }, ...period })
+}
 
 test('a client asks until a server issues a certificate, and again from time to time', async () => {
   const configured = new TestCertificates({
@@ -16,10 +29,11 @@ test('a client asks until a server issues a certificate, and again from time to 
   })
   const source = new AutoEncrypt(configured)
   const [clock, answers] = [new ManualClock(), [403, 200, 500, 200]]
+  const certificates = answers.map(() => issued())
   let asked = 0
   const request = async (): Promise<ApiReply> => {
     const status = answers[asked++] as number
-    return { status, headers: {}, body: Buffer.from(`certificate ${asked}`) }
+    return { status, headers: {}, body: Buffer.from(certificates[asked - 1] as string) }
   }
   const stop = source.start({
     link: { request },
@@ -29,6 +43,8 @@ test('a client asks until a server issues a certificate, and again from time to 
     token: () => '',
     wanted: { forHttps: false, dnsSan: [], ipSan: [] },
     clock,
+    random: seededRandom(1),
+    wallNowMs: Date.now,
     log: silentLogger,
   })
   const next = async (waitMs: number, certificate: string | undefined): Promise<void> => {
@@ -39,9 +55,9 @@ test('a client asks until a server issues a certificate, and again from time to 
     expect(asked).toBe(before + 1)
   }
   await next(250, undefined)
-  await next(600_000, 'certificate 2')
-  await next(250, 'certificate 2')
-  await eventually('it has a new one', () => source.current?.certificate === 'certificate 4')
+  await next(600_000, certificates[1])
+  await next(250, certificates[1])
+  await eventually('it has a new one', () => source.current?.certificate === certificates[3])
   // Without it, servers would be called without TLS.
   expect(source.current?.verifyOutgoing).toBe(true)
   stop()
@@ -77,6 +93,8 @@ function startClient(name: string, token: string) {
     token: () => token,
     wanted: { forHttps: true, dnsSan: [], ipSan: [] },
     clock,
+    random: seededRandom(1),
+    wallNowMs: Date.now,
     log: { ...silentLogger, warn: (sentence) => void warnings.push(sentence) },
   })
   return { source, warnings, tokens, certificate }
@@ -114,4 +132,70 @@ test('a client without a token asks for one, and gets its first certificate with
   }
   expect(held).toEqual([undefined, undefined, certificate, certificate])
   expect(tokens).toEqual(['', 'bad', 'good'])
+})
+
+/** A client of servers whose clocks are ahead by `skewsMs`, which the test may change. */
+function withServers(skewsMs: number[]) {
+  const source = new AutoEncrypt(withoutPair())
+  const clock = new ManualClock()
+  const given: string[] = []
+  source.start({
+    link: {
+      async request(address) {
+        given.push(issued(skewsMs[Number(address)]))
+        return { status: 200, headers: {}, body: Buffer.from(given.at(-1) as string) }
+      },
+    },
+    servers: { alive: () => skewsMs.map((_, at) => ({ address: `${at}`, node: `${at}` }) as ServerMember) },
+    ring: undefined,
+    node: 'web-1',
+    token: () => '',
+    wanted: { forHttps: false, dnsSan: [], ipSan: [] },
+    clock,
+    random: seededRandom(1),
+    wallNowMs: Date.now,
+    log: silentLogger,
+  })
+  const planned = () => eventually('the next request is planned', () => clock.pending === 1)
+  const pass = async (ms: number): Promise<void> => {
+    await planned()
+    clock.advance(ms)
+    await planned()
+  }
+  return { source, given, pass }
+}
+
+test('a refused certificate is replaced within seconds, and lasting refusals cause a request every ten seconds at most', async () => {
+  const { source, given, pass } = withServers([0])
+  await pass(60_000)
+  source.refused()
+  await pass(3_000)
+  expect([given.length, source.current?.certificate]).toEqual([2, given[1]])
+  for (let second = 0; second < 60; second++) {
+    source.refused()
+    await pass(1_000)
+  }
+  expect(given.length).toBeGreaterThan(5)
+  expect(given.length).toBeLessThanOrEqual(8)
+})
+
+test('a client goes on to the next server if one has a wrong clock', async () => {
+  const { source, given, pass } = withServers([8 * hourMs, 0])
+  await pass(0)
+  expect([source.current?.certificate, source.conditions()]).toEqual([given[1], []])
+})
+
+test('a certificate that is not valid yet is reported and replaced, and replaces no valid one', async () => {
+  const skewsMs = [8 * hourMs]
+  const { source, given, pass } = withServers(skewsMs)
+  await pass(0)
+  expect(source.conditions()).toEqual([
+    { code: 'certificate-not-valid', message: expect.stringContaining('is not valid until') },
+  ])
+  skewsMs[0] = 0
+  await pass(250)
+  expect([source.current?.certificate, source.conditions()]).toEqual([given[1], []])
+  skewsMs[0] = 8 * hourMs
+  await pass(600_000)
+  expect([given.length, source.current?.certificate]).toEqual([3, given[1]])
 })

@@ -7,7 +7,7 @@ import { apiRequest } from '../../../src/ports/request.ts'
 import { TestRing } from '../../rpc/secured.ts'
 
 const nowMs = Date.UTC(2030, 0, 1)
-const authority = await createClientAuthority(nowMs)
+const authority = await createClientAuthority()
 const publicKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }).toString()
 
 interface Rules {

@@ -46,7 +46,7 @@ test('below level 4 nothing is written, and then the real root replaces the plac
 
 test('the authority of auto_encrypt is listed for programs, but not for proxies', async () => {
   const world = await CaWorld.founded()
-  const value = await createClientAuthority(Date.now())
+  const value = await createClientAuthority()
   world.registry.apply({ type: 'set-metadata', key: 'client-authority', value })
   const { text } = await ask(world.server, 'GET /v1/connect/ca/roots?pem=true')
   expect(text).toBe(`${world.root?.rootCert}${new X509Certificate(value).toString()}`)
