@@ -17,6 +17,7 @@ export { readRemains, writePeersFile } from './server/raft-group/recovery.ts'
 export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Promise<Role> {
   const { config, nodeId, limits, tools, network, resources, routes, onFatal } = parts
   const serverFeatures = await loadServerFeatures(features)
+  const tables = await loadTables(features)
   const { self, registry, api, handler, joinCluster, stop } = await openServer({
     config,
     nodeId,
@@ -24,7 +25,9 @@ export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Prom
     tools,
     network,
     resources,
-    tables: await loadTables(features),
+    tables,
+    readSnapshot: async (paths, read) =>
+      (await import('./archive/snapshot-file.ts')).readSnapshotFile(paths, tables, read),
     methods: methodsOf(serverFeatures),
     classify: routes.classify,
     elsewhere: (request) => elsewhere(request, config.datacenter),

@@ -33,6 +33,25 @@ const bootstrapSettings = {
   }),
 }
 
+const snapshotSettings = {
+  file: setting('bootstrap_snapshot', {
+    kind: 'text',
+    flag: 'bootstrap-snapshot',
+    value: 'FILE',
+    help: 'Snapshot that a new cluster starts from; an existing cluster ignores it',
+    example: '"/var/backups/consul.snap"',
+    only: 'servers',
+  }),
+  keyFile: setting('bootstrap_snapshot_key_file', {
+    kind: 'text',
+    flag: 'bootstrap-snapshot-key-file',
+    value: 'FILE',
+    help: 'File with the key of that snapshot, if it is encrypted',
+    example: '"/etc/proconsul/backup.key"',
+    only: 'servers',
+  }),
+}
+
 export const datacenter = setting('datacenter', {
   kind: 'text',
   default: 'dc1',
@@ -55,6 +74,9 @@ export const nodeSettings = {
   dev: rule({}, (_, { dev }) => dev, { debug: 'DevMode' }),
   /** 0: never bootstrap; 1: form a cluster alone. */
   bootstrapExpect: rule(bootstrapSettings, resolveBootstrap),
+  bootstrapSnapshot: rule(snapshotSettings, ({ file, keyFile }) =>
+    file === undefined ? undefined : { file, keyFile },
+  ),
   /** Undefined only with `dev`. */
   dataDir: setting('data_dir', {
     kind: 'text',

@@ -37,3 +37,26 @@ export interface ServerStatus {
   /** The format level of the cluster. */
   readonly formatLevel: number
 }
+
+/** The backup that a new cluster starts from. */
+export interface SnapshotPaths {
+  readonly file: string
+  /** Undefined unless the backup is encrypted. */
+  readonly keyFile: string | undefined
+}
+
+export interface SnapshotFile {
+  /** The state in our format. It fails at its end if a checksum is wrong. */
+  readonly content: AsyncIterable<Buffer>
+  /** Undefined if the archive does not say. */
+  readonly savedAtMs: number | undefined
+  /** Identifies the saved state, however it is encrypted. Call it when `content` was read. */
+  digest(): string
+  /** The records of Consul that `content` has left out, in words; empty if there are none. */
+  omitted(): string
+}
+
+export type SnapshotFileReader = <T>(
+  paths: SnapshotPaths,
+  read: (snapshot: SnapshotFile) => Promise<T>,
+) => Promise<T>

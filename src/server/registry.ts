@@ -51,6 +51,8 @@ interface RegistryParts {
   readonly group: RaftGroup
   readonly state: StateStore
   readonly router: DatacenterRouter
+  /** Awaited while a new cluster has not restored its `bootstrap_snapshot`. */
+  readonly snapshot: { isAwaited(): boolean }
   readonly classify: (request: ApiRequest) => ClassifiedRequest
   /** Resolves when they are open. */
   readonly pools: Promise<Pools>
@@ -164,7 +166,7 @@ export class ServerRegistry implements Registry {
   }
 
   isCaughtUp(): boolean {
-    return this.#raft.isCaughtUp()
+    return this.#raft.isCaughtUp() && !this.#parts.snapshot.isAwaited()
   }
 
   /**
@@ -233,7 +235,10 @@ export class ServerRegistry implements Registry {
    * An agent that loses the server it used sends its restore again, while the first one may still run here. Raft would
    * refuse the second.
    */
-  async restore(content: AsyncIterable<Buffer>): Promise<Restored> {
+  async restore(
+    content: AsyncIterable<Buffer>,
+    metadata?: Readonly<Record<string, string>>,
+  ): Promise<Restored> {
     const raft = this.#raft
     await new Promise<void>((resolve) => {
       const stopWaiting = this.#clock.after(restoreMsMax, resolve)
@@ -242,7 +247,7 @@ export class ServerRegistry implements Registry {
         resolve()
       })
     })
-    const adoption = this.state.adoption(raft.status().applied)
+    const adoption = this.state.adoption(raft.status().applied, { metadata })
     const restored = raft.restoreSnapshot(adopt(content, adoption, this.quota))
     this.#restored = restored.catch(() => {})
     return { index: await restored, losses: adoption.losses }

@@ -6,6 +6,7 @@ import type { Limits } from '../config/limits.ts'
 import type { ClassifiedRequest, Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { RaftServer } from '../raft/index.ts'
+import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import { DatacenterRouter } from './datacenter-router.ts'
 import { serverHandler } from './handler.ts'
 import { Reachability } from './reachability.ts'
@@ -37,6 +38,7 @@ interface RequestParts {
   readonly network: Pick<Network, 'link' | 'servers'>
   readonly raft: RaftServer
   readonly router: DatacenterRouter
+  readonly snapshot: Pick<BootstrapSnapshot, 'isAwaited' | 'refuseUntilRestored'>
 }
 
 export type ServerLayers = Readonly<
@@ -44,7 +46,7 @@ export type ServerLayers = Readonly<
 >
 
 export function createLayers(parts: RequestParts): ServerLayers {
-  const { holdMs, limits, raft, router } = parts
+  const { holdMs, limits, raft, router, snapshot } = parts
   const { clock, log, metrics } = parts.tools
   const { link, servers } = parts.network
   const leads = (): boolean => raft.status().role === 'leader'
@@ -52,7 +54,9 @@ export function createLayers(parts: RequestParts): ServerLayers {
     toOtherDatacenter: (next) => router.around(next),
     withinRates: (next) =>
       withinRates(next, { clock, log, metrics, requests: () => limits().requests, leads }),
-    untilCaughtUp: (next) => untilCaughtUp(next, { raft, link, servers, clock }, holdMs),
-    toLeader: (next) => serverHandler({ raft, link, servers, clock, api: next }, { holdMs }),
+    untilCaughtUp: (next) =>
+      untilCaughtUp(next, { raft, link, servers, clock, awaitsSnapshot: snapshot.isAwaited }, holdMs),
+    toLeader: (next) =>
+      serverHandler({ raft, link, servers, clock, api: snapshot.refuseUntilRestored(next) }, { holdMs }),
   }
 }

@@ -1,6 +1,7 @@
 /** The server part of an agent: its Raft node and the registry that it serves. See DESIGN.md for its two phases. */
 import { Server as GrpcServer } from '@grpc/grpc-js'
 import { Shutdown } from '../base/shutdown.ts'
+import type { Logger } from '../base/logger.ts'
 import type { Pools } from '../agent/membership/pools.ts'
 import type { Network } from '../agent/network.ts'
 import { countedRequests, measureState } from '../agent/telemetry/registry.ts'
@@ -8,13 +9,15 @@ import type { Resources } from '../agent/telemetry/resources.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { Limits } from '../config/limits.ts'
 import type { Methods } from '../consul-rpc/index.ts'
-import type { OwnServer } from '../ports/own-server.ts'
+import type { OwnServer, SnapshotFileReader } from '../ports/own-server.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiRequest } from '../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest, Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
+import type { RaftServer } from '../raft/index.ts'
 import { streamOptions } from '../rpc/outgoing-stream.ts'
 import { StateStore, type Table } from '../state/index.ts'
+import { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import type { CertificateApi } from './consul-certificates.ts'
 import { ownServer } from './own-server.ts'
 import { openServerPort } from './port.ts'
@@ -35,6 +38,7 @@ export interface ServerParts<Api extends ServerApi> {
   readonly methods: Methods
   /** The tables of all features. */
   readonly tables: readonly Table[]
+  readonly readSnapshot: SnapshotFileReader
   readonly classify: (request: ApiRequest) => ClassifiedRequest
   /** The other datacenter that a request is for; undefined for our own. */
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
@@ -81,22 +85,20 @@ async function open<Api extends ServerApi>(
   parts: ServerParts<Api>,
   shutdown: Shutdown,
 ): Promise<OpenServer<Api>> {
-  const { config, nodeId, limits, network, resources, methods, classify, elsewhere, onFatal } = parts
+  const { config, nodeId, limits, network, resources, methods, classify, elsewhere } = parts
   const { clock, random, metrics } = parts.tools
   const log = parts.tools.log.child({ area: 'server' })
   const tools = { clock, random, log, metrics }
   const grpc = new GrpcServer(streamOptions)
   const state = new StateStore(parts.tables)
-  const group = await openGroup(
-    { config, nodeId, tools: parts.tools, network, grpc, state, onFatal },
-    shutdown,
-  )
+  const group = await openGroup({ ...parts, grpc, state }, shutdown)
   const { raft } = group
   const router = openRouter({ datacenter: config.datacenter, tools, network, elsewhere }, shutdown)
+  const snapshot = bootstrapSnapshot(parts, { raft, state, log })
   const gossip = Promise.withResolvers<Pools>()
   const pools = gossip.promise
   const registry = new ServerRegistry(
-    { nodeId, limits, tools, network, resources, group, state, router, classify, pools },
+    { nodeId, limits, tools, network, resources, group, state, router, classify, pools, snapshot },
     { holdMs: config.holdMs, nodeName: config.nodeName },
   )
   const { quota, sessions } = registry
@@ -106,11 +108,11 @@ async function open<Api extends ServerApi>(
   resources.conditions.add(conditions, { logsItself: true })
 
   const api = await parts.openApi(registry)
-  const layers = createLayers({ holdMs: config.holdMs, limits, tools, network, raft, router })
+  const layers = createLayers({ holdMs: config.holdMs, limits, tools, network, raft, router, snapshot })
   const handler = parts.stackLayers(layers, api.handler)
   const fromAgents = api.fromAgents(handler)
   const answer = countedRequests((request) => fromAgents(classify(request)), metrics)
-  const { certificates, tasks } = api
+  const { certificates } = api
   await openServerPort(
     { config, limits, tools, network, grpc, raft, registry, answer, methods, certificates, pools },
     shutdown,
@@ -128,7 +130,8 @@ async function open<Api extends ServerApi>(
     joinCluster(opened) {
       gossip.resolve(opened)
       const ask = (request: ApiRequest) => handler(classify(request))
-      shutdown.push(startTasks({ config, tools, network, group, registry, pools: opened, ask }, tasks))
+      const taskParts = { config, tools, network, group, registry, snapshot, pools: opened, ask }
+      shutdown.push(startTasks(taskParts, api.tasks))
     },
     async stop() {
       // Saves writers from waiting for an election.
@@ -136,4 +139,20 @@ async function open<Api extends ServerApi>(
       await shutdown.run()
     },
   }
+}
+
+function bootstrapSnapshot(
+  { config, network, resources, tools, readSnapshot: read }: ServerParts<ServerApi>,
+  own: { readonly raft: RaftServer; readonly state: StateStore; readonly log: Logger },
+): BootstrapSnapshot {
+  const settings = { paths: config.bootstrapSnapshot, hasAccessControl: config.acl.enabled }
+  const snapshot = new BootstrapSnapshot({
+    ...own,
+    ...settings,
+    read,
+    servers: network.servers,
+    clock: tools.clock,
+  })
+  resources.conditions.add(() => snapshot.conditions(), { logsItself: true })
+  return snapshot
 }

@@ -9,6 +9,7 @@ import type { GossipPool } from '../gossip/index.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import { metadataTopic, type StateReader } from '../state/index.ts'
+import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import { coreLeaderTasks, whileLeader } from './leader/leader.ts'
 import { gatherNeighbours } from './neighbours.ts'
 import { handoverTask } from './quota/handover.ts'
@@ -40,12 +41,13 @@ interface TaskParts {
   readonly network: Pick<Network, 'link' | 'credentials' | 'servers'>
   readonly group: RaftGroup
   readonly registry: ServerRegistry
+  readonly snapshot: BootstrapSnapshot
   readonly pools: Pools
   readonly ask: ApiHandler
 }
 
 export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): Stop {
-  const { config, registry, pools, ask } = parts
+  const { config, registry, snapshot, pools, ask } = parts
   const { clock, log } = parts.tools
   const { link, credentials, servers } = parts.network
   const { raft, levels, autopilot } = parts.group
@@ -53,7 +55,17 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   const { lan: pool, wan } = pools
   const leaderTasks = [
     ...coreLeaderTasks(
-      { raft, registry, autopilot, sessions: registry.sessions, pool, credentials, clock, log },
+      {
+        raft,
+        registry,
+        autopilot,
+        sessions: registry.sessions,
+        pool,
+        credentials,
+        clock,
+        log,
+        expectsAgents: snapshot.expectsAgents,
+      },
       { issuesCertificates: config.tls.autoEncrypt.allowTls, versionLimits: config.limits.versions },
     ),
     handoverTask({ nodeId: raft.status().id, operator: autopilot, servers, clock, log }),
@@ -61,10 +73,11 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   ]
   registry.quota.start(pool)
   return stopAll([
+    snapshot.announceIn(pool),
     publishCluster(registry.state, pools),
     levels.follow(),
     ...features.map((feature) => feature.whileServer?.({ pool, ask })),
-    whileLeader(raft, leaderTasks),
+    whileLeader(raft, [() => autopilot.start(), snapshot.before(leaderTasks, registry)]),
     warnOfRemoval(raft, pool, log),
     warnOfForeign({ pool, servers, log }),
     warnOfLeaderLoss({ raft, servers, clock, log, raftMultiplier }),

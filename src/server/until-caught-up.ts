@@ -25,16 +25,19 @@ interface Parts {
   readonly link: Pick<AgentLink, 'request'>
   readonly servers: Pick<ServerDirectory, 'alive' | 'addressOf'>
   readonly clock: Clock
+  /** True while a new cluster has not restored its `bootstrap_snapshot`. */
+  readonly awaitsSnapshot?: () => boolean
 }
 
 /** `holdMs`: how long a read waits until this server or another one has the state. */
 export function untilCaughtUp(here: ClassifiedHandler, parts: Parts, holdMs: number): ClassifiedHandler {
-  const { raft, clock } = parts
+  const { raft, clock, awaitsSnapshot } = parts
+  const hasState = (): boolean => raft.isCaughtUp() && !awaitsSnapshot?.()
 
   const readElsewhere = async (request: ClassifiedRequest): Promise<ApiReply> => {
     const deadlineMs = clock.nowMs() + (request.route.failsFast ? 0 : holdMs)
     const isOver = (): boolean => clock.nowMs() >= deadlineMs || request.cancellation.cancelled
-    while (!raft.isCaughtUp()) {
+    while (!hasState()) {
       for (const address of serversWithState(parts)) {
         const reply = await ask(parts.link, address, request)
         if (reply) return reply
@@ -47,7 +50,7 @@ export function untilCaughtUp(here: ClassifiedHandler, parts: Parts, holdMs: num
   }
 
   return (request) => {
-    if (raft.isCaughtUp() || request.route.needsNoState || needsLeader(request)) return here(request)
+    if (hasState() || request.route.needsNoState || needsLeader(request)) return here(request)
     // Two empty servers must not pass a request back and forth.
     if (request.headers[forwardedHeader]) return Promise.resolve(replyOf(failure('raft.no-leader')))
     return readElsewhere(request)

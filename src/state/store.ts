@@ -9,7 +9,7 @@ import { StateQueries } from './queries.ts'
 import type { CatalogLookup, StateReader, StateSizes, StateUsage, Topic } from './reader.ts'
 import { Schema } from './schema/schema.ts'
 import type { Table } from './schema/table.ts'
-import { adoption, type Adoption } from './snapshot/snapshot-adoption.ts'
+import { adoption, type Adoption, type AdoptionOptions } from './snapshot/snapshot-adoption.ts'
 import { SnapshotReader } from './snapshot/snapshot-reader.ts'
 import { filler } from './snapshot/snapshot-restore.ts'
 import { writeSnapshot } from './snapshot/snapshot-writer.ts'
@@ -99,12 +99,15 @@ export class StateStore extends StateQueries implements StateReader {
   }
 
   /** Adapts a snapshot of any cluster to ours, whose log has reached `position`. Our metadata is kept. */
-  adoption(position: number): Adoption {
-    const { metadata, formatLevel, indexOffset } = this.tables
+  adoption(
+    position: number,
+    { metadata: added, formatLevel = this.formatLevel }: AdoptionOptions = {},
+  ): Adoption {
+    const { metadata, indexOffset } = this.tables
     return adoption(this.schema, {
       position,
       indexOffset,
-      metadata: Object.fromEntries(metadata),
+      metadata: { ...added, ...Object.fromEntries(metadata) },
       formatLevel,
     })
   }

@@ -5,6 +5,7 @@
 import { codeOf } from '../../base/error-code.ts'
 import type { ClassifiedHandler } from '../../ports/route.ts'
 import type { ServerDirectory } from './server-directory.ts'
+import { noDigest } from './tags.ts'
 
 type Known = Pick<ServerDirectory, 'alive' | 'foreign'>
 
@@ -19,6 +20,25 @@ export function describeForeign(servers: Pick<Known, 'foreign'>): string | undef
   )
 }
 
+/** Why the servers cannot start from their `bootstrap_snapshot` yet; undefined if all have the same one, or none. */
+export function describeSnapshots(servers: Pick<Known, 'alive'>): string | undefined {
+  const groups = Map.groupBy(servers.alive(), ({ snapshot }) => snapshot)
+  const namesWith = (snapshot: string | undefined): string =>
+    (groups.get(snapshot) ?? [])
+      .map(({ node }) => node)
+      .toSorted()
+      .join(', ')
+  if (groups.has(noDigest.unusable))
+    return `bootstrap_snapshot cannot be used on ${namesWith(noDigest.unusable)}; the log there says why`
+  if (groups.has(undefined) && groups.size > 1)
+    return `bootstrap_snapshot is set on some servers, but not on ${namesWith(undefined)}; set it on all of them or on none`
+  if (groups.has(noDigest.reading))
+    return `bootstrap_snapshot is being read on ${namesWith(noDigest.reading)}`
+  if (groups.size <= 1) return undefined
+  const files = [...groups.keys()].map((digest) => `one on ${namesWith(digest)}`).toSorted()
+  return `the servers have different files as bootstrap_snapshot (${files.join('; ')}); give all of them the same`
+}
+
 /** What the first election is waiting for; undefined if a cluster exists, or all expected servers are present. */
 export function describeMissing(servers: Known): string | undefined {
   const foreign = describeForeign(servers)
@@ -27,9 +47,16 @@ export function describeMissing(servers: Known): string | undefined {
   if (alive.length === 0 || alive.some(({ cluster }) => cluster !== '')) return undefined
   const expected = expectedOf(servers)
   if (expected === 0) return 'no server was started with -bootstrap-expect, so none can form a cluster'
-  if (alive.length >= expected) return undefined
+  if (alive.length >= expected) return describeSnapshots(servers)
   const names = alive.map(({ node }) => node).toSorted()
   return `found ${alive.length} of ${expected} servers: ${names.join(', ')}`
+}
+
+function describeRestore(servers: Known): string | undefined {
+  const alive = servers.alive()
+  if (alive.length === 0 || alive.some(({ cluster, snapshot }) => cluster !== '' || !snapshot))
+    return undefined
+  return 'the servers have not restored their bootstrap_snapshot yet; the log of their leader says more'
 }
 
 /** Whether these servers include a cluster, or all servers that are expected to form one. */
@@ -50,7 +77,7 @@ export function withExplanation(handler: ClassifiedHandler, servers: Known): Cla
     const reply = await handler(request)
     const code = codeOf(reply)
     if (code !== 'raft.no-leader' && code !== 'agent.no-servers') return reply
-    const reason = describeMissing(servers)
+    const reason = describeMissing(servers) ?? describeRestore(servers)
     return reason ? { ...reply, body: Buffer.from(`${reply.body.toString()}: ${reason}`) } : reply
   }
 }

@@ -69,6 +69,10 @@ function parseCapacity(tag: string | undefined): Capacity | undefined {
 export const lacksSpace = (capacity: Capacity | undefined): boolean =>
   capacity !== undefined && (capacity.isDiskFull || capacity.isShort === true)
 
+/** Another one, until the cluster exists: the digest of a server's `bootstrap_snapshot`, or one of `noDigest`. */
+export const snapshotTag = 'snapshot'
+export const noDigest = { reading: 'reading', unusable: 'unusable' } as const
+
 export function tagsOf(config: AgentConfig, nodeId: string): Record<string, string> {
   const forgetAfterMs = config.gossip.ownReconnectTimeoutMs
   const common = {
@@ -121,6 +125,8 @@ export interface ServerMember {
   readonly versionLimits?: VersionLimits | undefined
   /** Undefined for releases without quotas. */
   readonly capacity?: Capacity | undefined
+  /** See `snapshotTag`. */
+  readonly snapshot?: string | undefined
 }
 
 export function serverOf({ name, host, status, tags }: PoolMember): ServerMember | undefined {
@@ -135,7 +141,7 @@ export function serverOf({ name, host, status, tags }: PoolMember): ServerMember
   const known = { id: tags['id'], node: name, host, address, status, expect, build }
   const accepts = (tags[tlsTag] || undefined)?.split(',') ?? []
   const versionLimits = limitsIn(tags[versionsTag])
-  const limits = { versionLimits, capacity: parseCapacity(tags[capacityTag]) }
+  const limits = { versionLimits, capacity: parseCapacity(tags[capacityTag]), snapshot: tags[snapshotTag] }
   return { ...known, cluster, founded, formatLevel, accepts: accepts as SecurityMode[], ...limits }
 }
 

@@ -1,4 +1,4 @@
-import type { Bytes } from './encryption.ts'
+import type { Bytes } from '../../archive/encryption.ts'
 
 /** Passes a stream on and counts its bytes. The source stays open when the reader of `stream` gives up. */
 export class CountedStream {

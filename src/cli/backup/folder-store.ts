@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { syncFolder } from '../../base/files/replace-file.ts'
-import type { Bytes } from './encryption.ts'
+import type { Bytes } from '../../archive/encryption.ts'
 import { timeOf, type BackupStore } from './store.ts'
 import { system } from '../../base/system/system.ts'
 

@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream'
+import { readable, type Bytes } from '../../archive/encryption.ts'
 import type { FlagValues } from '../../config/flags.ts'
 import { Refusal } from '../refusal.ts'
-import { readable, readKeyFile, type Bytes, type encryptionFlags } from './encryption.ts'
+import { readKeyFile, type encryptionFlags } from './encryption.ts'
 
 /** Decrypts a snapshot file if it is encrypted. Throws a `Refusal` if the key is missing or wrong. */
 export async function decrypted(

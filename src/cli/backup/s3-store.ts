@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { XMLBuilder, XMLParser } from 'fast-xml-parser'
 import type { CloudWorld } from '../../agent/discovery/ask.ts'
-import type { Bytes } from './encryption.ts'
+import type { Bytes } from '../../archive/encryption.ts'
 import { S3Client, type BucketSettings } from './s3-client.ts'
 import type { BackupStore } from './store.ts'
 

@@ -1,4 +1,4 @@
-import type { Bytes } from './encryption.ts'
+import type { Bytes } from '../../archive/encryption.ts'
 
 /** Where backups are kept. All methods reject with a reason. */
 export interface BackupStore {

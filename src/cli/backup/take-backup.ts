@@ -2,7 +2,7 @@ import { addAbortSignal, Readable } from 'node:stream'
 import { openArchive } from '../../archive/read-archive.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { CountedStream } from './counted-stream.ts'
-import { encrypt, readable, type Bytes } from './encryption.ts'
+import { encrypt, readable, type Bytes } from '../../archive/encryption.ts'
 import { nameAt, newestFirst, timeOf, type BackupStore } from './store.ts'
 
 export interface BackupPlan {

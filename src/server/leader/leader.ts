@@ -45,6 +45,7 @@ interface LeaderParts {
   readonly autopilot: Autopilot
   readonly sessions: SessionKeeper
   readonly pool: GossipPool
+  readonly expectsAgents: () => boolean
   readonly credentials: Pick<Credentials, 'isClosed'>
   readonly clock: Clock
   readonly log: Logger
@@ -57,22 +58,25 @@ interface LeaderSettings {
   readonly versionLimits: VersionLimits
 }
 
-/** The tasks of the core. Features add their own. */
+/** The tasks of the core, apart from autopilot. Features add their own. */
 export function coreLeaderTasks(
-  { raft, registry, autopilot, sessions, pool, credentials, clock, log }: LeaderParts,
+  { raft, registry, autopilot, sessions, pool, expectsAgents, credentials, clock, log }: LeaderParts,
   { issuesCertificates, versionLimits }: LeaderSettings,
 ): readonly LeaderTask[] {
   const passes: PassParts = { raft, state: registry.state, pool, clock, log }
   return [
     () => announceLeadership(registry.state, pool),
     () => reapTombstones({ registry, clock, log }),
-    () => autopilot.start(),
     () => sessions.start(),
     () => expireKeys({ registry, clock, log }),
     () => repeatPasses(passes, foundCluster({ registry, autopilot }, { issuesCertificates })),
     () => repeatPasses(passes, limitVersions({ registry, pool }, versionLimits)),
     () => repeatPasses(passes, noteAllUseTls({ registry, credentials, log })),
-    () => repeatPasses(passes, new CatalogReconciler({ raft, registry, autopilot, pool, clock, log })),
+    () =>
+      repeatPasses(
+        passes,
+        new CatalogReconciler({ raft, registry, autopilot, pool, expectsAgents, clock, log }),
+      ),
   ]
 }
 

@@ -18,6 +18,8 @@ interface ReconcilerParts {
   readonly registry: Pick<Registry, 'state' | 'write'>
   readonly autopilot: Pick<Autopilot, 'settings'>
   readonly pool: GossipPool
+  /** True while client agents are still finding the servers of a cluster that was set up again. */
+  readonly expectsAgents?: () => boolean
   readonly clock: Clock
   readonly log: Logger
 }
@@ -87,7 +89,7 @@ export class CatalogReconciler implements Job {
     const release = member && releaseName(registry.state, member)
     if (release) await registry.write(release)
     const isReaped = this.#reaped.delete(name)
-    if (!member && !isReaped && pass.isStarting()) return
+    if (!member && !isReaped && (pass.isStarting() || this.#isExpected(name))) return
     const gone = isReaped || clock.nowMs() >= this.#ledSinceMs + fullPassMs
     const command = member
       ? catalogCommand(registry.state, member)
@@ -101,6 +103,12 @@ export class CatalogReconciler implements Job {
       const status = member?.status ?? (gone ? 'reaped' : 'absent')
       log.info('updated a member in the catalog', { member: name, status })
     }
+  }
+
+  /** Lost servers do not come back. */
+  #isExpected(name: string): boolean {
+    const { registry, expectsAgents } = this.#parts
+    return expectsAgents?.() === true && !registry.state.catalog.service(name, 'consul')
   }
 
   /** A failed server that was removed from the group counts as left. */

@@ -7,7 +7,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { RaftServer } from '../../raft/index.ts'
-import { describeMissing } from '../../agent/membership/formation.ts'
+import { describeMissing, describeSnapshots } from '../../agent/membership/formation.ts'
 import type { AgentLink } from '../../agent/link/index.ts'
 import { apiRequest } from '../../ports/request.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
@@ -61,6 +61,7 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
     const ids = found.map(({ id }) => id).join()
     if (ids !== known.ids) known = { ids, sinceMs: clock.nowMs() }
     if (found.length < expect || found[0]?.id !== raft.status().id) return false
+    if (describeSnapshots(servers) !== undefined) return false
     // If more servers are started than expected, one that we do not see yet may be about to form a cluster with
     // others.
     if (found.length > 1 && clock.nowMs() < known.sinceMs + settledMs) return false

@@ -40,6 +40,13 @@ export interface Owner {
   readonly formatLevel: number
 }
 
+export interface AdoptionOptions {
+  /** Properties that the cluster gets in the same step as the records, unless it has them. */
+  readonly metadata?: Head['metadata'] | undefined
+  /** To test a snapshot before the cluster has a level. */
+  readonly formatLevel?: number
+}
+
 /** Both methods throw `snapshot.damaged`. The output up to then is unusable. */
 export interface Adoption {
   add(chunk: Buffer): Iterable<Buffer>

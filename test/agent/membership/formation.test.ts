@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { isComplete, withExplanation } from '../../../src/agent/membership/formation.ts'
+import type { ServerMember } from '../../../src/agent/membership/tags.ts'
+import { describeSnapshots, isComplete, withExplanation } from '../../../src/agent/membership/formation.ts'
 import { type ApiReply, apiRequest, replyOf } from '../../../src/ports/request.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { failure } from '../../../src/base/failure.ts'
@@ -44,4 +45,16 @@ test('other answers stay as they are', async () => {
   const reply: ApiReply = { status: 200, headers: {}, body: Buffer.from('No cluster leader') }
   const handler = withExplanation(async () => reply, directory(waiting))
   expect(await handler(classify(apiRequest('GET', '/v1/kv/a')))).toBe(reply)
+})
+
+test.each([
+  [[undefined, undefined], undefined],
+  [['aa', 'aa'], undefined],
+  [['aa', undefined], 'is set on some servers, but not on s1'],
+  [['aa', 'reading'], 'is being read on s1'],
+  [['unusable', 'reading'], 'cannot be used on s0'],
+  [['aa', 'bb', 'aa'], 'different files as bootstrap_snapshot (one on s0, s2; one on s1)'],
+])('servers that announce the snapshots %j wait because: %s', (tags, reason) => {
+  const alive = tags.map((snapshot, at) => ({ node: `s${at}`, snapshot }) as ServerMember)
+  expect(describeSnapshots({ alive: () => alive })).toEqual(reason && expect.stringContaining(reason))
 })

@@ -10,7 +10,7 @@ import type { PoolMember } from '../../../src/gossip/index.ts'
 import type { RaftServer, RaftStatus } from '../../../src/raft/index.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
-import { aCheck, aNode, anAutopilot, aSession, Registry } from '../../state/builders.ts'
+import { aCheck, aNode, anAutopilot, aService, aSession, Registry } from '../../state/builders.ts'
 import { FakePool, serverMember } from '../fake-pool.ts'
 
 let start = (): void => {}
@@ -20,7 +20,7 @@ afterEach(() => stop?.())
 const nothingToDo = (): (() => void) => () => {}
 
 /** A leader whose writes are applied at once. */
-function lead(pool: FakePool, clock = new ManualClock()): Registry {
+function lead(pool: FakePool, clock = new ManualClock(), expectsAgents = (): boolean => false): Registry {
   const log = new Registry()
   const status = { role: 'leader', ready: true, applied: 1, configuration: { servers: [] } }
   const registry: Partial<ServerRegistry> = {
@@ -38,9 +38,10 @@ function lead(pool: FakePool, clock = new ManualClock()): Registry {
     credentials: { isClosed: () => false },
     raft: raft as RaftServer,
     registry: registry as ServerRegistry,
-    autopilot: { start: nothingToDo, settings: anAutopilot() } as unknown as Autopilot,
+    autopilot: { settings: anAutopilot() } as unknown as Autopilot,
     sessions: { start: nothingToDo } as unknown as SessionKeeper,
     pool: pool.pool,
+    expectsAgents,
     clock,
     log: silentLogger,
   }
@@ -215,4 +216,25 @@ test('a steady stream of gossip events does not postpone the full pass', async (
   }
   await settled(log)
   expect(nodesIn(log)).toEqual(['busy', 'one', 'server'])
+})
+
+test('after a start from a snapshot, absent hosts keep their health for a while, and lost servers do not', async () => {
+  const clock = new ManualClock()
+  const log = lead(new FakePool(serverMember('server', 'dc1')), clock, () => clock.nowMs() < 60_000)
+  const checks = [aCheck({ id: 'serfHealth', status: 'passing' })]
+  log.register({ node: aNode({ id: 'late', name: 'late' }), checks })
+  log.register({
+    node: aNode({ id: 'lost', name: 'lost' }),
+    service: aService({ id: 'consul', name: 'consul' }),
+    checks,
+  })
+  start()
+  const healthAfter = async (ms: number): Promise<unknown> => {
+    await settled(log)
+    clock.advance(ms)
+    await settled(log)
+    return ['late', 'lost'].map((node) => log.store.catalog.check(node, 'serfHealth')?.status)
+  }
+  expect(await healthAfter(10_000)).toEqual(['passing', 'critical'])
+  expect(await healthAfter(60_000)).toEqual([undefined, undefined])
 })
