@@ -2,6 +2,7 @@
 import type { Stop } from '../../base/stop.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { Tools } from '../../ports/tools.ts'
+import { nodeIdOf } from './following.ts'
 import { describe, partNames, parts, targetOf, type OverrideRecord } from './record.ts'
 import { inPortions, isPresent, overrideTable, type OverrideChange } from './table.ts'
 
@@ -14,17 +15,21 @@ interface Moment {
   readonly nowMs: number
   readonly retentionMs: number
   readonly isPresent: boolean
+  /** Of the node in the catalog. Any change of a record stores it. */
+  readonly nodeId?: string | undefined
 }
 
 /** What must change in the record now, if anything. Pure. */
 export function dueChange(record: OverrideRecord, moment: Moment): OverrideChange | undefined {
-  const { nowMs, retentionMs, isPresent } = moment
+  const { nowMs, retentionMs, isPresent, nodeId = record.nodeId } = moment
   const { origins, absentSince = 0 } = record
   const about = { ...targetOf(record), cas: record.modifyIndex }
   if (!isPresent && absentSince > 0 && absentSince + retentionMs <= nowMs) return { ...about, remove: parts }
   const remove = parts.filter((part) => (origins[partNames[part]]?.expiresAt ?? Infinity) <= nowMs)
   const since = isPresent ? 0 : absentSince || nowMs
-  return remove.length > 0 || since !== absentSince ? { ...about, remove, absentSince: since } : undefined
+  return remove.length > 0 || since !== absentSince || nodeId !== record.nodeId
+    ? { ...about, remove, absentSince: since }
+    : undefined
 }
 
 function nextExpiryMs(records: readonly OverrideRecord[]): number {
@@ -50,7 +55,14 @@ export function expireOverrides({ registry, clock, log }: ExpiryParts, retention
   async function writeDueChanges(): Promise<void> {
     const nowMs = registry.nowMs()
     const due = all.run().value.flatMap((record) => {
-      return dueChange(record, { nowMs, retentionMs, isPresent: isPresent(state.catalog, record) }) ?? []
+      return (
+        dueChange(record, {
+          nowMs,
+          retentionMs,
+          isPresent: isPresent(state.catalog, record),
+          nodeId: nodeIdOf(state, record.node),
+        }) ?? []
+      )
     })
     for (const command of inPortions(due)) {
       await registry.write(command)

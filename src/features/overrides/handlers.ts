@@ -1,5 +1,6 @@
 /** Sets, lists and removes overrides. */
 import type { Call } from '../../api/call.ts'
+import { countMaxFor } from '../../api/count-limit.ts'
 import { refuseForeign } from '../../api/reading/read-options.ts'
 import { read, write, type RegistryContext } from '../../api/reading/registry-context.ts'
 import { doneReply, jsonReply } from '../../api/replies.ts'
@@ -13,7 +14,8 @@ import type { Query, StateReader } from '../../state/reader.ts'
 import { foldCase } from '../../state/topics.ts'
 import { readOverrides, type OverrideRequest } from './body.ts'
 import { describe, override, parts, targetOf, type OverrideRecord, type Part } from './record.ts'
-import { changeOverrides, inPortions, overrideTable } from './table.ts'
+import { givingWay, isUrgent } from './room.ts'
+import { changeOverrides, inPortions, overridesMax, overrideTable } from './table.ts'
 import { sees, visibleOverrides } from './visibility.ts'
 
 const descriptionCharactersMax = 256
@@ -58,7 +60,16 @@ export async function setOverride(context: RegistryContext, call: Call): Promise
     const origin = { ...author, reason, setAt, ...(ttlMs > 0 && { expiresAt: setAt + Math.round(ttlMs) }) }
     return { ...writableTarget(registry.state, call.rights, request), set: { parts, origin } }
   })
-  return write(context, changeOverrides(changes))
+  for (const command of inPortions(givingWay(registry.state, changes))) {
+    await registry.write(command)
+    context.log.warn('removed overrides of absent instances to make room', { count: command.changes.length })
+  }
+  const count = registry.state.table(overrideTable).rows().size + changes.length
+  const countMax = countMaxFor(overridesMax, call.rights, {
+    count,
+    isUrgent: () => isUrgent(registry.state, changes),
+  })
+  return write(context, changeOverrides(changes, countMax))
 }
 
 /** A new leader must not call an instance absent that it has not applied yet. */

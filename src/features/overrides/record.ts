@@ -45,6 +45,8 @@ export const override = record({
   origins: field('Origins', dictionary(origin)),
   /** When the leader noticed that the instance or node is not in the catalog. */
   absentSince: optional(field('AbsentSince', time)),
+  /** Of the node when it was last seen, so that the override follows it to a new name. */
+  nodeId: optional(internal(textOrNone)),
   ...stamps,
 })
 

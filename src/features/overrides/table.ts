@@ -3,6 +3,7 @@ import type { OverlayTarget } from '../../state/catalog/overlay.ts'
 import type { CatalogLookup } from '../../state/reader.ts'
 import { table, type CommandDeclaration, type StateView, type Table } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
+import { followingLevel, followInstance, followNode, nodeIdOf } from './following.ts'
 import { overlayOf } from './overlay.ts'
 import { keyOf, override, partNames, parts, targetOf } from './record.ts'
 import type { Origin, OverrideData, OverrideRecord, Part, Parts } from './record.ts'
@@ -35,8 +36,11 @@ export const overridesMax = 20_000
 /** Changes that a server applies within a few heartbeats. */
 export const changesMax = 1_000
 
-export function changeOverrides(changes: readonly OverrideChange[]): ChangeOverridesCommand {
-  return { type: 'change-overrides', changes, countMax: overridesMax }
+export function changeOverrides(
+  changes: readonly OverrideChange[],
+  countMax = overridesMax,
+): ChangeOverridesCommand {
+  return { type: 'change-overrides', changes, countMax }
 }
 
 /** As many commands as the changes need. */
@@ -76,7 +80,7 @@ const command: CommandDeclaration<ChangeOverridesCommand> = {
   mayUseReserve: ({ changes }) => changes.every(({ set }) => !set?.parts.tags && !set?.parts.meta),
 }
 
-export const overrideTable: Table<OverrideRecord, never, 'node' | 'service'> = table({
+export const overrideTable: Table<OverrideRecord, never, 'node' | 'service' | 'nodeId'> = table({
   name: 'override',
   record: override,
   key: keyOf,
@@ -84,13 +88,19 @@ export const overrideTable: Table<OverrideRecord, never, 'node' | 'service'> = t
   groups: {
     node: ({ node }) => foldCase(node),
     service: ({ serviceName }) => foldCase(serviceName) || undefined,
+    nodeId: ({ nodeId }) => nodeId,
   },
   command: [command],
   snapshotKind: 73,
   level: 4,
   consul: 'none',
   decodedAs: 'Override',
+  levelOf: ({ nodeId }) => (nodeId ? followingLevel : 4),
   overlay: overlayOf,
+  onNodeChange: (node, state, index) => followNode(state.rows(overrideTable), node, state, index),
+  onRecordChange: {
+    'cluster service': (change, state) => followInstance(state.rows(overrideTable), change, state),
+  },
 })
 
 export const tables: readonly Table[] = [overrideTable]
@@ -107,7 +117,9 @@ function stepsOf(changes: readonly OverrideChange[], state: StateView, index: nu
     const key = keyOf(change)
     const before = rows.get(key)
     if (change.cas !== undefined && change.cas !== before?.modifyIndex) return []
-    return { key, after: changed(before, change, index) }
+    const after = changed(before, change, index)
+    const nodeId = nodeIdOf(state, change.node) ?? before?.nodeId
+    return { key, after: after && nodeId ? { ...after, nodeId } : after }
   })
 }
 

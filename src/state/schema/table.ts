@@ -34,6 +34,7 @@ export interface StateView {
   ): RowReader<Row, Unique, Group>
   readonly catalog: CatalogLookup & Pick<Catalog, 'host' | 'hasService' | 'mesh'>
   readonly sessions: { get(id: string): SessionRecord | undefined }
+  readonly formatLevel: number
 }
 
 /** What a command or a hook may change. */

@@ -32,8 +32,8 @@ declare module '../../../state/commands/command.ts' {
 export const entriesLevel = 4
 export const entriesMax = 100_000
 
-export function changeEntries(changes: readonly EntryChange[]): ChangeEntriesCommand {
-  return { type: 'change-entries', changes, countMax: entriesMax }
+export function changeEntries(changes: readonly EntryChange[], countMax = entriesMax): ChangeEntriesCommand {
+  return { type: 'change-entries', changes, countMax }
 }
 
 /** The result is `done: false` if a `cas` does not match. Writing the same entry or deleting an absent one changes nothing. */

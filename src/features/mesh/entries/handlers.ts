@@ -2,6 +2,7 @@
 import type { Call } from '../../../api/call.ts'
 import { selectorsOf, type Fields } from '../../../api/filter/fields.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
+import { countMaxFor } from '../../../api/count-limit.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
 import { read, write } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
@@ -12,7 +13,7 @@ import { runSteps, type Steps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import * as decode from '../../../records/decode.ts'
-import { changeEntries, type EntryChange } from './apply.ts'
+import { changeEntries, entriesMax, type EntryChange } from './apply.ts'
 import { decodeEntry, kindNamed, memberOf } from './decode.ts'
 import { entryJson, entryKinds, isEntryKind, recordOf } from './entry.ts'
 import type { ConfigEntry, EntryId, EntryKind } from './entry.ts'
@@ -170,6 +171,10 @@ function* changesOf(call: Call, operations: ReturnType<typeof readBatch>): Steps
   return changes
 }
 
+function deniesOnly(entry: Extract<EntryChange, { put: unknown }>['put']): boolean {
+  return entry.kind === 'service-intentions' && entry.sources.every(({ action }) => action === 'deny')
+}
+
 async function applyChanges(
   context: MeshContext,
   { rights, request }: Call,
@@ -183,6 +188,10 @@ async function applyChanges(
     for (const { resource, access, name } of needed) rights.require(resource, access, name)
     if ('put' in change) requireAllSpellings(context.registry.state, rights, change.put)
   }
-  const reply = await write(context, changeEntries(changes))
+  const countMax = countMaxFor(entriesMax, rights, {
+    count: context.registry.state.table(entryTable).rows().size + changes.length,
+    isUrgent: () => changes.every((change) => !('put' in change) || deniesOnly(change.put)),
+  })
+  const reply = await write(context, changeEntries(changes, countMax))
   return { ...reply, headers: { ...reply.headers, [defaultPolicyHeader]: context.defaultPolicy } }
 }

@@ -189,7 +189,10 @@ async function store(
       .map(({ kind, name }) => ({ delete: { kind, name } })),
   ]
   for (const piece of inPieces(changes)) {
-    const { result } = await registry.write({ ...changeEntries(piece), isReplicated: true })
+    const { result } = await registry.write({
+      ...changeEntries(piece, Number.MAX_SAFE_INTEGER),
+      isReplicated: true,
+    })
     if ('refused' in result) throw new Error(result.refused)
   }
 }

@@ -1,9 +1,11 @@
 /** What servers need of configuration entries. See `ServerFeature`. */
+import { countConditions } from '../../../api/count-limit.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 import { ownDefaultPolicy } from '../intentions/settings.ts'
+import { entriesMax } from './apply.ts'
 import { bootstrapEntries, usableEntries } from './bootstrap.ts'
 import * as handlers from './handlers.ts'
 import type { MeshContext } from './primary.ts'
@@ -36,7 +38,17 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
       primary,
     })
   }
-  tools.metrics.gauge('state.config_entries', () => registry.state.table(entryTable).rows().size)
+  const count = (): number => registry.state.table(entryTable).rows().size
+  tools.metrics.gauge('state.config_entries', count)
+  const remedy = "delete those that are no longer needed; 'proconsul config list' shows them"
+  server.conditions.add(() =>
+    countConditions('many-config-entries', {
+      what: 'config entries',
+      count: count(),
+      limit: entriesMax,
+      remedy,
+    }),
+  )
   return {
     handlers: entryHandlers({
       primaryDatacenter: primary,

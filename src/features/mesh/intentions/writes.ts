@@ -1,5 +1,6 @@
 /** Changes one intention, by the names of its ends or, in the old API, by its ID. */
 import type { Call } from '../../../api/call.ts'
+import { countMaxFor } from '../../../api/count-limit.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
 import { write, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import { jsonReply } from '../../../api/replies.ts'
@@ -13,7 +14,7 @@ import { entriesMax } from '../entries/apply.ts'
 import { intentionSource, type IntentionSource } from '../entries/kinds/service-intentions.ts'
 import { normalizeEntry } from '../entries/normalize.ts'
 import { requireAllSpellings } from '../entries/rights.ts'
-import { entriesOf } from '../entries/table.ts'
+import { entriesOf, entryTable } from '../entries/table.ts'
 import { patternsBudget } from '../entries/validation/patterns.ts'
 import { metaProblems } from '../entries/validation/rules.ts'
 import { entryBytesMax, findProblem } from '../entries/validation/validate.ts'
@@ -119,7 +120,11 @@ function change(
   refuseForeign(call.request, context.registry.datacenter)
   call.rights.require('intention', 'write', destination)
   requireAllSpellings(context.registry.state, call.rights, { kind: 'service-intentions', name: destination })
-  const limits = { bytesMax: entryBytesMax, countMax: entriesMax }
+  const countMax = countMaxFor(entriesMax, call.rights, {
+    count: context.registry.state.table(entryTable).rows().size + 1,
+    isUrgent: () => 'source' in wanted && wanted.source.action === 'deny',
+  })
+  const limits = { bytesMax: entryBytesMax, countMax }
   return write(context, { type: 'change-intention', destination, change: wanted, ...limits })
 }
 

@@ -1,0 +1,37 @@
+/**
+ * Limits on the number of records in a datacenter. Any token that may write one can reach such a limit, so there is a reserve
+ * above it for what an incident needs.
+ */
+import type { Condition } from '../base/condition.ts'
+import type { Rights } from './rights.ts'
+
+interface Write {
+  /** How many records there are afterwards, at most. */
+  readonly count: number
+  readonly isUrgent: () => boolean
+}
+
+/**
+ * How many records there may be after this write. Urgent writes, such as a drain or a deny, get a tenth more. Tokens for
+ * many names could use that up too, so operators get another tenth.
+ */
+export function countMaxFor(limit: number, rights: Rights, { count, isUrgent }: Write): number {
+  if (count <= limit) return limit
+  if (rights.authorizer && rights.allows('operator', 'write')) return limit + limit / 5
+  return isUrgent() ? limit + limit / 10 : limit
+}
+
+interface Count {
+  /** In the plural. */
+  readonly what: string
+  readonly count: number
+  readonly limit: number
+  readonly remedy: string
+}
+
+export function countConditions(code: string, { what, count, limit, remedy }: Count): readonly Condition[] {
+  if (count < 0.9 * limit) return []
+  return [
+    { code, message: `there are ${count} ${what}, and most tokens can add none beyond ${limit}; ${remedy}` },
+  ]
+}

@@ -1,0 +1,57 @@
+/** Keeps overrides with their node or instance when that gets another node name. Runs inside log entries. Pure. */
+import type { Rows } from '../../state/schema/rows.ts'
+import type { RecordChange, StateWriter } from '../../state/schema/table.ts'
+import { foldCase } from '../../state/topics.ts'
+import { keyOf, type OverrideRecord } from './record.ts'
+
+type OverrideRows = Rows<OverrideRecord, never, 'node' | 'service' | 'nodeId'>
+
+/** From this format level on, an override has the ID of its node. */
+export const followingLevel = 5
+
+/** Undefined if the node has none, or is not in the catalog. */
+export function nodeIdOf(
+  {
+    catalog,
+    formatLevel,
+  }: Pick<StateWriter, 'formatLevel'> & { readonly catalog: Pick<StateWriter['catalog'], 'nodeRecord'> },
+  node: string,
+): string | undefined {
+  return (formatLevel >= followingLevel && catalog.nodeRecord(node)?.id.toLowerCase()) || undefined
+}
+
+/** An agent that leaves and returns under a new name has only its ID in common with the old node. */
+export function followNode(rows: OverrideRows, node: string, state: StateWriter, index: number): void {
+  const nodeId = rows.size > 0 ? nodeIdOf(state, node) : undefined
+  if (nodeId === undefined) return
+  for (const record of rows.where('node', foldCase(node)))
+    if (record.nodeId !== nodeId) rows.put({ ...record, nodeId }, index)
+  for (const record of rows.where('nodeId', nodeId)) {
+    if (foldCase(record.node) === foldCase(node)) continue
+    rows.delete(keyOf(record), index)
+    copy(rows, { ...record, node: state.catalog.nodeRecord(node)?.name ?? node }, index)
+  }
+}
+
+/** A cluster service moves to `NAME-services` when an agent takes the name of its node. */
+export function followInstance(
+  rows: OverrideRows,
+  { before, after, index }: RecordChange<{ readonly id: string; readonly node: string }>,
+  { formatLevel }: StateWriter,
+): void {
+  if (formatLevel < followingLevel || !before || after?.node !== `${foldCase(before.node)}-services`) return
+  for (const { nodeId: _, ...record } of rows.where('node', foldCase(before.node))) {
+    if (record.serviceId === before.id) rows.delete(keyOf(record), index)
+    if (record.serviceId === before.id || record.serviceId === '')
+      copy(rows, { ...record, node: after.node }, index)
+  }
+}
+
+/** Parts that the new name has already stay. */
+function copy(rows: OverrideRows, moved: OverrideRecord, index: number): void {
+  const { absentSince: _, ...record } = moved
+  const there = rows.get(keyOf(record))
+  const origins = { ...record.origins, ...there?.origins }
+  if (Object.keys(origins).length > Object.keys(there?.origins ?? {}).length)
+    rows.put({ ...record, ...there, origins }, index)
+}
