@@ -66,6 +66,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'api.busy': 'Close connections that you no longer need. Nothing was changed.',
   'mesh.sign-rate':
     'Agents retry by themselves. If it lasts, raise `CSRMaxPerSecond` in the [configuration of the authority](mesh/certificates.md#configuration).',
+  'service.id-ambiguous':
+    'Give each instance and check its own ID, or send the request from its host. See [which instance a request reaches](hosts-without-an-agent.md#which-instance-a-request-reaches).',
   'service.id-taken':
     'Give each instance its own ID, for example with its address and port. See [hosts without an agent](hosts-without-an-agent.md#ids).',
   'link.timeout': 'Read the data before you retry. Check the logs of the servers.',

@@ -157,6 +157,7 @@ export const failures = {
     say: (d: { reason: string }) => `could not send the query: ${d.reason}`,
   },
   'pattern.malformed': { status: 400, say: (d: { reason: string }) => d.reason },
+  'service.id-ambiguous': { status: 409, say: (d: { reason: string }) => d.reason },
   'service.id-taken': { status: 409, say: (d: { reason: string }) => `cannot register: ${d.reason}` },
   'limits.state-quota': { status: 507, say: (d: { reason: string }) => `state quota exceeded: ${d.reason}` },
   'limits.too-costly': { status: 400, say: (d: { reason: string }) => d.reason },

@@ -1,8 +1,10 @@
 /** Services that belong to the cluster, with three servers and targets on loopback addresses. */
 import { once } from 'node:events'
-import { createServer, type Server } from 'node:http'
+import { createServer, request, type IncomingMessage, type Server } from 'node:http'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import type { AgentProcess } from '../support/agent-process.ts'
+import { run, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -81,6 +83,90 @@ test('each request of a client library may go to another server', async () => {
   await two.put('/v1/agent/service/deregister/beat')
   expect(await nodes(one)).not.toContain(host)
   await expect(one.put('/v1/agent/check/pass/service:beat')).rejects.toThrow(/404 Unknown check ID/)
+})
+
+/** A program on the host with this address. */
+async function putFrom(localAddress: string, server: AgentProcess, path: string, body: object = {}) {
+  const sent = request({ host: server.host, port: 8500, method: 'PUT', path, localAddress, agent: false })
+  const [reply] = (await once(sent.end(JSON.stringify(body)), 'response')) as [IncomingMessage]
+  return { status: reply.statusCode, text: await text(reply) }
+}
+
+const cli = (server: AgentProcess, ...args: string[]) =>
+  run(args, { CONSUL_HTTP_ADDR: `${server.host}:8500` })
+const follower = async (): Promise<AgentProcess> => {
+  const leader = await cluster.leader()
+  return cluster.servers.find((server) => server !== leader) as AgentProcess
+}
+
+test("the caller's address decides between shared IDs, for sessions and removals, also at a follower", async () => {
+  const [server, second] = [await follower(), `${net}.21`]
+  const Check = { ...http('/'), CheckID: 'alive', Status: 'passing' }
+  for (const [ID, from] of Object.entries({ first: host, second }))
+    await putFrom(from, server, '/v1/agent/service/register', { ID, Name: 'job', Check })
+  const create = (from: string, body: object) => putFrom(from, server, '/v1/session/create', body)
+  const forms = [
+    { Checks: ['serfHealth', 'alive'] },
+    { NodeChecks: ['serfHealth', 'alive'], Node: one.name },
+    { ServiceChecks: [{ ID: 'alive' }] },
+    { Checks: ['alive'], Node: second },
+  ]
+  for (const form of forms) expect(await create(second, form)).toMatchObject({ status: 200 })
+  expect(await server.get(`/v1/session/node/${second}`)).toHaveLength(forms.length)
+  expect(await create(outside, { Checks: ['alive'] })).toMatchObject({ status: 409 })
+  expect((await create(host, { Checks: ['alive', 'alive@second'] })).text).toContain('checks of one host')
+  expect((await create(host, { Node: host })).text).toContain('give the session a TTL')
+
+  const remove = (from: string) => putFrom(from, server, '/v1/agent/check/deregister/alive')
+  expect([(await remove(second)).status, (await remove(second)).status]).toEqual([200, 409])
+  expect(await checksOf(server, 'job')).toMatchObject([{ Node: host }])
+  expect(await server.get('/v1/session/list')).toEqual([])
+  for (const id of ['first', 'second']) await server.put(`/v1/agent/service/deregister/${id}`)
+})
+
+test('a restore names the services that it removes and brings back, and maint the override of one', async () => {
+  const file = join(cluster.dataDir(1), 'services.snap')
+  await register(one, 'gone', { TTL: '1h' })
+  await one.put('/v1/catalog/override', { Node: host, ServiceID: 'gone', Maintenance: 'disks' })
+  await cli(one, 'snapshot', 'save', file)
+  await register(one, 'late', { TTL: '1h' })
+  await one.put('/v1/agent/service/deregister/gone')
+  const { stderr } = await cli(one, 'snapshot', 'restore', file)
+  expect(stderr).toMatch(
+    new RegExp(`register again:\\n  late on ${host}\\n.*are back.*\\n  gone on ${host}\\n$`),
+  )
+  await eventually(
+    'the server has the snapshot',
+    async () => 'gone' in (await one.get<object>('/v1/agent/services')),
+  )
+  expect((await cli(one, 'maint', '-disable', '-service=gone')).stderr).toContain(
+    `-node=${host} -service=gone`,
+  )
+  await one.put('/v1/agent/service/deregister/gone')
+})
+
+test('an agent that is named after its address leaves the services of its host alone', async () => {
+  const agent = cluster.client(22, cluster.host(22))
+  const registration = {
+    ID: 'older',
+    Name: 'older',
+    Address: agent.host,
+    Check: { TTL: '1h', Status: 'passing' },
+  }
+  await one.put('/v1/agent/service/register', registration)
+  await agent.start()
+  await agent.put('/v1/agent/service/register', { Name: 'own' })
+  await eventually(
+    'it has synced',
+    async () => (await one.get<object[]>('/v1/catalog/service/own')).length > 0,
+  )
+  expect(await checksOf(one, 'older')).toMatchObject([{ Node: `${agent.host}-services`, Status: 'passing' }])
+  await one.put('/v1/catalog/override', { Node: agent.name, Maintenance: 'disks' })
+  await eventually('maint shows the override', async () =>
+    /Reason: disks\n.*override/.test((await cli(agent, 'maint')).stdout),
+  )
+  await one.put('/v1/agent/service/deregister/older')
+  await agent.kill('SIGINT')
 })
 
 test('servers follow no redirect out of the allowed networks', async () => {

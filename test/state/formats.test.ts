@@ -94,6 +94,7 @@ test('the numbers of snapshot record kinds never change', () => {
     ['override', 73, 4],
     ['cluster service', 76, 4],
     ['cluster check', 77, 4],
+    ['former owner of an ID', 78, 5],
     ['health change', 86, 4],
     ['health timeline', 87, 4],
     ['health history limit', 88, 4],

@@ -22,7 +22,10 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
     get('/v1/agent/monitor', monitor),
     put('/v1/agent/leave', self.leave, { permission: agentWrite }),
     put('/v1/agent/reload', self.reload, { permission: agentWrite }),
-    put('/v1/agent/maintenance', services.setNodeMaintenance, { permission: nodeWrite }),
+    put('/v1/agent/maintenance', services.setNodeMaintenance, {
+      permission: nodeWrite,
+      wantsCallerAddress: true,
+    }),
     get('/v1/event/list', events.list, { permission: 'by-record' }),
   ]),
   ...sharing({ scope: 'partition' }, [
@@ -34,10 +37,10 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
     put('/v1/agent/join/', members.join, { permission: agentWrite }),
     put('/v1/agent/force-leave/', members.forceLeave, { permission: operatorWrite }),
   ]),
-  ...sharing({ permission: 'by-record' }, [
+  ...sharing({ permission: 'by-record', wantsCallerAddress: true }, [
     get('/v1/agent/services', services.list),
     get('/v1/agent/service/', services.read),
-    put('/v1/agent/service/register', services.register, { wantsCallerAddress: true }),
+    put('/v1/agent/service/register', services.register),
     put('/v1/agent/service/deregister/', services.deregister),
     put('/v1/agent/service/maintenance/', services.setMaintenance),
     get('/v1/agent/checks', checks.list),

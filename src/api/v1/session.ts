@@ -31,15 +31,25 @@ export function fromNode(node: string, handler: ClassifiedHandler): ClassifiedHa
   }
 }
 
-export async function createSession(context: RegistryContext, { request, rights }: Call): Promise<ApiReply> {
+export function createSession(context: RegistryContext, call: Call): Promise<ApiReply> {
+  return createPlacedSession(context, call, (asked) => asked)
+}
+
+/** `place` may choose another node and other checks. */
+export async function createPlacedSession(
+  context: RegistryContext,
+  { request, rights }: Call,
+  place: (asked: SessionData) => SessionData,
+): Promise<ApiReply> {
   const { registry, settings } = context
   refuseForeign(request, registry.datacenter)
   const body = readSession(request.body)
   const id = registry.newId()
   const node = body.node ?? askingNode(request)
   if (node === '') throw refusal('Must provide Node')
-  rights.require('session', 'write', nodeNameIn(registry.state, node))
-  const session: SessionData = { ...body, id, node, behavior: behaviorOf(body) }
+  const placed = place({ ...body, id, node, behavior: 'release' })
+  rights.require('session', 'write', nodeNameIn(registry.state, placed.node))
+  const session: SessionData = { ...placed, behavior: behaviorOf(body) }
   refuseTtl(body.ttl, settings.sessionTtlMinMs)
   const { index, result } = await registry.write({ type: 'create-session', session })
   if ('refused' in result)

@@ -8,19 +8,23 @@ import type { BoundRoute } from '../../api/routing/route.ts'
 import * as checks from '../../api/v1/agent-checks.ts'
 import * as health from '../../api/v1/agent-health.ts'
 import * as services from '../../api/v1/agent-services.ts'
+import { failure } from '../../base/failure.ts'
 import { forEachInSteps, runSteps, type Steps } from '../../base/steps.ts'
 import { agentCheckJson } from '../../consul-json/check.ts'
 import { agentServiceJson } from '../../consul-json/service.ts'
-import type { ServiceOwner } from '../../ports/local-services.ts'
+import type { AddressGuard, ServiceOwner } from '../../ports/local-services.ts'
 import type { RegistryReader } from '../../ports/registry.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { ServiceRecord } from '../../state/records.ts'
+import { reach, refusalOf, type Target } from './claims.ts'
 import { checksOf } from './instances.ts'
 import { instanceOf, instanceTable, type View } from './tables.ts'
+import { callerOf, isClustersCaller } from './targets.ts'
 
 export interface ReadParts {
   readonly registry: RegistryReader
   readonly view: View
+  readonly isOwn: AddressGuard
   /** For reads only. */
   readonly owner: ServiceOwner
 }
@@ -58,13 +62,20 @@ async function catchUp(registry: RegistryReader, { rights }: Call, isKnown: () =
 }
 
 async function findInstance(
-  { registry, view }: ReadParts,
+  parts: ReadParts,
   core: AgentContext,
   call: Call,
 ): Promise<ServiceRecord | undefined> {
-  const { rest: id } = call
-  if (id === '' || core.local.services().has(id)) return undefined
+  const { registry, view } = parts
+  const { rest: id, request, rights } = call
+  const target: Target = { kind: 'service', id, use: 'read' }
+  const isOwn = core.local.services().has(id)
+  if (id === '' || (isOwn && !isClustersCaller(parts, target, request))) return undefined
   await catchUp(registry, call, () => instanceOf(view, id) !== undefined)
+  const outcome = reach(view, target, callerOf(request), (name) => rights.allows('service', 'read', name))
+  if (outcome.is !== 'found') throw refusalOf(target, outcome)
+  if (isOwn && outcome.host === undefined)
+    throw failure('api.not-found', { reason: `unknown service ID: ${id}` })
   return instanceOf(view, id)
 }
 

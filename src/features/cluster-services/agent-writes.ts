@@ -4,18 +4,19 @@ import type { Call } from '../../api/call.ts'
 import { tokenHeaders } from '../../api/rights.ts'
 import { agentRoutes } from '../../api/routing/agent-routes.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'
+import { setNodeMaintenance } from '../../api/v1/agent-services.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
-import { parseAddress } from '../../base/net/address.ts'
+import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import { readServiceBody, serviceRegistration } from '../../consul-json/agent-service-body.ts'
-import { readCheckBody } from '../../consul-json/check-body.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
-import type { ApiHandler, ApiReply } from '../../ports/request.ts'
+import type { ApiHandler, ApiReply, ApiRequest } from '../../ports/request.ts'
 import { decodeBody } from '../../records/decode.ts'
 import { hostHeader, ownerHeader } from './leader-handlers.ts'
-import { chooseHost, normalIp, resolveHost } from './placement.ts'
+import { chooseHost, resolveHost } from './placement.ts'
 import { agentFolder, ownerFolder, ownerRoutes } from './routes.ts'
-import { instanceOf, instanceTable, type View } from './tables.ts'
+import { instanceOf, instanceTable, isClusterNode, nodeNamesOf, type View } from './tables.ts'
+import { callerOf, isClustersCaller, targetOf } from './targets.ts'
 
 export interface WriteParts {
   readonly view: View
@@ -31,11 +32,15 @@ type Destination = string | undefined
 export function agentWrites(parts: WriteParts, core: AgentContext): readonly BoundRoute[] {
   const passedOn = new Set(ownerRoutes.map(({ pattern }) => pattern.replace(ownerFolder, agentFolder)))
   return agentRoutes
-    .filter(({ isWrite, pattern }) => isWrite && passedOn.has(pattern))
+    .filter(
+      ({ isWrite, pattern, handler }) => handler === setNodeMaintenance || (isWrite && passedOn.has(pattern)),
+    )
     .map((route) => [
       route,
       async (call) => {
-        const host = await destinationOf(parts, core, call)
+        const isForNode = route.handler === setNodeMaintenance
+        if (isForNode) refuseHostsMaintenance(parts, core, call)
+        const host = isForNode ? undefined : await destinationOf(parts, core, call)
         const reply = host === undefined ? undefined : await askLeader(parts, call, host)
         return reply ?? route.handler(core, call)
       },
@@ -47,41 +52,73 @@ function destinationOf(
   core: AgentContext,
   call: Call,
 ): Destination | Promise<Destination> {
-  const { local } = core
-  const { request, rest: id } = call
-  const [subject, verb] = request.route.pattern.slice(agentFolder.length).split('/')
-  if (subject === 'service' && verb === 'register') return hostOf(parts, core, call)
-  if (subject === 'check' && verb !== 'register')
-    return id === '' || local.checksForUpdate(id).length > 0 ? undefined : '-'
-  const serviceId = subject === 'check' ? decodeBody(request.body, readCheckBody).ServiceID : id
-  return serviceId === '' || local.services().has(serviceId) ? undefined : '-'
+  const target = targetOf(call)
+  if (!target) return hostOf(parts, core, call)
+  const { kind, id } = target
+  const node = id === '' && call.request.path.endsWith('/check/register') && callersNode(parts, call.request)
+  if (node)
+    parts.log.warn(
+      'a check without a ServiceID belongs to this server, and says nothing about the services of its caller',
+      { caller: node },
+    )
+  const hasIt = kind === 'check' ? core.local.checksForUpdate(id).length > 0 : core.local.services().has(id)
+  return id === '' || (hasIt && !isClustersCaller(parts, target, call.request)) ? undefined : '-'
 }
 
-async function hostOf(
-  parts: WriteParts,
-  { local, clock }: AgentContext,
-  { request, rights }: Call,
-): Promise<Destination> {
-  const { view, log } = parts
-  const { service } = serviceRegistration(decodeBody(request.body, readServiceBody))
-  if (local.services().has(service.id) || service.socketPath) return undefined
+async function hostOf(parts: WriteParts, { local, clock }: AgentContext, call: Call): Promise<Destination> {
+  const { view, log, isOwn } = parts
+  const { service } = serviceRegistration(decodeBody(call.request.body, readServiceBody))
+  const { id, address } = service
+  const own = local.services().get(id)
+  if (service.socketPath || (own?.address && own.address === address)) return undefined
   // Callers without permission must not make this server resolve names.
-  rights.require('service', 'write', service.name)
-  if (service.address === '') {
-    const first = request.headers['x-forwarded-for']?.split(',')[0]?.trim() ?? ''
-    // Some load balancers add the port.
-    const caller = normalIp(first) ?? normalIp(parseAddress(first, 0)?.host ?? '')
-    return caller && chooseHost([caller], parts)
+  call.rights.require('service', 'write', service.name)
+  // A service that this server keeps for another host stays here, or it would exist twice.
+  if (own?.address && !(await resolveHost(own.address, clock)).some((each) => isOwn(each))) return undefined
+  const caller = callerOf(call.request)
+  if (address === '' && caller === '') return undefined
+  const addresses = address === '' ? [caller] : await resolveHost(address, clock)
+  const host = chooseHost(addresses, parts)
+  if (host !== undefined || addresses.some((each) => isOwn(each))) return host
+  const known = instanceOf(view, id)
+  if (addresses.length === 0 && known?.address === address)
+    return view.catalog.nodeRecord(known.node)?.address
+  if (known && !own) {
+    const reason =
+      `the service ID ${JSON.stringify(id)} belongs to the cluster, on ${known.node}, and ${address || caller} is not in ` +
+      'cluster_services.allowed_cidrs; deregister the ID first, or add that network'
+    throw failure('service.id-taken', { reason })
   }
-  const addresses = await resolveHost(service.address, clock)
-  if (addresses.length > 0) return chooseHost(addresses, parts)
-  const known = instanceOf(view, service.id)
-  if (known?.address === service.address) return view.catalog.nodeRecord(known.node)?.address
-  log.warn('the address of a service cannot be resolved, so the service belongs to this server alone', {
-    service: service.id,
-    address: service.address,
-  })
+  if (addresses.length === 0) {
+    const fields = { service: id, address }
+    log.warn(
+      'the address of a service cannot be resolved, so the service belongs to this server alone',
+      fields,
+    )
+  }
   return undefined
+}
+
+/** A program without an agent means its own host, whose instances this server's maintenance would leave in use. */
+function refuseHostsMaintenance(
+  parts: WriteParts,
+  { self }: AgentContext,
+  { request, query, rights }: Call,
+): void {
+  const node = callersNode(parts, request)
+  if (node === undefined || !parseFlag(query.first('enable') ?? '')) return
+  rights.require('node', 'write', self.nodeName)
+  const reason =
+    `this would put the server ${self.nodeName} into maintenance, and not the services of ${node}, where the request comes from; ` +
+    `for those, run 'proconsul maint -enable -node=${node}', and for the server, use -node=${self.nodeName}`
+  throw failure('service.id-ambiguous', { reason })
+}
+
+/** The node with the cluster services of the host that has sent the request. */
+function callersNode({ view, isOwn }: WriteParts, request: ApiRequest): string | undefined {
+  const caller = callerOf(request)
+  if (caller === '' || isOwn(caller)) return undefined
+  return nodeNamesOf(caller).find((name) => isClusterNode(view.catalog.nodeRecord(name)))
 }
 
 /** Resolves with undefined if the cluster has no cluster services yet, so that the agent answers as it did before. */
@@ -92,7 +129,7 @@ async function askLeader(
 ): Promise<ApiReply | undefined> {
   const { method, query, body, cancellation } = request
   const path = ownerFolder + request.path.slice(agentFolder.length)
-  const headers = { ...tokenHeaders(request), [hostHeader]: host }
+  const headers = { ...tokenHeaders(request), [hostHeader]: host, 'x-forwarded-for': callerOf(request) }
   const reply = await ask({ method, path, query, headers, body, cancellation })
   const { [ownerHeader]: owner, ...others } = reply.headers
   if (reply.status !== 404 || owner) return { ...reply, headers: others }

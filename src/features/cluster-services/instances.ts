@@ -13,6 +13,9 @@ export function viewOf(state: StateReader): View {
     get catalog() {
       return state.catalog
     },
+    get formatLevel() {
+      return state.formatLevel
+    },
   }
 }
 

@@ -1,6 +1,7 @@
 /** On the leader: answers the requests about cluster services that servers pass on. */
 import type { OwnerContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
+import { countMaxFor } from '../../api/count-limit.ts'
 import { errorReply } from '../../api/replies.ts'
 import type { BoundRoute, Run } from '../../api/routing/route.ts'
 import * as checks from '../../api/v1/agent-checks.ts'
@@ -12,11 +13,14 @@ import type { AddressGuard } from '../../ports/local-services.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { formatLevelTopic } from '../../state/index.ts'
+import { reach, refusalOf } from './claims.ts'
 import { checkOf, viewOf } from './instances.ts'
 import { ClusterOwner, Overtaken, type Leading } from './owner.ts'
 import { normalIp } from './placement.ts'
 import { ownerRoutes } from './routes.ts'
-import { level } from './tables.ts'
+import { checksMax, type Rules } from './registration.ts'
+import { checkTable, level } from './tables.ts'
+import { callerOf, targetOf } from './targets.ts'
 
 const ownerApi = { services, checks }
 export type OwnerApi = typeof ownerApi
@@ -27,10 +31,12 @@ export const hostHeader = 'x-proconsul-host'
 export const ownerHeader = 'X-Proconsul-Owner'
 
 const attemptsMax = 4
+/** A service with no more checks than this may use the reserve. */
+const checksShareMax = 1_000
 /** A new cluster raises its format level within a moment of its first election. */
 const levelMsMax = 5_000
 
-export interface LeaderParts {
+export interface LeaderParts extends Pick<Rules, 'isStarting'> {
   readonly registry: Registry
   readonly clock: Clock
   readonly log: Logger
@@ -74,24 +80,64 @@ async function runAsOwner(
   call: Call,
   host: string,
 ): Promise<ApiReply> {
-  const { registry, clock, log, guard, leading } = parts
+  const { registry, clock, log, guard, leading, isStarting } = parts
   const { rights } = call
   const requireWrite = (name: string): void => rights.require('service', 'write', name)
+  const checksMaxFor = (name: string, added: number): number => {
+    const ownCount = (): number =>
+      registry.state
+        .instances(name)
+        .run()
+        .value.reduce((sum, { checks }) => sum + checks.length, added)
+    const count = registry.state.table(checkTable).rows().size + added
+    return countMaxFor(checksMax, rights, { count, isUrgent: () => ownCount() <= checksShareMax })
+  }
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     // Only a confirmed leader may accept a heartbeat, or say that an ID is unknown.
     await registry.readBarrier('consistent')
     if (rights.areOutdated) await rights.renew()
     leading()
-    const local = new ClusterOwner({ registry, log, guard, leading, host, requireWrite })
-    const nodeName = checkOf(viewOf(registry.state), call.rest)?.node ?? parts.nodeName
+    const { rest, ...place } = aim(parts, call) ?? { host, rest: call.rest }
+    const caller = callerOf(call.request)
+    const local = new ClusterOwner({
+      registry,
+      log,
+      guard,
+      leading,
+      requireWrite,
+      isStarting,
+      checksMaxFor,
+      caller,
+      ...place,
+    })
+    const nodeName = checkOf(viewOf(registry.state), rest)?.node ?? parts.nodeName
     try {
-      const reply = await run({ self: { nodeName, datacenter: registry.datacenter }, local, clock }, call)
+      const reply = await run(
+        { self: { nodeName, datacenter: registry.datacenter }, local, clock },
+        { ...call, rest },
+      )
       return local.appliedIndex === undefined ? reply : { ...reply, appliedIndex: local.appliedIndex }
     } catch (error) {
       if (!(error instanceof Overtaken)) throw error
     }
   }
   throw failure('api.busy', { reason: 'other requests keep registering and removing the same ID' })
+}
+
+/** The host that the request reaches, and the ID that its check has there. Undefined for the registration of a service. */
+function aim(
+  { registry, leading }: LeaderParts,
+  call: Call,
+): { host: string | undefined; rest: string } | undefined {
+  const target = targetOf(call)
+  if (!target) return undefined
+  const mayUse = (name: string): boolean => call.rights.allows('service', 'write', name)
+  const outcome = reach(viewOf(registry.state), target, callerOf(call.request), mayUse)
+  if (outcome.is === 'found')
+    return { host: outcome.host, rest: target.kind === 'check' ? outcome.id : call.rest }
+  if (outcome.is === 'lost')
+    for (const { host } of outcome.found) leading().formerOwners.noteRequest(target, host)
+  throw refusalOf(target, outcome)
 }
 
 function levelRaised({ registry, clock }: LeaderParts): Promise<void> {

@@ -1,27 +1,35 @@
 /** Assembles cluster services on a server that has them enabled. */
 import { serverOf } from '../../agent/membership/tags.ts'
+import { countConditions } from '../../api/count-limit.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'
+import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { ApiHandler } from '../../ports/request.ts'
+import type { Tools } from '../../ports/tools.ts'
 import type { ClusterPorts } from '../../server/tasks.ts'
+import type { CheckRecord } from '../../state/records.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { agentReads } from './agent-reads.ts'
 import { agentWrites } from './agent-writes.ts'
 import { Coordinator } from './checks/coordinator.ts'
+import { abandonedConditions } from './checks/external.ts'
 import { Heartbeats } from './checks/heartbeats.ts'
 import { JobBoard } from './checks/job-board.ts'
 import { Prober } from './checks/prober.ts'
 import * as proberApi from './checks/prober-handlers.ts'
 import { StatusWriter } from './checks/status-writer.ts'
 import { keepTidy } from './checks/tidying.ts'
+import { FormerOwners } from './former-owners.ts'
 import { guardOf } from './guard.ts'
 import { viewOf } from './instances.ts'
 import { leaderHandlers } from './leader-handlers.ts'
 import { ClusterOwner, type Leading } from './owner.ts'
 import { ownAddresses } from './placement.ts'
+import { checksMax } from './registration.ts'
 import { proberRoutes } from './routes.ts'
-import { instanceTable, level } from './tables.ts'
+import { sessionHandlers } from './sessions.ts'
+import { checkTable, instanceTable, level, type View } from './tables.ts'
 
 export function open(
   { config, tools, conditions, registry }: ServerPorts,
@@ -33,6 +41,8 @@ export function open(
   const view = viewOf(registry.state)
   const guard = guardOf(networks)
   const board = new JobBoard(registry.state, clock)
+  const isOwn = ownAddresses(config)
+  const isStarting = (check: CheckRecord): boolean => board.isStarting(check)
   let cluster: ClusterPorts | undefined
   let current: Leading | undefined
   const leading = (): Leading => {
@@ -44,34 +54,31 @@ export function open(
     (cluster?.pool.members() ?? [])
       .map(serverOf)
       .some((each) => each && each.status !== 'left' && each.formatLevel < level)
-  const prober = new Prober({ registry, board, ask, guard, nodeName, settings, clock, random })
-  conditions.add(() => prober.conditions())
+  const prober = new Prober({ registry, board, ask, guard, nodeName, settings, clock, random, metrics })
+  conditions.add(() => [...prober.conditions(), ...(current ? leaderConditions(current, board, view) : [])])
   metrics.gauge('cluster_services.instances', () => view.rows(instanceTable).size)
   metrics.gauge('cluster_services.probes', () => prober.size)
 
   const lead = (): Stop => {
-    const writer = new StatusWriter({ registry, settings, log, metrics })
-    const heartbeats = new Heartbeats({ state: registry.state, board, writer, settings, clock, metrics })
-    current = { heartbeats, coordinator: new Coordinator({ registry, board, writer, clock }) }
-    return stopAll([
-      heartbeats.start(),
-      keepTidy({ registry, board, clock, log }),
-      () => (current = undefined),
-    ])
+    const { stop, ...parts } = startLeading({ registry, board, settings, clock, log, metrics })
+    current = parts
+    return stopAll([stop, () => (current = undefined)])
   }
   const proberHandlers = proberRoutes.map((route): BoundRoute => [
     route,
     (call) => route.handler(proberApi)(leading().coordinator, call),
   ])
-  const reader = new ClusterOwner({ registry, log, guard, leading, host: '-', requireWrite() {} })
+  const noWrites = { requireWrite() {}, checksMaxFor: () => 0, host: undefined, caller: '' }
+  const reader = new ClusterOwner({ registry, log, guard, leading, isStarting, ...noWrites })
   return {
-    handlers: () => [
-      ...leaderHandlers({ registry, clock, log, nodeName, guard, leading, hasOldServer }),
+    handlers: (core) => [
+      ...sessionHandlers(view, core),
+      ...leaderHandlers({ registry, clock, log, nodeName, guard, leading, isStarting, hasOldServer }),
       ...proberHandlers,
     ],
     agentHandlers: (core) => [
-      ...agentReads({ registry, view, owner: reader }, core),
-      ...agentWrites({ view, guard, isOwn: ownAddresses(config), ask, log }, core),
+      ...agentReads({ registry, view, isOwn, owner: reader }, core),
+      ...agentWrites({ view, guard, isOwn, ask, log }, core),
     ],
     whileServer(ports) {
       cluster = ports
@@ -79,4 +86,34 @@ export function open(
     },
     whileLeader: lead,
   }
+}
+
+interface LeadingParts extends Pick<Tools, 'clock' | 'log' | 'metrics'> {
+  readonly registry: ServerPorts['registry']
+  readonly board: JobBoard
+  readonly settings: ServerPorts['config']['checks']
+}
+
+function startLeading(parts: LeadingParts): Leading & { readonly stop: Stop } {
+  const { registry, clock, log } = parts
+  const writer = new StatusWriter(parts)
+  const heartbeats = new Heartbeats({ ...parts, state: registry.state, writer })
+  const formerOwners = new FormerOwners(registry, clock)
+  const stop = stopAll([
+    heartbeats.start(),
+    formerOwners.start((error) =>
+      log.debug('could not forget former owners; retrying', { error: String(error) }),
+    ),
+    keepTidy(parts),
+  ])
+  return { heartbeats, coordinator: new Coordinator({ ...parts, writer }), formerOwners, stop }
+}
+
+function leaderConditions({ coordinator }: Leading, board: JobBoard, view: View): readonly Condition[] {
+  const count = { what: 'checks of cluster services', count: view.rows(checkTable).size, limit: checksMax }
+  return [
+    ...coordinator.conditions(),
+    ...abandonedConditions(board.abandoned),
+    ...countConditions('many-cluster-checks', { ...count, remedy: 'run agents on some of the hosts' }),
+  ]
 }

@@ -13,17 +13,19 @@ import type {
 } from '../../ports/local-services.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { onChange } from '../../server/leader/passes.ts'
-import type { CheckData, CheckStatus, Command, ServiceData } from '../../state/index.ts'
+import type { CheckRecord, CheckStatus, Command, ServiceData } from '../../state/index.ts'
 import type { Coordinator } from './checks/coordinator.ts'
 import type { Heartbeats } from './checks/heartbeats.ts'
+import type { FormerOwners } from './former-owners.ts'
 import { checkOf, checksAskedAs, viewOf } from './instances.ts'
 import { planRegistration, planRemoval, type Asked, type RegisterChange, type Rules } from './registration.ts'
-import { catalogCommand, checkTable, instanceOf, type View } from './tables.ts'
+import { catalogCommand, checkTable, hasInstanceRow, instanceOf, type View } from './tables.ts'
 
 /** What only the leader has. */
 export interface Leading {
   readonly heartbeats: Heartbeats
   readonly coordinator: Coordinator
+  readonly formerOwners: FormerOwners
 }
 
 export interface OwnerParts extends Rules {
@@ -31,8 +33,9 @@ export interface OwnerParts extends Rules {
   readonly log: Logger
   /** Throws `raft.not-leader` on other servers. */
   readonly leading: () => Leading
-  /** For a registration, the IP address of the instance's host. */
-  readonly host: string
+  /** The IP address of the host that the request is about. Checks of other hosts are hidden from it. */
+  readonly host: string | undefined
+  readonly caller: string
 }
 
 /** An ID changed hands between the check of the permissions and the write, so the request must start again. */
@@ -55,7 +58,12 @@ export class ClusterOwner implements ServiceOwner {
   }
 
   checks(): ReturnType<ServiceOwner['checks']> {
-    return { get: (id) => checkOf(this.#view, id) }
+    return { get: (id) => [checkOf(this.#view, id)].find((check) => check && this.#isOnHost(check)) }
+  }
+
+  #isOnHost({ node }: CheckRecord): boolean {
+    const { host } = this.#parts
+    return host === undefined || this.#view.catalog.nodeRecord(node)?.address === host
   }
 
   onServicesChanged(run: () => void): Stop {
@@ -75,7 +83,8 @@ export class ClusterOwner implements ServiceOwner {
       throw failure('api.bad-request', { reason })
     }
     const checks = holdServiceChecks(service, definitions)
-    return this.#register({ host: this.#parts.host, serviceId: service.id, service, checks, replacesChecks })
+    const { host = '', caller } = this.#parts
+    return this.#register({ host, caller, serviceId: service.id, service, checks, replacesChecks })
   }
 
   async registerCheck(definition: CheckDefinition): Promise<void> {
@@ -85,7 +94,8 @@ export class ClusterOwner implements ServiceOwner {
     if (host === undefined)
       throw failure('api.not-found', { reason: `ServiceID "${serviceId}" does not exist` })
     const checks = [holdCheck(definition)]
-    await this.#register({ host, serviceId, service: undefined, checks, replacesChecks: false })
+    const { caller } = this.#parts
+    await this.#register({ host, caller, serviceId, service: undefined, checks, replacesChecks: false })
   }
 
   async #register(asked: Asked): Promise<void> {
@@ -102,10 +112,11 @@ export class ClusterOwner implements ServiceOwner {
   }
 
   /** Many programs repeat their registration every few seconds. */
-  #isRegistered({ deletedServices, deletedChecks, registration }: RegisterChange): boolean {
+  #isRegistered({ deletedServices, deletedChecks, forgotten = [], registration }: RegisterChange): boolean {
     const rows = this.#view.rows(checkTable)
     return (
-      deletedServices.length + deletedChecks.length === 0 &&
+      deletedServices.length + deletedChecks.length + forgotten.length === 0 &&
+      hasInstanceRow(this.#view, registration) &&
       instanceOf(this.#view, registration.serviceId) !== undefined &&
       registration.checks.every(({ data, terms }) => rows.get(data.id)?.terms === terms) &&
       this.#parts.registry.state.catalog.isRegistered(catalogCommand(this.#view, registration))
@@ -145,13 +156,13 @@ export class ClusterOwner implements ServiceOwner {
     return true
   }
 
-  checksForUpdate(id: string): readonly CheckData[] {
-    return checksAskedAs(this.#view, id)
+  checksForUpdate(id: string): readonly CheckRecord[] {
+    return checksAskedAs(this.#view, id).filter((check) => this.#isOnHost(check))
   }
 
   /** `settled` tells whether a new status was written. */
   updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome {
-    const checks = checksAskedAs(this.#view, id).filter((check) => only?.includes(check.id) ?? true)
+    const checks = this.checksForUpdate(id).filter((check) => only?.includes(check.id) ?? true)
     const reporting = checks.filter(({ type }) => type === 'ttl')
     if (reporting.length === 0) return checks.length === 0 ? 'unknown' : 'not-ttl'
     const { heartbeats } = this.#parts.leading()

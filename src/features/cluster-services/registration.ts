@@ -1,21 +1,28 @@
 /** Turns a registration into a log command, or refuses it with the reason. Pure. */
 import type { HeldCheck } from '../../agent/local/checks/held-check.ts'
-import { withOwnIds } from '../../agent/local/checks/own-check-ids.ts'
+import { askedId, withOwnIds } from '../../agent/local/checks/own-check-ids.ts'
 import { serviceChecksMax } from '../../api/v1/agent-services.ts'
 import { failure } from '../../base/failure.ts'
 import { reservedFor } from '../../base/rules/check-ids.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
-import type { NodeData, ServiceData, ServiceRecord } from '../../state/records.ts'
+import type { CheckRecord, NodeData, ServiceData, ServiceRecord } from '../../state/records.ts'
 import { foldCase } from '../../state/topics.ts'
+import { formerOwnerOf, formerSharersOf } from './claims.ts'
 import { checkFault } from './guard.ts'
 import { checkOf, checksAskedAs, formatTerms, registeredChecksOf } from './instances.ts'
 import {
   checkTable,
+  claimsLevel,
+  clusterNode,
+  formerKey,
+  formerTable,
   holderOf,
   instanceOf,
+  instanceTable,
   isClusterNode,
-  nodeMarker,
+  nodeNamesOf,
   type ChangeCommand,
+  type Former,
   type Registration,
   type View,
 } from './tables.ts'
@@ -26,6 +33,8 @@ export const checksMax = 100_000
 export interface Asked {
   /** The IP address of the instance's host. */
   readonly host: string
+  /** Where the request came from; empty if that is unknown. */
+  readonly caller: string
   readonly serviceId: string
   /** Undefined if checks are added to an instance that exists. */
   readonly service: ServiceData | undefined
@@ -37,17 +46,22 @@ export interface Rules {
   readonly guard: AddressGuard
   /** Throws unless the caller may change services with this name. */
   readonly requireWrite: (service: string) => void
+  /** How many checks the cluster may have after a registration of this service, beyond `checksMax`. */
+  readonly checksMaxFor: (service: string, added: number) => number
+  /** Whether a critical check is new, and has not had the time to pass. */
+  readonly isStarting: (check: CheckRecord) => boolean
 }
 
 export type RegisterChange = ChangeCommand & { readonly registration: Registration }
 
-export function planRegistration(state: View, asked: Asked, { guard, requireWrite }: Rules): RegisterChange {
+export function planRegistration(state: View, asked: Asked, rules: Rules): RegisterChange {
+  const { guard, requireWrite } = rules
   const { serviceId, service } = asked
   for (const check of asked.checks) refuseBadCheck(check, guard)
   const before = instanceOf(state, serviceId)
   const node = nodeFor(state, asked.host, before)
   const stays = before?.node === node.name
-  const rivals = rivalsOf(state, asked, node)
+  const rivals = rivalsOf(state, asked, node, rules)
   // A service that was written directly to the catalog may have the ID on this node.
   for (const { name } of [...rivals, ...[state.catalog.service(node.name, serviceId) ?? []].flat()])
     requireWrite(name)
@@ -55,8 +69,28 @@ export function planRegistration(state: View, asked: Asked, { guard, requireWrit
   const checks = withOwnIds(asked.checks, takenIds(state, { node: node.name, serviceId, deleted }))
   const given = new Set(checks.map(({ data }) => data.id))
   const others = (stays ? registeredChecksOf(state, serviceId) : []).filter(({ id }) => !given.has(id))
-  refuseTooMany(state, given, asked.replacesChecks ? 0 : others.length)
+  const name = (service ?? before)?.name ?? ''
+  refuseTooMany(state, given, asked.replacesChecks ? 0 : others.length, (added) =>
+    rules.checksMaxFor(name, added),
+  )
+  const caller = storedCaller(state, asked)
+  const formers = [
+    ...rivals.flatMap(({ id }) => formerOwnerOf(state, id)),
+    ...formerSharersOf(state, asked.replacesChecks ? others : []),
+  ]
+  const ids = checks.map(({ data }) => ({ kind: 'check', id: askedId(data.id, serviceId) }))
+  const renewed = new Set(
+    [{ kind: 'service', id: serviceId }, ...ids].flatMap((subject) =>
+      [asked.host, asked.caller].map((host) => formerKey({ ...subject, host })),
+    ),
+  )
+  const forgotten = [...renewed].filter((key) => state.rows(formerTable).get(key))
   return {
+    ...remembering(
+      state,
+      formers.filter((former) => !renewed.has(formerKey(former))),
+    ),
+    ...(forgotten.length > 0 && { forgotten }),
     type: 'change-cluster-services',
     holders: [...new Set([serviceId, ...deleted])].map((id) => holderOf(state, id)),
     deletedServices: [...deleted],
@@ -65,14 +99,32 @@ export function planRegistration(state: View, asked: Asked, { guard, requireWrit
       node,
       serviceId,
       service,
+      ...(caller && { caller }),
       checks: checks.map((check) => ({ data: check.data, terms: formatTerms(check) })),
     },
   }
 }
 
+function storedCaller(state: View, { host, caller, serviceId, service }: Asked): string | undefined {
+  if (state.formatLevel < claimsLevel) return undefined
+  if (!service) return state.rows(instanceTable).get(serviceId)?.caller
+  return caller === host ? undefined : caller
+}
+
+function remembering(state: View, formers: readonly Former[]): Pick<ChangeCommand, 'formers'> {
+  return state.formatLevel >= claimsLevel && formers.length > 0 ? { formers } : {}
+}
+
+/** Removes an instance whose program has not asked for that. */
+export function planEviction(state: View, serviceId: string): ChangeCommand {
+  return { ...planRemoval(state, serviceId), ...remembering(state, formerOwnerOf(state, serviceId)) }
+}
+
 /** Removes an instance with its checks, or only one check. */
 export function planRemoval(state: View, serviceId: string, checkId?: string): ChangeCommand {
+  const removed = registeredChecksOf(state, serviceId).filter(({ id }) => id === (checkId ?? id))
   return {
+    ...remembering(state, formerSharersOf(state, removed)),
     type: 'change-cluster-services',
     holders: [holderOf(state, serviceId)],
     deletedServices: checkId === undefined ? [serviceId] : [],
@@ -88,12 +140,9 @@ function refuseBadCheck({ data, action }: HeldCheck, guard: AddressGuard): void 
     throw failure('api.bad-request', { reason: `Invalid check ${JSON.stringify(data.id)}: ${fault}` })
 }
 
-/** Some gateways connect to the name of a node, so it is the address, unless an agent or an operator uses that name. */
 function nodeFor({ catalog }: View, address: string, before: ServiceRecord | undefined): NodeData {
   const isThere = before && catalog.nodeRecord(before.node)?.address === address
-  // Resolvers reject a colon in the target of an SRV record.
-  const label = address.replaceAll(':', '-')
-  const names = [label, `${label}-services`]
+  const names = nodeNamesOf(address)
   const name =
     (isThere ? before.node : undefined) ??
     names.find((each) => isClusterNode(catalog.nodeRecord(each))) ??
@@ -102,14 +151,15 @@ function nodeFor({ catalog }: View, address: string, before: ServiceRecord | und
     const reason = `the nodes ${names.join(' and ')} belong to others; register with the agent there, or remove one of them`
     throw failure('service.id-taken', { reason })
   }
-  return { id: '', name, address, taggedAddresses: undefined, meta: { [nodeMarker]: 'true' } }
+  return clusterNode(name, address)
 }
 
-/** The instances at other addresses that have an ID of this one, and must give way. Throws unless they are critical. */
+/** The instances at other addresses that have an ID of this one, and must give way. Throws unless they have failed. */
 function rivalsOf(
   state: View,
   { serviceId, service, checks }: Asked,
   node: NodeData,
+  { isStarting }: Rules,
 ): readonly ServiceRecord[] {
   const before = instanceOf(state, serviceId)
   // The host name of an instance may get another IP address.
@@ -125,9 +175,10 @@ function rivalsOf(
     }
   }
   for (const { what, holder } of claims) {
-    if (registeredChecksOf(state, holder.id).some(({ status }) => status === 'critical')) continue
+    const critical = registeredChecksOf(state, holder.id).filter(({ status }) => status === 'critical')
+    if (!critical.every(isStarting)) continue
     const reason =
-      `the ${what} belongs to an instance on ${holder.node}, which is not critical; heartbeats and ` +
+      `the ${what} belongs to an instance on ${holder.node}, which is ${critical.length > 0 ? 'still starting' : 'not critical'}; heartbeats and ` +
       'deregistrations name only the ID, so give each instance its own, or deregister the other first'
     throw failure('service.id-taken', { reason })
   }
@@ -150,7 +201,12 @@ function takenIds(state: View, { node, serviceId, deleted }: Place): Parameters<
   return { get, has: (id) => get(id) !== undefined }
 }
 
-function refuseTooMany(state: View, given: ReadonlySet<string>, keptCount: number): void {
+function refuseTooMany(
+  state: View,
+  given: ReadonlySet<string>,
+  keptCount: number,
+  limitFor: (added: number) => number,
+): void {
   const rows = state.rows(checkTable)
   const added = [...given].filter((id) => !rows.get(id)).length
   if (added === 0) return
@@ -158,7 +214,7 @@ function refuseTooMany(state: View, given: ReadonlySet<string>, keptCount: numbe
     const reason = `the service would have ${given.size + keptCount} checks, but may have at most ${serviceChecksMax}`
     throw failure('api.bad-request', { reason })
   }
-  if (rows.size + added > checksMax) {
+  if (rows.size + added > checksMax && rows.size + added > limitFor(added)) {
     const reason = `cluster services have ${rows.size} checks, and may have at most ${checksMax}; run agents on some of the hosts`
     throw failure('api.too-large', { reason })
   }

@@ -3,8 +3,10 @@
  * The tables add what it lacks: where an ID lives, and what a check does, which may be secret.
  */
 import { askedId } from '../../agent/local/checks/own-check-ids.ts'
-import { field, record, stamps } from '../../records/record.ts'
-import { text, type TypeOf } from '../../records/types.ts'
+import { parseIp } from '../../base/net/ip.ts'
+import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import { field, optional, record, stamps } from '../../records/record.ts'
+import { text, textOrNone, type TypeOf } from '../../records/types.ts'
 import type { RegisterCommand } from '../../state/commands/command.ts'
 import type { CheckData, CheckRecord, NodeData, ServiceData, ServiceRecord } from '../../state/records.ts'
 import {
@@ -13,10 +15,18 @@ import {
   type StateView,
   type StateWriter,
   type Table,
+  type Unstamped,
 } from '../../state/schema/table.ts'
+import { foldCase } from '../../state/topics.ts'
 import { registrationGrowth } from '../../state/usage/growth.ts'
 
-const instanceRow = record({ id: field('ServiceID', text), node: field('Node', text), ...stamps })
+const instanceRow = record({
+  id: field('ServiceID', text),
+  node: field('Node', text),
+  /** Where its last registration came from, unless that is its host. */
+  caller: optional(field('Caller', textOrNone)),
+  ...stamps,
+})
 const checkRow = record({
   id: field('CheckID', text),
   serviceId: field('ServiceID', text),
@@ -25,10 +35,33 @@ const checkRow = record({
   ...stamps,
 })
 
+/** A host that no longer has an ID, but may still use it. */
+const formerRow = record({
+  /** `service` or `check`. */
+  kind: field('Kind', text),
+  id: field('ID', text),
+  host: field('Host', text),
+  caller: field('Caller', text),
+  service: field('ServiceName', text),
+  ...stamps,
+})
+
+export type FormerRow = TypeOf<typeof formerRow>
+export type Former = Unstamped<FormerRow>
 export type InstanceRow = TypeOf<typeof instanceRow>
 export type CheckRow = TypeOf<typeof checkRow>
 
-export type View = Pick<StateView, 'rows'> & {
+/** An ID as programs know it, also if its check was renamed. */
+export interface Subject {
+  readonly kind: 'service' | 'check'
+  readonly id: string
+}
+
+export const subjectOf = ({ kind, id }: Pick<Former, 'kind' | 'id'>): string => `${kind} ${id}`
+export const formerKey = (former: Pick<Former, 'kind' | 'id' | 'host'>): string =>
+  `${former.host} ${subjectOf(former)}`
+
+export type View = Pick<StateView, 'rows' | 'formatLevel'> & {
   readonly catalog: Pick<StateView['catalog'], 'nodeRecord' | 'service' | 'check'>
 }
 
@@ -40,6 +73,17 @@ export const isClusterNode = (node: NodeData | undefined): boolean => node?.meta
 /** A direct registration in the catalog may remove the marker of a node. Its instances stay ours unless an agent owns it now. */
 function keepsInstances({ catalog }: View, node: string): boolean {
   return isClusterNode(catalog.nodeRecord(node)) || !catalog.check(node, 'serfHealth')
+}
+
+/** Some gateways connect to the name of a node, so it is the address, unless an agent or an operator uses that name. */
+export function nodeNamesOf(address: string): readonly [string, string] {
+  // Resolvers reject a colon in the target of an SRV record.
+  const label = address.replaceAll(':', '-')
+  return [label, `${label}-services`]
+}
+
+export function clusterNode(name: string, address: string): NodeData {
+  return { id: '', name, address, taggedAddresses: undefined, meta: { [nodeMarker]: 'true' } }
 }
 
 /** The catalog decides whether an instance exists: an operator may have removed it there, or an agent taken its node. */
@@ -74,6 +118,8 @@ export interface Registration {
   /** Undefined if only checks are added. */
   readonly service: ServiceData | undefined
   readonly checks: readonly { readonly data: CheckData; readonly terms: string }[]
+  /** From `claimsLevel` on. */
+  readonly caller?: string
 }
 
 /** Deletes first, then registers. The result is `done: false` if an ID has changed hands in the meantime. */
@@ -83,6 +129,9 @@ export interface ChangeCommand {
   readonly deletedServices: readonly string[]
   readonly deletedChecks: readonly string[]
   readonly registration: Registration | undefined
+  /** Both only from `claimsLevel` on. `forgotten` has keys of former owners. */
+  readonly formers?: readonly Former[]
+  readonly forgotten?: readonly string[]
 }
 
 /** Removes those of these rows that the catalog no longer has, and those of these nodes that are empty. */
@@ -91,6 +140,7 @@ export interface TidyCommand {
   readonly services: readonly string[]
   readonly checks: readonly string[]
   readonly nodes: readonly string[]
+  readonly forgotten?: readonly string[]
 }
 
 declare module '../../state/commands/command.ts' {
@@ -100,6 +150,8 @@ declare module '../../state/commands/command.ts' {
 }
 
 export const level = 4
+/** From this format level on, the tables have callers and former owners. */
+export const claimsLevel = 5
 
 const change: CommandDeclaration<ChangeCommand> = {
   type: 'change-cluster-services',
@@ -111,15 +163,16 @@ const change: CommandDeclaration<ChangeCommand> = {
     for (const id of command.deletedServices) deleteService(state, id, index)
     for (const id of command.deletedChecks) deleteCheck(state, id, index)
     if (command.registration) register(state, command.registration, index)
+    for (const key of command.forgotten ?? []) state.rows(formerTable).delete(key, index)
+    for (const former of command.formers ?? []) state.rows(formerTable).put(former, index)
     return { done: true }
   },
   registration: ({ registration }, state) => registration && catalogCommand(state, registration),
   growth({ registration }, state) {
     if (!registration) return 0
-    const { node, serviceId } = registration
     return (
       registrationGrowth(state.catalog, catalogCommand(state, registration)) +
-      state.rows(instanceTable).growth([{ id: serviceId, node: node.name }], []) +
+      state.rows(instanceTable).growth([instanceRowOf(registration)], []) +
       state.rows(checkTable).growth(checkRowsOf(registration), [])
     )
   },
@@ -129,11 +182,12 @@ const tidy: CommandDeclaration<TidyCommand> = {
   type: 'tidy-cluster-services',
   number: 77,
   level,
-  apply({ services, checks, nodes }, state, index) {
+  apply({ services, checks, nodes, forgotten = [] }, state, index) {
     const rows = state.rows(checkTable)
     for (const id of services) if (!instanceOf(state, id)) deleteService(state, id, index)
     for (const id of checks) if (!resultOf(state, rows.get(id))) deleteCheck(state, id, index)
     for (const node of nodes) deleteIfEmpty(state, node, index)
+    for (const key of forgotten) state.rows(formerTable).delete(key, index)
     return { done: true }
   },
   growth: () => 0,
@@ -146,6 +200,8 @@ export const instanceTable: Table<InstanceRow, never, never> = table({
   command: [change, tidy],
   snapshotKind: 76,
   level,
+  levelOf: ({ caller }) => (caller ? claimsLevel : level),
+  onNodeChange: makeWayForAgent,
   consul: 'none',
   lostAs: 'owners of cluster services',
   decodedAs: 'ClusterService',
@@ -168,7 +224,21 @@ export const checkTable: Table<CheckRow, never, 'service' | 'askedId'> = table({
   decodedAs: 'ClusterCheck',
 })
 
-export const tables: readonly Table[] = [instanceTable, checkTable]
+export const formerTable: Table<FormerRow, never, 'subject'> = table({
+  name: 'former owner of an ID',
+  record: formerRow,
+  key: formerKey,
+  groups: { subject: subjectOf },
+  command: [change, tidy],
+  snapshotKind: 78,
+  level: claimsLevel,
+  consul: 'none',
+  isDerived: true,
+  lostAs: 'former owners of cluster services',
+  decodedAs: 'ClusterFormerOwner',
+})
+
+export const tables: readonly Table[] = [instanceTable, checkTable, formerTable]
 
 function isOvertaken(state: View, { holders, deletedChecks, registration }: ChangeCommand): boolean {
   const ids = new Set(holders.map(({ id }) => id))
@@ -211,15 +281,66 @@ function deleteIfEmpty({ catalog }: StateWriter, node: string, index: number): v
   catalog.deregister({ type: 'deregister', node, serviceId: '', checkId: '' }, index)
 }
 
+/**
+ * An agent that has the name of a cluster node would remove the instances there, as it does with all that it does not
+ * know. Its node is registered first, so they move to the other name in that log entry.
+ */
+function makeWayForAgent(name: string, state: StateWriter, index: number): void {
+  const [{ catalog }, rows] = [state, state.rows(instanceTable)]
+  if (state.formatLevel < claimsLevel || rows.size === 0) return
+  const address = name.toLowerCase().replaceAll('-', ':')
+  const host = parseIp(address) && catalog.host(name)
+  if (!host || (host.record.id === '' && !host.check('serfHealth'))) return
+  const node = clusterNode(nodeNamesOf(address)[1], address)
+  if (!keepsInstances(state, node.name)) return
+  for (const record of host.services()) {
+    const row = rows.get(record.id)
+    if (!row || foldCase(row.node) !== foldCase(name)) continue
+    const { node: _node, createIndex: _created, modifyIndex: _modified, ...service } = record
+    const ids = [
+      maintenanceCheckId(row.id),
+      ...state
+        .rows(checkTable)
+        .where('service', row.id)
+        .map(({ id }) => id),
+    ]
+    const checks = ids.flatMap((id) => catalog.check(name, id) ?? []).map(checkDataOf)
+    catalog.register({ type: 'register', node, skipNodeUpdate: true, service, checks }, index)
+    rows.put({ ...row, node: node.name }, index)
+    catalog.deregister({ type: 'deregister', node: name, serviceId: row.id, checkId: '' }, index)
+  }
+}
+
+export function checkDataOf(record: CheckRecord): CheckData {
+  const {
+    node: _node,
+    modifyIndex: _modified,
+    createIndex: _created,
+    serviceName: _name,
+    serviceTags: _tags,
+    ...data
+  } = record
+  return data
+}
+
 function register(state: StateWriter, registration: Registration, index: number): void {
-  const { node, serviceId } = registration
+  const { serviceId } = registration
   state.catalog.register(catalogCommand(state, registration), index)
   const [instances, checks] = [state.rows(instanceTable), state.rows(checkTable)]
-  if (instances.get(serviceId)?.node !== node.name) instances.put({ id: serviceId, node: node.name }, index)
+  if (!hasInstanceRow(state, registration)) instances.put(instanceRowOf(registration), index)
   for (const row of checkRowsOf(registration)) {
     const before = checks.get(row.id)
     if (before?.terms !== row.terms || before.serviceId !== serviceId) checks.put(row, index)
   }
+}
+
+function instanceRowOf({ serviceId, node, caller }: Registration): Unstamped<InstanceRow> {
+  return { id: serviceId, node: node.name, ...(caller && { caller }) }
+}
+
+export function hasInstanceRow(state: View, { serviceId, node, caller }: Registration): boolean {
+  const row = state.rows(instanceTable).get(serviceId)
+  return row?.node === node.name && row.caller === caller
 }
 
 function checkRowsOf({ serviceId, checks }: Registration): readonly Omit<CheckRow, keyof typeof stamps>[] {

@@ -33,7 +33,7 @@ async function twoServers() {
   for (let at = 0; at < hosts; at++) await world.register(`web-${at}`, `10.1.1.${at}`, { Check })
   registry.apply({ type: 'set-metadata', key: 'server-secret', value: 'secret' })
   const board = new JobBoard(registry.state, clock)
-  const writer = new StatusWriter({ registry, settings, log, metrics })
+  const writer = new StatusWriter({ registry, board, settings, log, metrics })
   const coordinator = new Coordinator({ registry, board, writer, clock })
   const seen = { roster: '', failing: new Set<string>() }
   const ask: ApiHandler = async ({ path, body }) => {
@@ -57,6 +57,7 @@ async function twoServers() {
       settings,
       clock,
       random: seededRandom(1),
+      metrics,
     })
     onTestFinished(prober.start())
     return prober

@@ -86,6 +86,30 @@ test('an instance that is removed from the catalog is unknown at once, and leave
   await world.pass(4_000)
   expect([world.nodes(), tables.map((table) => world.registry.state.table(table).rows().size)]).toEqual([
     [],
-    [0, 0],
+    [0, 0, 0],
   ])
+})
+
+test('a failing check shows its new reasons at a limited rate, and is still removed in time', async () => {
+  const world = await withInstance()
+  const output = (): string | undefined => world.registry.state.catalog.check(host, 'service:a')?.output
+  for (const note of ['starting', 'database-down']) await world.send(`PUT check/fail/service:a?note=${note}`)
+  expect(output()).toBe('database-down')
+  const { index } = world.registry
+  for (const note of [1, 2, 3]) {
+    await world.pass(8_000)
+    await world.send(`PUT check/fail/service:a?note=retry-${note}`)
+  }
+  expect(world.registry.index).toBe(index)
+  await world.pass(7_000)
+  expect(output()).toBe('retry-3')
+  await world.pass(31_000)
+  expect(world.nodes()).toEqual([])
+})
+
+test('a failing check says when its program has fallen silent', async () => {
+  const world = await withInstance()
+  await world.send('PUT check/fail/service:a?note=down')
+  await world.pass(11_000)
+  expect(world.registry.state.catalog.check(host, 'service:a')?.output).toMatch(/^TTL expired.*: down$/)
 })

@@ -5,7 +5,9 @@ import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { probeOf } from '../../../src/agent/local/probes/index.ts'
 import type { ProbeResult } from '../../../src/agent/local/probes/probe.ts'
+import { silentMetrics } from '../../../src/base/metrics.ts'
 import { Contact } from '../../../src/features/cluster-services/checks/contact.ts'
+import { Doubts } from '../../../src/features/cluster-services/checks/doubts.ts'
 import { externalTerms } from '../../../src/features/cluster-services/checks/external.ts'
 import { JobBoard } from '../../../src/features/cluster-services/checks/job-board.ts'
 import { openProbesMax, sharedProbe } from '../../../src/features/cluster-services/checks/shared-probe.ts'
@@ -69,6 +71,7 @@ function run(
     contact,
     clock: new ManualClock(),
     open,
+    doubts: { note() {} },
     onDoubt,
     onGuard: () => false,
   }
@@ -201,4 +204,47 @@ test('servers check only external nodes, and only while no consul-esm is passing
     })
     await clock.advanceUntil(() => board.jobs.size === count)
   }
+})
+
+test('failures are discarded twice in a row at most, and that is reported', async () => {
+  const clock = new ManualClock()
+  const doubts = new Doubts(clock, silentMetrics)
+  const parts = {
+    guard: guardOf([]),
+    contact: { confirm: async () => false },
+    clock,
+    open: { count: 0 },
+    doubts,
+  }
+  const probe = sharedProbe(http('http://127.0.0.1:1/'), 100, {
+    ...parts,
+    onDoubt() {},
+    onGuard: () => false,
+  })
+  const seen = []
+  for (const _ of [1, 2, 3, 4]) {
+    const { isInconclusive = false } = await new Promise<ProbeResult>((resolve) => probe(resolve))
+    seen.push(`${isInconclusive} ${doubts.conditions()[0]?.code}`)
+  }
+  expect(seen).toEqual(['true undefined', 'true undefined', 'false probes-delayed', 'false probes-delayed'])
+})
+
+test('an external node that loses its marker is reported until it has it again', async () => {
+  const { registry, clock, api } = registryWorld()
+  registry.apply({ type: 'raise-format-level', level: 4 })
+  const board = new JobBoard(registry.state, clock)
+  onTestFinished(board.start())
+  const abandonedAfter = async (more: object): Promise<readonly string[]> => {
+    await ask(api, 'PUT /v1/catalog/register', { body: { Node: 'db', Address: '10.1.4.2', ...more } })
+    const endMs = clock.nowMs() + 5_000
+    clock.after(5_000, () => {})
+    await clock.advanceUntil(() => clock.nowMs() >= endMs)
+    return board.abandoned.map(({ id }) => id)
+  }
+  const NodeMeta = { 'external-node': 'true' }
+  expect(
+    await abandonedAfter({ NodeMeta, Check: { Name: 'port', Definition: { TCP: '10.1.4.2:1' } } }),
+  ).toEqual([])
+  expect(await abandonedAfter({ Service: { Service: 'second' } })).toEqual(['port'])
+  expect(await abandonedAfter({ NodeMeta })).toEqual([])
 })

@@ -11,6 +11,8 @@ import { silentMetrics as metrics } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import type { AgentConfig } from '../../../src/config/config.ts'
 import { open } from '../../../src/features/cluster-services/on-server.ts'
+import { presencePath } from '../../../src/features/cluster-services/routes.ts'
+import { replyOf, type ApiHandler } from '../../../src/ports/request.ts'
 import type { ClusterPorts } from '../../../src/server/tasks.ts'
 import { nothingDefined, usualChecks as checks } from '../../agent/local/builders.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
@@ -60,7 +62,10 @@ export async function clusterWorld({ level = 4, networks = ['10.1.0.0/16', 'fd00
     status: 'alive',
     tags: { role: 'consul', id: 'old', port: '8300', format: String(level) },
   }
-  const cluster = { pool: { members: () => [oldServer] }, ask: classified(leader) } as unknown as ClusterPorts
+  // This server gets no share of the probes, because their targets are made up.
+  const askLeader: ApiHandler = async (request) =>
+    request.path === presencePath ? replyOf(new Error('no probes')) : classified(leader)(request)
+  const cluster = { pool: { members: () => [oldServer] }, ask: askLeader } as unknown as ClusterPorts
   const core = { self, local, clock } as unknown as AgentContext
   const agent = dispatcher(
     [...bindRoutes(agentRoutes, core), ...(feature.agentHandlers?.(core) ?? [])],

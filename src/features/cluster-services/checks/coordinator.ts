@@ -1,6 +1,7 @@
 /** On the leader: knows which servers probe, and takes their results. */
 import { timingSafeEqual } from 'node:crypto'
 import type { Clock } from '../../../base/clock.ts'
+import type { Condition } from '../../../base/condition.ts'
 import { failure } from '../../../base/failure.ts'
 import type { RunResult } from '../../../ports/local-services.ts'
 import type { Registry } from '../../../ports/registry.ts'
@@ -8,7 +9,9 @@ import { parseDurationMs } from '../../../base/duration.ts'
 import type { CheckRecord } from '../../../state/index.ts'
 import { keyOf, type JobBoard } from './job-board.ts'
 import type { Presence, Report, Result, Roster } from './messages.ts'
+import { shareAmong } from './sharing.ts'
 import type { StatusWriter } from './status-writer.ts'
+import { Witnesses } from './witnesses.ts'
 
 interface CoordinatorParts {
   readonly registry: Pick<Registry, 'state' | 'readBarrier' | 'newId' | 'hashOf'>
@@ -20,6 +23,8 @@ interface CoordinatorParts {
 /** After this long without a word from a server, the others take over its probes. */
 export const presenceMs = 1_500
 const runsMax = 1_024
+/** A server that was present within this time is expected back, so no other one counts as the only one. */
+const absenceMs = 60_000
 
 interface RequestedRun {
   readonly key: string
@@ -29,12 +34,31 @@ interface RequestedRun {
 export class Coordinator {
   readonly #parts: CoordinatorParts
   readonly #beganMs: number
-  readonly #present = new Map<string, { readonly seenMs: number; readonly isFailing: boolean }>()
+  readonly #present = new Map<string, Presence & { readonly seenMs: number }>()
+  readonly #witnesses: Witnesses
+  #serverOf = shareAmong([])
   readonly #runs = new Map<string, RequestedRun>()
 
   constructor(parts: CoordinatorParts) {
     this.#parts = parts
     this.#beganMs = parts.clock.nowMs()
+    this.#witnesses = new Witnesses({
+      ...parts,
+      newId: () => parts.registry.newId(),
+      serverOf: (key) => this.#serverOf(key),
+      witnesses: () =>
+        this.#seenWithin(presenceMs).flatMap(({ Server, IsWitness }) => (IsWitness ? Server : [])),
+      runAgain: ({ check }) => this.requestRun(check),
+    })
+  }
+
+  conditions(): readonly Condition[] {
+    return this.#witnesses.conditions()
+  }
+
+  #seenWithin(ms: number): readonly Presence[] {
+    const nowMs = this.#parts.clock.nowMs()
+    return [...this.#present.values()].filter(({ seenMs }) => nowMs - seenMs <= ms)
   }
 
   /** Results need no token, so nobody but a server may send them. */
@@ -47,43 +71,55 @@ export class Coordinator {
   }
 
   /** An answer proves that the server is in contact with a majority. */
-  async notePresence({ Server: server, IsFailing: isFailing }: Presence): Promise<Roster> {
+  async notePresence(presence: Presence): Promise<Roster> {
     const { registry, clock } = this.#parts
     await registry.readBarrier('consistent')
     const nowMs = clock.nowMs()
-    this.#present.set(server, { seenMs: nowMs, isFailing })
-    for (const [name, { seenMs }] of this.#present)
-      if (nowMs - seenMs > presenceMs) this.#present.delete(name)
-    const all = [...this.#present.keys()].toSorted()
-    const working = all.filter((name) => !this.#present.get(name)?.isFailing)
+    this.#present.set(presence.Server, { ...presence, seenMs: nowMs })
+    for (const [name, { seenMs }] of this.#present) if (nowMs - seenMs > absenceMs) this.#present.delete(name)
+    const all = this.#seenWithin(presenceMs)
+      .map(({ Server }) => Server)
+      .toSorted()
+    const working = all.filter((name) => !this.#present.get(name)?.IsFailing)
+    // If the probes of all servers fail, the targets are at fault.
+    const servers = working.length > 0 ? working : all
+    this.#serverOf = shareAmong(servers)
     return {
-      // If the probes of all servers fail, the targets are at fault.
-      Servers: working.length > 0 ? working : all,
+      Servers: servers,
+      Repeats: this.#witnesses.requestsFor(presence.Server),
+      AsksWitnesses: true,
       IsComplete: nowMs - this.#beganMs >= presenceMs / 2,
       Runs: Array.from(this.#runs, ([id, { key }]) => ({ ID: id, Key: key })),
     }
   }
 
   /** Resolves when the catalog has the results. */
-  async accept({ Results, Runs }: Report): Promise<void> {
-    await Promise.all(Results.map((result) => this.#accept(result)))
+  async accept({ Server, Results, Runs }: Report): Promise<void> {
+    for (const run of Runs) this.#witnesses.accept(Server, run)
+    await Promise.all(Results.map((result) => this.#accept(Server, result)))
     for (const { ID, Status, Output } of Runs) this.#runs.get(ID)?.finish({ status: Status, output: Output })
   }
 
-  #accept({
-    Node: node,
-    CheckID: id,
-    Index: index,
-    Status: status,
-    Output: output,
-    IsOverdue,
-  }: Result): Promise<void> {
+  #accept(
+    sender: string,
+    { Node: node, CheckID: id, Index: index, Status: status, Output: output, IsOverdue }: Result,
+  ): Promise<void> {
     const { board, writer } = this.#parts
     const job = board.jobs.get(keyOf({ node, id }))
-    if (IsOverdue && job?.check.modifyIndex === index) return writer.deregister(job)
+    if (IsOverdue && job?.check.modifyIndex === index) {
+      const server = sender || (this.#serverOf(job.key) ?? '')
+      if (this.#isOnly(server)) return writer.deregister(job)
+      this.#witnesses.askRemoval(job, server)
+    }
     return writer.write({ node, id }, (check) =>
       check.modifyIndex === index ? { status, output } : undefined,
     )
+  }
+
+  /** A new leader has not heard from all yet. */
+  #isOnly(server: string): boolean {
+    const hasHeardAll = this.#parts.clock.nowMs() - this.#beganMs >= 4 * presenceMs
+    return hasHeardAll && this.#seenWithin(absenceMs).every(({ Server }) => Server === server)
   }
 
   /** Asks the server that has the check to run it now. Resolves with undefined if no result arrives. */

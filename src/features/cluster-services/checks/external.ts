@@ -1,14 +1,30 @@
 /** Reads the checks of external nodes, by the conventions of consul-esm. Pure. */
 import { intervalMsMin, rulesOf } from '../../../agent/local/checks/held-check.ts'
+import type { Condition } from '../../../base/condition.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import { checkDefinition, readCheckBody } from '../../../consul-json/check-body.ts'
 import { decodeBody } from '../../../records/decode.ts'
 import type { StateReader } from '../../../state/reader.ts'
-import type { CheckData, NodeData } from '../../../state/records.ts'
+import type { CheckData, CheckRecord, NodeData } from '../../../state/records.ts'
 import { isNetworkAction } from '../guard.ts'
 import type { Terms } from '../instances.ts'
 
 export const isExternalNode = ({ meta }: NodeData): boolean => meta?.['external-node'] === 'true'
+
+/** A registration without `NodeMeta` removes the marker, and the checks of the node then keep their status for ever. */
+export function isAbandoned({ catalog }: StateReader, { node, id, createIndex }: CheckRecord): boolean {
+  const [record, check] = [catalog.nodeRecord(node), catalog.check(node, id)]
+  return !!record && !isExternalNode(record) && check?.createIndex === createIndex && !!externalTerms(check)
+}
+
+export function abandonedConditions(checks: readonly CheckRecord[]): readonly Condition[] {
+  const [check] = checks
+  if (!check) return []
+  const message =
+    `checks keep their last status, because their node has lost the metadata external-node=true: ${checks.length}, such as ` +
+    `${JSON.stringify(check.id)} of ${JSON.stringify(check.node)}; register the node with that NodeMeta again, and send it or SkipNodeUpdate with each service`
+  return [{ code: 'external-checks-stopped', message }]
+}
 
 /** It registers itself under this name, and shares the nodes among its passing instances. */
 export function isEsmRunning(state: StateReader): boolean {

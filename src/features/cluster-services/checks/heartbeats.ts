@@ -11,7 +11,7 @@ import type { RunResult } from '../../../ports/local-services.ts'
 import type { CheckRecord, StateReader } from '../../../state/index.ts'
 import { checkTable } from '../tables.ts'
 import { isOverdue, keyOf, type Job, type JobBoard } from './job-board.ts'
-import { isNews, type StatusWriter } from './status-writer.ts'
+import { isNews, type Finding, type StatusWriter } from './status-writer.ts'
 
 interface HeartbeatParts {
   readonly state: StateReader
@@ -26,11 +26,25 @@ const tickMs = 250
 /** Leaves room in Raft's queue for other writes when thousands expire together. */
 const writesMax = 256
 
+/** Programs put counters and times into their notes, and each new reason is a log entry. */
+const reasonEveryMs = 30_000
+
+interface Reason {
+  /** Another instance may take over the ID. */
+  readonly createIndex: number
+  /** What the program has reported last. */
+  readonly latest: RunResult
+  /** The output in the catalog may be replaced from then on. */
+  readonly openAtMs: number
+}
+
 export class Heartbeats {
   readonly #parts: HeartbeatParts
   readonly #received: Meter
   /** By check ID, in the time of `#now`. */
   readonly #renewedAtMs = new Map<string, number>()
+  /** By check ID, for checks that do not pass. */
+  readonly #reasons = new Map<string, Reason>()
   readonly #writing = new Set<string>()
   #restores: number
   /** The time that this server has led and was running. While it was suspended, no heartbeat could arrive. */
@@ -70,7 +84,40 @@ export class Heartbeats {
       settings.outputBytesMax,
     )
     const result = { status, output: cutOutput(output, bytesMax) }
-    return writer.write(check, (current) => (current.createIndex === check.createIndex ? result : undefined))
+    if (status === 'passing') this.#reasons.delete(check.id)
+    else
+      this.#reasons.set(check.id, {
+        openAtMs: 0,
+        ...this.#reasonOf(check),
+        createIndex: check.createIndex,
+        latest: result,
+      })
+    return writer.write(check, (current) =>
+      current.createIndex === check.createIndex ? this.#weigh(current, result) : undefined,
+    )
+  }
+
+  /** Lets the result replace the reason of the check, unless that has happened a moment ago. */
+  #weigh(check: CheckRecord, result: RunResult): Finding {
+    if (isNews(check, result) || !this.#isNewReason(check, result)) return result
+    const { latest = result } = this.#reasonOf(check) ?? {}
+    this.#reasons.set(check.id, {
+      createIndex: check.createIndex,
+      latest,
+      openAtMs: this.#awakeMs + reasonEveryMs,
+    })
+    return { ...result, isNewReason: true }
+  }
+
+  #reasonOf({ id, createIndex }: CheckRecord): Reason | undefined {
+    const reason = this.#reasons.get(id)
+    return reason?.createIndex === createIndex ? reason : undefined
+  }
+
+  #isNewReason(check: CheckRecord, result: RunResult): boolean {
+    if (this.#parts.settings.discardOutput || check.status !== result.status) return false
+    const isOpen = (this.#reasonOf(check)?.openAtMs ?? 0) <= this.#awakeMs
+    return isOpen && isNews(check, { ...result, isNewReason: true })
   }
 
   #now(): number {
@@ -82,6 +129,7 @@ export class Heartbeats {
       this.#restores = state.restores
       this.#beganMs = this.#awakeMs
       this.#renewedAtMs.clear()
+      this.#reasons.clear()
     }
     return this.#awakeMs
   }
@@ -89,18 +137,29 @@ export class Heartbeats {
   #look(): void {
     const { board, writer, settings, clock } = this.#parts
     const nowMs = this.#now()
-    const expired = { status: 'critical', output: settings.discardOutput ? '' : expiredOutput('') } as const
     for (const job of board.jobs.values()) {
       const { check, terms } = job
       if (terms.action.kind !== 'ttl') continue
       const { ttlMs } = terms.action
       if (!this.#renewedAtMs.has(check.id)) this.#renewedAtMs.set(check.id, nowMs)
       const isLate = (): boolean => this.#awakeMs - (this.#renewedAtMs.get(check.id) ?? Infinity) >= ttlMs
+      const found = (): RunResult | undefined => {
+        const { latest } = this.#reasonOf(check) ?? {}
+        if (!isLate()) return latest?.status === check.status ? latest : undefined
+        const last = latest?.output ?? (check.status === 'passing' ? '' : check.output)
+        return { status: 'critical', output: settings.discardOutput ? '' : expiredOutput(last) }
+      }
+      const result = found()
       // After an outage of the servers, a program gets one TTL to report that it is healthy.
       if (isOverdue(job, clock.nowMs()) && nowMs - this.#beganMs >= ttlMs)
         this.#once(job, () => writer.deregister(job))
-      else if (isLate() && isNews(check, expired))
-        this.#once(job, () => writer.write(check, () => (isLate() ? expired : undefined)))
+      else if (result && (isNews(check, result) || this.#isNewReason(check, result))) {
+        const decide = (current: CheckRecord): Finding | undefined => {
+          const now = current.modifyIndex === check.modifyIndex ? found() : undefined
+          return now && this.#weigh(current, now)
+        }
+        this.#once(job, () => writer.write(check, decide))
+      }
     }
   }
 
@@ -122,6 +181,7 @@ export class Heartbeats {
 
   #forgetRemoved(): void {
     const rows = this.#parts.state.table(checkTable).rows()
-    for (const id of this.#renewedAtMs.keys()) if (!rows.get(id)) this.#renewedAtMs.delete(id)
+    for (const kept of [this.#renewedAtMs, this.#reasons])
+      for (const id of kept.keys()) if (!rows.get(id)) kept.delete(id)
   }
 }

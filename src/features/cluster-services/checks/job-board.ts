@@ -14,7 +14,7 @@ import {
   resultOf,
   type TidyCommand,
 } from '../tables.ts'
-import { externalTerms, isEsmRunning, isExternalNode } from './external.ts'
+import { externalTerms, isAbandoned, isEsmRunning, isExternalNode } from './external.ts'
 
 export interface Job {
   readonly key: string
@@ -24,8 +24,10 @@ export interface Job {
   /** The text that `terms` was read from. */
   readonly source: string
   readonly isExternal: boolean
-  /** When this server first saw this version of the check. It survives elections. */
+  /** When this server first saw the check with this status and these terms. It survives elections. */
   readonly sinceMs: number
+  /** Until then, the check is critical only because it is new. */
+  readonly startingUntilMs: number
 }
 
 export const keyOf = ({ node, id }: Pick<CheckRecord, 'node' | 'id'>): string =>
@@ -35,6 +37,12 @@ export const keyOf = ({ node, id }: Pick<CheckRecord, 'node' | 'id'>): string =>
 export function isOverdue({ check, terms, sinceMs }: Job, nowMs: number): boolean {
   const limitMs = terms.deregisterCriticalAfterMs
   return check.status === 'critical' && check.serviceId !== '' && !!limitMs && nowMs - sinceMs >= limitMs
+}
+
+/** How long a new check may need to pass. */
+function startMsOf({ action, successBeforePassing }: Terms): number {
+  if (action.kind === 'ttl') return action.ttlMs
+  return 'intervalMs' in action ? action.timeoutMs + action.intervalMs * Math.max(1, successBeforePassing) : 0
 }
 
 export type Leftovers = Omit<TidyCommand, 'type'>
@@ -47,9 +55,13 @@ const pauseFactor = 20
 export class JobBoard {
   jobs: ReadonlyMap<string, Job> = new Map()
   leftovers: Leftovers = { services: [], checks: [], nodes: [] }
+  /** Checks that servers ran until their node lost `external-node`. */
+  abandoned: readonly CheckRecord[] = []
   readonly #state: StateReader
   readonly #clock: Clock
   readonly #listeners = new Set<() => void>()
+  /** By key: healthy versions of checks, until a scan has seen a later one. */
+  readonly #healthy = new Map<string, CheckRecord>()
   #restores = 0
 
   constructor(state: StateReader, clock: Clock) {
@@ -61,6 +73,18 @@ export class JobBoard {
   onScan(listener: () => void): Stop {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
+  }
+
+  /** The leader says this before it changes the status, because a scan may miss a short time of health. */
+  noteHealthy(check: CheckRecord): void {
+    this.#healthy.set(keyOf(check), check)
+  }
+
+  /** Whether a critical check is new, and has not had the time to pass. */
+  isStarting(check: CheckRecord): boolean {
+    const job = this.jobs.get(keyOf(check))
+    if (this.#healthy.get(keyOf(check))?.createIndex === check.createIndex) return false
+    return job?.check.createIndex !== check.createIndex || this.#clock.nowMs() < job.startingUntilMs
   }
 
   start(): Stop {
@@ -103,6 +127,7 @@ export class JobBoard {
     const view = viewOf(state)
     if (state.formatLevel < level) return
     const known = this.#restores === state.restores ? this.jobs : new Map<string, Job>()
+    if (this.#restores !== state.restores) this.#healthy.clear()
     this.#restores = state.restores
     const jobs = new Map<string, Job>()
     const leftovers = { services: [] as string[], checks: [] as string[], nodes: [] as string[] }
@@ -129,7 +154,15 @@ export class JobBoard {
         }
       }
     }
+    const ended = [...known.values()].filter(({ key, isExternal }) => isExternal && !jobs.has(key))
+    this.abandoned = [...this.abandoned, ...ended.map(({ check }) => check)].filter((check) =>
+      isAbandoned(state, check),
+    )
     this.jobs = jobs
+    for (const [key, { node, id, modifyIndex }] of this.#healthy) {
+      const isSeen = (jobs.get(key)?.check.modifyIndex ?? 0) > modifyIndex
+      if (isSeen || !state.catalog.check(node, id)) this.#healthy.delete(key)
+    }
     this.leftovers = leftovers
   }
 
@@ -142,6 +175,19 @@ export class JobBoard {
     const source = stored ?? JSON.stringify(check.definition)
     const read = (): Terms | undefined => (isExternal ? externalTerms(check) : parseTerms(source))
     const terms = before?.source === source ? before.terms : read()
-    return terms && { key, check, terms, source, isExternal, sinceMs: this.#clock.nowMs() }
+    if (!terms) return undefined
+    const nowMs = this.#clock.nowMs()
+    const earlier = before?.check.createIndex === check.createIndex ? before : undefined
+    const wasHealthy =
+      check.status !== 'critical' || this.#healthy.get(key)?.createIndex === check.createIndex
+    const startingUntilMs = wasHealthy ? -Infinity : (earlier?.startingUntilMs ?? nowMs + startMsOf(terms))
+    const hasOnlyNewReason =
+      !wasHealthy &&
+      terms.action.kind === 'ttl' &&
+      earlier?.terms === terms &&
+      earlier.check.status === 'critical' &&
+      earlier.check.output !== check.output
+    const sinceMs = hasOnlyNewReason ? earlier.sinceMs : nowMs
+    return { key, check, terms, source, isExternal, sinceMs, startingUntilMs }
   }
 }

@@ -74,7 +74,7 @@ export class LeaderLine {
     while (!this.#stopping.cancelled) {
       const askedMs = clock.nowMs()
       const isCurrent = registry.isCaughtUp() && registry.contact().lastContactMs <= stateAgeMsMax
-      const presence: Presence = { Server: nodeName, IsFailing: isFailing() }
+      const presence: Presence = { Server: nodeName, IsFailing: isFailing(), IsWitness: true }
       const body = isCurrent && isNeeded() && (await this.#put(presencePath, presence, presenceTimeoutMs))
       if (body && !this.#stopping.cancelled) {
         contact.noteAnswer(askedMs)
@@ -95,7 +95,7 @@ export class LeaderLine {
       const runs = this.#results.size === 0 ? this.#runs.splice(0) : []
       const answer = await this.#put(
         resultsPath,
-        { Results: [...batch.values()], Runs: runs },
+        { Server: this.#parts.nodeName, Results: [...batch.values()], Runs: runs },
         reportTimeoutMs,
       )
       if (!answer) this.#parts.onLost([...batch.keys()])

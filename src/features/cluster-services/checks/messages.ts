@@ -13,10 +13,15 @@ export const readPresence = object(
     Server: text,
     /** All probes of this server fail, which may be its own fault. */
     IsFailing: flag,
+    /** It repeats the probes of others. Servers of 0.4.0 do not. */
+    IsWitness: flag,
   },
   lenient,
 )
 export type Presence = ReturnType<typeof readPresence>
+
+const readRunRequest = object({ ID: text, Key: text }, lenient)
+export type RunRequest = ReturnType<typeof readRunRequest>
 
 export const readRoster = object(
   {
@@ -25,7 +30,11 @@ export const readRoster = object(
     /** False while a new leader may not have heard from all of them. */
     IsComplete: flag,
     /** The checks that somebody wants to run now. */
-    Runs: list(object({ ID: text, Key: text }, lenient)),
+    Runs: list(readRunRequest),
+    /** The checks of others that this server should probe once. */
+    Repeats: list(readRunRequest),
+    /** The leader asks other servers before it removes an instance. One of 0.4.0 does not. */
+    AsksWitnesses: flag,
   },
   lenient,
 )
@@ -49,5 +58,13 @@ export type Result = ReturnType<typeof readResult>
 const readRun = object({ ID: text, Status: status, Output: text }, lenient)
 export type FinishedRun = ReturnType<typeof readRun>
 
-export const readReport = object({ Results: list(readResult), Runs: list(readRun) }, lenient)
+export const readReport = object(
+  {
+    /** Empty from a server of 0.4.0. */
+    Server: text,
+    Results: list(readResult),
+    Runs: list(readRun),
+  },
+  lenient,
+)
 export type Report = ReturnType<typeof readReport>

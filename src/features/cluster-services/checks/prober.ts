@@ -4,6 +4,7 @@ import { LiveCheck } from '../../../agent/local/checks/live-check.ts'
 import type { ProbeResult } from '../../../agent/local/probes/probe.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
+import type { Metrics } from '../../../base/metrics.ts'
 import type { Random } from '../../../base/random.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
@@ -13,10 +14,12 @@ import type { RegistryReader } from '../../../ports/registry.ts'
 import type { ApiHandler } from '../../../ports/request.ts'
 import { isNetworkAction, type NetworkAction } from '../guard.ts'
 import { Contact } from './contact.ts'
+import { Doubts } from './doubts.ts'
 import { isOverdue, type Job, type JobBoard } from './job-board.ts'
 import { LeaderLine } from './leader-line.ts'
 import type { Roster } from './messages.ts'
-import { sharedProbe } from './shared-probe.ts'
+import { Repeats } from './repeats.ts'
+import { sharedProbe, type ProbeParts } from './shared-probe.ts'
 import { shareAmong } from './sharing.ts'
 import { isNews } from './status-writer.ts'
 
@@ -29,6 +32,7 @@ interface ProberParts {
   readonly settings: ChecksConfig
   readonly clock: Clock
   readonly random: Random
+  readonly metrics: Metrics
 }
 
 interface Running {
@@ -47,13 +51,15 @@ const failingHostsMin = 3
 
 export class Prober {
   readonly #parts: ProberParts
-  readonly #contact: Contact
+  readonly #shared: ProbeParts & { readonly doubts: Doubts }
+  readonly #repeats: Repeats
   readonly #line: LeaderLine
   readonly #running = new Map<string, Running>()
-  readonly #open = { count: 0 }
   #servers: readonly string[] = []
   #requestedRuns = new Set<string>()
   #isNeeded = false
+  /** A leader of 0.4.0 would remove an instance on the word of one server, even if there are others. */
+  #mayAskRemoval = false
   /** All probes of this server have failed, and none has succeeded since. */
   #isFailing = false
   /** The others have taken over. This server keeps probing its old share to notice its recovery, and reports nothing. */
@@ -62,10 +68,19 @@ export class Prober {
 
   constructor(parts: ProberParts) {
     this.#parts = parts
-    this.#contact = new Contact(parts.clock)
+    const { guard, clock, metrics, board, settings } = parts
+    const contact = new Contact(clock)
+    this.#shared = { guard, clock, contact, open: { count: 0 }, doubts: new Doubts(clock, metrics) }
+    this.#repeats = new Repeats({
+      ...this.#shared,
+      board,
+      clock,
+      outputBytesMaxOf: ({ terms, check }) => outputLimit(settings, { ...terms, data: check }),
+      report: (run) => this.#line.reportRun(run),
+    })
     this.#line = new LeaderLine({
       ...parts,
-      contact: this.#contact,
+      contact,
       isNeeded: () => this.#isNeeded,
       isFailing: () => this.#isFailing,
       onRoster: (roster) => this.#follow(roster),
@@ -80,13 +95,18 @@ export class Prober {
   start(): Stop {
     const stopChecks = (): void => {
       this.#assigning = 'stopped'
+      this.#repeats.follow([])
       for (const key of this.#running.keys()) this.#stop(key)
     }
     return stopAll([stopChecks, this.#line.start(), this.#parts.board.onScan(() => this.#assign())])
   }
 
   conditions(): readonly Condition[] {
-    return [...this.#refusedConditions(), ...this.#unreachableConditions()]
+    return [
+      ...this.#refusedConditions(),
+      ...this.#unreachableConditions(),
+      ...this.#shared.doubts.conditions(),
+    ]
   }
 
   /** The server is only at fault if another one reaches a target. */
@@ -112,7 +132,9 @@ export class Prober {
     return [{ code: 'external-checks-refused', message }]
   }
 
-  #follow({ Servers, IsComplete, Runs }: Roster): void {
+  #follow({ Servers, IsComplete, Runs, Repeats: repeats, AsksWitnesses }: Roster): void {
+    this.#repeats.follow(repeats)
+    this.#mayAskRemoval = AsksWitnesses || (IsComplete && Servers.length === 1)
     const wasExcluded = this.#isExcluded
     // A new leader may not have heard from the servers that work.
     if (wasExcluded && !IsComplete) return
@@ -201,14 +223,11 @@ export class Prober {
   }
 
   #start(job: Job, action: NetworkAction, firstRunMs: number): void {
-    const { guard, settings, clock, random } = this.#parts
+    const { settings, clock, random } = this.#parts
     // The board measures how long a check has been critical, because the check may move between servers.
     const held = { ...job.terms, data: job.check, deregisterCriticalAfterMs: undefined }
     const probe = sharedProbe(action, outputLimit(settings, held), {
-      guard,
-      clock,
-      contact: this.#contact,
-      open: this.#open,
+      ...this.#shared,
       onDoubt: () => void live.runNow(),
       // An external node did not ask to be probed, so enabling the feature must not fail it.
       onGuard: (isRefused) => (running.isRefused = isRefused) && job.isExternal,
@@ -237,7 +256,11 @@ export class Prober {
     if (!last || this.#isExcluded) return
     const { key, check } = job
     const result = { status: last.status, output: this.#outputOf(last) }
-    const IsOverdue = isFresh && last.status === 'critical' && isOverdue(job, this.#parts.clock.nowMs())
+    const IsOverdue =
+      isFresh &&
+      this.#mayAskRemoval &&
+      last.status === 'critical' &&
+      isOverdue(job, this.#parts.clock.nowMs())
     if (!IsOverdue && !isNews(check, result)) return this.#line.report(key, undefined)
     const { node: Node, id: CheckID, modifyIndex: Index } = check
     this.#line.report(key, { Node, CheckID, Index, Status: result.status, Output: result.output, IsOverdue })

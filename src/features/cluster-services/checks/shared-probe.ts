@@ -6,11 +6,13 @@ import type { Clock } from '../../../base/clock.ts'
 import type { AddressGuard } from '../../../ports/local-services.ts'
 import type { NetworkAction } from '../guard.ts'
 import type { Contact } from './contact.ts'
+import type { Doubts } from './doubts.ts'
 
 export interface ProbeParts {
   readonly guard: AddressGuard
   readonly contact: Pick<Contact, 'confirm'>
   readonly clock: Pick<Clock, 'nowMs'>
+  readonly doubts: Pick<Doubts, 'note'>
   /** Shared by all probes of this server. */
   readonly open: { count: number }
 }
@@ -25,6 +27,9 @@ export interface ProbeEvents {
 /** Raft needs file descriptors too, even if thousands of targets stop answering. */
 export const openProbesMax = 4_096
 
+/** So many failures in a row count even if each has met a gap in the contact with the leader. */
+export const attemptsMax = 3
+
 const inconclusive: ProbeResult = { status: 'critical', output: '', isInconclusive: true }
 
 export function sharedProbe(
@@ -32,14 +37,22 @@ export function sharedProbe(
   outputBytesMax: number,
   parts: ProbeParts & ProbeEvents,
 ): Probe {
-  const { guard, contact, clock, open, onDoubt, onGuard } = parts
+  const { guard, contact, clock, open, doubts, onDoubt, onGuard } = parts
   const probe = probeOf({ ...action, guard }, outputBytesMax) as Probe
+  let doubtful = 0
   return (done) => {
     const beganMs = clock.nowMs()
     let isOver = false
     const conclude = async (result: ProbeResult): Promise<void> => {
-      if (result.status !== 'critical') return done(result)
-      if (!result.isInconclusive && (await contact.confirm(beganMs))) return done(result)
+      if (result.status !== 'critical' || (!result.isInconclusive && (await contact.confirm(beganMs)))) {
+        doubtful = 0
+        return done(result)
+      }
+      if (!result.isInconclusive && ++doubtful >= attemptsMax) {
+        doubts.note('keeps pausing')
+        return done(result)
+      }
+      doubts.note(isFull ? 'too many open' : 'discarded')
       done(inconclusive)
       onDoubt()
     }

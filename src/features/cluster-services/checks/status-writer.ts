@@ -8,19 +8,27 @@ import type { Registry } from '../../../ports/registry.ts'
 import { leaderMoved } from '../../../server/registry.ts'
 import type { CheckRecord, Command } from '../../../state/index.ts'
 import { viewOf } from '../instances.ts'
-import { planRemoval } from '../registration.ts'
-import { keyOf, type Job } from './job-board.ts'
+import { planEviction } from '../registration.ts'
+import { checkDataOf } from '../tables.ts'
+import { keyOf, type Job, type JobBoard } from './job-board.ts'
 
 interface WriterParts {
   readonly registry: Pick<Registry, 'state' | 'write'>
+  readonly board: Pick<JobBoard, 'noteHealthy'>
   readonly settings: Pick<ChecksConfig, 'discardOutput'>
   readonly log: Logger
   readonly metrics: Metrics
 }
 
+export interface Finding extends RunResult {
+  /** The output replaces an earlier reason. */
+  readonly isNewReason?: boolean
+}
+
 /** Only a new status enters the log, and the first reason of a check that is not passing. */
-export function isNews(check: RunResult, { status, output }: RunResult): boolean {
-  return status !== check.status || (status !== 'passing' && check.output === '' && output !== '')
+export function isNews(check: RunResult, { status, output, isNewReason = false }: Finding): boolean {
+  const isOpen = check.output === '' || (isNewReason && output !== check.output)
+  return status !== check.status || (status !== 'passing' && isOpen && output !== '')
 }
 
 /** Results of one check that may wait for each other. */
@@ -40,15 +48,16 @@ export class StatusWriter {
   /** `decide` sees the check after all earlier results, and returns undefined to leave it alone. */
   write(
     place: Pick<CheckRecord, 'node' | 'id'>,
-    decide: (check: CheckRecord) => RunResult | undefined,
+    decide: (check: CheckRecord) => Finding | undefined,
   ): Promise<void> {
-    const { registry, settings, log } = this.#parts
+    const { registry, board, settings, log } = this.#parts
     return this.#inTurn(keyOf(place), async () => {
       for (let attempt = 0; attempt < attemptsMax; attempt++) {
         const check = registry.state.catalog.check(place.node, place.id)
         const found = check && decide(check)
         const result = found && { status: found.status, output: settings.discardOutput ? '' : found.output }
-        if (!check || !result || !isNews(check, result)) return
+        if (!check || !result || !isNews(check, { ...found, ...result })) return
+        if (check.status !== 'critical') board.noteHealthy(check)
         const written = await registry.write(resultCommand(check, result))
         if (!('done' in written.result && written.result.done)) continue
         if (check.status === result.status) return
@@ -75,7 +84,7 @@ export class StatusWriter {
       await registry.write(
         isExternal
           ? { type: 'deregister', node, serviceId, checkId: '' }
-          : planRemoval(viewOf(registry.state), serviceId),
+          : planEviction(viewOf(registry.state), serviceId),
       )
       log.info('deregistered a critical service', { node, service: serviceId, check: id })
     })
@@ -104,16 +113,9 @@ export class StatusWriter {
 
 /** The index makes sure that a result never brings back a check that was removed or replaced. */
 function resultCommand(record: CheckRecord, result: RunResult): Command {
-  const {
-    node,
-    modifyIndex: index,
-    createIndex: _created,
-    serviceName: _name,
-    serviceTags: _tags,
-    ...data
-  } = record
+  const { node, modifyIndex: index } = record
   return {
     type: 'transaction',
-    operations: [{ on: 'check', verb: 'cas', node, check: { ...data, ...result }, index }],
+    operations: [{ on: 'check', verb: 'cas', node, check: { ...checkDataOf(record), ...result }, index }],
   }
 }

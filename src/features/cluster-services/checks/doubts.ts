@@ -1,0 +1,39 @@
+/** Tells operators when this server cannot trust its own probes, since an instance that has failed then stays in use for longer. */
+import type { Clock } from '../../../base/clock.ts'
+import type { Condition } from '../../../base/condition.ts'
+import type { Meter, Metrics } from '../../../base/metrics.ts'
+
+/** `discarded` happens at every election, so it is only counted. */
+export type Doubt = 'discarded' | 'keeps pausing' | 'too many open'
+
+const shownMs = 5 * 60_000
+
+const messages = {
+  'keeps pausing':
+    'this server keeps losing contact with the leader for more than a second, so it notices failures of cluster services late, and may ' +
+    'report false ones; check it and the leader for swapping, limits on processor time and lost packets',
+  'too many open':
+    'this server skips probes of cluster services, because too many wait for their targets; shorten their Timeout, or add servers',
+} as const
+
+export class Doubts {
+  readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #discarded: Meter
+  readonly #lastMs = new Map<keyof typeof messages, number>()
+
+  constructor(clock: Pick<Clock, 'nowMs'>, metrics: Metrics) {
+    this.#clock = clock
+    this.#discarded = metrics.meter('cluster_services.discarded_probes')
+  }
+
+  note(doubt: Doubt): void {
+    if (doubt !== 'keeps pausing') this.#discarded.add(1)
+    if (doubt !== 'discarded') this.#lastMs.set(doubt, this.#clock.nowMs())
+  }
+
+  conditions(): readonly Condition[] {
+    const recent = [...this.#lastMs].filter(([, atMs]) => this.#clock.nowMs() - atMs < shownMs)
+    const message = recent.map(([doubt]) => messages[doubt]).join('. Also, ')
+    return message === '' ? [] : [{ code: 'probes-delayed', message }]
+  }
+}

@@ -1,0 +1,67 @@
+/** On the leader: forgets former owners of IDs once they have been silent for a while. */
+import type { Clock } from '../../base/clock.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { Registry } from '../../ports/registry.ts'
+import { formerKey, formerTable, type FormerRow, type Subject } from './tables.ts'
+
+const silenceMs = 15 * 60_000
+const lookEveryMs = 10_000
+/** Beyond this, those that were silent for longest are forgotten early. */
+const formersMax = 100_000
+/** For one log entry. */
+const keysMax = 256
+
+export class FormerOwners {
+  readonly #registry: Pick<Registry, 'state' | 'write'>
+  readonly #clock: Clock
+  /** By the record, so the time starts again when a host loses an ID once more. */
+  readonly #heardAtMs = new WeakMap<FormerRow, number>()
+
+  constructor(registry: Pick<Registry, 'state' | 'write'>, clock: Clock) {
+    this.#registry = registry
+    this.#clock = clock
+  }
+
+  start(onFailure: (error: unknown) => void): Stop {
+    let isStopped = false
+    const run = async (): Promise<void> => {
+      await this.#forgetSilent().catch(onFailure)
+      if (!isStopped) cancel = this.#clock.after(lookEveryMs, () => void run())
+    }
+    let cancel = this.#clock.after(lookEveryMs, () => void run())
+    return () => {
+      isStopped = true
+      cancel()
+    }
+  }
+
+  /** The program on this host still uses the ID. */
+  noteRequest(subject: Subject, host: string): void {
+    const row = this.#registry.state
+      .table(formerTable)
+      .rows()
+      .get(formerKey({ ...subject, host }))
+    if (row) this.#heardAtMs.set(row, this.#clock.nowMs())
+  }
+
+  async #forgetSilent(): Promise<void> {
+    const nowMs = this.#clock.nowMs()
+    const rows = this.#registry.state.table(formerTable).rows().all()
+    for (const row of rows) if (!this.#heardAtMs.has(row)) this.#heardAtMs.set(row, nowMs)
+    const heardAtMs = (row: FormerRow): number => this.#heardAtMs.get(row) ?? nowMs
+    const excess = rows.length - formersMax
+    const due = (excess > 0 ? rows.toSorted((a, b) => heardAtMs(a) - heardAtMs(b)) : rows).filter(
+      (row, at) => at < excess || nowMs - heardAtMs(row) >= silenceMs,
+    )
+    for (let at = 0; at < due.length; at += keysMax) {
+      const forgotten = due.slice(at, at + keysMax).map(formerKey)
+      await this.#registry.write({
+        type: 'tidy-cluster-services',
+        services: [],
+        checks: [],
+        nodes: [],
+        forgotten,
+      })
+    }
+  }
+}

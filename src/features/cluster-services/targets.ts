@@ -1,0 +1,40 @@
+/** Reads from a request to the agent's routes who sends it, and which ID it names. */
+import type { Call } from '../../api/call.ts'
+import { parseAddress } from '../../base/net/address.ts'
+import { reservedFor } from '../../base/rules/check-ids.ts'
+import { readCheckBody } from '../../consul-json/check-body.ts'
+import type { AddressGuard } from '../../ports/local-services.ts'
+import type { ApiRequest } from '../../ports/request.ts'
+import { decodeBody } from '../../records/decode.ts'
+import { callersClaims, claimsOn, type Target } from './claims.ts'
+import { normalIp } from './placement.ts'
+import { agentFolder, ownerFolder } from './routes.ts'
+import type { Subject, View } from './tables.ts'
+
+/** Empty for a Unix socket, and if a server of 0.4.0 has passed the request on. */
+export function callerOf({ headers }: ApiRequest): string {
+  const first = headers['x-forwarded-for']?.split(',')[0]?.trim() ?? ''
+  // Some load balancers add the port.
+  return normalIp(first) ?? normalIp(parseAddress(first, 0)?.host ?? '') ?? ''
+}
+
+/** For an ID that this server has as its own: whether the caller means that of a cluster service instead. */
+export function isClustersCaller(
+  { view, isOwn }: { readonly view: View; readonly isOwn: AddressGuard },
+  subject: Subject,
+  request: ApiRequest,
+): boolean {
+  const caller = callerOf(request)
+  return callersClaims(claimsOn(view, subject), caller).length > 0 && !isOwn(caller)
+}
+
+/** For a write. Undefined for the registration of a service. */
+export function targetOf({ request, rest: id }: Call): Target | undefined {
+  const [kind, verb] = request.route.pattern.replace(ownerFolder, '').replace(agentFolder, '').split('/')
+  if (kind === 'service') return verb === 'register' ? undefined : { kind, id, use: 'change' }
+  if (verb === 'register')
+    return { kind: 'service', id: decodeBody(request.body, readCheckBody).ServiceID, use: 'change' }
+  const inMaintenance = reservedFor(id)
+  if (inMaintenance !== undefined) return { kind: 'service', id: inMaintenance, use: 'change' }
+  return { kind: 'check', id, use: verb === 'deregister' || verb === 'run' ? 'change' : 'heartbeat' }
+}
