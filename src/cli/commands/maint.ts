@@ -41,7 +41,8 @@ export const maint = agentCommand({
     if (reason && !enable) throw new Refusal('Reason may only be provided with -enable')
     if (!enable && !disable) {
       if (service) throw new Refusal('Service requires either -enable or -disable')
-      return world.print(await list(api, node))
+      const overrides = node ? [] : await drainingOverrides(api, undefined)
+      return world.print((await list(api, node)) + overrides.map(overrideBlock).join(''))
     }
     const path = service
       ? `/v1/agent/service/maintenance/${encodeURIComponent(service)}`
@@ -59,6 +60,15 @@ export const maint = agentCommand({
     const whom =
       (service ? ` for ${JSON.stringify(service)}` : '') + (node ? ` on ${JSON.stringify(node)}` : '')
     world.print(`${what} maintenance is now ${enable ? 'enabled' : 'disabled'}${whom}\n`)
+    if (node || enable) return
+    for (const each of await drainingOverrides(api, service || undefined)) {
+      const what = each.ServiceID ? `the instance "${each.ServiceID}"` : `the node "${each.Node}"`
+      world.complain(
+        printable(
+          `An override still drains ${what}: ${each.Maintenance}. To end it, run: ${endCommand(each)}`,
+        ),
+      )
+    }
   },
 })
 
@@ -69,6 +79,48 @@ interface Check {
   readonly Node: string
   readonly ServiceID: string
   readonly Notes: string
+}
+
+interface Drain {
+  readonly Node: string
+  readonly ServiceID: string
+  readonly Maintenance?: string
+}
+
+/**
+ * The overrides that drain this agent's node, or its instances, or only `service`. The agent's own maintenance works without
+ * servers and without the right to read the catalog, so a failure only leaves them out.
+ */
+async function drainingOverrides(api: AgentApi, service: string | undefined): Promise<readonly Drain[]> {
+  try {
+    const node = await nodeOf(api, service)
+    const all = await api.get<readonly Drain[]>('/v1/catalog/overrides', { node, stale: true })
+    return all.filter(
+      ({ ServiceID, Maintenance }) => Maintenance && (!service || [service, ''].includes(ServiceID)),
+    )
+  } catch (error) {
+    if (error instanceof Refusal) return []
+    throw error
+  }
+}
+
+/** A server also answers for the services of the cluster, which are on other nodes. */
+async function nodeOf(api: AgentApi, service: string | undefined): Promise<string> {
+  const { NodeName } = (await api.get<{ Config: { NodeName: string } }>('/v1/agent/self')).Config
+  if (!service) return NodeName
+  const filter = `ServiceID == ${JSON.stringify(service)}`
+  return (
+    Object.values(await api.get<Record<string, Check>>('/v1/agent/checks', { filter }))[0]?.Node ?? NodeName
+  )
+}
+
+const endCommand = ({ Node, ServiceID }: Drain): string =>
+  `proconsul maint -disable -node=${Node}${ServiceID ? ` -service=${ServiceID}` : ''}`
+
+function overrideBlock(drain: Drain): string {
+  const { Node, ServiceID, Maintenance = '' } = drain
+  const head = ServiceID ? `Service:\n  ID:     ${printable(ServiceID)}` : `Node:\n  Name:   ${Node}`
+  return `${head}\n  Reason: ${printable(Maintenance)}\n  Set by an override; to end it, run: ${printable(endCommand(drain))}\n\n`
 }
 
 const checksPath = (node: string): string => `/v1/health/node/${encodeURIComponent(node)}`

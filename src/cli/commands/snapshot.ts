@@ -7,6 +7,7 @@ import { countsInWords, formatLosses, isConsulSnapshot } from '../../archive/con
 import type { Omission } from '../../archive/consul-state.ts'
 import { openArchive, type ArchiveMeta } from '../../archive/read-archive.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
+import { changesOfClusterServices, listClusterServices } from '../backup/cluster-services.ts'
 import { encryptionFlags } from '../backup/encryption.ts'
 import { decrypted } from '../backup/open-backup.ts'
 import { agentCommand } from '../command.ts'
@@ -102,7 +103,14 @@ export const restore = agentCommand({
     const archive = async (): Promise<Readable> =>
       decrypted(input ? Readable.from([input]) : await openFile(file), flags)
     // The agent says what is wrong with an invalid archive.
-    const { omissions = [], findings = [] } = await surveyOf(await archive()).catch((): Surveyed => ({}))
+    const {
+      omissions = [],
+      findings = [],
+      clusterServices,
+    } = await surveyOf(await archive()).catch((): Surveyed => ({}))
+    const changes = clusterServices
+      ? changesOfClusterServices(await listClusterServices(api), clusterServices)
+      : []
     const omitted = await send(archive, api)
     world.print('Restored snapshot\n')
     if (omitted) {
@@ -111,6 +119,8 @@ export const restore = agentCommand({
       )
     }
     for (const { text, names } of findings) world.complain(`${text}:\n${listed(names)}`)
+    // Nothing else remembers them, so none is left out.
+    for (const { text, names } of changes) world.complain(`${text}:\n  ${names.join('\n  ')}`)
     if (omissions.length > 0) await saveOmissions(omissions, input ? 'snapshot' : file, world)
   },
 })

@@ -2,6 +2,7 @@
 import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
 import type { Finding } from '../../archive/finding.ts'
 import { openArchive } from '../../archive/read-archive.ts'
+import { instanceTable, type InstanceRow } from '../../features/cluster-services/tables.ts'
 import { loadTables } from '../../features/feature.ts'
 import { features } from '../../features/features.ts'
 import { entryFindings } from '../../features/mesh/entries/consul/findings.ts'
@@ -14,19 +15,26 @@ export interface Surveyed {
   readonly omissions?: readonly Omission[]
   /** About config entries that are restored, but do not work as in Consul. */
   readonly findings?: readonly Finding[]
+  readonly clusterServices?: readonly InstanceRow[]
 }
 
 export async function surveyOf(archive: AsyncIterable<Buffer>): Promise<Surveyed> {
   const omissions: Omission[] = []
   const entries: Stamped[] = []
+  const clusterServices: Stamped[] = []
   const tables = await loadTables(features)
   const reader = readSnapshot(tables, (each) => {
     if (each.type === 'declared' && each.table.name === entryTable.name) entries.push(each.record)
+    if (each.type === 'declared' && each.table.name === instanceTable.name) clusterServices.push(each.record)
   })
   const { state } = await openArchive(archive)
   const content = inOurFormat(tables, state, (omission) => {
     if (omission.data !== undefined) omissions.push(omission)
   })
   for await (const chunk of content) reader.add(chunk)
-  return { omissions, findings: entryFindings(entries as ConfigEntry[]) }
+  return {
+    omissions,
+    findings: entryFindings(entries as ConfigEntry[]),
+    clusterServices: clusterServices as InstanceRow[],
+  }
 }
