@@ -106,7 +106,9 @@ async function drainingOverrides(api: AgentApi, service: string | undefined): Pr
 
 /** A server also answers for the services of the cluster, which are on other nodes. */
 async function nodeOf(api: AgentApi, service: string | undefined): Promise<string> {
-  const { NodeName } = (await api.get<{ Config: { NodeName: string } }>('/v1/agent/self')).Config
+  const { Config } = await api.get<{ Config?: { NodeName: string } }>('/v1/agent/self')
+  if (!Config) throw new Refusal('The agent does not name its node')
+  const { NodeName } = Config
   if (!service) return NodeName
   const filter = `ServiceID == ${JSON.stringify(service)}`
   return (

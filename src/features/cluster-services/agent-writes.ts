@@ -4,6 +4,7 @@ import type { Call } from '../../api/call.ts'
 import { tokenHeaders } from '../../api/rights.ts'
 import { agentRoutes } from '../../api/routing/agent-routes.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'
+import { register as registerCheck } from '../../api/v1/agent-checks.ts'
 import { setNodeMaintenance } from '../../api/v1/agent-services.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -28,6 +29,8 @@ export interface WriteParts {
 
 /** The value for `hostHeader`, or undefined if the request is about this server's own service. */
 type Destination = string | undefined
+
+const checkRegistration = agentRoutes.find(({ handler }) => handler === registerCheck)
 
 export function agentWrites(parts: WriteParts, core: AgentContext): readonly BoundRoute[] {
   const passedOn = new Set(ownerRoutes.map(({ pattern }) => pattern.replace(ownerFolder, agentFolder)))
@@ -55,7 +58,7 @@ function destinationOf(
   const target = targetOf(call)
   if (!target) return hostOf(parts, core, call)
   const { kind, id } = target
-  const node = id === '' && call.request.path.endsWith('/check/register') && callersNode(parts, call.request)
+  const node = id === '' && call.request.route === checkRegistration && callersNode(parts, call.request)
   if (node)
     parts.log.warn(
       'a check without a ServiceID belongs to this server, and says nothing about the services of its caller',

@@ -1,4 +1,5 @@
 /** The leader's side of second probes, with a manual clock. The test speaks for the servers. */
+import { randomUUID } from 'node:crypto'
 import { expect, onTestFinished, test } from 'vitest'
 import { silentLogger as log } from '../../../src/base/logger.ts'
 import { silentMetrics as metrics } from '../../../src/base/metrics.ts'
@@ -17,6 +18,7 @@ async function disputed(peers: Peer[], { isOldProber = false } = {}) {
   const world = await clusterWorld()
   const { registry, clock } = world
   await world.register('a', host, { Check: { TCP: `${host}:1`, Interval: '1h' } })
+  registry.newId = randomUUID
   const board = new JobBoard(registry.state, clock)
   onTestFinished(board.start())
   const writer = new StatusWriter({ registry, board, settings, log, metrics })
