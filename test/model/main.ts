@@ -1,0 +1,113 @@
+/**
+ * Compares real agents with the model: `npm run model -- --minutes=N --seed=S`. Runs have the seeds S, S + 1 and so on.
+ *
+ *     --runs=N          stop after so many runs
+ *     --acl             with access control
+ *     --release=0.4.0   run that release instead of the sources
+ *     --patience=30     seconds for which a reader may disagree once things are quiet
+ *     --keep-going      report every difference, and shrink none
+ *     --replay=FILE     run the plan that a failed run has saved
+ */
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { setup } from '../support/build-bundle.ts'
+import { oldRelease, type Release } from '../support/old-release.ts'
+import { planOf, type Plan } from './run/plan.ts'
+import { describeDifference, describeSteps } from './run/report.ts'
+import type { Difference } from './run/run.ts'
+import { Runner } from './run/runner.ts'
+import { shrink } from './run/shrink.ts'
+
+const { values } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '3' },
+    seed: { type: 'string', default: String(Date.now() % 1_000_000) },
+    runs: { type: 'string', default: 'Infinity' },
+    patience: { type: 'string', default: '30' },
+    acl: { type: 'boolean', default: false },
+    release: { type: 'string' },
+    'keep-going': { type: 'boolean', default: false },
+    replay: { type: 'string' },
+  },
+})
+
+function numberOf(flag: 'minutes' | 'seed' | 'runs' | 'patience'): number {
+  if (Number(values[flag]) > 0) return Number(values[flag])
+  throw new Error(`--${flag}=${values[flag]} is not valid; give a number above 0`)
+}
+
+const [minutes, seed, runs, patienceMs] = [
+  numberOf('minutes'),
+  numberOf('seed'),
+  numberOf('runs'),
+  1_000 * numberOf('patience'),
+]
+const shrinkingMs = 5 * 60_000
+const total = { runs: 0, steps: 0, answers: 0, differences: 0 }
+
+if (values.release) process.env['PROCONSUL'] = oldRelease(values.release as Release)
+const removeBundle = await setup()
+const runner = new Runner(process.env['PROCONSUL'] as string)
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void finish(1))
+try {
+  if (values.replay) await attempt(JSON.parse(readFileSync(values.replay, 'utf8')) as Plan)
+  else await search()
+} catch (error) {
+  console.error(error, `\nThe agents logged ${save('agents.log', runner.log)}`)
+  await finish(1)
+}
+const growth = Object.entries(runner.memory.growth).map(
+  ([kind, bytes]) => `${kind} ${(bytes / 2 ** 20).toFixed(1)} MiB`,
+)
+console.log(
+  `${total.runs} runs, ${total.steps} steps, ${total.answers} answers, ${total.differences} differences; greatest growth: ${growth.join(', ')}`,
+)
+await finish(total.differences === 0 ? 0 : 1)
+
+async function search(): Promise<void> {
+  const untilMs = performance.now() + minutes * 60_000
+  while (total.runs < runs && performance.now() < untilMs) {
+    const plan = planOf(seed + total.runs, values.acl)
+    const [first] = await attempt(plan)
+    if (first && !values['keep-going']) return explain(plan, first)
+  }
+}
+
+async function attempt(plan: Plan): Promise<readonly Difference[]> {
+  const { steps, answers, differences } = await runner.run(plan, patienceMs)
+  console.log(`seed ${plan.seed}: ${steps} steps, ${answers} answers, ${differences.length} differences`)
+  total.runs++
+  total.steps += steps
+  total.answers += answers
+  total.differences += differences.length
+  if (differences.length === 0) return []
+  console.log(differences.map(describeDifference).join('\n'))
+  console.log(`  The agents logged ${save('agents.log', `${describeSteps(plan)}\n${runner.log}`)}`)
+  return differences
+}
+
+async function explain(plan: Plan, difference: Difference): Promise<void> {
+  console.log('Looking for a shorter run with the first difference …')
+  const fails = async (shorter: Plan): Promise<boolean> => {
+    const { differences } = await runner.run(shorter, Math.min(patienceMs, 5_000))
+    return differences.some(({ subject }) => subject === difference.subject)
+  }
+  const shortest = await shrink(plan, difference, fails, performance.now() + shrinkingMs)
+  console.log(describeSteps(shortest))
+  const file = save('plan.json', JSON.stringify(shortest))
+  console.log(`npm run model -- --replay=${file}${values.release ? ` --release=${values.release}` : ''}`)
+}
+
+function save(name: string, text: string): string {
+  const file = join(mkdtempSync(join(tmpdir(), 'proconsul-model-')), name)
+  writeFileSync(file, text)
+  return file
+}
+
+async function finish(code: number): Promise<never> {
+  await runner.stop()
+  removeBundle?.()
+  process.exit(code)
+}

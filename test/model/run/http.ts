@@ -1,0 +1,48 @@
+/** The HTTP client of a run. It can send from the address of a host, and returns every status. */
+import { Agent, request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
+import { text } from 'node:stream/consumers'
+
+export const managementToken = '5c1e0d6a-0000-4000-8000-000000000001'
+
+export interface Sending {
+  readonly body?: unknown
+  readonly token?: string | undefined
+  readonly headers?: Readonly<Record<string, string>>
+  /** The address of the caller. */
+  readonly from?: string | undefined
+  readonly signal?: AbortSignal
+}
+
+export interface Reply {
+  readonly status: number
+  readonly headers: IncomingHttpHeaders
+  readonly text: string
+}
+
+const reads = new Agent({ keepAlive: true })
+
+/** `line` is a method and a target, such as `GET /v1/kv/a`. */
+export function open(host: string, line: string, sending: Sending = {}): Promise<IncomingMessage> {
+  const { body, token = managementToken, from, signal = AbortSignal.timeout(90_000) } = sending
+  const [method, path] = line.split(' ')
+  const headers = { 'x-consul-token': token, ...sending.headers }
+  // A write gets a new connection: on a kept one, it could meet an agent that has just restarted.
+  const agent = method === 'GET' && reads
+  return new Promise((resolve, reject) => {
+    request({ host, port: 8500, method, path, headers, agent, localAddress: from, signal }, resolve)
+      .on('error', reject)
+      .end(typeof body === 'object' && !Buffer.isBuffer(body) ? JSON.stringify(body) : body)
+  })
+}
+
+export async function send(host: string, line: string, sending?: Sending): Promise<Reply> {
+  const response = await open(host, line, sending)
+  return { status: response.statusCode ?? 0, headers: response.headers, text: await text(response) }
+}
+
+/** The parsed body. Throws unless the status is 200. */
+export async function json<T>(host: string, line: string, sending?: Sending): Promise<T> {
+  const reply = await send(host, line, sending)
+  if (reply.status !== 200) throw new Error(`${line} at ${host}: ${reply.status} ${reply.text}`)
+  return JSON.parse(reply.text || 'null') as T
+}

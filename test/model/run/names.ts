@@ -1,0 +1,44 @@
+/** The names of the model in the cluster. Runs share a cluster, so each has names of its own. */
+import { randomUUID } from 'node:crypto'
+import { owners, type Node } from '../spec/world.ts'
+import type { Site } from './site.ts'
+
+/** A sidecar listens this far above the port of its instance. */
+export const sidecarOffset = 10_000
+
+export class Names {
+  readonly site: Site
+  readonly prefix: string
+  readonly limitedToken = { AccessorID: randomUUID(), SecretID: randomUUID() }
+  /** By the name of the session. */
+  readonly sessionIds = new Map<string, string>()
+
+  constructor(site: Site, prefix: string) {
+    this.site = site
+    this.prefix = prefix
+  }
+
+  /** For services, IDs, keys, sessions and queries. */
+  real(name: string): string {
+    return this.prefix + name
+  }
+
+  /** Undefined for sidecars, and for names that are not of this run. */
+  inModel(name: string): string | undefined {
+    const isOurs = name.startsWith(this.prefix) && !name.endsWith('-sidecar-proxy')
+    return isOurs ? name.slice(this.prefix.length) : undefined
+  }
+
+  node(node: Node): string {
+    if (owners[node] === 'agent') return node
+    return owners[node] === 'cluster' ? this.site.address(node) : this.real(node)
+  }
+
+  nodeInModel(name: string): Node {
+    return (Object.keys(owners) as Node[]).find((node) => this.node(node) === name) ?? (name as Node)
+  }
+
+  sessionOf(id: string | undefined): string | undefined {
+    return [...this.sessionIds].find(([, each]) => each === id)?.[0] ?? id
+  }
+}

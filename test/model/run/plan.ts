@@ -1,0 +1,327 @@
+/** The steps of a run, from its seed alone. */
+import { apply, type Operation } from '../spec/operations.ts'
+import {
+  catalogAt,
+  emptyWorld,
+  find,
+  owners,
+  services,
+  type Instance,
+  type Node,
+  type Registration,
+  type Service,
+  type World,
+} from '../spec/world.ts'
+import { Dice } from './dice.ts'
+import { isPossible } from './possible.ts'
+
+export interface Step {
+  readonly operation: Operation
+  /** The run waits until all readers agree. */
+  readonly isQuiet?: boolean
+  /** This step ends a deployment of so many steps, which gave every instance that it stopped a successor. */
+  readonly endsDeployment?: { readonly service: Service; readonly steps: number }
+}
+
+export interface Plan {
+  readonly seed: number
+  readonly hasAccessControl: boolean
+  /** `protect-window`. The short one ends during a run, and the long one never. */
+  readonly window: '1s' | '1h'
+  readonly steps: readonly Step[]
+  /** The name of the only reader to ask. */
+  readonly reader?: string
+}
+
+const stepsPerRun = 70
+const instancesMax = 5
+const nodes = Object.keys(owners) as Node[]
+
+export function planOf(seed: number, hasAccessControl: boolean): Plan {
+  const planner = new Planner(new Dice(seed), hasAccessControl)
+  return { seed, hasAccessControl, window: planner.dice.pick(['1s', '1h', '1h']), steps: planner.plan() }
+}
+
+/** The operations that remove all that a world contains. */
+export function removals(
+  { instances, nodes: states, overrides, keys, sessions, hasToken }: World,
+  hasAccessControl: boolean,
+): Operation[] {
+  return [
+    ...Object.keys(sessions).map((session): Operation => ({ type: 'destroy-session', session })),
+    ...Object.keys(keys).map((key): Operation => ({ type: 'delete-key', key })),
+    ...instances.map(({ node, id }): Operation => ({ type: 'deregister', node, id })),
+    ...nodes
+      .filter((node) => states[node]?.isInMaintenance)
+      .map((node): Operation => ({ type: 'maintain-node', node, enable: false })),
+    ...Object.keys(overrides).map((key): Operation => {
+      const [node, id] = key.split('/') as [Node, string?]
+      return { type: 'override', node, ...(id && { id }) }
+    }),
+    ...(hasToken && hasAccessControl ? [{ type: 'set-token', exists: false } as const] : []),
+  ]
+}
+
+/** Each run has only some of the nodes and of the kinds of operations, so that rare combinations of those come up. */
+class Planner {
+  readonly dice: Dice
+  readonly #steps: Step[] = []
+  readonly #nodes: readonly Node[]
+  readonly #thresholds: Record<Service, number>
+  readonly #moves: readonly (() => unknown)[]
+  /** How many HTTP checks of a service each host has had. Among several, a request for their common ID is ambiguous. */
+  readonly #probes = new Map<string, number>()
+  #world = emptyWorld()
+  #port = 10_000
+
+  constructor(dice: Dice, hasAccessControl: boolean) {
+    this.dice = dice
+    const someNodes = [
+      ['a', 'b'],
+      ['a', 'catalog'],
+      ['a', 'b', 'txn'],
+      ['h1', 'h2'],
+      ['a', 'h1', 'h2'],
+      nodes,
+    ] as const
+    this.#nodes = dice.pick(someNodes)
+    const threshold = (): number => dice.pick([0, 0.3, 0.5, 0.6, 0.85, 1])
+    this.#thresholds = { web: threshold(), db: threshold() }
+    const always = [() => this.#register(), () => this.#report()]
+    const optional = [...this.#catalogMoves(), ...this.#storeMoves(hasAccessControl), ...this.#faults()]
+    this.#moves = [
+      ...always,
+      ...always,
+      () => this.#onInstance({ type: 'deregister' }),
+      ...optional.filter(() => dice.chance(0.6)),
+    ]
+  }
+
+  plan(): Step[] {
+    for (let count = 0; count < 4; count++) this.#register()
+    while (this.#steps.length < stepsPerRun) this.dice.pick(this.#moves)()
+    this.#add({ type: 'start-servers' })
+    return this.#steps
+  }
+
+  #add(operation: Operation): boolean {
+    if (!isPossible(this.#world, operation)) return false
+    this.#steps.push({ operation, isQuiet: this.dice.chance(0.25) })
+    this.#world = apply(this.#world, operation) ?? this.#world
+    return true
+  }
+
+  #catalogMoves(): (() => unknown)[] {
+    const { dice } = this
+    const agent = (): Node => dice.pick(['a', 'b'])
+    const rarely = (): boolean => dice.chance(0.35)
+    return [
+      () => this.#registerAgain(),
+      () => this.#deploy(),
+      () => this.#takeId(),
+      () => this.#removeCheck(),
+      () => this.#onInstance({ type: 'maintain', enable: dice.chance(0.5) }),
+      () => this.#add({ type: 'maintain-node', node: agent(), enable: rarely() }),
+      () =>
+        this.#add({
+          type: 'report-node',
+          node: dice.pick([agent(), 'catalog']),
+          status: rarely() ? 'critical' : 'passing',
+        }),
+      () => this.#onInstance({ type: 'override', parts: { weight: dice.pick([0, 0, 0, 2]) } }),
+      () =>
+        this.#onInstance({
+          type: 'override',
+          parts: dice.pick([{ maintenance: true }, { tag: 'blue' }, { tag: '!blue' }, { threshold: 0.7 }]),
+        }),
+      () => this.#onInstance({ type: 'override' }),
+      () =>
+        this.#add({
+          type: 'override',
+          node: dice.pick(this.#nodes),
+          ...(rarely() && { parts: { maintenance: true } }),
+        }),
+    ]
+  }
+
+  #storeMoves(hasAccessControl: boolean): (() => unknown)[] {
+    const { dice } = this
+    const entry = () => ({ key: dice.pick(['x', 'y']), value: `v${this.#steps.length}` })
+    const session = (): string => dice.pick(Object.keys(this.#world.sessions)) ?? ''
+    const createSession = (): boolean => {
+      const instance = this.#instance()
+      const check = instance && dice.chance(0.8) ? { node: instance.node, id: instance.id } : undefined
+      const name = `session-${this.#steps.length}`
+      const isCreated = this.#add({
+        type: 'create-session',
+        session: name,
+        check,
+        behavior: dice.pick(['release', 'delete']),
+      })
+      return isCreated && this.#add({ type: 'acquire', ...entry(), session: name })
+    }
+    const rights = () => ({ services: services.filter(() => dice.chance(0.6)), keys: dice.chance(0.6) })
+    return [
+      () =>
+        this.#add(
+          dice.chance(0.75)
+            ? { type: 'set-key', ...entry(), how: dice.pick(['put', 'txn', 'if-absent']) }
+            : { type: 'delete-key', key: entry().key },
+        ),
+      () =>
+        dice.chance(0.5)
+          ? createSession()
+          : this.#add(
+              dice.chance(0.7)
+                ? { type: dice.pick(['acquire', 'release']), ...entry(), session: session() }
+                : { type: 'destroy-session', session: session() },
+            ),
+      () => hasAccessControl && this.#add({ type: 'set-policy', rights: rights() }),
+      () =>
+        hasAccessControl &&
+        (!this.#world.hasToken || dice.chance(0.5)) &&
+        this.#add({ type: 'set-token', exists: !this.#world.hasToken }),
+    ]
+  }
+
+  /** They take seconds, so they are rare. */
+  #faults(): (() => unknown)[] {
+    const { dice } = this
+    const restart = (): boolean =>
+      this.#add({
+        type: 'restart-client',
+        node: dice.pick(['a', 'b']),
+        signal: dice.pick(['SIGUSR2', 'SIGUSR2', 'SIGKILL']),
+      })
+    const outage = (): void => {
+      if (!this.#add({ type: 'stop-servers' })) return
+      const end = this.#steps.length + 8
+      for (let tries = 0; tries < 40 && this.#steps.length < end; tries++) dice.pick(this.#moves)()
+      this.#add({ type: 'start-servers' })
+    }
+    return [
+      () => dice.chance(0.25) && this.#add({ type: 'kill-leader' }),
+      () => dice.chance(0.3) && restart(),
+      () => dice.chance(0.3) && outage(),
+      () =>
+        dice.chance(0.7) &&
+        this.#add({ type: this.#world.snapshot && dice.chance(0.6) ? 'restore' : 'save' }),
+    ]
+  }
+
+  #instance(): Instance | undefined {
+    return this.dice.pick(this.#world.instances)
+  }
+
+  #onInstance(fields: object, instance = this.#instance()): boolean {
+    return (
+      instance !== undefined && this.#add({ ...fields, node: instance.node, id: instance.id } as Operation)
+    )
+  }
+
+  #report(): boolean {
+    return this.#onInstance({
+      type: 'report',
+      status: this.dice.pick(['passing', 'passing', 'warning', 'critical', 'critical']),
+    })
+  }
+
+  #variable(): Pick<Registration, 'port' | 'tags' | 'weight'> {
+    return {
+      port: ++this.#port,
+      tags: this.dice.pick([[], ['blue'], ['green']]),
+      weight: this.dice.pick([1, 2]),
+    }
+  }
+
+  /** IDs come back, and different nodes have the same, as far as their owners allow. */
+  #register(): void {
+    const { dice } = this
+    const [service, node] = [dice.pick(services), dice.pick(this.#nodes)]
+    const siblings = this.#world.instances.filter((each) => each.service === service)
+    const isOfCluster = owners[node] === 'cluster'
+    const taken = siblings.filter(
+      (each) => each.node === node || (isOfCluster && owners[each.node] === 'cluster'),
+    )
+    const id = [1, 2, 3, 4, 5]
+      .map((number) => `${service}-${number}`)
+      .find((each) => !taken.some((other) => other.id === each))
+    if (siblings.length >= instancesMax || !id) return
+    const check = dice.pick(
+      isOfCluster ? ['ttl', 'http', 'http', 'none'] : ['ttl', 'ttl', 'ttl', 'ttl', 'none'],
+    )
+    const status = check !== 'none' && dice.chance(0.2) ? 'critical' : 'passing'
+    const fields = {
+      node,
+      id,
+      service,
+      check,
+      status,
+      threshold: this.#thresholds[service],
+      isInMesh: dice.chance(0.8),
+    } as const
+    if (this.#add({ type: 'register', ...fields, ...this.#variable() }) && check === 'http')
+      this.#probes.set(node + service, (this.#probes.get(node + service) ?? 0) + 1)
+  }
+
+  #like(
+    { isInMaintenance: _isInMaintenance, hasPassed: _hasPassed, ...registration }: Instance,
+    changes: Partial<Registration>,
+  ): boolean {
+    return this.#add({ type: 'register', ...registration, ...this.#variable(), ...changes })
+  }
+
+  #registerAgain(): void {
+    const instance = this.#instance()
+    if (instance) this.#like(instance, this.dice.chance(0.5) ? { port: instance.port } : {})
+  }
+
+  #removeCheck(): void {
+    const instance = this.#instance()
+    if (instance && (instance.check !== 'http' || this.#probes.get(instance.node + instance.service) === 1))
+      this.#onInstance({ type: 'remove-check' }, instance)
+  }
+
+  /** The other host of the cluster registers the same ID, and the first one goes on using it. */
+  #takeId(): void {
+    const instance = this.#instance()
+    if (instance?.check !== 'ttl' || owners[instance.node] !== 'cluster') return
+    // A failure from before a restart of the servers may count as a start.
+    if (instance.hasPassed) this.#onInstance({ type: 'report', status: 'passing' }, instance)
+    if (instance.hasPassed && this.dice.chance(0.7))
+      this.#onInstance({ type: 'report', status: 'critical' }, instance)
+    this.#like(instance, { node: instance.node === 'h1' ? 'h2' : 'h1', status: 'passing' })
+    this.#onInstance(
+      this.dice.pick([{ type: 'deregister' }, { type: 'report', status: 'critical' }]),
+      instance,
+    )
+  }
+
+  /** Replaces the instances that are up one by one, and leaves the stopped ones registered until the end. */
+  #deploy(): void {
+    const [service, startsFirst] = [this.dice.pick(services), this.dice.chance(0.5)]
+    const listed = catalogAt({ ...this.#world, lastKnown: undefined }).filter(
+      (each) => each.service === service,
+    )
+    const isReachable = ({ node }: Registration): boolean =>
+      !this.#world.lastKnown || owners[node] === 'agent'
+    const old = listed.filter(
+      (each) => each.status !== 'critical' && each.check === 'ttl' && isReachable(each),
+    )
+    if (old.length === 0 || listed.length > instancesMax) return
+    const instances = old.map((each) => find(this.#world, each) as Instance)
+    for (const instance of instances) {
+      const start = (): boolean =>
+        this.#like(instance, { id: `${service}-${this.#port + 1}`, status: 'passing' })
+      if (startsFirst) start()
+      this.#onInstance({ type: 'report', status: 'critical' }, instance)
+      if (!startsFirst) start()
+    }
+    this.#steps.push({
+      ...(this.#steps.pop() as Step),
+      endsDeployment: { service, steps: 2 * instances.length },
+    })
+    for (const instance of instances)
+      if (this.dice.chance(0.8)) this.#onInstance({ type: 'deregister' }, instance)
+  }
+}

@@ -1,0 +1,230 @@
+/** Carries out a plan, and compares each reader with the model. */
+import { setMaxListeners } from 'node:events'
+import { setTimeout as pause } from 'node:timers/promises'
+import { WrongAnswer, type Read, type Reader } from '../readers/reader.ts'
+import { chooseReaders, registryReaders } from '../readers/readers.ts'
+import { apply, type Operation } from '../spec/operations.ts'
+import { emptyWorld, find, owners, type World } from '../spec/world.ts'
+import { Backends } from './backends.ts'
+import { Dice } from './dice.ts'
+import { json } from './http.ts'
+import { Names } from './names.ts'
+import { removals, type Plan, type Step } from './plan.ts'
+import { changesThreshold, ProtectionWatch } from './protection-watch.ts'
+import type { Site } from './site.ts'
+import { Timeline } from './timeline.ts'
+import { isFault, isOfCatalog, User } from './user.ts'
+
+export interface Difference {
+  /** Counted from 1. */
+  readonly step: number
+  /** The name of a reader, `protection`, or `operation`. */
+  readonly subject: string
+  readonly text: string
+}
+
+export interface Outcome {
+  readonly steps: number
+  readonly answers: number
+  readonly differences: readonly Difference[]
+  /** The run reached its end, and removed all that it had created. */
+  readonly isComplete: boolean
+}
+
+/** The leader looks for new policies ten times a second, and nothing shows that it has. */
+const policyDelayMs = 300
+/** Without servers, most readers wait for one. */
+const outageWaitMs = 200
+
+/** `patienceMs`: how long readers may take to agree. */
+export async function run(site: Site, plan: Plan, prefix: string, patienceMs: number): Promise<Outcome> {
+  const names = new Names(site, prefix)
+  const backends = new Backends(names)
+  const end = new AbortController()
+  setMaxListeners(0, end.signal)
+  try {
+    await backends.start()
+    const user = new User({ names, backends, window: plan.window })
+    await user.prepare(emptyWorld())
+    return await new Run({ plan, names, user, patienceMs }, end.signal).toEnd()
+  } finally {
+    end.abort()
+    backends.stop()
+  }
+}
+
+interface RunParts {
+  readonly plan: Plan
+  readonly names: Names
+  readonly user: User
+  readonly patienceMs: number
+}
+
+class Run {
+  readonly #parts: RunParts
+  readonly #timeline = new Timeline(emptyWorld())
+  readonly #protection: ProtectionWatch
+  readonly #registry: readonly Reader[]
+  /** A reader leaves after its first difference, and the run goes on with the others. */
+  readonly #readers: Set<Reader>
+  readonly #reads: Map<Reader, Read>
+  readonly #differences: Difference[] = []
+  #steps = 0
+  #answers = 0
+
+  constructor(parts: RunParts, end: AbortSignal) {
+    const { plan, names } = (this.#parts = parts)
+    this.#protection = new ProtectionWatch(names, plan)
+    this.#registry = registryReaders(names)
+    this.#readers = new Set(
+      chooseReaders(names, new Dice(plan.seed)).filter(({ name }) => name === (plan.reader ?? name)),
+    )
+    this.#reads = new Map([...this.#registry, ...this.#readers].map((reader) => [reader, reader.start(end)]))
+  }
+
+  async toEnd(): Promise<Outcome> {
+    const { plan, user } = this.#parts
+    const removeAll = (): Step[] =>
+      removals(this.#timeline.current, plan.hasAccessControl).map((operation) => ({ operation }))
+    const isComplete = (await this.#takeAll(plan.steps)) && (await this.#takeAll(removeAll()))
+    if (isComplete) await user.tidy()
+    return { steps: this.#steps, answers: this.#answers, differences: this.#differences, isComplete }
+  }
+
+  /** False if the servers differ from the model: after that, no reader can be judged. */
+  async #takeAll(steps: readonly Step[]): Promise<boolean> {
+    for (const step of steps) if (!(await this.#take(step))) return false
+    return this.#quiet()
+  }
+
+  async #take(step: Step): Promise<boolean> {
+    const { operation } = step
+    // What a cache must have in an outage is only certain if it was current before.
+    if (operation.type === 'stop-servers' && !(await this.#quiet())) return false
+    this.#steps++
+    const before = this.#timeline.current
+    const expected = apply(before, operation)
+    const after = expected ?? structuredClone(before)
+    this.#timeline.add(after)
+    this.#protection.step(step, before, after)
+
+    const refusal = await this.#parts.user.perform(operation, before, after)
+    if (expected && refusal) return this.#differs('operation', `${operation.type} is refused: ${refusal}`)
+    if (!expected && !refusal)
+      return this.#differs('operation', `${operation.type} must be refused, but is accepted`)
+    if (isAppliedWhenAnswered(operation)) this.#timeline.confirm()
+
+    // While the agents write to the catalog again, it passes through states that the model does not have.
+    const isRecovery = operation.type === 'restore' || operation.type === 'start-servers'
+    const sample = isRecovery ? [] : await this.#sample()
+    if (isFault(operation) && !after.lastKnown) await this.#parts.names.site.ready()
+    if (!(await this.#settle([]))) return false
+    for (const judge of sample) judge()
+    if (!after.lastKnown && (isRecovery || changesThreshold(before, after))) await this.#awaitPolicies()
+    return step.isQuiet || isRecovery || after.lastKnown ? this.#quiet() : true
+  }
+
+  /** Asks each reader once. The verdicts wait until it is known what protection keeps. */
+  async #sample(): Promise<(() => void)[]> {
+    const ask = async (reader: Reader): Promise<() => void> => {
+      const askedMs = performance.now()
+      const answer = await this.#ask(reader)
+      return () => {
+        const fault =
+          answer instanceof WrongAnswer
+            ? answer.message
+            : Array.isArray(answer) && this.#timeline.fault(reader, answer, askedMs)
+        if (fault) this.#dismiss(reader, fault)
+      }
+    }
+    return Promise.all([...this.#readers].filter(({ isCostly }) => !isCostly).map(ask))
+  }
+
+  #quiet(): Promise<boolean> {
+    return this.#settle([...this.#readers].filter((reader) => this.#mustAnswer(reader)))
+  }
+
+  #mustAnswer({ outlastsServers, isLimited }: Reader): boolean {
+    const { lastKnown, hasToken, instances } = this.#timeline.current
+    if (!lastKnown) return true
+    // Whether a limited token sees a new instance depends on what else its cached answers show.
+    const hasNew = instances.some((instance) => !find(lastKnown, instance))
+    return outlastsServers && (!isLimited || (hasToken && !hasNew))
+  }
+
+  /** Waits until the servers and these readers agree with the model. */
+  async #settle(readers: readonly Reader[]): Promise<boolean> {
+    const world = this.#timeline.current
+    const deadlineMs = performance.now() + this.#parts.patienceMs
+    let pending = readers
+    for (let waitMs = 10; ; waitMs = Math.min(2 * waitMs, 250)) {
+      const keptBefore = world.kept.join()
+      const ofServers = world.lastKnown ? undefined : await this.#differenceOfServers(world)
+      if (world.kept.join() !== keptBefore) pending = readers
+      const differences = ofServers ? [] : await this.#compare(pending, world)
+      if (!ofServers) pending = differences.map(([reader]) => reader)
+      if (!ofServers && pending.length === 0) return true
+      if (performance.now() > deadlineMs) {
+        for (const [reader, text] of differences) this.#dismiss(reader, text)
+        return !ofServers || this.#differs(...ofServers)
+      }
+      await pause(waitMs)
+    }
+  }
+
+  async #differenceOfServers(world: World): Promise<[subject: string, text: string] | undefined> {
+    world.kept = await this.#protection.kept().catch(() => world.kept)
+    const [difference] = await this.#compare(this.#registry, world)
+    if (difference) return [difference[0].name, difference[1]]
+    this.#timeline.confirm()
+    const fault = this.#protection.fault(world)
+    return fault ? ['protection', fault] : undefined
+  }
+
+  async #compare(readers: readonly Reader[], world: World): Promise<[Reader, string][]> {
+    const textOf = (rows: readonly string[]): string => `{${[...new Set(rows)].toSorted().join('; ')}}`
+    const differences = readers.map(async (reader): Promise<[Reader, string][]> => {
+      const answer = await this.#ask(reader)
+      const [actual, expected] = [
+        answer instanceof Error ? String(answer) : textOf(answer),
+        textOf(reader.answer(world, reader)),
+      ]
+      return actual === expected ? [] : [[reader, `stays at ${actual} instead of ${expected}`]]
+    })
+    return (await Promise.all(differences)).flat()
+  }
+
+  async #ask(reader: Reader): Promise<string[] | Error> {
+    const signal = AbortSignal.timeout(this.#mustAnswer(reader) ? this.#parts.patienceMs : outageWaitMs)
+    setMaxListeners(0, signal)
+    try {
+      const rows = await (this.#reads.get(reader) as Read)(signal)
+      this.#answers++
+      return [...rows]
+    } catch (error) {
+      return error as Error
+    }
+  }
+
+  /** The write is committed after whatever the leader has proposed by then. */
+  async #awaitPolicies(): Promise<void> {
+    await pause(policyDelayMs)
+    await json(this.#parts.names.site.address('s1'), 'PUT /v1/kv/barrier')
+  }
+
+  #dismiss(reader: Reader, text: string): void {
+    this.#readers.delete(reader)
+    this.#differs(reader.name, text)
+  }
+
+  #differs(subject: string, text: string): false {
+    this.#differences.push({ step: this.#steps, subject, text })
+    return false
+  }
+}
+
+/** Agents, and the servers that run checks, write to the catalog in their own time. */
+function isAppliedWhenAnswered(operation: Operation): boolean {
+  if (!isOfCatalog(operation)) return !isFault(operation)
+  return owners[operation.node] !== 'agent' && operation.type !== 'report'
+}

@@ -1,0 +1,43 @@
+/** Runs plans one after the other on one cluster. A run that could not clean up costs a new one. */
+import { claimNet } from '../../support/loopback-net.ts'
+import { MemoryWatch } from './memory.ts'
+import type { Plan } from './plan.ts'
+import { run, type Outcome } from './run.ts'
+import { Site } from './site.ts'
+
+export class Runner {
+  readonly memory = new MemoryWatch()
+  /** What the agents logged, up to the end of the last run. */
+  log = ''
+  readonly #program: string
+  #site: Site | undefined
+  #runs = 0
+
+  constructor(program: string) {
+    this.#program = program
+  }
+
+  async run(plan: Plan, patienceMs: number): Promise<Outcome> {
+    const site = this.#site ?? (await this.#start(plan))
+    try {
+      const outcome = await run(site, plan, `r${++this.#runs}-`, patienceMs)
+      if (!outcome.isComplete) await this.stop()
+      const faults = outcome.isComplete ? await this.memory.faults(site) : []
+      const ofMemory = faults.map((text) => ({ step: outcome.steps, subject: 'memory', text }))
+      return { ...outcome, differences: [...outcome.differences, ...ofMemory] }
+    } finally {
+      this.log = site.output()
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.#site?.stop()
+    this.#site = undefined
+  }
+
+  async #start({ hasAccessControl }: Plan): Promise<Site> {
+    this.#site = new Site({ net: await claimNet(), program: this.#program, hasAccessControl })
+    await this.#site.start()
+    return this.#site
+  }
+}

@@ -1,0 +1,129 @@
+/** The processes of a run: three servers, two client agents, and the built-in proxy of a caller. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { withMemoryProbe } from '../../support/agent-memory.ts'
+import { AgentProcess } from '../../support/agent-process.ts'
+import { eventually } from '../../support/eventually.ts'
+import { ProxyProcess } from '../../support/proxy-process.ts'
+import type { AgentName, Node } from '../spec/world.ts'
+import { json, managementToken } from './http.ts'
+
+export interface SiteOptions {
+  readonly net: string
+  readonly program: string
+  readonly hasAccessControl: boolean
+}
+
+const hostNumbers = { s1: 1, s2: 2, s3: 3, a: 11, b: 12, catalog: 21, txn: 22, h1: 31, h2: 32 }
+
+/** A busy machine must not fail a node or a request: the model would not know why. */
+const patient = `
+  performance { raft_multiplier = 5, rpc_hold_timeout = "60s" }
+  gossip_lan { suspicion_mult = 60 }
+  retry_interval = "1s"`
+
+/** With these caps, what removed names leave behind stays small. */
+const capped = 'limits { health_history_size = 1048576, kv_versions_size = 1048576 }'
+
+export const dnsOptions: Readonly<Record<AgentName, { weighted?: boolean; only_passing?: boolean }>> = {
+  s1: {},
+  s2: { only_passing: true },
+  s3: { weighted: true, only_passing: true },
+  a: {},
+  b: { weighted: true },
+}
+
+function accessControl(isServer: boolean): string {
+  const first = isServer ? `initial_management = "${managementToken}",` : ''
+  return `acl {
+    enabled = true, default_policy = "deny", token_ttl = "1s"
+    tokens { ${first} agent = "${managementToken}", dns = "${managementToken}" }
+  }`
+}
+
+export class Site {
+  readonly options: SiteOptions
+  readonly agents: Readonly<Record<AgentName, AgentProcess>>
+  readonly servers: readonly AgentProcess[]
+  readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
+  #proxy: ProxyProcess | undefined
+
+  constructor(options: SiteOptions) {
+    this.options = options
+    const [s1, s2, s3] = [this.#agent('s1'), this.#agent('s2'), this.#agent('s3')]
+    this.servers = [s1, s2, s3]
+    this.agents = { s1, s2, s3, a: this.#agent('a'), b: this.#agent('b') }
+  }
+
+  address(name: AgentName | Node): string {
+    return `${this.options.net}.${hostNumbers[name]}`
+  }
+
+  async start(): Promise<void> {
+    await Promise.all(Object.values(this.agents).map((agent) => agent.start()))
+    await this.ready()
+    await eventually('the mesh has an authority', () =>
+      json(this.address('a'), 'GET /v1/agent/connect/ca/leaf/caller'),
+    )
+    const body = { Kind: 'service-intentions', Name: '*', Sources: [{ Name: 'caller', Action: 'allow' }] }
+    await json(this.address('a'), 'PUT /v1/config', { body })
+  }
+
+  /** Resolves when all servers vote, and each agent reaches the leader and sees five healthy nodes. */
+  async ready(): Promise<void> {
+    const filter = encodeURIComponent('CheckID == serfHealth')
+    for (const { host, name } of Object.values(this.agents)) {
+      await eventually(`${name} is ready`, async () => {
+        const voters = await json<string[]>(host, 'GET /v1/status/peers')
+        const nodes = await json<unknown[]>(host, `GET /v1/health/state/passing?filter=${filter}`)
+        return voters.length === 3 && nodes.length === 5
+      })
+    }
+  }
+
+  leader(): Promise<AgentProcess> {
+    return eventually('a server leads', async () => {
+      const address = await json<string>(this.address('a'), 'GET /v1/status/leader')
+      return this.servers.find(({ host }) => address === `${host}:8300`)
+    })
+  }
+
+  /** Starts the proxy of the service `caller` on the agent `a`, unless it runs. */
+  startProxy(): void {
+    const flags = ['-sidecar-for=caller', `-token=${managementToken}`]
+    this.#proxy ??= new ProxyProcess(this.address('a'), flags, this.options.program)
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#proxy?.kill(), ...Object.values(this.agents).map((agent) => agent.kill())])
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  /** What every process logged. */
+  output(): string {
+    const logs = Object.values(this.agents).map(({ name, output }) => `--- ${name}\n${output}`)
+    return [...logs, `--- proxy\n${this.#proxy?.output ?? ''}`].join('\n')
+  }
+
+  #agent(name: AgentName): AgentProcess {
+    const { net, program, hasAccessControl } = this.options
+    const isServer = name.startsWith('s')
+    const settings = [
+      patient,
+      ...Object.keys(dnsOptions[name]).map((option) => `dns_config { ${option} = true }`),
+      isServer && capped,
+      isServer && `cluster_services { enabled = true, allowed_cidrs = ["${net}.0/24"] }`,
+      hasAccessControl && accessControl(isServer),
+    ]
+    const agent = new AgentProcess(this.address(name), name, [
+      ...(isServer ? ['-server', '-bootstrap-expect=3'] : []),
+      `-data-dir=${join(this.#folder, name)}`,
+      ...[1, 2, 3].map((number) => `-retry-join=${net}.${number}`),
+      ...settings.flatMap((text) => (text ? [`-hcl=${text}`] : [])),
+    ])
+    agent.program = program
+    agent.environment = withMemoryProbe
+    return agent
+  }
+}
