@@ -69,7 +69,7 @@ class Planner {
   readonly #nodes: readonly Node[]
   readonly #thresholds: Record<Service, number>
   readonly #moves: readonly (() => unknown)[]
-  /** How many HTTP checks of a service each host has had. Among several, a request for their common ID is ambiguous. */
+  /** How many HTTP checks of a service each host has had since it had none. Among several, a request for their common ID is ambiguous. */
   readonly #probes = new Map<string, number>()
   #world = emptyWorld()
   #port = 10_000
@@ -81,6 +81,7 @@ class Planner {
       ['a', 'catalog'],
       ['a', 'b', 'txn'],
       ['h1', 'h2'],
+      ['h1', 'h2'],
       ['a', 'h1', 'h2'],
       nodes,
     ] as const
@@ -89,12 +90,7 @@ class Planner {
     this.#thresholds = { web: threshold(), db: threshold() }
     const always = [() => this.#register(), () => this.#report()]
     const optional = [...this.#catalogMoves(), ...this.#storeMoves(hasAccessControl), ...this.#faults()]
-    this.#moves = [
-      ...always,
-      ...always,
-      () => this.#onInstance({ type: 'deregister' }),
-      ...optional.filter(() => dice.chance(0.6)),
-    ]
+    this.#moves = [...always, ...always, () => this.#shutDown(), ...optional.filter(() => dice.chance(0.6))]
   }
 
   plan(): Step[] {
@@ -113,21 +109,33 @@ class Planner {
 
   #catalogMoves(): (() => unknown)[] {
     const { dice } = this
-    const agent = (): Node => dice.pick(['a', 'b'])
+    const nodeOf = (...kinds: string[]): Node | undefined =>
+      dice.pick(this.#nodes.filter((node) => kinds.includes(owners[node])))
     const rarely = (): boolean => dice.chance(0.35)
+    const maintainNode = (node = nodeOf('agent')): unknown => {
+      const isInMaintenance = node && this.#world.nodes[node]?.isInMaintenance
+      return (
+        node &&
+        (isInMaintenance || rarely()) &&
+        this.#add({ type: 'maintain-node', node, enable: !isInMaintenance })
+      )
+    }
+    const reportNode = (node = nodeOf('agent', 'catalog')): unknown => {
+      const hasFailed = node && this.#world.nodes[node]?.status === 'critical'
+      return (
+        node &&
+        (hasFailed || rarely()) &&
+        this.#add({ type: 'report-node', node, status: hasFailed ? 'passing' : 'critical' })
+      )
+    }
     return [
       () => this.#registerAgain(),
       () => this.#deploy(),
       () => this.#takeId(),
       () => this.#removeCheck(),
       () => this.#onInstance({ type: 'maintain', enable: dice.chance(0.5) }),
-      () => this.#add({ type: 'maintain-node', node: agent(), enable: rarely() }),
-      () =>
-        this.#add({
-          type: 'report-node',
-          node: dice.pick([agent(), 'catalog']),
-          status: rarely() ? 'critical' : 'passing',
-        }),
+      maintainNode,
+      reportNode,
       () => this.#onInstance({ type: 'override', parts: { weight: dice.pick([0, 0, 0, 2]) } }),
       () =>
         this.#onInstance({
@@ -247,9 +255,10 @@ class Planner {
       .map((number) => `${service}-${number}`)
       .find((each) => !taken.some((other) => other.id === each))
     if (siblings.length >= instancesMax || !id) return
-    const check = dice.pick(
-      isOfCluster ? ['ttl', 'http', 'http', 'none'] : ['ttl', 'ttl', 'ttl', 'ttl', 'none'],
-    )
+    if (!taken.some((each) => each.node === node && each.check === 'http'))
+      this.#probes.delete(node + service)
+    const isProbed = isOfCluster && dice.chance(this.#probes.has(node + service) ? 0.1 : 0.8)
+    const check = isProbed ? 'http' : dice.chance(0.85) ? 'ttl' : 'none'
     const status = check !== 'none' && dice.chance(0.2) ? 'critical' : 'passing'
     const fields = {
       node,
@@ -276,8 +285,14 @@ class Planner {
     if (instance) this.#like(instance, this.dice.chance(0.5) ? { port: instance.port } : {})
   }
 
-  #removeCheck(): void {
+  /** Many client libraries remove the check first. */
+  #shutDown(): void {
     const instance = this.#instance()
+    if (this.dice.chance(0.5)) this.#removeCheck(instance)
+    if (instance) this.#onInstance({ type: 'deregister' }, instance)
+  }
+
+  #removeCheck(instance = this.#instance()): void {
     if (instance && (instance.check !== 'http' || this.#probes.get(instance.node + instance.service) === 1))
       this.#onInstance({ type: 'remove-check' }, instance)
   }

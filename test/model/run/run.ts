@@ -152,33 +152,39 @@ class Run {
     return outlastsServers && (!isLimited || (hasToken && !hasNew))
   }
 
-  /** Waits until the servers and these readers agree with the model. */
+  /** Waits until the servers, their protection and these readers agree with the model. */
   async #settle(readers: readonly Reader[]): Promise<boolean> {
     const world = this.#timeline.current
     const deadlineMs = performance.now() + this.#parts.patienceMs
     let pending = readers
     for (let waitMs = 10; ; waitMs = Math.min(2 * waitMs, 250)) {
+      const isLast = performance.now() > deadlineMs
       const keptBefore = world.kept.join()
       const ofServers = world.lastKnown ? undefined : await this.#differenceOfServers(world)
+      if (ofServers && isLast) return this.#differs(ofServers[0].name, ofServers[1])
       if (world.kept.join() !== keptBefore) pending = readers
-      const differences = ofServers ? [] : await this.#compare(pending, world)
-      if (!ofServers) pending = differences.map(([reader]) => reader)
-      if (!ofServers && pending.length === 0) return true
-      if (performance.now() > deadlineMs) {
-        for (const [reader, text] of differences) this.#dismiss(reader, text)
-        return !ofServers || this.#differs(...ofServers)
+      const ofProtection = !ofServers && this.#differenceOfProtection(world)
+      if (ofProtection && isLast) this.#differs('protection', ofProtection)
+      if (!ofServers && (!ofProtection || isLast)) {
+        const differences = await this.#compare(pending, world)
+        if (isLast) for (const [reader, text] of differences) this.#dismiss(reader, text)
+        if (isLast || differences.length === 0) return true
+        pending = differences.map(([reader]) => reader)
       }
       await pause(waitMs)
     }
   }
 
-  async #differenceOfServers(world: World): Promise<[subject: string, text: string] | undefined> {
+  async #differenceOfServers(world: World): Promise<[Reader, string] | undefined> {
     world.kept = await this.#protection.kept().catch(() => world.kept)
     const [difference] = await this.#compare(this.#registry, world)
-    if (difference) return [difference[0].name, difference[1]]
-    this.#timeline.confirm()
-    const fault = this.#protection.fault(world)
-    return fault ? ['protection', fault] : undefined
+    if (!difference) this.#timeline.confirm()
+    return difference
+  }
+
+  #differenceOfProtection(world: World): string | undefined {
+    const hasDiffered = this.#differences.some(({ subject }) => subject === 'protection')
+    return world.lastKnown || hasDiffered ? undefined : this.#protection.fault(world)
   }
 
   async #compare(readers: readonly Reader[], world: World): Promise<[Reader, string][]> {

@@ -44,7 +44,8 @@ export type Operation = CatalogOperation | StoreOperation | Fault
 export function apply(before: World, operation: Operation): World | undefined {
   const world = structuredClone(before)
   if (isRefused(world, operation)) return undefined
-  effects[operation.type]?.(world, operation as never)
+  const effect = effects[operation.type] as Effect<Operation> | undefined
+  effect?.(world, operation)
   if (!world.lastKnown) endSessions(world, ({ check }) => check !== undefined && !holdsSessions(world, check))
   return world
 }
@@ -78,12 +79,10 @@ export function rivalOf({ instances }: World, { node, id }: InstanceKey): Instan
   return instances.find((other) => other.id === id && isShared(other.node))
 }
 
-type Effects = {
-  [Type in Operation['type']]?: (world: World, operation: Operation & { type: Type }) => unknown
-}
+type Effect<Of> = (world: World, operation: Of) => unknown
 
 /** A lost leader and a restarted client agent have none. */
-const effects: Effects = {
+const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }> } = {
   register(world, { type: _type, ...registration }) {
     const rival = rivalOf(world, registration)
     if (rival) remove(world, rival)
