@@ -274,10 +274,11 @@ class Planner {
   }
 
   #like(
-    { isInMaintenance: _isInMaintenance, hasPassed: _hasPassed, ...registration }: Instance,
+    { node, id, service, check, status, threshold, isInMesh }: Instance,
     changes: Partial<Registration>,
   ): boolean {
-    return this.#add({ type: 'register', ...registration, ...this.#variable(), ...changes })
+    const same = { node, id, service, check, status, threshold, isInMesh }
+    return this.#add({ type: 'register', ...same, ...this.#variable(), ...changes })
   }
 
   #registerAgain(): void {

@@ -36,11 +36,14 @@ export class ProtectionWatch {
 
   step({ operation, endsDeployment }: Step, before: World, after: World): void {
     const isUnordered = before.lastKnown !== undefined || operation.type === 'restore'
+    // An instance that gets a critical check has not failed, but stops counting.
+    const addsCheck = operation.type === 'report-node' && !before.nodes[operation.node]?.status
+    const isExact = this.#hasLongWindow && !addsCheck
     const next = (service: Service): Losses => {
       const [losses, instances] = [this.#losses[0]?.[service] as Losses, instancesOf(after, service)]
       return isUnordered
         ? unknownLosses(instances)
-        : afterChange(losses, instancesOf(before, service), instances, this.#hasLongWindow)
+        : afterChange(losses, instancesOf(before, service), instances, isExact)
     }
     this.#losses.unshift({ web: next('web'), db: next('db') })
     const beganWithoutLosses =

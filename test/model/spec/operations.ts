@@ -89,8 +89,8 @@ const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }
     world.replaced = world.replaced
       .filter((key) => key !== keyOf(registration))
       .concat(rival ? [keyOf(rival)] : [])
-    if (!find(world, registration))
-      world.instances.push({ ...registration, isInMaintenance: false, hasPassed: false })
+    const fresh = { isInMaintenance: false, hasPassed: false, awaitsServer: world.lastKnown !== undefined }
+    if (!find(world, registration)) world.instances.push({ ...registration, ...fresh })
     edit(world, registration, registration)
   },
   deregister: remove,
@@ -116,7 +116,10 @@ const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }
   'set-token': (world, { exists }) => (world.hasToken = exists),
 
   'stop-servers': (world) => (world.lastKnown = registryOf(world)),
-  'start-servers': (world) => (world.lastKnown = undefined),
+  'start-servers'(world) {
+    world.lastKnown = undefined
+    for (const instance of world.instances) instance.awaitsServer = false
+  },
   save: (world) => (world.snapshot = registryOf(world)),
   /** Agents register again what they have. Everything else is as in the snapshot. */
   restore(world) {

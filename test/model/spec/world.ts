@@ -39,6 +39,8 @@ export interface Registration extends InstanceKey {
 export interface Instance extends Registration {
   isInMaintenance: boolean
   hasPassed: boolean
+  /** It was registered without servers. Its sidecar needs one before it joins the mesh. */
+  awaitsServer: boolean
 }
 
 export interface Override {
@@ -135,7 +137,8 @@ function listed(instance: Instance, { nodes }: Registry, { overrides, kept }: Wo
   const status = isInMaintenance ? 'critical' : worstOf([checkStatus, node?.status])
   const tags = tag === undefined ? instance.tags : withTag(instance.tags, tag)
   const isKept = kept.includes(instance.port) && status !== 'passing' && !isInMaintenance
-  return { ...instance, weight, threshold, tags, checkStatus, status, isInMaintenance, isKept }
+  const isInMesh = instance.isInMesh && !instance.awaitsServer
+  return { ...instance, weight, threshold, tags, isInMesh, checkStatus, status, isInMaintenance, isKept }
 }
 
 function withTag(tags: readonly string[], tag: string): readonly string[] {
