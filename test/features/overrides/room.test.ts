@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest'
 import { countConditions, countMaxFor } from '../../../src/api/count-limit.ts'
 import { allRights, Rights } from '../../../src/api/rights.ts'
+import { entriesMax } from '../../../src/features/mesh/entries/apply.ts'
+import { entryTable } from '../../../src/features/mesh/entries/table.ts'
 import { changeOverrides, overridesMax, overrideTable } from '../../../src/features/overrides/table.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
@@ -88,4 +90,20 @@ test.each(['leaves first', 'is renamed in place'])('a drain follows a host that 
     { Service: { Weights: { Passing: 5 } }, Checks: [{ CheckID: '_node_maintenance' }] },
   ])
   expect((await world.ask('GET /v1/catalog/overrides?node=c9')).json).toEqual([])
+})
+
+test('a full table of entries still takes an intention that denies', async () => {
+  const world = aclWorld()
+  await world.ask('PUT /v1/acl/policy', {
+    Name: 'db',
+    Rules: 'service "db" { policy = "write" intentions = "write" }',
+  })
+  const token = await world.ask('PUT /v1/acl/token', { Policies: [{ Name: 'db' }] })
+  const { SecretID } = token.json as { SecretID: string }
+  // To write them all would take seconds.
+  Object.defineProperty(world.registry.state.table(entryTable).rows(), 'size', { value: entriesMax })
+  const statusOf = async (Action: string): Promise<number> =>
+    (await world.ask('PUT /v1/connect/intentions/exact?source=web&destination=db', { Action }, SecretID))
+      .status
+  expect([await statusOf('allow'), await statusOf('deny')]).toEqual([500, 200])
 })
