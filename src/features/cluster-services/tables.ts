@@ -200,7 +200,7 @@ export const instanceTable: Table<InstanceRow, never, never> = table({
   command: [change, tidy],
   snapshotKind: 76,
   level,
-  levelOf: ({ caller }) => (caller ? claimsLevel : level),
+  dispensable: { caller: claimsLevel },
   onNodeChange: makeWayForAgent,
   consul: 'none',
   lostAs: 'owners of cluster services',

@@ -95,7 +95,7 @@ export const overrideTable: Table<OverrideRecord, never, 'node' | 'service' | 'n
   level: 4,
   consul: 'none',
   decodedAs: 'Override',
-  levelOf: ({ nodeId }) => (nodeId ? followingLevel : 4),
+  dispensable: { nodeId: followingLevel },
   overlay: overlayOf,
   onNodeChange: (node, state, index) => followNode(state.rows(overrideTable), node, state, index),
   onRecordChange: {

@@ -154,6 +154,8 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly level: number
   /** For records with a field of a later level. A cluster below it refuses to restore them. */
   readonly levelOf?: (record: Row) => number
+  /** The level of each later field that a record can do without. A cluster below it restores the record without the field. */
+  readonly dispensable?: Readonly<Record<string, number>>
   /** With `none`, snapshots for Consul leave the records out, and count them for the user. */
   readonly consul: ConsulForm<Row> | 'none'
   /** What users lose with the records, in the plural, if the name of the table does not say it. */

@@ -96,7 +96,9 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     if (declared && !declared.mark && !declared.table.isHistory)
       footprint.bytes += recordBytes(body as Stamped)
     const adopt: Adopt = adopters.get(kind) ?? (declared?.mark ? markRow : stamped)
-    add(kind, adopt(body as never, lower, owner, lose))
+    const dispensable = declared?.table.dispensable
+    const kept = dispensable ? withoutLaterFields(body as object, dispensable, owner.formatLevel) : body
+    add(kind, adopt(kept as never, lower, owner, lose))
     if (kind === kinds.head && offset > 0) add(kinds.indexOffset, { offset } satisfies IndexOffset)
   })
   return {
@@ -121,6 +123,16 @@ const markRow = ({ index }: MarkRow, lower: Lower): MarkRow => ({ index: lower(i
 
 function stamped<T extends Stamped>(record: T, lower: Lower): T {
   return { ...record, createIndex: lower(record.createIndex), modifyIndex: lower(record.modifyIndex) }
+}
+
+function withoutLaterFields(
+  record: object,
+  levelsOfFields: Readonly<Record<string, number>>,
+  formatLevel: number,
+): object {
+  return Object.fromEntries(
+    Object.entries(record).filter(([name]) => (levelsOfFields[name] ?? 0) <= formatLevel),
+  )
 }
 
 const adopters = byKind<Adopt>({

@@ -1,9 +1,10 @@
 /** Which host a request reaches when several have registered its ID. */
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
-import { formerTable } from '../../../src/features/cluster-services/tables.ts'
+import { formerTable, instanceTable } from '../../../src/features/cluster-services/tables.ts'
 import { changeOverrides, overrideTable } from '../../../src/features/overrides/table.ts'
 import { aNode } from '../../state/builders.ts'
+import { newStore } from '../../support/new-store.ts'
 import { clusterWorld } from './world.ts'
 
 const [a, b, c, balancer, other] = ['10.1.0.7', '10.1.0.8', '10.1.0.9', '10.9.0.1', '10.9.0.2']
@@ -203,4 +204,27 @@ test('instances move with their checks and overrides when an agent takes the nam
     { service: { weights: { passing: 0 } } },
   ])
   expect(await statusOf(a, 'PUT service/deregister/cart')).toBe(200)
+})
+
+test('a cluster of format level 4 restores instances and overrides without their callers and node IDs', async () => {
+  const { register, registry } = await world()
+  await register('cart', a, {}, balancer)
+  const node = aNode({ id: '6f1c0d6a-0000-4000-8000-000000000001' })
+  registry.apply({ type: 'register', node, skipNodeUpdate: false, service: undefined, checks: [] })
+  const origin = { accessorId: '', description: '', reason: '', setAt: 1 }
+  const set = { parts: { maintenance: 'x' }, origin }
+  registry.apply(changeOverrides([{ node: node.name, serviceId: '', serviceName: '', set }]))
+  const laterFields = (state: typeof registry.state) => [
+    [...state.table(instanceTable).rows().all()].map(({ caller }) => caller),
+    [...state.table(overrideTable).rows().all()].map(({ nodeId }) => nodeId),
+  ]
+  expect(laterFields(registry.state)).toEqual([[balancer], [node.id]])
+
+  const old = newStore()
+  old.apply(2, { type: 'raise-format-level', level: 4 })
+  const [adoption, restoring] = [old.adoption(2), old.restore('log')]
+  for (const chunk of registry.state.snapshot())
+    for (const adopted of adoption.add(chunk)) restoring.add(adopted)
+  restoring.finish(3)
+  expect(laterFields(old)).toEqual([[undefined], [undefined]])
 })
