@@ -31,7 +31,7 @@ const reports = { passing: 'pass', warning: 'warn', critical: 'fail' }
 export function catalogRequests(operation: CatalogOperation, before: World, setting: Setting): Request[] {
   const owner = owners[operation.node]
   if (owner === 'catalog') return [catalogRequest(operation, setting)]
-  if (owner === 'txn') return [{ line: 'PUT /v1/txn', body: transaction(operation, setting) }]
+  if (owner === 'txn') return [{ line: 'PUT /v1/txn', body: transaction(operation, before, setting) }]
   return agentRequests(operation, before, setting).map((request) => ({ ...request, of: operation.node }))
 }
 
@@ -140,7 +140,7 @@ function catalogRequest(operation: CatalogOperation, setting: Setting): Request 
   }
 }
 
-function transaction(operation: CatalogOperation, setting: Setting): object[] {
+function transaction(operation: CatalogOperation, before: World, setting: Setting): object[] {
   const { names } = setting
   const Node = names.node(operation.node)
   const check = (Verb: string, key: InstanceKey, status?: string): object => ({
@@ -154,7 +154,15 @@ function transaction(operation: CatalogOperation, setting: Setting): object[] {
         ...(operation.check === 'none' ? [] : [check('set', operation, operation.status)]),
       ]
     case 'deregister':
-      return [{ Service: { Verb: 'delete', Node, Service: { ID: names.real(operation.id) } } }]
+      return [
+        {
+          Service: {
+            Verb: 'delete',
+            Node,
+            Service: serviceOf(find(before, operation) as Registration, setting),
+          },
+        },
+      ]
     case 'remove-check':
       return [check('delete', operation)]
     case 'report':
