@@ -7,7 +7,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'raft.not-leader': 'Nothing was changed, except perhaps by a restore, which may be repeated; retry.',
   'raft.outcome-unknown': 'Read the data before you retry. Writes with `?cas` can simply be repeated.',
   'raft.overloaded': 'Write more slowly, or find the slow disk.',
-  'raft.cannot-write': 'Nothing was changed. Check the disks of the servers; writes resume by themselves.',
+  'raft.cannot-write':
+    'Nothing was changed. Check the disks of the servers and the network between them; writes resume by themselves.',
   'raft.change-refused': 'No action needed; the leader retries.',
   'raft.transfer-failed': 'Check with `operator raft list-peers` which servers are voters, then retry.',
   'raft.restore-refused': 'Use another snapshot. Nothing was changed.',
@@ -16,6 +17,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Follow the message. [Replace the server](operating.md#replacing-a-server) if its disk is damaged.',
   'raft.identity-lost':
     'The agent takes a new ID by itself. If `node_id` is set, change it or remove the setting, then start again.',
+  'raft.diverged':
+    'The server repairs itself. Its old files may hold [writes that the cluster lacks](operating.md#diverged-servers).',
   'raft.snapshot-missing':
     'The only server has lost data; restore its data directory or a snapshot from a backup.',
   'raft.snapshot-not-written':

@@ -6,6 +6,7 @@ import { joinOthers } from './agent/membership/join-cluster.ts'
 import { ConfiguredKey } from './agent/membership/new-key.ts'
 import { openGossip, openNetwork } from './agent/network.ts'
 import { reconfigure } from './agent/reconfigure.ts'
+import { restarting } from './agent/restarting.ts'
 import { describeSelf } from './agent/self.ts'
 import { systemClock as clock } from './agent/system-clock.ts'
 import { watchResources } from './agent/telemetry/resources.ts'
@@ -22,7 +23,7 @@ import { features } from './features/features.ts'
 
 export type { RunningAgent, StartAgent }
 
-export const startAgent: StartAgent = async (config, log, reload) => {
+export const startAgent: StartAgent = restarting(async (config, log, reload) => {
   const shutdown = new Shutdown()
   try {
     return await start({ config, log, reload }, shutdown)
@@ -30,7 +31,7 @@ export const startAgent: StartAgent = async (config, log, reload) => {
     await shutdown.run()
     throw error
   }
-}
+})
 
 interface Start {
   readonly config: AgentConfig

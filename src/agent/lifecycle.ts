@@ -1,4 +1,5 @@
 /** How a running agent ends: by a stop, by leaving the cluster, or after a fatal error. */
+import { isFailure } from '../base/failure.ts'
 import type { LogFeed, Logger } from '../base/logger.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import type { AgentConfig } from '../config/config.ts'
@@ -51,7 +52,8 @@ export class Lifecycle {
 
   /** Rejects `ended`, so that the owner of the agent stops it. */
   readonly onFatal = (error: Error): void => {
-    this.#tools.log.error('the agent cannot go on', { error })
+    const isRestart = isFailure(error, 'raft.diverged')
+    this.#tools.log.error(isRestart ? error.message : 'the agent cannot go on', isRestart ? {} : { error })
     this.#ended.reject(error)
   }
 

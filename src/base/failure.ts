@@ -51,6 +51,11 @@ export const failures = {
       `the Raft log in ${d.folder} is damaged (${d.reason}), and this server no longer knows how it voted; ` +
       'it can only rejoin with a new node ID',
   },
+  'raft.diverged': {
+    status: 500,
+    say: (d: { reason: string }) =>
+      `${d.reason}; this server has set its data aside, and starts again to fetch the leader's`,
+  },
   'raft.snapshot-missing': {
     status: 500,
     say: (d: { firstIndex: number }) =>

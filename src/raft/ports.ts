@@ -102,6 +102,8 @@ export interface SnapshotStore {
   read(snapshot: SnapshotMeta): Chunks
   /** If the disk is nearly full, removes all snapshots but the newest and returns true. Never rejects. */
   makeRoom(): Promise<boolean>
+  /** Durably removes all snapshots. */
+  clear(): Promise<void>
 }
 
 /** Reliable and in order while a stream lives. Messages in flight are lost when it breaks. Never blocks. */

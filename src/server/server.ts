@@ -106,6 +106,7 @@ async function open<Api extends ServerApi>(
   measureState(metrics, state, sessions)
   const conditions = () => [...raft.conditions(), ...catchUpConditions(raft), ...quota.conditions()]
   resources.conditions.add(conditions, { logsItself: true })
+  resources.conditions.add(() => group.diverged?.conditions() ?? [])
 
   const api = await parts.openApi(registry)
   const layers = createLayers({ holdMs: config.holdMs, limits, tools, network, raft, router, snapshot })

@@ -26,8 +26,8 @@ export const repairMutations: readonly Mutation[] = [
   {
     rule: 'a heartbeat commits only what a damaged server has compared',
     file: 'src/raft/core/core.ts',
-    find: 'repair?.matchedIn(term) ?? Infinity',
-    replace: 'Infinity',
+    find: 'const matched = this.#comparison.matched ?? 0',
+    replace: 'const matched = log.lastIndex',
     test: 'test/raft/core/repair.test.ts',
   },
   {
@@ -47,15 +47,15 @@ export const repairMutations: readonly Mutation[] = [
   {
     rule: 'a follower tells an idle leader that its log went backwards',
     file: 'src/raft/core/core.ts',
-    find: 'commit > log.lastIndex || ',
-    replace: '',
+    find: 'if (commit > matched)',
+    replace: 'if (false)',
     test: 'test/raft/core/repair.test.ts',
   },
   {
     rule: 'a server whose disk hangs promises no vote',
     file: 'src/raft/core/election.ts',
-    find: ' && !this.#isDiskStuck',
-    replace: '',
+    find: ': !this.#isDiskStuck',
+    replace: ': true',
     test: 'test/raft/driver/disk-trouble.test.ts',
   },
   {

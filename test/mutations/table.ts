@@ -1,4 +1,5 @@
 import type { Change } from './mutate.ts'
+import { divergenceMutations } from './divergence-table.ts'
 import { repairMutations } from './repair-table.ts'
 import { storeMutations } from './store-table.ts'
 
@@ -56,8 +57,8 @@ export const mutations: readonly Mutation[] = [
   {
     rule: 'a vote counts only in its own term',
     file: 'src/raft/core/election.ts',
-    find: '&& reply.term === expectedTerm',
-    replace: '',
+    find: 'expectedRole && reply.term === expectedTerm',
+    replace: 'expectedRole',
     test: 'test/raft/core/election.test.ts',
   },
   {
@@ -111,9 +112,9 @@ export const mutations: readonly Mutation[] = [
   },
   {
     rule: 'logs are compared before entries are appended',
-    file: 'src/raft/core/append.ts',
-    find: 'if (!log.has(prevIndex, prevTerm))',
-    replace: 'if (prevIndex > log.lastIndex)',
+    file: 'src/raft/core/core.ts',
+    find: 'prevIndex > comparison.anchor || !log.has(prevIndex, prevTerm)',
+    replace: 'prevIndex > log.lastIndex',
     test: 'test/raft/core/replication.test.ts',
   },
   {
@@ -167,9 +168,9 @@ export const mutations: readonly Mutation[] = [
   },
   {
     rule: 'a refusal reports up to where the logs agree',
-    file: 'src/raft/core/append.ts',
-    find: 'hintIndex: log.commit',
-    replace: 'hintIndex: prevIndex',
+    file: 'src/raft/core/core.ts',
+    find: 'Math.min(this.#parts.log.commit, this.#comparison.anchor)',
+    replace: 'matchIndex',
     test: 'test/raft/core/replication.test.ts',
   },
   {
@@ -315,8 +316,8 @@ export const mutations: readonly Mutation[] = [
   {
     rule: 'appends are acknowledged once the entries are durable',
     file: 'src/raft/core/core.ts',
-    find: 'if (reply.ok) this.#parts.outbox.sendOnceDurable(leader, reply)',
-    replace: 'if (reply.ok) this.#parts.outbox.send(leader, reply)',
+    find: 'this.#parts.outbox.sendOnceDurable(leader, reply)',
+    replace: 'this.#parts.outbox.send(leader, reply)',
     test: 'test/raft/core/replication.test.ts',
   },
   {
@@ -412,6 +413,7 @@ export const mutations: readonly Mutation[] = [
   },
   ...storeMutations,
   ...repairMutations,
+  ...divergenceMutations,
   {
     rule: 'an append reply keeps its hint',
     file: 'src/raft/transport/codec.ts',

@@ -41,6 +41,7 @@ const messages: { readonly [Kind in Message['kind']]: readonly [Extract<Message,
     ],
     'vote-reply': [{ kind: 'vote-reply', term: 3, pre: true, granted: false }, '0500000000000000030100'],
     'timeout-now': [{ kind: 'timeout-now', term: 3 }, '060000000000000003'],
+    'take-over': [{ kind: 'take-over', term: 3 }, '090000000000000003'],
     'read-index': [{ kind: 'read-index', term: 3, id: 4 }, '0700000000000000030000000000000004'],
     'read-index-reply': [
       { kind: 'read-index-reply', term: 3, id: 4, index: 5 },

@@ -55,13 +55,15 @@ export class Client {
   }
 
   async #read(server: RaftServer): Promise<boolean> {
-    const { id, machine } = this.#host
+    const host = this.#host
+    const { id, machine } = host
     const { random, history, refute } = this.#world
     const floor = history.known
     const key = random.below(5)
     const call = history.recording.call(String(key), { kind: 'get' })
     try {
       await server.readBarrier(timeoutMs)
+      if (host.server === server) this.#world.oldCopies.read(host)
       history.read(id, floor, machine.applied)
       history.recording.answer(call, history.sightOf(machine.read(key)))
       return true
@@ -77,6 +79,8 @@ export class Client {
     const operation = history.begin(key, random.below(2) === 0 ? undefined : this.#peek(key))
     const data = Buffer.alloc(4 + random.below(100))
     data.writeUInt32LE(operation.id)
+    // The parts of large commands differ too.
+    data.fill(operation.id % 251, 4)
     try {
       const { index, result } = await server.propose(data)
       history.wrote(operation, index, result)

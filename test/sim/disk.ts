@@ -33,6 +33,10 @@ interface Medium {
   fullUntilMs: number
 }
 
+export interface DiskCopy extends Pick<Medium, 'changes' | 'hard' | 'notes'> {
+  readonly snapshots: SnapshotDisk
+}
+
 /**
  * The disk as used by one process. It keeps what was synced. A write in progress
  * during a crash survives completely or not at all.
@@ -70,12 +74,12 @@ export class Disk implements LogStore {
   }
 
   persist(write: Write): Promise<void> {
-    const { faultInjector, witness } = this.#world
+    const { faultInjector, oldCopies, witness } = this.#world
     const { votedFor } = write.hard
     const isVote = votedFor !== undefined && write.hard !== this.medium.hard && write.entries.length === 0
     if (isVote) faultInjector.sawVote(this.#host)
     return this.#write(write, (log) => {
-      witness.stored(this.#host.id, write)
+      if (!oldCopies.isForked) witness.stored(this.#host.id, write)
       return log.persist(write)
     })
   }
@@ -119,6 +123,18 @@ export class Disk implements LogStore {
     const next = new Disk(this.#host, this.#world, this.medium)
     next.snapshots.inherit(this.snapshots)
     return next
+  }
+
+  copy(): DiskCopy {
+    const { changes, hard, notes } = this.medium
+    return { changes: [...changes], hard, notes, snapshots: this.snapshots.copy() }
+  }
+
+  /** While the server is down. It cannot tell. */
+  goBackTo({ snapshots, ...copy }: DiskCopy): void {
+    Object.assign(this.medium, copy, { log: new MemoryLogStore() })
+    for (const change of copy.changes) void change(this.medium.log)
+    this.snapshots.inherit(snapshots)
   }
 
   /** While the server is down. Does to the log what `DiskLog` does when it finds such damage. */

@@ -37,6 +37,11 @@ export class FaultInjector {
   #leaveBroken(): void {
     const { broken, hosts, network, random } = this.#world
     const count = 1 + random.below((hosts.length - 1) >> 1)
+    if (this.#world.scenario.faults.includes('lost-packets')) {
+      const host = this.#leader() ?? (hosts[0] as Host)
+      broken.add(host)
+      return network.loseLargePackets(host, foreverMs)
+    }
     for (const host of shuffle([...hosts], random).slice(0, count)) {
       broken.add(host)
       const fate = random.below(3)
@@ -47,6 +52,10 @@ export class FaultInjector {
         if (fate === 2) network.cut(other, host, { durationMs: foreverMs })
       }
     }
+  }
+
+  #leader(): Host | undefined {
+    return this.#world.hosts.find(({ server }) => server?.status().role === 'leader')
   }
 
   /** A new leader may be cut off after a few messages, which leads to diverging logs (figure 8). */
@@ -88,6 +97,11 @@ export class FaultInjector {
         return this.#split([victim], durationMs, others.slice(0, 1))
       case 'slow-link':
         return this.#slowLink(victim, others[0], durationMs)
+      case 'lost-packets':
+        return network.loseLargePackets(
+          this.#leader() ?? victim,
+          4 * this.#world.scenario.multiplier * durationMs,
+        )
       case 'failed-sync':
         if (victim.server) victim.disk.health = 'failing'
         return

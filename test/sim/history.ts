@@ -1,6 +1,7 @@
 import type { LogIndex, ServerId } from '../../src/raft/core/types.ts'
 import { checkKv, type KvInput, type KvOutput } from '../linz/kv.ts'
 import { Recording, type Call } from '../linz/recording.ts'
+import { Lineage } from './lineage.ts'
 
 export interface Operation {
   readonly id: number
@@ -37,6 +38,7 @@ export class History {
   known: LogIndex = 0
   /** The results that clients received, in terms of the key/value store. */
   readonly recording = new Recording()
+  readonly lineage = new Lineage()
   readonly #operations: Operation[] = []
   readonly #applied = new Map<LogIndex, Application>()
   readonly #refute: (what: string) => void

@@ -36,6 +36,7 @@ export class Host {
   /** Events that were due while the process was frozen, in order. */
   #postponed: (() => void)[] = []
   #successors = 1
+  #hasKeptFiles = false
 
   constructor(place: string, world: World) {
     this.place = place
@@ -94,6 +95,10 @@ export class Host {
         clock,
         random,
         log: silentLogger,
+        keepFiles: async (reason) => {
+          if (!this.#world.oldCopies.isForked) this.#world.refute(`${this.id} gives up its data: ${reason}`)
+          this.#hasKeptFiles = true
+        },
         onFatal: (error) => life === this.#life && this.#gaveUp(error),
       },
       { id: this.id, multiplier: scenario.multiplier, core: scenario.core, snapshots: scenario.snapshots },
@@ -112,8 +117,13 @@ export class Host {
     return server
   }
 
-  /** A failing disk is the only valid reason. The operator then restarts the server. */
+  /** A failing disk and another history are the only valid reasons. The server is then restarted. */
   #gaveUp(error: Error): void {
+    if (isFailure(error, 'raft.diverged') && this.#hasKeptFiles) {
+      this.#hasKeptFiles = false
+      this.losses++
+      return this.#world.faultInjector.crash(this, 50)
+    }
     if (this.disk.health !== 'failing') this.#world.refute(`${this.id} gave up: ${error.stack}`)
     else this.#world.faultInjector.crash(this, 500)
   }

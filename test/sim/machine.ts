@@ -13,6 +13,8 @@ export const keyCount = 5
 const appliedMark = 0xff
 /** The pair with the format level of the content. 0.1.0 does not know it, and without it the level is 1. */
 const levelMark = 0xfe
+/** The pair with the name of the state in the lineage. */
+const stateMark = 0xfd
 const pairBytes = 5
 
 /**
@@ -28,6 +30,8 @@ export class Machine implements StateMachine, Pick<StateReader, 'formatLevel' | 
   #values = Array<number>(keyCount).fill(0)
   /** Index of the last command applied. */
   applied: LogIndex = 0
+  /** Names all commands so far. */
+  state = 0
 
   constructor(host: ServerId, history: History, release: number) {
     this.#host = host
@@ -67,7 +71,8 @@ export class Machine implements StateMachine, Pick<StateReader, 'formatLevel' | 
   flush(): void {}
 
   snapshot(): Iterable<Buffer> {
-    return [pairOf(this.applied, appliedMark), ...contentOf(this.#values, this.formatLevel)]
+    const marks = Buffer.concat([pairOf(this.applied, appliedMark), pairOf(this.state, stateMark)])
+    return [marks, ...contentOf(this.#values, this.formatLevel)]
   }
 
   restore(origin: 'log' | 'snapshot'): StateRestore {
@@ -75,11 +80,13 @@ export class Machine implements StateMachine, Pick<StateReader, 'formatLevel' | 
     let level = firstLevel
     const values = Array<number>(keyCount).fill(0)
     let applied: LogIndex | undefined
+    let state = 0
     return {
       add: (chunk) => {
         for (let at = 0; at < chunk.length; at += pairBytes) {
           const [key, value] = [chunk.readUInt8(at), chunk.readUInt32LE(at + 1)]
           if (key === appliedMark) applied = value
+          else if (key === stateMark) state = value
           else if (key === levelMark) level = value
           else values[key] = value
         }
@@ -89,7 +96,7 @@ export class Machine implements StateMachine, Pick<StateReader, 'formatLevel' | 
         this.#values = values
         this.formatLevel = Math.max(this.formatLevel, origin === 'log' ? firstLevel : level)
         if (applied === undefined) this.#happened(values.map(this.#history.operation), index, true)
-        else this.applied = applied
+        else [this.applied, this.state] = [applied, state]
       },
     }
   }
@@ -98,6 +105,7 @@ export class Machine implements StateMachine, Pick<StateReader, 'formatLevel' | 
     let digest = this.applied + this.formatLevel
     for (const value of this.#values) digest = (Math.imul(digest, 1_000_003) + value) | 0
     this.#history.applied(this.#host, { operations, index, isDone, digest })
+    this.state = this.#history.lineage.next(this.state, index * 65_536 + (operations[0]?.id ?? 0))
     this.applied = index
   }
 }

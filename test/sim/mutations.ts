@@ -43,9 +43,9 @@ export const mutations = {
     scenario: { ...elections, silencedRate: 1 },
   },
   'appends are accepted without comparing the previous entry': {
-    file: 'src/raft/core/append.ts',
-    find: 'if (!log.has(prevIndex, prevTerm))',
-    replace: 'if (prevIndex > log.lastIndex)',
+    file: 'src/raft/core/core.ts',
+    find: 'prevIndex > comparison.anchor || !log.has(prevIndex, prevTerm)',
+    replace: 'prevIndex > log.lastIndex',
     scenario: { ...elections, silencedRate: 1 },
   },
   'a write confirmed by the leader commits whatever entry is at its index': {
@@ -131,6 +131,18 @@ export const mutations = {
     find: 'return this.#target !== undefined && Math.min(commit, durable) >= this.#target',
     replace: 'return this.hasMatched',
     scenario: { ...lostTails, silencedRate: 0.5 },
+  },
+  'entries with the same term count as equal': {
+    file: 'src/raft/core/log.ts',
+    find: '?.data.equals(data) ?? true',
+    replace: '?.data !== null',
+    scenario: { ...calm, hasOldCopies: true, faults: ['crash'], faultsMs: 1_500, multiplier: 0.25 },
+  },
+  'a leader whose entries are lost leads on': {
+    file: 'src/raft/core/leadership.ts',
+    find: 'this.#askToTakeOver()',
+    replace: 'return',
+    scenario: { ...calm, faults: ['lost-packets'], isPartlyHealed: true },
   },
   'heartbeats wait behind appends': {
     file: 'src/raft/transport/lanes.ts',

@@ -28,6 +28,9 @@ interface Link {
   isBreaking: boolean
   /** Extra delay while the link is slow. */
   extraMs: number
+  /** Until then, entries do not get through. Their stream is stuck from the first one on, with all that follows. */
+  smallOnlyUntilMs: number
+  stuck: (readonly Message[])[]
   /** The newest `Host.losses` with which a message arrived. */
   losses: number
 }
@@ -64,6 +67,8 @@ export class Network {
           bulk: { busyUntilMs: 0 },
           isBreaking: false,
           extraMs: 0,
+          smallOnlyUntilMs: 0,
+          stuck: [],
           losses: 0,
         })
       }
@@ -79,7 +84,8 @@ export class Network {
       },
       sendSnapshot: (to, _address, snapshot) => {
         const link = this.#linkTo(host, to)
-        const isDown = !link?.to.server || link.cutUntilMs > this.#world.heap.nowMs
+        const isDown =
+          !link?.to.server || Math.max(link.cutUntilMs, link.smallOnlyUntilMs) > this.#world.heap.nowMs
         if (isDown) return Promise.reject(new Error(`${to} cannot be reached`))
         const install = this.#handlers.get(link.to)?.onSnapshot as Handlers['onSnapshot']
         return this.#transfers.begin(link, snapshot, install)
@@ -100,6 +106,21 @@ export class Network {
       const link = this.#links.get(name)
       if (link) link.extraMs = extraMs
     }
+  }
+
+  /** Loses the large packets of a host, as a wrong MTU does. */
+  loseLargePackets(host: Host, durationMs: number): void {
+    const { heap } = this.#world
+    for (const link of this.#links.values()) {
+      if (link.from !== host) continue
+      link.smallOnlyUntilMs = heap.nowMs + durationMs
+      heap.after(durationMs, () => this.#unstick(link))
+    }
+  }
+
+  #unstick(link: Link): void {
+    if (link.smallOnlyUntilMs > this.#world.heap.nowMs) return
+    for (const messages of link.stuck.splice(0)) this.#carry(link, link.bulk, messages)
   }
 
   /** Messages sent meanwhile are lost or delayed. Some batches may still pass before the cut. */
@@ -138,7 +159,8 @@ export class Network {
     for (const link of this.#links.values()) {
       link.batchesLeft = undefined
       link.cutUntilMs = 0
-      link.extraMs = 0
+      link.extraMs = link.smallOnlyUntilMs = 0
+      this.#unstick(link)
       this.#mend(link)
     }
   }
@@ -156,7 +178,10 @@ export class Network {
   #deliver(link: Link, messages: readonly Message[]): void {
     const { urgent, others } = splitByUrgency(messages)
     if (urgent.length > 0) this.#carry(link, link.urgent, urgent)
-    if (others.length > 0) this.#carry(link, link.bulk, others)
+    if (others.length === 0) return
+    const isLost = link.smallOnlyUntilMs > this.#world.heap.nowMs && bytesOf(others) > 0
+    if (isLost || link.stuck.length > 0) link.stuck.push(others)
+    else this.#carry(link, link.bulk, others)
   }
 
   #carry(link: Link, stream: Stream, messages: readonly Message[]): void {
@@ -192,6 +217,7 @@ export class Network {
   #break(link: Link): void {
     // New streams have their own queues.
     link.urgent.busyUntilMs = link.bulk.busyUntilMs = 0
+    link.stuck = []
     if (link.isBreaking) return
     link.isBreaking = true
     const { heap, random, scenario } = this.#world

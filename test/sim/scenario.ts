@@ -7,6 +7,7 @@ export const faultKinds = [
   'one-way',
   'partial',
   'slow-link',
+  'lost-packets',
   'reset',
   'crash',
   'blackout',
@@ -48,6 +49,8 @@ export interface Scenario {
   readonly taskEveryMs: number
   /** Some servers, never a majority, remain down or partly unreachable after the repair. */
   readonly isPartlyHealed: boolean
+  /** In the end, a majority goes back to old copies of its disks. */
+  readonly hasOldCopies: boolean
   /** How often a new leader is cut off after a few messages. */
   readonly silencedRate: number
   /** How often a voter loses power while it writes its vote. */
@@ -96,6 +99,7 @@ export function drawScenario(random: Random): Scenario {
     tasks,
     taskEveryMs: oneOf(300, 1_000),
     isPartlyHealed: servers > 2 && !changes && !faults.some(losesData) && random.below(2) === 1,
+    hasOldCopies: !changes && !isSlow && random.below(3) > 0,
     silencedRate: oneOf(0, 0, 0.5, 1),
     lostVoteRate: oneOf(0, 0, 0.1, 0.3),
     lossRate: oneOf(0, 0, 0.01, 0.1),

@@ -12,6 +12,8 @@ const settleMs = 1_100
  * the others must notice that it stepped down.
  */
 const successionMs = 3_000
+/** A leader whose entries are lost waits for them before it gives way. */
+const givingWayMs = 5_000
 const calmMs = 2_000
 
 export interface Outcome {
@@ -31,6 +33,7 @@ export async function simulate(seed: number, scenario?: Partial<Scenario>): Prom
   const { heap, hosts, history, witness } = world
   for (const host of hosts) void host.start()
   for (let count = 0; count < world.scenario.clients; count++) new Client(world)
+  const { lossRate, duplicateRate, reorderRate } = world.scenario
   await run(world, world.scenario.faultsMs)
   world.faultInjector.end()
   const healedMs = heap.nowMs
@@ -45,17 +48,45 @@ export async function simulate(seed: number, scenario?: Partial<Scenario>): Prom
     if (isOwed) world.refute(`${host.id} never answered what it was asked at ${atMs} ms`)
   }
   history.judge()
+  if (world.violation === undefined && world.oldCopies.goBack()) {
+    await meetOtherHistory(world, { lossRate, duplicateRate, reorderRate })
+  }
   const trace = `${heap.count} events, ${history.newest} entries, ${witness.newestTerm} terms`
   return { seed, violation: world.violation, trace }
+}
+
+/** A majority has gone back to old copies. It writes for a while, and then the others return. */
+async function meetOtherHistory(world: World, unreliable: Partial<Scenario>): Promise<void> {
+  const { hosts, oldCopies, random, scenario } = world
+  await run(world, scenario.multiplier * (3_000 + 5_000 * random.next() ** 2))
+  world.scenario = { ...scenario, ...unreliable }
+  oldCopies.bringBackNewer()
+  for (const host of hosts) keepReading(world, host)
+  await run(world, scenario.multiplier * calmMs)
+  world.scenario = scenario
+  const states = hosts.map(({ machine }) => machine.state)
+  const isOver = (): boolean =>
+    hosts.every(({ server, machine }, at) => server?.isCaughtUp() && machine.state !== states[at]) &&
+    hosts.every(({ machine }) => machine.state === hosts[0]?.machine.state)
+  const untilMs = world.heap.nowMs + recoveryMsMax
+  while (world.violation === undefined && world.heap.nowMs < untilMs && !isOver()) await run(world, 50)
+  oldCopies.judge()
+}
+
+function keepReading(world: World, host: Host): void {
+  const { server } = host
+  const check = (): void => void (host.server === server && world.oldCopies.read(host))
+  server?.readBarrier(calmMs).then(check, () => {})
+  world.heap.after(world.scenario.multiplier * 100, () => keepReading(world, host))
 }
 
 /**
  * A leader that can only send still receives earlier messages, which `Network` may delay ten times as long.
  */
-function untilSettledMs({ broken, scenario: { multiplier, delayMs } }: World): number {
+function untilSettledMs({ broken, scenario: { faults, multiplier, delayMs } }: World): number {
   if (broken.size === 0) return multiplier * settleMs
   const longestDelayMs = multiplier * 250 + 1.5 * delayMs
-  return multiplier * successionMs + 10 * longestDelayMs
+  return multiplier * (faults.includes('lost-packets') ? givingWayMs : successionMs) + 10 * longestDelayMs
 }
 
 /** Waits until every server has applied something that was proposed after the repair. */

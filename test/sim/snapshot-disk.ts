@@ -20,6 +20,12 @@ export class SnapshotDisk implements SnapshotStore {
     this.#take = take
   }
 
+  copy(): SnapshotDisk {
+    const copy = new SnapshotDisk(this.#take)
+    copy.#kept = this.#kept
+    return copy
+  }
+
   inherit(before: SnapshotDisk): void {
     this.#kept = before.#kept
     this.isFull = before.isFull
@@ -28,6 +34,10 @@ export class SnapshotDisk implements SnapshotStore {
   async makeRoom(): Promise<boolean> {
     if (this.isFull) this.#kept = this.#kept.slice(0, 1)
     return this.isFull
+  }
+
+  clear(): Promise<void> {
+    return this.#take(async () => void (this.#kept = []))
   }
 
   async newest(): Promise<StoredSnapshot | undefined> {

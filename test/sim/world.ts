@@ -5,6 +5,7 @@ import { EventHeap } from './event-heap.ts'
 import { History } from './history.ts'
 import { Host } from './host.ts'
 import { Network } from './network.ts'
+import { OldCopies } from './old-copies.ts'
 import { Releases } from './releases.ts'
 import { Administrator } from './administrator.ts'
 import { FaultInjector } from './fault-injector.ts'
@@ -31,6 +32,7 @@ export class World {
   readonly faultInjector: FaultInjector
   readonly administrator: Administrator
   readonly releases: Releases
+  readonly oldCopies: OldCopies
   /** Hosts whose server lost its data and is not replaced in the cluster yet. */
   readonly replaced = new Set<Host>()
   /** Hosts left broken after the repair. The others must make progress without them. */
@@ -42,8 +44,8 @@ export class World {
   constructor(seed: number, scenario: Partial<Scenario> = {}) {
     this.random = seededRandom(seed)
     this.scenario = { ...drawScenario(this.random), ...scenario }
-    this.history = new History(this.refute)
-    this.witness = new Witness(this.refute)
+    this.history = new History((what) => this.oldCopies.isForked || this.refute(what))
+    this.witness = new Witness((what) => this.oldCopies.isForked || this.refute(what))
     this.network = new Network(this)
     const places = ['a', 'b', 'c', 'd', 'e'].slice(0, this.scenario.servers)
     this.hosts = places.map((place) => new Host(place, this))
@@ -52,6 +54,7 @@ export class World {
     this.faultInjector = new FaultInjector(this)
     this.administrator = new Administrator(this)
     this.releases = new Releases(this)
+    this.oldCopies = new OldCopies(this)
   }
 
   /** All current servers, whether or not they are members. */

@@ -2,13 +2,10 @@ import { decodeConfiguration } from './membership.ts'
 import type { Parts } from './parts.ts'
 import { EntryType, type Entry, type LogIndex, type Message, type MessageOf } from './types.ts'
 
-/** Makes the log match the leader's, as far as this append proves where the two agree. */
-export function acceptAppend(parts: Parts, append: MessageOf<'append'>): MessageOf<'append-reply'> {
+/** Makes the log match the leader's, which it must do up to `prevIndex`. Returns up to where the two now agree. */
+export function acceptAppend(parts: Parts, append: MessageOf<'append'>): LogIndex {
   const { log, membership } = parts
-  const { term, prevIndex, prevTerm, entries } = append
-  if (!log.has(prevIndex, prevTerm)) {
-    return { kind: 'append-reply', term, ok: false, matchIndex: prevIndex, hintIndex: log.commit }
-  }
+  const { prevIndex, entries } = append
   const firstNew = log.firstNew(entries)
   for (let at = firstNew; at < entries.length; at++) {
     const entry = entries[at] as Entry
@@ -21,7 +18,7 @@ export function acceptAppend(parts: Parts, append: MessageOf<'append'>): Message
   // After the last entry compared, our log may still hold entries of an earlier leader.
   const agreed = Math.max(log.commit, prevIndex + entries.length)
   log.commitTo(Math.max(log.commit, Math.min(append.commit, agreed)))
-  return { kind: 'append-reply', term, ok: true, matchIndex: agreed, hintIndex: 0 }
+  return agreed
 }
 
 /** A configuration takes effect as soon as it is in the log (thesis 4.1). */

@@ -1,5 +1,6 @@
 import { invariant } from '../../base/invariant.ts'
 import { acceptAppend, appendEntry, isPlausible } from './append.ts'
+import { Comparison } from './comparison.ts'
 import { Election } from './election.ts'
 import { Leadership } from './leadership.ts'
 import { Log } from './log.ts'
@@ -17,6 +18,7 @@ import {
   type Entry,
   type Fetch,
   type LogIndex,
+  type Loss,
   type Message,
   type MessageOf,
   type OldEntries,
@@ -38,6 +40,10 @@ class Core implements RaftCore {
   readonly #parts: Parts
   readonly #election: Election
   readonly #forwarded: ForwardedReads
+  readonly #comparison: Comparison
+  /** The data of the first entry of a term. It differs with each start, so that no two histories share that entry. */
+  readonly #nonce = Buffer.alloc(4)
+  #divergence: Loss | undefined
   /** Defined exactly while this server leads. */
   #leadership: Leadership | undefined
   /** Defined exactly while the ballot records a loss. */
@@ -60,7 +66,10 @@ class Core implements RaftCore {
     const time = new Time(settings.heartbeatMs)
     this.#parts = { id, settings, log, membership, outbox: new Outbox(), time }
     this.#election = new Election(this.#parts, start.hard, random)
-    const requestId = random.below(2 ** 32) * 2 ** 20
+    this.#comparison = new Comparison(log)
+    const nonce = random.below(2 ** 32)
+    this.#nonce.writeUInt32BE(nonce)
+    const requestId = nonce * 2 ** 20
     this.#forwarded = new ForwardedReads(requestId)
     this.#repair = start.hard.loss && new Repair(requestId)
   }
@@ -74,12 +83,13 @@ class Core implements RaftCore {
     const isStuck = stuckMs > 4 * settings.electionMaxMs
     this.#election.tick(isStuck)
     if (this.#leadership !== undefined && (!this.#leadership.tick() || isStuck)) this.#election.stepDown()
+    if (this.#leadership?.isGivingWay) this.#election.holdBack()
     this.#failReads(this.#forwarded.expire(time.awakeMs))
     this.#followElection()
   }
 
   step(from: ServerId, message: Message): void {
-    if (!isPlausible(message)) return
+    if (!isPlausible(message) || this.#divergence) return
     if (message.kind === 'vote') this.#election.onVoteRequest(from, message)
     else if (message.kind === 'vote-reply' && message.granted) this.#election.onVote(from, message)
     else if (message.term < this.#election.term) this.#answerStale(from, message)
@@ -148,11 +158,19 @@ class Core implements RaftCore {
     this.#leadership?.snapshotSent(peer, end)
   }
 
+  admits({ index, term }: SnapshotMeta, from: ServerId): boolean {
+    if (!this.#parts.log.contradicts(index, term)) return this.#divergence === undefined
+    if (from === this.#election.leader) this.#divergence ??= this.#comparison.contradictedBy(index, term)
+    return false
+  }
+
   install(snapshot: SnapshotMeta, from?: ServerId): boolean {
     const { log, membership } = this.#parts
     const { index, term } = snapshot
-    if (from !== undefined && from === this.#election.leader)
-      this.#repair?.matched(index, this.#election.term)
+    if (from !== undefined && from === this.#election.leader) {
+      this.#comparison.snapshotEndsAt(index, term)
+      if (this.#repair) this.#repair.hasMatched = true
+    }
     if (index <= log.commit) return false
     if (log.term(index) === term) {
       log.commitTo(index)
@@ -168,6 +186,7 @@ class Core implements RaftCore {
   peerLost(peer: ServerId): void {
     this.#leadership?.peerLost(peer)
     this.#election.peerLost(peer)
+    this.#comparison.peerLost(peer)
     this.#followElection()
   }
 
@@ -218,6 +237,8 @@ class Core implements RaftCore {
       sinceLeaderMs,
       transferee: this.#leadership?.transferee,
       loss: this.#election.ballot.loss,
+      divergence: this.#divergence,
+      isGivingWay: this.#leadership?.isGivingWay ?? false,
     }
   }
 
@@ -232,9 +253,7 @@ class Core implements RaftCore {
     switch (message.kind) {
       case 'append':
         this.#follow(from)
-        this.#leaderCommit = Math.max(this.#leaderCommit, message.commit)
-        this.#acknowledge(from, acceptAppend(this.#parts, message))
-        this.#commitConfirmed()
+        this.#onAppend(from, message)
         break
       case 'heartbeat':
         this.#follow(from)
@@ -252,11 +271,15 @@ class Core implements RaftCore {
       case 'timeout-now':
         if (from === this.#election.leader) this.#election.onTimeoutNow()
         break
+      case 'take-over':
+        if (from === this.#election.leader) this.#election.onTakeOver()
+        break
       case 'read-index':
         if (this.#leadership !== undefined) this.#leadership.read(from, message.id)
         else outbox.send(from, { kind: 'read-index-reply', term, id: message.id, index: undefined })
         break
       case 'read-index-reply':
+        this.#divergence = this.#comparison.checkReadIndex(message.id, message.index)
         for (const token of this.#forwarded.answered(message.id)) outbox.answerRead(token, message.index)
         this.#repair?.answered(message.id, message.index)
         // So the reads need not wait until the leader announces its commit index.
@@ -265,25 +288,48 @@ class Core implements RaftCore {
     }
   }
 
+  #onAppend(leader: ServerId, append: MessageOf<'append'>): void {
+    const { log } = this.#parts
+    const { term, prevIndex, prevTerm, entries } = append
+    const comparison = this.#comparison
+    this.#divergence = comparison.check(append)
+    if (this.#divergence) return
+    this.#leaderCommit = Math.max(this.#leaderCommit, append.commit)
+    if (prevIndex > comparison.anchor || !log.has(prevIndex, prevTerm))
+      return this.#refuse(leader, term, prevIndex)
+    if (comparison.matched === undefined && prevIndex + entries.length < log.commit) {
+      return this.#skipAhead(leader, append)
+    }
+    const agreed = acceptAppend(this.#parts, append)
+    comparison.reached(agreed)
+    if (this.#repair) this.#repair.hasMatched = true
+    this.#acknowledge(leader, term, agreed)
+    this.#commitConfirmed()
+  }
+
+  /**
+   * The append ends before the entry to compare. Without a comparison, this server may acknowledge only what cannot
+   * help to commit anything: entries that are committed already, or those of older terms.
+   */
+  #skipAhead(leader: ServerId, { term, prevIndex, entries, commit }: MessageOf<'append'>): void {
+    const { log } = this.#parts
+    if (commit >= log.commit) this.#acknowledge(leader, term, log.commit - 1)
+    else if (log.term(log.commit) !== term) this.#acknowledge(leader, term, prevIndex + entries.length)
+    // The append is either late, or from a shorter log.
+    else this.#comparison.requestId ??= this.#forwarded.newId()
+  }
+
   /** The commit index in a heartbeat relies on what this server has acknowledged, which it may have lost since. */
   #onHeartbeat(leader: ServerId, { term, commit, round }: MessageOf<'heartbeat'>): void {
     const { log, outbox } = this.#parts
-    const repair = this.#repair
-    const matched = Math.min(log.lastIndex, repair?.matchedIn(term) ?? Infinity)
+    this.#comparison.heartbeatCommits(commit)
+    const matched = this.#comparison.matched ?? 0
     log.commitTo(Math.max(log.commit, Math.min(commit, matched)))
     if (round === 0) return
     outbox.send(leader, { kind: 'heartbeat-reply', term, round })
     // An idle leader sends no append that this server could refuse.
-    if (commit > log.lastIndex || (commit > 0 && repair?.hasMatched === false)) {
-      outbox.send(leader, {
-        kind: 'append-reply',
-        term,
-        ok: false,
-        matchIndex: commit,
-        hintIndex: log.commit,
-      })
-    }
-    const id = repair?.request
+    if (commit > matched) this.#refuse(leader, term, commit)
+    const id = this.#comparison.requestId ?? this.#repair?.request
     if (id !== undefined) outbox.send(leader, { kind: 'read-index', term, id })
   }
 
@@ -294,14 +340,19 @@ class Core implements RaftCore {
   #commitConfirmed(): void {
     const { log } = this.#parts
     const { index, term } = this.#confirmed
+    if (index > (this.#comparison.matched ?? 0)) return
     if (index > log.commit && log.term(index) === term) log.commitTo(index)
   }
 
   /** Accepting promises that the entries are durable; refusing promises nothing. */
-  #acknowledge(leader: ServerId, reply: MessageOf<'append-reply'>): void {
-    if (reply.ok) this.#repair?.matched(reply.matchIndex, reply.term)
-    if (reply.ok) this.#parts.outbox.sendOnceDurable(leader, reply)
-    else this.#parts.outbox.send(leader, reply)
+  #acknowledge(leader: ServerId, term: Term, matchIndex: LogIndex): void {
+    const reply = { kind: 'append-reply', term, ok: true, matchIndex, hintIndex: 0 } as const
+    this.#parts.outbox.sendOnceDurable(leader, reply)
+  }
+
+  #refuse(leader: ServerId, term: Term, matchIndex: LogIndex): void {
+    const hintIndex = Math.min(this.#parts.log.commit, this.#comparison.anchor)
+    this.#parts.outbox.send(leader, { kind: 'append-reply', term, ok: false, matchIndex, hintIndex })
   }
 
   /** A leader of an older term must learn the current one, or the server that is ahead stays cut off. */
@@ -313,6 +364,7 @@ class Core implements RaftCore {
   #follow(leader: ServerId): void {
     invariant(this.#leadership === undefined, 'a term has one leader', { term: this.#election.term, leader })
     this.#election.follow(leader)
+    this.#comparison.follow(leader, this.#election.term)
     this.#followElection()
   }
 
@@ -331,7 +383,7 @@ class Core implements RaftCore {
     this.#leadership = new Leadership(this.#parts, term)
     // Until an entry of this term is committed, entries of older
     // terms cannot be, and no read can be confirmed.
-    this.#append(EntryType.noop, Buffer.alloc(0))
+    this.#append(EntryType.noop, this.#nonce)
     for (const token of this.#forwarded.drain()) this.#leadership.read(undefined, token)
   }
 
@@ -361,7 +413,7 @@ class Core implements RaftCore {
 
   #forwardReads(): void {
     const { leader, term } = this.#election
-    if (leader === undefined) return
+    if (leader === undefined || this.#comparison.matched === undefined) return
     const id = this.#forwarded.nextRequest(this.#readDeadlineMs)
     if (id !== undefined) this.#parts.outbox.send(leader, { kind: 'read-index', term, id })
   }

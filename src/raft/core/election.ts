@@ -18,6 +18,12 @@ export class Election {
   #lastContactAtMs: number | undefined
   /** A server that cannot write can neither win an election nor deliver a vote. */
   #isDiskStuck = false
+  /** When the last disk write ended, in awake time. */
+  #writtenAtMs = 0
+  /** Pre-votes for replacing a leader that asked for it. This server follows that leader meanwhile. */
+  #takeOver: { readonly votes: Set<ServerId>; readonly term: Term; readonly untilMs: number } | undefined
+  /** No pre-vote starts before this, in awake time. */
+  #heldBackUntilMs = 0
 
   constructor(parts: Parts, hard: HardState, random: Random) {
     this.ballot = new Ballot(hard)
@@ -49,6 +55,7 @@ export class Election {
   tick(isDiskStuck: boolean): void {
     this.#isDiskStuck = isDiskStuck
     if (this.#role === 'leader' || this.#parts.time.awakeMs < this.#electionDueMs) return
+    if (this.#parts.time.awakeMs < this.#heldBackUntilMs) return
     // On a slow disk, each new term would begin before the vote for the last one is written.
     if (isDiskStuck || !this.ballot.isDurable) this.#leader = undefined
     else this.#startPreVote()
@@ -93,7 +100,8 @@ export class Election {
     if (this.#hasOtherLeader(from) && !request.transfer) {
       this.#reply(from, request, false)
     } else if (request.pre) {
-      const granted = request.term > this.term && this.#isUpToDate(request) && !this.#isDiskStuck
+      const canWrite = request.transfer ? this.#isDiskIdle : !this.#isDiskStuck
+      const granted = request.term > this.term && this.#isUpToDate(request) && canWrite
       this.#reply(from, request, granted)
       // If two servers ask each other at the same moment, both would win their pre-vote and then vote for
       // themselves. The one with the higher id gives up.
@@ -109,6 +117,7 @@ export class Election {
     const expectedRole = reply.pre ? 'pre-candidate' : 'candidate'
     const expectedTerm = reply.pre ? this.term + 1 : this.term
     if (this.#role === expectedRole && reply.term === expectedTerm) this.#countVote(from)
+    else if (reply.pre && reply.term === expectedTerm) this.#countTakeOver(from)
   }
 
   /** The leader transfers its leadership to this server. */
@@ -116,8 +125,33 @@ export class Election {
     if (this.#canCampaign) this.#campaign(true)
   }
 
+  /**
+   * The leader waits in vain. If the disks of a majority have had nothing to write, its entries do not arrive, and
+   * another leader may help. If the disks are the reason, none would.
+   */
+  onTakeOver(): void {
+    const { id, settings, time } = this.#parts
+    const isUnderWay = this.#takeOver?.term === this.term && time.awakeMs <= this.#takeOver.untilMs
+    if (!this.#isDiskIdle || !this.#canCampaign || isUnderWay) return
+    this.#takeOver = { votes: new Set([id]), term: this.term, untilMs: time.awakeMs + settings.electionMaxMs }
+    this.#requestVotes({ pre: true, transfer: true })
+  }
+
+  #countTakeOver(voter: ServerId): void {
+    const { membership, time } = this.#parts
+    const takeOver = this.#takeOver
+    if (takeOver?.term !== this.term || time.awakeMs > takeOver.untilMs) return
+    if (isMajority(membership.voters, takeOver.votes.add(voter))) this.onTimeoutNow()
+  }
+
+  /** A leader that gives way has the longest log, and would win again. So it lets the others try first. */
+  holdBack(): void {
+    this.#heldBackUntilMs = this.#parts.time.awakeMs + 2 * this.#parts.settings.electionMaxMs
+  }
+
   /** A candidate's own vote counts like any other: once it is durable. */
   persisted(tookMs: number): void {
+    this.#writtenAtMs = this.#parts.time.awakeMs
     // Its requests leave only now, and the disks of the voters may be as slow.
     if (this.#role === 'candidate')
       this.#electionDueMs += 2 * Math.min(tookMs, this.#parts.settings.electionMaxMs)
@@ -202,6 +236,11 @@ export class Election {
     if (this.#role === 'leader') return true
     if (this.#leader === undefined || this.#leader === candidate) return false
     return this.#parts.time.awakeMs - this.#lastContactAwakeMs < this.#parts.settings.electionMinMs
+  }
+
+  get #isDiskIdle(): boolean {
+    const { outbox, settings, time } = this.#parts
+    return !outbox.isWriting && time.awakeMs - this.#writtenAtMs >= settings.electionMinMs
   }
 
   get #canCampaign(): boolean {

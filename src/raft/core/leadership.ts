@@ -4,12 +4,15 @@ import { sizeOf } from './log.ts'
 import { Progress } from './progress.ts'
 import { reachedByMajority } from './quorum.ts'
 import { ReadRounds } from './read-index.ts'
+import { Stall } from './stall.ts'
 import type { Entry, Fetch, LogIndex, MessageOf, OldEntries, Replica, ServerId, Term } from './types.ts'
 
 interface Transfer {
   readonly to: ServerId
   /** When to give up, in awake time. */
   readonly deadlineMs: number
+  /** From when to ask the transferee to do without the entries that it lacks. */
+  readonly takeOverMs: number
   /** The transferee has the whole log and was told to campaign. */
   isTimeoutNowSent: boolean
 }
@@ -27,6 +30,10 @@ export class Leadership {
   #isUnannounced = false
   /** Set while a quorum is silent: when this leader steps down unless it answers, in awake time. */
   #stepDownMs: number | undefined
+  /** Of the commit index. */
+  readonly #stall = new Stall()
+  /** How often a voter was asked to take over during this stall, and when the next one is, in awake time. */
+  #asked = { count: 0, nextMs: 0 }
 
   constructor(parts: Parts, term: Term) {
     this.#parts = parts
@@ -51,12 +58,22 @@ export class Leadership {
     return !membership.voters.includes(id) && log.commit >= membership.index
   }
 
+  /** True while entries have waited for so long that another server should lead, if one can. */
+  get isGivingWay(): boolean {
+    return this.#asked.count > 0
+  }
+
   get replicas(): ReadonlyMap<ServerId, Replica> {
-    const { log, time } = this.#parts
+    const { log, settings, time } = this.#parts
     return new Map(
-      Array.from(this.#peers, ([id, { lastContactAtMs, match }]) => [
+      Array.from(this.#peers, ([id, { lastContactAtMs, match, stall }]): [ServerId, Replica] => [
         id,
-        { silentMs: time.nowMs - lastContactAtMs, lastIndex: match, lastTerm: log.term(match) ?? 0 },
+        {
+          silentMs: time.nowMs - lastContactAtMs,
+          lastIndex: match,
+          lastTerm: log.term(match) ?? 0,
+          ...(stall.lastedMs >= 2 * settings.electionMaxMs && { isStalled: true }),
+        },
       ]),
     )
   }
@@ -76,6 +93,7 @@ export class Leadership {
     const { settings, time } = this.#parts
     if (time.nowMs >= this.#heartbeatDueMs) this.#sendHeartbeats()
     if (this.#transfer && time.awakeMs >= this.#transfer.deadlineMs) this.#transfer = undefined
+    this.#watchStalls()
     const silentMs = time.nowMs - this.#reached((progress) => progress.lastContactAtMs, time.nowMs)
     if (silentMs < settings.electionMaxMs) {
       this.#stepDownMs = undefined
@@ -163,7 +181,11 @@ export class Leadership {
   startTransfer(to = this.#mostUpToDateVoter()): boolean {
     const { membership, settings, time } = this.#parts
     if (to === undefined || !this.#peers.has(to) || !membership.voters.includes(to)) return false
-    this.#transfer = { to, deadlineMs: time.awakeMs + settings.electionMaxMs, isTimeoutNowSent: false }
+    const [takeOverMs, deadlineMs] = [
+      time.awakeMs + settings.electionMinMs,
+      time.awakeMs + settings.electionMaxMs,
+    ]
+    this.#transfer = { to, deadlineMs, takeOverMs, isTimeoutNowSent: false }
     return true
   }
 
@@ -216,6 +238,28 @@ export class Leadership {
     }
   }
 
+  /**
+   * Heartbeats may pass where entries do not, for example if large packets are lost. This server goes on leading until
+   * another one campaigns, so reads continue if none can.
+   */
+  #watchStalls(): void {
+    const { log, settings, time } = this.#parts
+    for (const { stall, match } of this.#peers.values()) stall.update(match, log.lastIndex, time.awakeMs)
+    this.#stall.update(log.commit, log.lastIndex, time.awakeMs)
+    if (this.#stall.lastedMs < 4 * settings.electionMaxMs) this.#asked.count = 0
+    else if (time.awakeMs >= this.#asked.nextMs) this.#askToTakeOver()
+  }
+
+  /** Asks the voters in turn. Each term begins with another, or two could keep asking each other. */
+  #askToTakeOver(): void {
+    const { id, membership, outbox, settings, time } = this.#parts
+    const others = membership.voters.filter((voter) => voter !== id)
+    const peer = others[(this.term + this.#asked.count) % others.length]
+    if (peer === undefined) return
+    this.#asked = { count: this.#asked.count + 1, nextMs: time.awakeMs + settings.electionMinMs }
+    outbox.send(peer, { kind: 'take-over', term: this.term })
+  }
+
   #mostUpToDateVoter(): ServerId | undefined {
     const { voters } = this.#parts.membership
     const candidates = [...this.#peers].filter(([peer]) => voters.includes(peer))
@@ -261,7 +305,7 @@ export class Leadership {
   }
 
   #sendHeartbeats(): void {
-    const { settings, time } = this.#parts
+    const { outbox, settings, time } = this.#parts
     this.#heartbeatDueMs = time.nowMs + settings.heartbeatMs
     const round = this.#reads.next()
     for (const [peer, progress] of this.#peers) {
@@ -269,6 +313,10 @@ export class Leadership {
       progress.heartbeatSent(round, time.nowMs)
       // Appends may be lost without an error. An empty one makes the peer report what it lacks.
       if (progress.isOverdue()) this.#sendAppend(peer, progress, [])
+    }
+    // The rest of the log, or `timeout-now` behind it, may never arrive.
+    if (this.#transfer && time.awakeMs >= this.#transfer.takeOverMs) {
+      outbox.send(this.#transfer.to, { kind: 'take-over', term: this.term })
     }
   }
 

@@ -102,26 +102,24 @@ export class Log {
     this.#uncommittedBytes += sizeOf(entry)
   }
 
-  /**
-   * True if the log holds this entry, and therefore the same history up to it (§5.3). Every later leader has
-   * the entries that are committed here (§5.4). A leader without them would overwrite acknowledged writes.
-   */
-  has(index: LogIndex, term: Term): boolean {
-    if (index < this.#beforeIndex || this.term(index) === term) return true
-    invariant(index > this.#commit, 'every leader has all committed entries', {
-      index,
-      commit: this.#commit,
-      term,
-      had: this.term(index),
-    })
-    return false
+  /** True if the log holds this entry, and therefore the same history up to it (§5.3). Older ones are committed. */
+  has(index: LogIndex, term: Term, data?: Buffer): boolean {
+    if (index < this.#beforeIndex) return true
+    if (this.term(index) !== term) return false
+    return data === undefined || (this.#entries[index - this.#beforeIndex - 1]?.data.equals(data) ?? true)
+  }
+
+  /** True if a log with this entry cannot have the committed ones, as that of every leader must (§5.4). */
+  contradicts(index: LogIndex, term: Term, data?: Buffer): boolean {
+    if (index > this.#commit) return term < (this.term(this.#commit) as Term)
+    return index < this.#beforeIndex ? term > this.#beforeTerm : !this.has(index, term, data)
   }
 
   /** Position of the first entry that the log does not have yet, or their count if it has them all. */
   firstNew(entries: readonly Entry[]): number {
     for (let at = 0; at < entries.length; at++) {
-      const { index, term } = entries[at] as Entry
-      if (!this.has(index, term)) return at
+      const { index, term, data } = entries[at] as Entry
+      if (!this.has(index, term, data)) return at
     }
     return entries.length
   }

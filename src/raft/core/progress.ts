@@ -1,5 +1,6 @@
 import { invariant } from '../../base/invariant.ts'
 import { AppendWindow } from './append-window.ts'
+import { Stall } from './stall.ts'
 import type { CoreSettings, LogIndex, Term } from './types.ts'
 
 interface Position {
@@ -26,6 +27,8 @@ export class Progress {
   round = 0
   /** First index of the entries being read from the store for this peer. */
   fetching: LogIndex | undefined
+  /** Of `match`. */
+  readonly stall = new Stall()
   #mode: 'probe' | 'replicate' | 'snapshot' = 'probe'
   #match: LogIndex = 0
   #next: LogIndex
@@ -131,6 +134,8 @@ export class Progress {
     // Its log was damaged, or it lost its data directory but kept its id.
     if (this.#mode === 'probe' && index === this.#match) this.#match = 0
     if (index > this.#match) this.#probe(Math.min(agreed + 1, index))
+    // The refusal may be late. If not, the peer repeats it, and no append is under way that would reveal more.
+    else if (index === this.#match && this.#inFlight.length === 0) this.#probe(index + 1)
   }
 
   /** The connection broke, and everything in flight with it. Nothing is sent until the peer answers again. */

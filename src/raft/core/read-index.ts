@@ -93,9 +93,13 @@ export class ForwardedReads {
   /** Returns the id of a new request, or undefined if there is nothing to ask or a request is open. */
   nextRequest(deadlineMs: number): number | undefined {
     if (this.#request !== undefined || this.#tokens.length === 0) return undefined
-    this.#lastId += 1
-    this.#request = { id: this.#lastId, tokens: this.#tokens, deadlineMs }
+    this.#request = { id: this.newId(), tokens: this.#tokens, deadlineMs }
     this.#tokens = []
+    return this.#request.id
+  }
+
+  newId(): number {
+    this.#lastId += 1
     return this.#lastId
   }
 

@@ -1,5 +1,5 @@
 import type { Log } from './log.ts'
-import type { LogIndex, Loss, Term } from './types.ts'
+import type { LogIndex, Loss } from './types.ts'
 
 /**
  * Decides when a server that lost entries has them again. Its leader may still count the lost acknowledgements, so the
@@ -11,8 +11,8 @@ import type { LogIndex, Loss, Term } from './types.ts'
  */
 export class Repair {
   readonly #requestId: number
-  /** The log is known to equal that of this term's leader up to this index. */
-  #matched: { readonly index: LogIndex; readonly term: Term } | undefined
+  /** True after step 1. */
+  hasMatched = false
   #target: LogIndex | undefined
 
   /** `requestId`: of all its read requests. An answer to any of them will do. */
@@ -20,21 +20,9 @@ export class Repair {
     this.#requestId = requestId
   }
 
-  get hasMatched(): boolean {
-    return this.#matched !== undefined
-  }
-
   /** The id of the read request to send, while step 2 is open. */
   get request(): number | undefined {
     return this.hasMatched && this.#target === undefined ? this.#requestId : undefined
-  }
-
-  matchedIn(term: Term): LogIndex {
-    return this.#matched?.term === term ? this.#matched.index : 0
-  }
-
-  matched(index: LogIndex, term: Term): void {
-    this.#matched = { index: Math.max(index, this.matchedIn(term)), term }
   }
 
   answered(id: number, index: LogIndex | undefined): void {

@@ -106,6 +106,8 @@ export type Message =
     }
   | { readonly kind: 'vote-reply'; readonly term: Term; readonly pre: boolean; readonly granted: boolean }
   | { readonly kind: 'timeout-now'; readonly term: Term }
+  /** The leader's entries do not seem to arrive, so the receiver should try to lead without them. From format level 5. */
+  | { readonly kind: 'take-over'; readonly term: Term }
   /** A follower asks for a linearizable read index. Ids are never reused, not even for a retry. */
   | { readonly kind: 'read-index'; readonly term: Term; readonly id: number }
   | {
@@ -216,6 +218,10 @@ export interface CoreStatus {
   readonly transferee: ServerId | undefined
   /** Set while this server is under repair. */
   readonly loss: Loss | undefined
+  /** Set once the leader turns out to lack committed entries of this log. The driver must then stop using the core. */
+  readonly divergence: Loss | undefined
+  /** Leader only: nothing has been committed for so long that it asks others to take over. */
+  readonly isGivingWay: boolean
 }
 
 /** The leader's view of another server. */
@@ -226,6 +232,8 @@ export interface Replica {
   readonly lastIndex: LogIndex
   /** 0 if the entry has left the leader's memory. */
   readonly lastTerm: Term
+  /** Set if it lacks entries, and has stored none of them for two of the longest election timeouts. */
+  readonly isStalled?: true
 }
 
 export interface CoreSettings {
@@ -264,7 +272,7 @@ export interface CoreStart {
   /** Index and term of the entry just before `tail`. Both are 0 for an empty log. */
   readonly beforeIndex: LogIndex
   readonly beforeTerm: Term
-  /** The newest entries of the log, contiguous. Must include every entry after `commit`. */
+  /** The newest entries of the log, contiguous. Must include every entry after `commit`, and should include that one. */
   readonly tail: readonly Entry[]
   /** The commit index recorded in the store. The real one may be higher. */
   readonly commit: LogIndex
@@ -315,6 +323,8 @@ export interface RaftCore {
    * it could not be sent if `end` is undefined.
    */
   snapshotSent(peer: ServerId, end: LogIndex | undefined): void
+  /** Call this before a snapshot is received. False if it contradicts committed entries, and must be refused. */
+  admits(snapshot: SnapshotMeta, from: ServerId): boolean
   /**
    * Call this when a received snapshot is durable. If it returns true, the snapshot replaces
    * the log, and the driver must replace the state in the same turn of the event loop. If it

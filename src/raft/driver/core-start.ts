@@ -80,15 +80,16 @@ export async function restoreState({ machine, snapshots }: RaftParts, from: Stor
 }
 
 /**
- * Collects what the core needs from the log: all entries that are
- * not committed, and the term of the one before.
+ * Collects what the core needs from the log: all entries that are not committed, and the last committed one, which it
+ * compares with the leader's.
  */
 export async function coreStart(
   { stored, snapshot }: StoredState,
   { store, random }: RaftParts,
   settings: RaftSettings,
 ): Promise<CoreStart> {
-  const beforeIndex = stored.commit
+  const { commit, firstIndex } = stored
+  const beforeIndex = Math.max(commit, firstIndex) - 1
   const { term, votedFor } = stored.hard
   const tail: Entry[] = []
   while (beforeIndex + tail.length < stored.lastIndex) {
@@ -108,7 +109,7 @@ export async function coreStart(
     beforeIndex,
     beforeTerm: await store.term(beforeIndex),
     tail,
-    commit: beforeIndex,
+    commit,
     settings: coreSettings(settings),
     random,
   }

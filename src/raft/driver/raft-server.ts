@@ -10,6 +10,7 @@ import {
   type Envelope,
   type Fetch,
   type LogIndex,
+  type Loss,
   type Message,
   type Persist,
   type RaftCore,
@@ -22,13 +23,15 @@ import { Applier } from './applier.ts'
 import { Barriers } from './barriers.ts'
 import { CatchUp, StateAge } from './catch-up.ts'
 import { CommitAnnouncer } from './commit-announcer.ts'
-import { CommitWatch } from './health/commit-watch.ts'
+import { CommitWatch, givingWay } from './health/commit-watch.ts'
 import { Conditions, describeRepair } from './health/conditions.ts'
 import { coreStart, openStores, restoreState, snapshotSettings, type StoredState } from './core-start.ts'
 import { LogWriter } from './log-writer.ts'
 import { OldEntryReader } from './old-entries.ts'
 import { Proposals, refusal, type Applied } from './proposals.ts'
 import { Scrubber } from './health/scrubber.ts'
+import { SetAside } from './set-aside.ts'
+import { addressesOf, durableCommit, isSame, withdrawn } from './status.ts'
 import { Snapshots, type Received } from './snapshots.ts'
 import { Transfers } from './waiting-transfers.ts'
 import { UserRestore } from './user-restore.ts'
@@ -78,6 +81,7 @@ class Driver implements RaftServer {
   readonly #commitWatch: CommitWatch
   readonly #announcer: CommitAnnouncer
   readonly #scrubber: Scrubber
+  readonly #aside: SetAside
   readonly #listeners = new Set<(status: RaftStatus) => void>()
   #status: CoreStatus
   #addresses: ReadonlyMap<ServerId, string>
@@ -96,6 +100,7 @@ class Driver implements RaftServer {
     this.#addresses = addressesOf(this.#status.configuration)
     const tickMs = (this.#tickMs = start.settings.heartbeatMs / 3)
     const conditions = (this.#conditions = new Conditions(parts.log, () => this.#notify()))
+    this.#aside = new SetAside(parts, conditions)
     this.#barriers = new Barriers(tickMs)
     this.#proposals = new Proposals(start.settings.electionMaxMs)
     this.#old = new OldEntryReader({
@@ -187,14 +192,14 @@ class Driver implements RaftServer {
   }
 
   status(): RaftStatus {
-    const status = this.#core.status()
+    const status = this.#aside.hasBegun ? withdrawn(this.#core.status()) : this.#core.status()
     const leader = status.configuration.servers.find(({ id }) => id === status.leader)
     const sinceLeaderMs = this.#age.ageMs(status, this.#parts.clock.nowMs())
     return { ...status, sinceLeaderMs, applied: this.#applier.applied, leaderAddress: leader?.address }
   }
 
   isCaughtUp(): boolean {
-    return this.#catchUp.isDone
+    return this.#catchUp.isDone && !this.#aside.hasBegun
   }
 
   conditions(): readonly Condition<ConditionCode>[] {
@@ -236,12 +241,26 @@ class Driver implements RaftServer {
     return true
   }
 
+  discardState(reason: string): void {
+    const { lastIndex: index, lastTerm: term } = this.#core.status()
+    this.#guard(() => this.#diverge({ index, term, reason }))
+  }
+
+  #diverge(loss: Loss): void {
+    this.#end()
+    this.#aside.begin(loss, this.#close(undefined))
+  }
+
   async stop(): Promise<void> {
     const commit = this.#stopped ? undefined : durableCommit(this.#core.status())
     this.#end()
+    await Promise.all([this.#close(commit), this.#aside.close()])
+    await this.#parts.store.close()
+  }
+
+  async #close(commit: LogIndex | undefined): Promise<void> {
     await Promise.all([this.#writer.close(commit), this.#parts.transport.close()])
     await this.#snapshots.close()
-    await this.#parts.store.close()
   }
 
   readonly #onMessages = (from: ServerId, messages: readonly Message[]): void => {
@@ -262,6 +281,10 @@ class Driver implements RaftServer {
   readonly #onSnapshot = async (from: ServerId, incoming: IncomingSnapshot): Promise<void> => {
     // Each attempt of the leader would leave a half-built state waiting for the disk.
     if (this.#conditions.has('disk-stalled')) throw new Error(this.#conditions.obstacle)
+    if (this.#stopped || !this.#core.admits(incoming.snapshot, from)) {
+      this.#schedule()
+      throw new Error('this server has committed other entries')
+    }
     const received = await this.#snapshots.receive(incoming)
     this.#guard(() =>
       received ? this.#install(received, from) : this.#core.install(incoming.snapshot, from),
@@ -347,6 +370,7 @@ class Driver implements RaftServer {
 
   #execute({ send, persist, commit, reads, fetch, snapshots, isUnannounced }: Effects): void {
     this.#publishStatus()
+    if (this.#status.divergence) return this.#diverge(this.#status.divergence)
     this.#send(send)
     this.#announcer.update(isUnannounced)
     if (persist) this.#persist(persist)
@@ -377,6 +401,7 @@ class Driver implements RaftServer {
     this.#transfers.update(status, this.#parts.clock.nowMs())
     if (status.configuration !== before.configuration) this.#addresses = addressesOf(status.configuration)
     if (before.loss && !status.loss) this.#conditions.end('repairing')
+    if (status.isGivingWay && !before.isGivingWay) this.#parts.log.warn(givingWay)
     if (isSame(status, before)) return
     const { role, term, leader } = status
     if (before.role === 'leader' && role !== 'leader') {
@@ -449,23 +474,4 @@ class Driver implements RaftServer {
     this.#barriers.expire(Number.POSITIVE_INFINITY)
     this.#transfers.abandon('this server is stopping')
   }
-}
-
-/** Checked in every pump, so it avoids comparing whole objects. */
-function isSame(status: CoreStatus, before: CoreStatus): boolean {
-  return (
-    status.role === before.role &&
-    status.term === before.term &&
-    status.leader === before.leader &&
-    status.ready === before.ready &&
-    status.configuration === before.configuration
-  )
-}
-
-function durableCommit({ commit, durable }: CoreStatus): LogIndex {
-  return Math.min(commit, durable)
-}
-
-function addressesOf({ servers }: Configuration): ReadonlyMap<ServerId, string> {
-  return new Map(servers.map(({ id, address }) => [id, address]))
 }

@@ -28,6 +28,7 @@ const inputNames = [
   'committed',
   'fetched',
   'snapshotSent',
+  'admits',
   'install',
   'peerLost',
   'takeEffects',

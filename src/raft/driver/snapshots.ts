@@ -56,6 +56,7 @@ export class Snapshots {
   #takenAtMs = Number.NEGATIVE_INFINITY
   #taking: Promise<void> | undefined
   #retryAtMs = 0
+  readonly #receiving = new Set<Promise<unknown>>()
   /** The last logged failure, and until when it is not logged again. */
   #loggedFailure = { reason: '', untilMs: 0 }
   readonly #sending = new Set<ServerId>()
@@ -267,7 +268,11 @@ export class Snapshots {
     // it again. So entries that are only in memory do not count.
     if (snapshot.index <= Math.min(commit, Math.max(durable, this.#newest?.index ?? 0))) return undefined
     const restore = machine.restore('snapshot')
-    const stored = await snapshots.write(snapshot, this.#whileRunning(content, restore))
+    const writing = snapshots.write(snapshot, this.#whileRunning(content, restore))
+    this.#receiving.add(writing)
+    const forget = (): boolean => this.#receiving.delete(writing)
+    writing.then(forget, forget)
+    const stored = await writing
     this.#adopt(stored, applier.bytes)
     return { meta: stored, restore }
   }
@@ -291,7 +296,7 @@ export class Snapshots {
   /** Resolves when the stores are no longer in use. */
   async close(): Promise<void> {
     this.#isStopped = true
-    await Promise.allSettled([this.#taking])
+    await Promise.allSettled([this.#taking, ...this.#receiving])
   }
 }
 

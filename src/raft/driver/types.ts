@@ -22,8 +22,11 @@ export interface RaftParts {
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
+  /** Resolves when a copy of the log and the snapshots is durable that nothing will ever remove. */
+  readonly keepFiles: (reason: string) => Promise<void>
   /**
-   * A sync failed or an invariant was violated, and the process must end. Called at most once. If the core
+   * A sync failed or an invariant was violated, and the process must end. After `raft.diverged`, it is enough to stop
+   * this server and start one with an empty state. Called at most once. If the core
    * violated an invariant, `recording` contains the inputs that led to it.
    */
   readonly onFatal: (error: Error, recording?: Recording) => void
@@ -71,12 +74,14 @@ export type ConditionCode =
   | 'disk-stalled'
   | 'disk-full'
   | 'out-of-files'
-  /** This server leads, but too few others can write. */
+  /** This server leads, but too few others store its entries. */
   | 'majority-stalled'
   /** Its files were damaged at the start, and it waits for a leader to replace them. */
   | 'repairing'
   /** Its files are damaged, but its state is intact and is about to replace them. */
   | 'damaged'
+  /** Its history or state is not the cluster's. It has stopped, and sets its files aside. */
+  | 'diverged'
 
 /** A running member of a Raft group. */
 export interface RaftServer {
@@ -100,7 +105,7 @@ export interface RaftServer {
   status(): RaftStatus
   /**
    * False while this server has no state yet, or less than it once knew to be committed. Its state must then answer no
-   * stale read. Once true, it stays true. Cheap enough for every request.
+   * stale read. Once true, it stays true unless the server diverges. Cheap enough for every request.
    */
   isCaughtUp(): boolean
   /** Empty on a healthy server. Cheap enough for every request. */
@@ -137,5 +142,7 @@ export interface RaftServer {
    * configuration, when a leader becomes `ready`, when the server has caught up, and when a condition begins or ends.
    */
   onStatus(listener: (status: RaftStatus) => void): () => void
+  /** The state is wrong. Does what a server does by itself if its log contradicts the leader's. */
+  discardState(reason: string): void
   stop(): Promise<void>
 }

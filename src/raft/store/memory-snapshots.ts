@@ -35,6 +35,10 @@ export class MemorySnapshotStore implements SnapshotStore {
   async makeRoom(): Promise<boolean> {
     return false
   }
+
+  async clear(): Promise<void> {
+    this.#kept = undefined
+  }
 }
 
 async function* eachOf(content: readonly Buffer[]): Chunks {

@@ -92,6 +92,13 @@ export class FileSnapshotStore implements SnapshotStore {
     }
   }
 
+  async clear(): Promise<void> {
+    await this.#prepare()
+    this.#newest = undefined
+    await this.#removeOld(0)
+    await syncFolder(this.#folder)
+  }
+
   #prepare(): Promise<void> {
     return (this.#prepared ??= this.#begin())
   }

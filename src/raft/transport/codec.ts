@@ -16,7 +16,13 @@ const kinds = [
   'timeout-now',
   'read-index',
   'read-index-reply',
+  'take-over',
 ] as const satisfies readonly Message['kind'][]
+
+/** The format level that a receiver must support. It would close the stream otherwise. */
+export function levelOf({ kind }: Message): number {
+  return kind === 'take-over' ? 5 : 1
+}
 
 /** Upper limit for the size of a message without its entries. */
 const messageBytesMax = 48
@@ -81,6 +87,7 @@ function writeFields(writer: ByteWriter, message: Message): void {
       writer.flag(message.granted)
       return
     case 'timeout-now':
+    case 'take-over':
       return
     case 'read-index':
       writer.integer(message.id)
@@ -130,6 +137,7 @@ function readFields(reader: ByteReader, kind: Message['kind'], term: number): Me
     case 'vote-reply':
       return { kind, term, pre: reader.flag(), granted: reader.flag() }
     case 'timeout-now':
+    case 'take-over':
       return { kind, term }
     case 'read-index':
       return { kind, term, id: reader.integer() }

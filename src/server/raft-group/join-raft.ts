@@ -16,6 +16,7 @@ import {
 import type { StateStore } from '../../state/index.ts'
 import { stateMachine } from '../machine.ts'
 import { refuseConsulData } from './consul-data.ts'
+import type { DivergedFiles } from './diverged-files.ts'
 import { keepRecording } from './evidence.ts'
 import { convertWhenPossible } from './log-format.ts'
 import { markLog, refuseLostLog } from './log-marker.ts'
@@ -34,7 +35,11 @@ export interface RaftNodeParts {
   readonly onFatal: (error: Error) => void
 }
 
-export async function joinRaft(parts: RaftNodeParts, timeline: Timeline): Promise<RaftServer> {
+export async function joinRaft(
+  parts: RaftNodeParts,
+  timeline: Timeline,
+  diverged: DivergedFiles | undefined,
+): Promise<RaftServer> {
   const { config, nodeId, grpc, state, onFatal } = parts
   const { clock, random, log, metrics } = parts.tools
   const { servers, credentials } = parts.network
@@ -67,6 +72,11 @@ export async function joinRaft(parts: RaftNodeParts, timeline: Timeline): Promis
       clock,
       random,
       log: raftLog,
+      async keepFiles(reason) {
+        const folder = await diverged?.keep(reason)
+        if (folder)
+          raftLog.error('set the Raft data aside; it may hold writes that the cluster lacks', { folder })
+      },
       onFatal(error, recording) {
         if (recording && dataDir !== undefined) keepRecording(recording, dataDir, log)
         onFatal(error)

@@ -71,6 +71,7 @@ export function measuredSnapshots(snapshots: SnapshotStore, { metrics, clock }: 
     newest: () => snapshots.newest(),
     read: (snapshot) => snapshots.read(snapshot),
     makeRoom: () => snapshots.makeRoom(),
+    clear: () => snapshots.clear(),
     write: (meta, content) => timed(writes, clock, () => snapshots.write(meta, content)),
   }
 }

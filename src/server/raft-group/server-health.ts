@@ -39,8 +39,12 @@ export function judge(
   )
 }
 
-function keepsUp({ silentMs, lastIndex, lastTerm }: Replica, { leader, settings }: HealthView): boolean {
+function keepsUp(
+  { silentMs, lastIndex, lastTerm, isStalled }: Replica,
+  { leader, settings }: HealthView,
+): boolean {
   return (
+    !isStalled &&
     silentMs <= settings.lastContactThresholdMs &&
     lastTerm === leader.lastTerm &&
     lastIndex + settings.maxTrailingLogs >= leader.commit

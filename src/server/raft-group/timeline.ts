@@ -73,6 +73,7 @@ export function watchedSnapshots(snapshots: SnapshotStore, timeline: Timeline): 
     newest: () => snapshots.newest(),
     read: (snapshot) => snapshots.read(snapshot),
     makeRoom: () => snapshots.makeRoom(),
+    clear: () => snapshots.clear(),
     async write(meta, content) {
       const stored = await snapshots.write(meta, content)
       timeline.add({ kind: 'snapshot', index: stored.index, bytes: stored.size })

@@ -32,6 +32,8 @@ export function describeMessage(message: Message): string {
       return `${message.granted ? 'grant' : 'refuse'} ${message.pre ? 'pre-vote' : 'vote'}`
     case 'timeout-now':
       return 'campaign now'
+    case 'take-over':
+      return 'take over'
     case 'read-index':
       return 'request read index'
     case 'read-index-reply':

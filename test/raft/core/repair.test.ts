@@ -51,7 +51,7 @@ test('the loss is kept through new terms and votes', () => {
 
 test('a heartbeat commits nothing that the leader has not compared since the damage', () => {
   const core = damaged(unknown)
-  const refusal = { kind: 'append-reply', ok: false, matchIndex: 2, hintIndex: 1 }
+  const refusal = { kind: 'append-reply', ok: false, matchIndex: 2, hintIndex: 0 }
   expect(answers(core, heartbeat(2))).toContainEqual(expect.objectContaining(refusal))
   expect(core.status().commit).toBe(1)
 })
@@ -59,7 +59,7 @@ test('a heartbeat commits nothing that the leader has not compared since the dam
 test('the read index is requested only after the leader has learned what is left', () => {
   const core = damaged(unknown)
   expect(question(answers(core, heartbeat(0)))).toBeUndefined()
-  answers(core, append(3, { prevIndex: 1, prevTerm: 1 }))
+  answers(core, append(3, { entries: logOf(1) }))
   expect(question(answers(core, heartbeat(0)))).toBeDefined()
 })
 
@@ -75,7 +75,7 @@ test('a snapshot from the leader also shows that it has learned it, even one tha
 
 test('the repair ends when the log is durable up to the read index', () => {
   const core = damaged(unknown)
-  answers(core, append(3, { prevIndex: 1, prevTerm: 1, entries: [entry(2, 3)], commit: 3 }))
+  answers(core, append(3, { entries: logOf(1, 3), commit: 3 }))
   const id = question(answers(core, heartbeat(2)))?.id as number
   answers(core, { kind: 'read-index-reply', term: 3, id, index: 3 })
   core.step('b', append(3, { prevIndex: 2, prevTerm: 3, entries: [entry(3, 3)], commit: 3 }))

@@ -95,6 +95,7 @@ describe('a follower', () => {
 
   test('commits what a leader has confirmed outside of its messages, but no entry of another term', () => {
     const core = aCore({ tail: logOf(1, 2, 2) })
+    core.step('b', append(2, { prevIndex: 3, prevTerm: 2 }))
     core.committed(2, 2)
     expect(core.status().commit).toBe(2)
     core.committed(3, 3)
@@ -130,12 +131,6 @@ describe('a follower', () => {
     const core = aCore({ tail: logOf(1, 1, 1) })
     core.step('b', append(1, { entries: logOf(1) }))
     expect(core.status().lastIndex).toBe(3)
-  })
-
-  test('stops rather than follow a leader that lacks committed entries', () => {
-    const core = aCore({ tail: logOf(1, 1), commit: 2 })
-    const violation = append(3, { entries: logOf(1, 3) })
-    expect(() => core.step('b', violation)).toThrow('every leader has all committed entries')
   })
 
   test.each([
@@ -386,7 +381,7 @@ test('one refusal is enough to repair a long divergent log, however few entries 
   world.split()
   world.elect('c')
   expect(world.log('a')).toEqual(world.log('c'))
-  expect(world.events.filter((line) => line.includes('reject append after'))).toHaveLength(1)
+  expect(world.events.filter((line) => line.includes('a → c') && line.includes('reject'))).toHaveLength(1)
 })
 
 test('a server that lost its disk but kept its id receives everything again from the same leader', () => {

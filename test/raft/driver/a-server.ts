@@ -26,6 +26,9 @@ export function servers(...ids: readonly ServerId[]): Configuration {
   return { servers: ids.map((id) => ({ id, address: `${id}:8300`, voter: true })) }
 }
 
+/** In simulated time. */
+const waitMsMax = 3_600_000
+
 const settled = Promise.resolve()
 
 /** The state as content of a snapshot. An empty command counts as damage. */
@@ -58,6 +61,7 @@ export class AServer {
   /** How long applying a command blocks the event loop. */
   applyMs = 0
   flushes = 0
+  keepFiles = async (_reason: string): Promise<void> => {}
   #busyMs = 0
   raft!: RaftServer
   #handlers!: Parameters<PeerTransport['start']>[0]
@@ -89,6 +93,7 @@ export class AServer {
         clock: { nowMs: () => heap.nowMs + server.#busyMs, after, soon: (run) => void after(0, run) },
         random: seededRandom(1),
         log: { ...silentLogger, error: (sentence) => void server.alarms.push(sentence) },
+        keepFiles: (reason) => server.keepFiles(reason),
         onFatal: (error) => server.fatal.push(error),
       },
       { id: 'a', multiplier: 1, ...settings },
@@ -129,7 +134,9 @@ export class AServer {
   }
 
   async until(isDone: () => boolean): Promise<void> {
+    const untilMs = this.heap.nowMs + waitMsMax
     while (!isDone()) {
+      if (this.heap.nowMs > untilMs) throw new Error(`it did not happen within ${waitMsMax} ms`)
       this.heap.step()
       // Lets promises that one event settles take effect before the next event.
       for (let hop = 0; hop < 8; hop++) await settled

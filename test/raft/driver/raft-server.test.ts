@@ -279,7 +279,8 @@ describe('the state machine', () => {
       { store: await storeWith(10, ...texts) },
       { core: { memoryEntriesMax: 4 } },
     )
-    server.receive('b', { kind: 'append', term: 1, prevIndex: 50, prevTerm: 1, commit: 50, entries: [] })
+    const entries = commands(1, 10, ...texts.slice(9))
+    server.receive('b', { kind: 'append', term: 1, prevIndex: 9, prevTerm: 1, commit: 50, entries })
     await server.pass(1)
     expect(server.applied).toEqual(texts)
   })
@@ -288,6 +289,14 @@ describe('the state machine', () => {
     const store = await storeWith(2, 'x', 'y', 'replaced', 'replaced')
     const server = await AServer.start({ store })
     store.broken = new Promise(() => {})
+    server.receive('b', {
+      kind: 'append',
+      term: 2,
+      prevIndex: 1,
+      prevTerm: 1,
+      commit: 2,
+      entries: commands(1, 2, 'y'),
+    })
     const append = { kind: 'append', term: 2, prevIndex: 2, prevTerm: 1, commit: 4 } as const
     server.receive('b', { ...append, entries: commands(2, 3, 'new', 'new') })
     await server.pass(1)

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.ts'
+import { encodeConfiguration } from '../../../src/raft/core/membership.ts'
 import { EntryType, type RaftCore } from '../../../src/raft/core/types.ts'
 import { coreSettings } from '../../../src/raft/driver/core-start.ts'
 import { recordedCore } from '../../../src/raft/driver/recorder.ts'
@@ -39,7 +40,7 @@ const entry = (index: number, term: number) => ({
   data: Buffer.from('secret'),
 })
 
-/** Follows b for a while. Then b contradicts committed entries. */
+/** Follows b for a while. Then b sends two changes of members at once, and takes both back. */
 function receiveConflict(core: RaftCore): void {
   for (let index = 1; index <= 50; index++) {
     const entries = [entry(index, 1)]
@@ -47,8 +48,10 @@ function receiveConflict(core: RaftCore): void {
     core.step('b', { kind: 'append', term: 1, prevIndex: index - 1, prevTerm, commit: index, entries })
     pump(core, index)
   }
-  const entries = [entry(50, 2)]
-  core.step('b', { kind: 'append', term: 2, prevIndex: 49, prevTerm: 1, commit: 50, entries })
+  const change = { term: 1, type: EntryType.configuration, data: encodeConfiguration({ servers }) }
+  const after = { kind: 'append', prevIndex: 50, prevTerm: 1, commit: 50 } as const
+  core.step('b', { ...after, term: 1, entries: [51, 52].map((index) => ({ ...change, index })) })
+  core.step('b', { ...after, term: 2, prevIndex: 49, entries: [entry(50, 1), entry(51, 2)] })
 }
 
 /** Is elected and writes. Then another server claims to lead the same term. */

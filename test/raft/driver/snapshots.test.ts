@@ -165,7 +165,7 @@ describe('a snapshot from the leader', () => {
   test('that is older than the own state changes nothing (pitfall 25)', async () => {
     const server = await AServer.alone()
     await write(server, 'x', 'y')
-    await server.install(metaOf(3, 1), 'x')
+    await server.install(metaOf(3, 2), 'x')
     expect(server.applied).toEqual(['x', 'y'])
     expect(await server.snapshots.newest()).toBeUndefined()
   })
@@ -337,8 +337,14 @@ describe('a restore by a user', () => {
     const entries = steps.map((data, at) => {
       return { index: lastIndex + 1 + at, term: term + 1, type: EntryType.restore, data }
     })
-    const before = { prevIndex: lastIndex, prevTerm: term }
-    const append = { kind: 'append', term: term + 1, ...before, entries } as const
+    const known = await server.store.read(1, 1_000)
+    const append = {
+      kind: 'append',
+      term: term + 1,
+      prevIndex: 0,
+      prevTerm: 0,
+      entries: [...known, ...entries],
+    } as const
     // The leader may still find that it cannot read the content either, and abandon the restore.
     server.receive('b', { ...append, commit: lastIndex + 3 })
     await server.pass(1)

@@ -4,7 +4,11 @@ import type { Conditions } from './conditions.ts'
 /** 5 s at multiplier 1. */
 const stalledTicks = 200
 
-/** Notices a leader that commits nothing, because the others answer its heartbeats but cannot store its entries. */
+export const givingWay =
+  'the other servers answer heartbeats but store no entries, so this leader asks one of them to take over; check the ' +
+  'network of this server, also for large packets (MTU), and their disks'
+
+/** Notices a leader that commits nothing, because the others answer its heartbeats but do not store its entries. */
 export class CommitWatch {
   readonly #conditions: Conditions
   readonly #tickMs: number
@@ -20,7 +24,7 @@ export class CommitWatch {
   get refusal(): string | undefined {
     if (this.#ticks < stalledTicks) return undefined
     const seconds = Math.floor((this.#ticks * this.#tickMs) / 1_000)
-    return `a majority of the servers has stored no write for ${seconds} s; check their disks and their logs`
+    return `a majority of the servers has stored no write for ${seconds} s; check the network between the servers, also for large packets (MTU), and their disks and logs`
   }
 
   /** Returns true at the moment when the stall begins. */

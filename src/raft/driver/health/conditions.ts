@@ -10,10 +10,17 @@ const endings: Readonly<Record<Code, string>> = {
   'out-of-files': 'the Raft log can open files again',
   'majority-stalled': 'writes no longer wait for a majority of the servers',
   repairing: 'the Raft data of this server is repaired',
+  diverged: 'this server has set its files aside',
   damaged: 'the damaged Raft data was replaced by a snapshot',
 }
 
-const obstacles: ReadonlySet<Code> = new Set(['disk-stalled', 'disk-full', 'out-of-files', 'repairing'])
+const obstacles: ReadonlySet<Code> = new Set([
+  'disk-stalled',
+  'disk-full',
+  'out-of-files',
+  'repairing',
+  'diverged',
+])
 
 /** What is wrong with this server now. Logs when each condition begins and ends. */
 export class Conditions {

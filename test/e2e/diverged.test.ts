@@ -1,0 +1,131 @@
+/** No server answers from a history or a state that the cluster does not share, and none throws such data away. */
+import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { AgentProcess, run } from '../support/agent-process.ts'
+import { DnsClient } from '../support/dns-client.ts'
+import { eventually } from '../support/eventually.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+type Three = readonly [AgentProcess, AgentProcess, AgentProcess]
+
+const net = await claimNet()
+
+async function started(): Promise<TestCluster> {
+  const cluster = new TestCluster(net, ['-raft-multiplier=2'])
+  onTestFinished(() => cluster.stop())
+  onTestFailed(() => console.log(cluster.output()))
+  await cluster.start()
+  return cluster
+}
+
+const all = (servers: readonly AgentProcess[], act: (server: AgentProcess) => Promise<unknown>): Promise<unknown> =>
+  Promise.all(servers.map(act))
+
+/** Sets a key and the address of a service. */
+async function setPrimary(server: AgentProcess, address: string): Promise<void> {
+  await server.put('/v1/catalog/register', { Node: 'db', Address: address, Service: { Service: 'db' } })
+  await server.put('/v1/kv/primary', address)
+}
+
+async function primaryAt(server: AgentProcess, query: string): Promise<string | undefined> {
+  const reply = await server.api.request('GET', '/v1/kv/primary', { query: `raw&${query}` }).catch(() => undefined)
+  return reply?.status === 200 ? reply.body.toString() : undefined
+}
+
+async function conditionsOf(server: AgentProcess): Promise<readonly string[]> {
+  const { Stats } = await server.get<{ Stats: { conditions?: object } }>('/v1/agent/self')
+  return Object.keys(Stats.conditions ?? {})
+}
+
+/** Resolves with the folder that it has set aside. No consistent read may return anything else on the way. */
+async function expectRepair(server: AgentProcess, address: string): Promise<string> {
+  const seen = new Set<string | undefined>()
+  await eventually(`${server.name} is repaired, and reports its old files`, async () => {
+    seen.add(await primaryAt(server, 'consistent'))
+    return (await conditionsOf(server)).join() === 'diverged-files'
+  })
+  seen.add(await primaryAt(server, 'consistent')).add(await primaryAt(server, 'stale'))
+  expect([...seen].filter((each) => each !== undefined)).toEqual([address])
+  const { answers } = await new DnsClient(server.host).ask({ name: 'db.service.consul', type: 'A' })
+  expect(answers.map(({ data }) => data)).toEqual([address])
+  expect(server.output).toMatch(/ERROR.*may hold writes that the cluster lacks/)
+  const folder = join(server.dataDir, 'diverged')
+  return join(folder, readdirSync(folder).at(-1) as string)
+}
+
+async function write(server: AgentProcess, prefix: string, count: number, bytes = 10): Promise<void> {
+  for (let key = 0; key < count; key++) await server.put(`/v1/kv/${prefix}/${key}`, 'x'.repeat(bytes))
+}
+
+/** Two servers go back to an earlier copy and take other writes. Resolves with the third, which then returns. */
+async function fromBackups(cluster: TestCluster, lost: () => Promise<void>, newWrites: number): Promise<AgentProcess> {
+  const [a, b, c] = cluster.servers as Three
+  await all([a, b, c], (server) => server.kill('SIGTERM'))
+  for (const { dataDir } of [a, b]) cpSync(dataDir, `${dataDir}.backup`, { recursive: true })
+  await all([a, b, c], (server) => server.start())
+  await setPrimary(await cluster.leader(), '10.0.0.2')
+  await lost()
+  await c.get('/v1/kv/primary?consistent')
+  const termOf = async (server: AgentProcess): Promise<number> =>
+    Number((await server.get<{ Stats: { raft: { term: string } } }>('/v1/agent/self')).Stats.raft.term)
+  const lostTerm = await termOf(c)
+  await all([a, b], (server) => server.kill())
+  await c.kill('SIGTERM')
+  for (const { dataDir } of [a, b]) {
+    rmSync(dataDir, { recursive: true })
+    renameSync(`${dataDir}.backup`, dataDir)
+  }
+  await all([a, b], (server) => server.start())
+  // Usually both histories now have the same term. With a newer one, the third server could win an election.
+  while ((await termOf(await cluster.leader([a, b]))) < lostTerm) await a.put('/v1/operator/raft/transfer-leader')
+  await setPrimary(a, '10.0.0.3')
+  await write(a, 'new', newWrites)
+  await c.start()
+  return c
+}
+
+test('a server from the newest backup sets its longer log aside, from which the manual gets the writes back', async () => {
+  const cluster = await started()
+  const [a] = cluster.servers as Three
+  const last = await fromBackups(cluster, () => write(a, 'lost', 40, 450_000), 0)
+  const folder = await expectRepair(last, '10.0.0.3')
+  expect(readdirSync(join(folder, 'raft/snapshots'))).not.toEqual([])
+
+  const copy = cluster.dataDir(20)
+  cpSync(folder, copy, { recursive: true })
+  expect(await run(['operator', 'raft', 'recover', `-data-dir=${copy}`, '-apply'])).toMatchObject({ code: 0 })
+  const rescue = new AgentProcess(cluster.host(20), 'rescue', ['-server', `-data-dir=${copy}`])
+  onTestFinished(async () => void (await rescue.kill()))
+  await rescue.start()
+  const exported = await run(['kv', 'export', `-http-addr=${rescue.host}:8500`, 'lost/39'])
+  await rescue.kill()
+  const file = join(copy, 'lost.json')
+  writeFileSync(file, exported.stdout)
+  expect(await run(['kv', 'import', `-http-addr=${a.host}:8500`, `@${file}`])).toMatchObject({ code: 0 })
+  expect(await last.get('/v1/kv/lost/?keys')).toEqual(['lost/39'])
+
+  rmSync(folder, { recursive: true })
+  await eventually('the condition ends', async () => (await conditionsOf(last)).length === 0)
+}, 240_000)
+
+test('so does one with a short extra log, whose indexes and terms the leader has used for other entries', async () => {
+  const cluster = await started()
+  await expectRepair(await fromBackups(cluster, async () => {}, 30), '10.0.0.3')
+}, 240_000)
+
+test('and a lost server that returns after a recovery', async () => {
+  const cluster = await started()
+  const leader = await cluster.leader()
+  const [survivor, other] = cluster.servers.filter((server) => server !== leader) as [AgentProcess, AgentProcess]
+  await survivor.kill('SIGTERM')
+  await setPrimary(leader, '10.0.0.2')
+  await write(leader, 'lost', 20)
+  await all([leader, other], (server) => server.kill())
+  await run(['operator', 'raft', 'recover', `-data-dir=${survivor.dataDir}`, '-apply'])
+  await survivor.start()
+  await setPrimary(await cluster.leader([survivor]), '10.0.0.3')
+  await leader.start()
+  await expectRepair(leader, '10.0.0.3')
+}, 240_000)
