@@ -1,8 +1,9 @@
 /** This server's Raft node, with the parts that watch and change its group. */
+import { formatAddress } from '../base/net/address.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import type { RaftServer } from '../raft/index.ts'
+import { Agreement } from './raft-group/agreement/agreement.ts'
 import { Autopilot } from './raft-group/autopilot.ts'
-import { DivergedFiles } from './raft-group/diverged-files.ts'
 import { FormatLevels } from './raft-group/format-levels.ts'
 import { joinRaft, type RaftNodeParts } from './raft-group/join-raft.ts'
 import { measureGroup, measureRaft } from './raft-group/raft-metrics.ts'
@@ -13,8 +14,7 @@ export interface RaftGroup {
   readonly levels: FormatLevels
   readonly autopilot: Autopilot
   readonly timeline: Timeline
-  /** Undefined without a data directory. */
-  readonly diverged: DivergedFiles | undefined
+  readonly agreement: Agreement
 }
 
 export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promise<RaftGroup> {
@@ -23,11 +23,20 @@ export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promi
   const { servers } = parts.network
   const log = parts.tools.log.child({ area: 'server' })
   const timeline = new Timeline(clock)
-  const diverged = config.dataDir === undefined ? undefined : new DivergedFiles(config.dataDir, parts.nodeId)
-  const raft = await joinRaft(parts, timeline, diverged)
+  const address = formatAddress({ host: config.advertiseHost, port: config.ports.server })
+  const agreement = new Agreement({
+    state,
+    servers,
+    clock,
+    address,
+    nodeId: parts.nodeId,
+    dataDir: config.dataDir,
+  })
+  const raft = await joinRaft(parts, timeline, agreement)
   shutdown.push(() => raft.stop(), measureRaft(raft, { metrics, clock }), timeline.follow(raft))
+  shutdown.push(() => agreement.stop())
   const levels = new FormatLevels({ raft, state, servers, clock, log })
   const autopilot = new Autopilot({ raft, state, servers, levels, clock, log }, config.autopilot)
   measureGroup(autopilot, { raft, metrics })
-  return { raft, levels, autopilot, timeline, diverged }
+  return { raft, levels, autopilot, timeline, agreement }
 }

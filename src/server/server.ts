@@ -106,7 +106,7 @@ async function open<Api extends ServerApi>(
   measureState(metrics, state, sessions)
   const conditions = () => [...raft.conditions(), ...catchUpConditions(raft), ...quota.conditions()]
   resources.conditions.add(conditions, { logsItself: true })
-  resources.conditions.add(() => group.diverged?.conditions() ?? [])
+  resources.conditions.add(() => group.agreement.conditions())
 
   const api = await parts.openApi(registry)
   const layers = createLayers({ holdMs: config.holdMs, limits, tools, network, raft, router, snapshot })
@@ -120,7 +120,10 @@ async function open<Api extends ServerApi>(
   )
   // Applies all committed entries before the first request, and before the cluster ID is needed. They are all in
   // the local log, so this needs no other server and takes time in proportion to the log.
-  await raft.waitApplied(raft.status().commit, Number.POSITIVE_INFINITY)
+  await raft.waitApplied(raft.status().commit, Number.POSITIVE_INFINITY).catch((error: unknown) => {
+    // The agent forwards reads until it starts again.
+    if (!raft.conditions().some(({ code }) => code === 'diverged')) throw error
+  })
 
   const self = ownServer({ raft, state, quota, servers: network.servers, clock, log })
   return {

@@ -1,7 +1,8 @@
 /** No server answers from a history or a state that the cluster does not share, and none throws such data away. */
-import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { DiskLog } from '../../src/raft/index.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
@@ -13,15 +14,17 @@ type Three = readonly [AgentProcess, AgentProcess, AgentProcess]
 const net = await claimNet()
 
 async function started(): Promise<TestCluster> {
-  const cluster = new TestCluster(net, ['-raft-multiplier=2'])
+  const cluster = new TestCluster(net, ['-raft-multiplier=3'])
   onTestFinished(() => cluster.stop())
   onTestFailed(() => console.log(cluster.output()))
   await cluster.start()
   return cluster
 }
 
-const all = (servers: readonly AgentProcess[], act: (server: AgentProcess) => Promise<unknown>): Promise<unknown> =>
-  Promise.all(servers.map(act))
+const all = (
+  servers: readonly AgentProcess[],
+  act: (server: AgentProcess) => Promise<unknown>,
+): Promise<unknown> => Promise.all(servers.map(act))
 
 /** Sets a key and the address of a service. */
 async function setPrimary(server: AgentProcess, address: string): Promise<void> {
@@ -30,7 +33,9 @@ async function setPrimary(server: AgentProcess, address: string): Promise<void> 
 }
 
 async function primaryAt(server: AgentProcess, query: string): Promise<string | undefined> {
-  const reply = await server.api.request('GET', '/v1/kv/primary', { query: `raw&${query}` }).catch(() => undefined)
+  const reply = await server.api
+    .request('GET', '/v1/kv/primary', { query: `raw&${query}` })
+    .catch(() => undefined)
   return reply?.status === 200 ? reply.body.toString() : undefined
 }
 
@@ -60,7 +65,11 @@ async function write(server: AgentProcess, prefix: string, count: number, bytes 
 }
 
 /** Two servers go back to an earlier copy and take other writes. Resolves with the third, which then returns. */
-async function fromBackups(cluster: TestCluster, lost: () => Promise<void>, newWrites: number): Promise<AgentProcess> {
+async function fromBackups(
+  cluster: TestCluster,
+  lost: () => Promise<void>,
+  newWrites: number,
+): Promise<AgentProcess> {
   const [a, b, c] = cluster.servers as Three
   await all([a, b, c], (server) => server.kill('SIGTERM'))
   for (const { dataDir } of [a, b]) cpSync(dataDir, `${dataDir}.backup`, { recursive: true })
@@ -79,7 +88,8 @@ async function fromBackups(cluster: TestCluster, lost: () => Promise<void>, newW
   }
   await all([a, b], (server) => server.start())
   // Usually both histories now have the same term. With a newer one, the third server could win an election.
-  while ((await termOf(await cluster.leader([a, b]))) < lostTerm) await a.put('/v1/operator/raft/transfer-leader')
+  while ((await termOf(await cluster.leader([a, b]))) < lostTerm)
+    await a.put('/v1/operator/raft/transfer-leader')
   await setPrimary(a, '10.0.0.3')
   await write(a, 'new', newWrites)
   await c.start()
@@ -118,7 +128,10 @@ test('so does one with a short extra log, whose indexes and terms the leader has
 test('and a lost server that returns after a recovery', async () => {
   const cluster = await started()
   const leader = await cluster.leader()
-  const [survivor, other] = cluster.servers.filter((server) => server !== leader) as [AgentProcess, AgentProcess]
+  const [survivor, other] = cluster.servers.filter((server) => server !== leader) as [
+    AgentProcess,
+    AgentProcess,
+  ]
   await survivor.kill('SIGTERM')
   await setPrimary(leader, '10.0.0.2')
   await write(leader, 'lost', 20)
@@ -128,4 +141,54 @@ test('and a lost server that returns after a recovery', async () => {
   await setPrimary(await cluster.leader([survivor]), '10.0.0.3')
   await leader.start()
   await expectRepair(leader, '10.0.0.3')
+}, 240_000)
+
+/** While the server is down. Its last entries stay as they are, so only the hash of its state can reveal this. */
+async function alterLog({ dataDir }: AgentProcess, from: string, to: string): Promise<void> {
+  const node = readFileSync(join(dataDir, 'node-id'), 'utf8').trim()
+  const log = new DiskLog(join(dataDir, 'raft'), { node, cluster: undefined })
+  const { hard, commit, notes } = await log.open()
+  const entries = (await log.read(1, 1e9)).map((entry) => ({
+    ...entry,
+    data: Buffer.from(entry.data.toString('latin1').replaceAll(from, to), 'latin1'),
+  }))
+  await log.reset(0, 0, hard)
+  await log.persist({ hard, commit, entries, truncateFrom: undefined, ...(notes && { notes }) })
+  await log.close()
+}
+
+test('another state is replaced only when a majority outvotes it, even on the leader; and a clone answers nothing', async () => {
+  const cluster = await started()
+  const [a, b, c] = cluster.servers as Three
+  await setPrimary(a, '10.0.0.3')
+  await write(a, 'later', 3)
+  await all([a, b, c], (server) => server.get('/v1/kv/primary?consistent'))
+  await all([a, b, c], (server) => server.kill('SIGTERM'))
+  await alterLog(a, '10.0.0.3', '10.0.0.9')
+  await all([a, b], (server) => server.start())
+  if ((await cluster.leader([a, b])) === b) await b.put('/v1/operator/raft/transfer-leader')
+  for (const server of [a, b]) {
+    await eventually('it reports the dispute', async () =>
+      (await conditionsOf(server)).includes('state-differs'),
+    )
+  }
+  expect([await primaryAt(a, 'stale'), await primaryAt(b, 'stale')]).toEqual(['10.0.0.9', '10.0.0.3'])
+  await c.start()
+  await eventually('it is outvoted', async () => a.output.includes('set the Raft data aside'))
+  await expectRepair(a, '10.0.0.3')
+  for (const server of [b, c]) {
+    await eventually('the dispute is over', async () => (await conditionsOf(server)).length === 0)
+  }
+
+  cpSync(c.dataDir, cluster.dataDir(4), { recursive: true })
+  await setPrimary(b, '10.0.0.4')
+  const clone = cluster.server(4, c.name, { hosts: [], flags: [`-retry-join=${b.host}`] })
+  await clone.start()
+  const stale = primaryAt(clone, 'stale')
+  await eventually('the clone reports it', async () => (await conditionsOf(clone)).includes('cloned'))
+  const { answers } = await new DnsClient(clone.host).ask({ name: 'db.service.consul', type: 'A' })
+  expect(answers.map(({ data }) => data)).not.toContain('10.0.0.3')
+  await clone.kill()
+  expect(await stale).not.toBe('10.0.0.3')
+  expect(await conditionsOf(c)).toEqual([])
 }, 240_000)

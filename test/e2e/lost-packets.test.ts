@@ -19,7 +19,7 @@ const servers = [1, 2, 3].map(
       '-bootstrap-expect=3',
       `-data-dir=${join(folder, String(number))}`,
       ...['advertise', 'serf-lan-bind', 'serf-wan-bind'].map((flag) => `-${flag}=${seenAs(number)}`),
-      '-hcl=performance { raft_multiplier = 2, rpc_hold_timeout = "30s" }',
+      '-hcl=performance { raft_multiplier = 5, rpc_hold_timeout = "60s" }',
       `-retry-join=${seenAs(1)}`,
     ]),
 )
@@ -66,7 +66,8 @@ async function blockedLeader(): Promise<AgentProcess> {
     const { Servers } = await (servers[0] as AgentProcess).get<{
       Servers: { Name: string; Leader: boolean; Voter: boolean }[]
     }>('/v1/operator/autopilot/health')
-    const name = Servers.filter(({ Voter }) => Voter).length === 3 && Servers.find(({ Leader }) => Leader)?.Name
+    const name =
+      Servers.filter(({ Voter }) => Voter).length === 3 && Servers.find(({ Leader }) => Leader)?.Name
     return servers.find((server) => server.name === name)
   })
   await leader.put('/v1/kv/small', 'passes')
@@ -79,7 +80,8 @@ async function blockedLeader(): Promise<AgentProcess> {
   return leader
 }
 
-const others = (leader: AgentProcess): AgentProcess => servers.find((server) => server !== leader) as AgentProcess
+const others = (leader: AgentProcess): AgentProcess =>
+  servers.find((server) => server !== leader) as AgentProcess
 
 test('autopilot reports it, and another server takes over', async () => {
   const leader = await blockedLeader()

@@ -78,7 +78,7 @@ export const preparedQueries: Table<PreparedQueryRecord, 'name', 'session' | 'te
     hash(hash, { before, after, index }) {
       if (before) hash.number(-before.createIndex)
       hash.number(index)
-      if (after) hash.text(JSON.stringify(after))
+      if (after) hash.record(after)
     },
   },
 })

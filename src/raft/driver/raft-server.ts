@@ -199,7 +199,7 @@ class Driver implements RaftServer {
   }
 
   isCaughtUp(): boolean {
-    return this.#catchUp.isDone && !this.#aside.hasBegun
+    return this.#catchUp.isDone && !this.#aside.hasBegun && !this.#parts.isStateWithheld?.()
   }
 
   conditions(): readonly Condition<ConditionCode>[] {

@@ -22,6 +22,8 @@ export interface RaftParts {
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
+  /** True while the owner knows a reason why the state must answer no reads. */
+  readonly isStateWithheld?: () => boolean
   /** Resolves when a copy of the log and the snapshots is durable that nothing will ever remove. */
   readonly keepFiles: (reason: string) => Promise<void>
   /**
@@ -105,7 +107,7 @@ export interface RaftServer {
   status(): RaftStatus
   /**
    * False while this server has no state yet, or less than it once knew to be committed. Its state must then answer no
-   * stale read. Once true, it stays true unless the server diverges. Cheap enough for every request.
+   * stale read. So it is while the state is withheld, or the server has diverged. Cheap enough for every request.
    */
   isCaughtUp(): boolean
   /** Empty on a healthy server. Cheap enough for every request. */

@@ -7,6 +7,7 @@ import { failure } from '../../base/failure.ts'
 import type { IncomingSnapshot, PeerTransport } from '../ports.ts'
 import { decodeMessages } from './codec.ts'
 import { PeerSender, urgentLane } from './peer-sender.ts'
+import { ask } from './questions.ts'
 import { raftService } from './service.ts'
 import { SnapshotReceiver, type SnapshotStream } from './snapshot-receiver.ts'
 import { SnapshotSender } from './snapshot-sender.ts'
@@ -52,6 +53,7 @@ export class GrpcPeerTransport implements PeerTransport {
   /** The first cluster that contacted this server while it had no data. */
   #joinedClusterId: string | undefined
   #lastRefused = ''
+  #answer: ((question: Buffer) => Buffer) | undefined
 
   constructor(parts: GrpcPeerTransportParts, settings: GrpcPeerTransportSettings) {
     this.#parts = parts
@@ -66,6 +68,7 @@ export class GrpcPeerTransport implements PeerTransport {
     server.addService(raftService, {
       Exchange: (stream: IncomingStream) => this.#accept(stream),
       Install: (stream: SnapshotStream) => this.#install(stream),
+      Ask: (stream: IncomingStream) => this.#asked(stream),
     })
   }
 
@@ -98,6 +101,26 @@ export class GrpcPeerTransport implements PeerTransport {
     } finally {
       this.#transfers.delete(to)
     }
+  }
+
+  /** Asks the server at exactly this address. Resolves with undefined if it does not answer. */
+  async ask(to: ServerId, address: string, question: Buffer): Promise<Buffer | undefined> {
+    if (!this.#handlers) return undefined
+    const target = { ...this.#targetOf(to, address), address, metadata: this.#metadataFor(to) }
+    // gRPC throws if it cannot parse the address.
+    return ask(target, question).catch(() => undefined)
+  }
+
+  answerWith(answer: (question: Buffer) => Buffer): void {
+    this.#answer = answer
+  }
+
+  #asked(stream: IncomingStream): void {
+    if (this.#senderOf(stream) === undefined) return
+    stream.once('data', ({ messages = Buffer.alloc(0) }: Frame__Output) => {
+      if (this.#answer) stream.write({ messages: this.#answer(messages) })
+      stream.end()
+    })
   }
 
   async close(): Promise<void> {

@@ -15,8 +15,8 @@ import {
 } from '../../raft/index.ts'
 import type { StateStore } from '../../state/index.ts'
 import { stateMachine } from '../machine.ts'
+import type { Agreement } from './agreement/agreement.ts'
 import { refuseConsulData } from './consul-data.ts'
-import type { DivergedFiles } from './diverged-files.ts'
 import { keepRecording } from './evidence.ts'
 import { convertWhenPossible } from './log-format.ts'
 import { markLog, refuseLostLog } from './log-marker.ts'
@@ -38,7 +38,7 @@ export interface RaftNodeParts {
 export async function joinRaft(
   parts: RaftNodeParts,
   timeline: Timeline,
-  diverged: DivergedFiles | undefined,
+  agreement: Agreement,
 ): Promise<RaftServer> {
   const { config, nodeId, grpc, state, onFatal } = parts
   const { clock, random, log, metrics } = parts.tools
@@ -68,12 +68,13 @@ export async function joinRaft(
       store: new MeasuredStore(disk ?? new MemoryLogStore(), { ...tools, timeline }),
       snapshots: measuredSnapshots(watchedSnapshots(snapshots, timeline), tools),
       transport: measuredTransport(transport, tools),
-      machine: measuredMachine(stateMachine(state), tools),
+      machine: measuredMachine(agreement.samples.watching(stateMachine(state)), tools),
       clock,
       random,
       log: raftLog,
+      isStateWithheld: agreement.isStateWithheld,
       async keepFiles(reason) {
-        const folder = await diverged?.keep(reason)
+        const folder = await agreement.files?.keep(reason)
         if (folder)
           raftLog.error('set the Raft data aside; it may hold writes that the cluster lacks', { folder })
       },
@@ -84,6 +85,7 @@ export async function joinRaft(
     },
     { id: nodeId, multiplier: config.raftMultiplier, ...(recovered && { configuration: recovered }) },
   )
+  agreement.start(raft, transport)
   if (dataDir !== undefined) await markLog({ dataDir, nodeId }, log)
   if (dataDir !== undefined && recovered) finishRecovery(raft, recovered, { dataDir, log })
   if (disk) convertWhenPossible(disk, state, raftLog)

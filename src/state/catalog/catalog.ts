@@ -181,7 +181,7 @@ export class Catalog {
       const host = this.#hosts.get(foldCase(node))
       if (!host || sameContent(host.coordinate, coordinate)) continue
       host.coordinate = coordinate
-      this.#hash.text(JSON.stringify([host.record.name, coordinate]))
+      this.#hash.record([host.record.name, coordinate])
       this.#move(topics.coordinatesTopic)
     }
     return done
@@ -483,7 +483,7 @@ export class Catalog {
   #newer<R extends Stamped>(record: Mutable<R>, old: R | undefined): R {
     if (old && sameContent(old, record)) return old
     record.modifyIndex = this.#index
-    this.#hash.text(JSON.stringify(record))
+    this.#hash.record(record)
     return record
   }
 

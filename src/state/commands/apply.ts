@@ -75,7 +75,9 @@ function setMetadata(tables: Tables, { key, value }: SetMetadataCommand): Comman
 }
 
 function raiseFormatLevel(tables: Tables, { level }: RaiseFormatLevelCommand): CommandResult {
+  const wasComparable = tables.hash.ignoresOrder
   if (!tables.raiseFormatLevel(level)) return { done: false }
+  if (tables.hash.ignoresOrder && !wasComparable) tables.hash.restore('0'.repeat(16))
   tables.watchers.touch(topics.formatLevelTopic)
   tables.hash.text(`format-level ${level}`)
   return { done: true }
@@ -86,6 +88,6 @@ function setAutopilot(tables: Tables, { settings, cas }: SetAutopilotCommand, in
   if (cas !== undefined && cas !== (old?.modifyIndex ?? 0)) return { done: false }
   tables.autopilot = { ...settings, createIndex: old?.createIndex ?? index, modifyIndex: index }
   tables.watchers.touch(topics.autopilotTopic)
-  tables.hash.text(JSON.stringify(settings))
+  tables.hash.record(settings)
   return { done: true }
 }

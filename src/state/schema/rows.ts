@@ -168,7 +168,8 @@ export class Rows<
     if (table.released?.hash) table.released.hash(hash, change)
     else {
       hash.number(index)
-      hash.text(after ? JSON.stringify(after) : key)
+      if (after) hash.record(after)
+      else hash.text(key)
     }
     const overlay = table.overlay?.((after ?? before) as Row)
     if (overlay) catalog.setOverlay(overlay, after && overlay, index)

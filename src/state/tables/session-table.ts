@@ -78,7 +78,7 @@ export class SessionTable {
     const session: SessionRecord = { ...data, createIndex: index, modifyIndex: index }
     this.restore(session)
     this.#moved(session, index)
-    this.#parts.hash.text(JSON.stringify(session))
+    this.#parts.hash.record(session)
     return done
   }
 

@@ -13,7 +13,7 @@ import type { RecordChange, StateWriter, Table, TableRef } from '../schema/table
 import type { AutopilotRecord, ServiceInstance, Stamped } from '../records.ts'
 import { Scopes } from './scopes.ts'
 import { SessionTable } from './session-table.ts'
-import { StateHash } from '../state-hash.ts'
+import { comparableHashLevel, StateHash } from '../state-hash.ts'
 import type { Head } from '../snapshot/snapshot-format.ts'
 import { serviceNamesTopic } from '../topics.ts'
 import type { Watchers } from '../watchers.ts'
@@ -181,6 +181,7 @@ export class Tables implements StateWriter {
     }
     if (level <= this.#formatLevel) return false
     this.#formatLevel = level
+    this.hash.ignoresOrder = level >= comparableHashLevel
     return true
   }
 
@@ -189,6 +190,7 @@ export class Tables implements StateWriter {
     this.#formatLevel = format
     this.applied = applied
     this.hash.restore(hash)
+    this.hash.ignoresOrder = format >= comparableHashLevel
     for (const [key, value] of Object.entries(metadata)) this.metadata.set(key as MetadataKey, value)
     this.kv.tombstones.restoreReaped(reapedKeys)
     this.scopes.tombstones.restoreReaped(reapedScopes)

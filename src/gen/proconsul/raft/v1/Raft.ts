@@ -7,6 +7,11 @@ import type { Installed as _proconsul_raft_v1_Installed, Installed__Output as _p
 import type { SnapshotPart as _proconsul_raft_v1_SnapshotPart, SnapshotPart__Output as _proconsul_raft_v1_SnapshotPart__Output } from '../../../proconsul/raft/v1/SnapshotPart.ts';
 
 export interface RaftClient extends grpc.Client {
+  Ask(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame__Output>;
+  Ask(options?: grpc.CallOptions): grpc.ClientDuplexStream<_proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame__Output>;
+  ask(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame__Output>;
+  ask(options?: grpc.CallOptions): grpc.ClientDuplexStream<_proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame__Output>;
+  
   Exchange(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame__Output>;
   Exchange(options?: grpc.CallOptions): grpc.ClientDuplexStream<_proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame__Output>;
   exchange(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame__Output>;
@@ -20,6 +25,8 @@ export interface RaftClient extends grpc.Client {
 }
 
 export interface RaftHandlers extends grpc.UntypedServiceImplementation {
+  Ask: grpc.handleBidiStreamingCall<_proconsul_raft_v1_Frame__Output, _proconsul_raft_v1_Frame>;
+  
   Exchange: grpc.handleBidiStreamingCall<_proconsul_raft_v1_Frame__Output, _proconsul_raft_v1_Frame>;
   
   Install: grpc.handleBidiStreamingCall<_proconsul_raft_v1_SnapshotPart__Output, _proconsul_raft_v1_Installed>;
@@ -27,6 +34,7 @@ export interface RaftHandlers extends grpc.UntypedServiceImplementation {
 }
 
 export interface RaftDefinition extends grpc.ServiceDefinition {
+  Ask: MethodDefinition<_proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame__Output, _proconsul_raft_v1_Frame__Output>
   Exchange: MethodDefinition<_proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame, _proconsul_raft_v1_Frame__Output, _proconsul_raft_v1_Frame__Output>
   Install: MethodDefinition<_proconsul_raft_v1_SnapshotPart, _proconsul_raft_v1_Installed, _proconsul_raft_v1_SnapshotPart__Output, _proconsul_raft_v1_Installed__Output>
 }

@@ -1,0 +1,92 @@
+/**
+ * A copy of a server's machine has its ID. Leaders send their entries to only one of the two, and the other would answer
+ * stale reads from its old data for ever.
+ */
+import type { Clock } from '../../../base/clock.ts'
+import type { Condition } from '../../../base/condition.ts'
+import type { RaftServer } from '../../../raft/index.ts'
+import type { Peers, Report } from './peers.ts'
+
+const lookEveryMs = 2_000
+
+interface CloneCheckParts {
+  readonly raft: Pick<RaftServer, 'status'>
+  readonly peers: Pick<Peers, 'ask' | 'process'>
+  readonly clock: Clock
+  /** Where others reach this server. */
+  readonly address: string
+}
+
+export class CloneCheck {
+  readonly #parts: CloneCheckParts
+  /** The address of the server that has the place of this one. */
+  #twin: string | undefined
+  /** It starts at another address than the group knows. It has either moved or been copied. */
+  #isUndecided: boolean
+  #cancelTimer: () => void
+  #isStopped = false
+
+  constructor(parts: CloneCheckParts) {
+    this.#parts = parts
+    this.#isUndecided = (this.#knownAddress ?? parts.address) !== parts.address
+    this.#cancelTimer = parts.clock.after(this.#isUndecided ? 0 : lookEveryMs, this.#look)
+  }
+
+  /** True while the state of this server must answer nothing. */
+  get isOutside(): boolean {
+    return this.#isUndecided || this.#twin !== undefined
+  }
+
+  conditions(): readonly Condition[] {
+    if (this.#twin === undefined) return []
+    const message =
+      `the server at ${this.#twin} has the node ID of this one and its place in the cluster, so this one answers ` +
+      'nothing from its old data; stop it, or start it with an empty data directory and a name of its own'
+    return [{ code: 'cloned', message }]
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancelTimer()
+  }
+
+  readonly #look = (): void =>
+    void this.#decide().then(() => {
+      this.#isUndecided = false
+      if (!this.#isStopped) this.#cancelTimer = this.#parts.clock.after(lookEveryMs, this.#look)
+    })
+
+  /** If the twin stops, the data here is no newer for that. So only a leader ends the condition. */
+  async #decide(): Promise<void> {
+    const hasLeader = (): boolean => this.#parts.raft.status().leader !== undefined
+    if (!hasLeader()) this.#twin ??= await this.#findTwin()
+    // The copy of a single server leads itself.
+    if (hasLeader()) this.#twin = undefined
+  }
+
+  async #findTwin(): Promise<string | undefined> {
+    const { raft, peers, address: own } = this.#parts
+    const { id: self, configuration } = raft.status()
+    const known = this.#knownAddress ?? own
+    if (known !== own && (await this.#twinAt(known))) return known
+    // Servers that are gone must not delay the answers of one that has moved.
+    this.#isUndecided = false
+    const others = configuration.servers.filter(({ id }) => id !== self)
+    const reports = await Promise.all(others.map(({ id, address }) => peers.ask(id, address)))
+    for (const address of new Set(reports.map((report) => report?.askerAddress ?? own))) {
+      if (address !== own && (await this.#twinAt(address))?.hasLeader) return address
+    }
+    return undefined
+  }
+
+  async #twinAt(address: string): Promise<Report | undefined> {
+    const { raft, peers } = this.#parts
+    const report = await peers.ask(raft.status().id, address)
+    return report?.process === peers.process ? undefined : report
+  }
+
+  get #knownAddress(): string | undefined {
+    const { id, configuration } = this.#parts.raft.status()
+    return configuration.servers.find((server) => server.id === id)?.address
+  }
+}
