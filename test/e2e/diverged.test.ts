@@ -14,7 +14,7 @@ type Three = readonly [AgentProcess, AgentProcess, AgentProcess]
 const net = await claimNet()
 
 async function started(): Promise<TestCluster> {
-  const cluster = new TestCluster(net, ['-raft-multiplier=3'])
+  const cluster = new TestCluster(net)
   onTestFinished(() => cluster.stop())
   onTestFailed(() => console.log(cluster.output()))
   await cluster.start()
