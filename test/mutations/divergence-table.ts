@@ -40,6 +40,7 @@ export const divergenceMutations: readonly Mutation[] = [
       '',
     ],
     ['a broken stream ends the comparison', core, 'this.#comparison.peerLost(peer)', ''],
+    ['a declined snapshot is no comparison', core, 'this.#comparison.snapshotOffered()', ''],
     ['a contradicting snapshot is refused', core, '!this.#parts.log.contradicts(index, term)', 'true'],
     [
       'an idle leader heeds a repeated refusal',

@@ -29,6 +29,8 @@ export class FaultInjector {
       if (host.disk.health !== 'well') host.crash()
       host.disk.medium.extraMs = 0
       host.disk.snapshots.isFull = false
+      // No snapshot can replace a rotten entry during a restore, and ending the restore may need the peer that waits for it.
+      if (scenario.tasks.includes('restore')) host.disk.rot(0)
       void host.start()
     }
     if (scenario.isPartlyHealed) this.#leaveBroken()

@@ -56,6 +56,11 @@ export class Comparison {
     if (commit > 0 && commit <= this.#matchedBefore) this.reached(this.#matchedBefore)
   }
 
+  /** The sender takes any answer to a snapshot as an acknowledgement, so its heartbeats prove nothing any more. */
+  snapshotOffered(): void {
+    this.#matchedBefore = 0
+  }
+
   /** A snapshot that this log leads to can only be compared by its term. That must do if the leader has nothing else. */
   snapshotEndsAt(index: LogIndex, term: Term): void {
     const isReplacing = !this.#log.has(index, term)

@@ -159,6 +159,7 @@ class Core implements RaftCore {
   }
 
   admits({ index, term }: SnapshotMeta, from: ServerId): boolean {
+    this.#comparison.snapshotOffered()
     if (!this.#parts.log.contradicts(index, term)) return this.#divergence === undefined
     if (from === this.#election.leader) this.#divergence ??= this.#comparison.contradictedBy(index, term)
     return false

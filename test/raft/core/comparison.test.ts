@@ -94,3 +94,12 @@ test('an idle leader that noticed no broken stream still sends entries again whe
   expect(answers(leader, { ...reply, ok: false })).toEqual([])
   expect(answers(leader, { ...reply, ok: false })).toMatchObject([{ kind: 'append', prevIndex: 1 }])
 })
+
+test('a leader that has only sent a snapshot since the stream broke may have restarted', () => {
+  const core = follower()
+  answers(core, lastCommitted)
+  core.peerLost('b')
+  core.admits({ index: 2, term: 2, configuration: { servers: [] }, configurationIndex: 0 }, 'b')
+  core.readIndex(1)
+  expect(question(answers(core, heartbeat(2)))).toBeUndefined()
+})
