@@ -89,7 +89,7 @@ async function fromBackups(
   await all([a, b], (server) => server.start())
   // Usually both histories now have the same term. With a newer one, the third server could win an election.
   while ((await termOf(await cluster.leader([a, b]))) < lostTerm)
-    await a.put('/v1/operator/raft/transfer-leader')
+    await a.api.request('POST', '/v1/operator/raft/transfer-leader')
   await setPrimary(a, '10.0.0.3')
   await write(a, 'new', newWrites)
   await c.start()
@@ -107,7 +107,7 @@ test('a server from the newest backup sets its longer log aside, from which the 
   cpSync(folder, copy, { recursive: true })
   expect(await run(['operator', 'raft', 'recover', `-data-dir=${copy}`, '-apply'])).toMatchObject({ code: 0 })
   const rescue = new AgentProcess(cluster.host(20), 'rescue', ['-server', `-data-dir=${copy}`])
-  onTestFinished(async () => void (await rescue.kill()))
+  onTestFinished(() => rescue.kill().then(() => {}))
   await rescue.start()
   const exported = await run(['kv', 'export', `-http-addr=${rescue.host}:8500`, 'lost/39'])
   await rescue.kill()
@@ -166,7 +166,7 @@ test('another state is replaced only when a majority outvotes it, even on the le
   await all([a, b, c], (server) => server.kill('SIGTERM'))
   await alterLog(a, '10.0.0.3', '10.0.0.9')
   await all([a, b], (server) => server.start())
-  if ((await cluster.leader([a, b])) === b) await b.put('/v1/operator/raft/transfer-leader')
+  if ((await cluster.leader([a, b])) === b) await b.api.request('POST', '/v1/operator/raft/transfer-leader')
   for (const server of [a, b]) {
     await eventually('it reports the dispute', async () =>
       (await conditionsOf(server)).includes('state-differs'),

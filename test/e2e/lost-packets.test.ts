@@ -26,7 +26,27 @@ const servers = [1, 2, 3].map(
 const sockets = new Set<Socket>()
 const stuck = new Set<Socket>()
 const tooLarge = 'too large for the network '
-/** As behind a wrong MTU, a connection carries nothing more from the first packet with this value on. */
+const dataFrame = 0
+
+/** Splits what a client of HTTP/2 sends into its preface and its frames. */
+function onFrames(socket: Socket, take: (frame: Buffer) => void): void {
+  let rest = Buffer.alloc(0)
+  let isFirst = true
+  const nextBytes = (): number => (isFirst ? 24 : rest.length < 3 ? Infinity : 9 + rest.readUIntBE(0, 3))
+  socket.on('data', (chunk: Buffer) => {
+    rest = Buffer.concat([rest, chunk])
+    for (let bytes = nextBytes(); rest.length >= bytes; bytes = nextBytes()) {
+      take(rest.subarray(0, bytes))
+      rest = rest.subarray(bytes)
+      isFirst = false
+    }
+  })
+}
+
+/**
+ * As behind a wrong MTU, a connection carries no more data from the first packet with this value on. Pings pass, since a
+ * connection that breaks after some seconds would cause an election by chance.
+ */
 const proxies = servers.map(({ host }) =>
   createServer({ noDelay: true }, (near) => {
     const far = connect({ host, port: 8300, noDelay: true })
@@ -34,9 +54,9 @@ const proxies = servers.map(({ host }) =>
       sockets.add(socket)
       socket.on('error', () => {}).on('close', () => [near, far].map((each) => each.destroy()))
     }
-    near.on('data', (chunk: Buffer) => {
-      if (chunk.includes(tooLarge)) stuck.add(near)
-      if (!stuck.has(near)) far.write(chunk)
+    onFrames(near, (frame) => {
+      if (frame.includes(tooLarge)) stuck.add(near)
+      if (!stuck.has(near) || frame[3] !== dataFrame) far.write(frame)
     })
     far.pipe(near)
   }),
@@ -95,7 +115,8 @@ test('autopilot reports it, and another server takes over', async () => {
 test('transfer-leader helps at once', async () => {
   const leader = await blockedLeader()
   const from = leader.output.length
-  await leader.put('/v1/operator/raft/transfer-leader')
+  const { body } = await leader.api.request('POST', '/v1/operator/raft/transfer-leader')
+  expect(body.toString()).toContain('true')
   expect(await others(leader).put('/v1/kv/after', 'transfer')).toContain('true')
   expect(leader.output.slice(from)).not.toContain('asks one of them to take over')
 }, 120_000)

@@ -75,7 +75,9 @@ async function meetOtherHistory(world: World, unreliable: Partial<Scenario>): Pr
 
 function keepReading(world: World, host: Host): void {
   const { server } = host
-  const check = (): void => void (host.server === server && world.oldCopies.read(host))
+  const check = (): void => {
+    if (host.server === server) world.oldCopies.read(host)
+  }
   server?.readBarrier(calmMs).then(check, () => {})
   world.heap.after(world.scenario.multiplier * 100, () => keepReading(world, host))
 }
