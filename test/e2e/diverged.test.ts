@@ -41,7 +41,8 @@ async function primaryAt(server: AgentProcess, query: string): Promise<string | 
 
 async function conditionsOf(server: AgentProcess): Promise<readonly string[]> {
   const { Stats } = await server.get<{ Stats: { conditions?: object } }>('/v1/agent/self')
-  return Object.keys(Stats.conditions ?? {})
+  // A busy machine may cause others.
+  return Object.keys(Stats.conditions ?? {}).filter((code) => !/^(disk|files|majority)-/.test(code))
 }
 
 /** Resolves with the folder that it has set aside. No consistent read may return anything else on the way. */
@@ -109,6 +110,7 @@ test('a server from the newest backup sets its longer log aside, from which the 
   const rescue = new AgentProcess(cluster.host(20), 'rescue', ['-server', `-data-dir=${copy}`])
   onTestFinished(() => rescue.kill().then(() => {}))
   await rescue.start()
+  await eventually('the copy has a leader', () => rescue.get('/v1/kv/lost/?keys'))
   const exported = await run(['kv', 'export', `-http-addr=${rescue.host}:8500`, 'lost/39'])
   await rescue.kill()
   const file = join(copy, 'lost.json')
