@@ -99,8 +99,14 @@ async function fromBackups(
 
 test('a server from the newest backup sets its longer log aside, from which the manual gets the writes back', async () => {
   const cluster = await started()
-  const [a] = cluster.servers as Three
-  const last = await fromBackups(cluster, () => write(a, 'lost', 40, 450_000), 0)
+  const [a, , c] = cluster.servers as Three
+  const hasSnapshot = (): boolean =>
+    readdirSync(join(c.dataDir, 'raft/snapshots')).join().includes('.snapshot')
+  const writeMuch = async (): Promise<void> => {
+    await write(a, 'lost', 40, 450_000)
+    await eventually('the third server has a snapshot', hasSnapshot)
+  }
+  const last = await fromBackups(cluster, writeMuch, 0)
   const folder = await expectRepair(last, '10.0.0.3')
   expect(readdirSync(join(folder, 'raft/snapshots'))).not.toEqual([])
 
