@@ -3,7 +3,8 @@ import type { ClassifiedHandler } from '../ports/route.ts'
 import { failure, RegistryError } from '../base/failure.ts'
 import { InvariantViolation } from '../base/invariant.ts'
 import type { Logger } from '../base/logger.ts'
-import { callOf } from './call.ts'
+import { TimeSlice } from '../base/steps.ts'
+import { callOf, type Call } from './call.ts'
 import { refuseEnterprise } from './enterprise.ts'
 import { loggableUrl } from './loggable-url.ts'
 import { emptyReply, errorReply, movedReply, notAllowed } from './replies.ts'
@@ -34,6 +35,7 @@ export function dispatcher(
       if (!answer) return noRoute(routes, request)
       const found = access && rightsOf(access, request)
       const call = callOf(request, found instanceof Promise ? await found : found)
+      if (isHeavy(call)) await new TimeSlice().renew()
       refuseEnterprise(request, call.query)
       const reply = await answer(call)
       return reply.stream ? { ...reply, stream: withLog(reply.stream, log, request) } : reply
@@ -41,6 +43,12 @@ export function dispatcher(
       return failureReply(error, log, request)
     }
   }
+}
+
+/** Parsing these may take tens of milliseconds. They get one turn each, so that many together do not delay heartbeats. */
+function isHeavy({ request, query }: Call): boolean {
+  if (request.body.length > 131_072 || request.query.length > 8_192) return true
+  return !query.empty && (query.first('filter')?.includes('matches') ?? false)
 }
 
 function logFailure(log: Logger, request: ApiRequest, error: unknown): void {

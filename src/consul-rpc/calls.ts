@@ -11,6 +11,7 @@ import {
   type Value,
 } from '../base/msgpack/value.ts'
 import type { Arriving } from '../base/body.ts'
+import { heldRequests, parsedFactor } from '../base/system/held-requests.ts'
 import type { Peer } from '../ports/request.ts'
 import { ValueReader } from './value-reader.ts'
 import type { ConsulLimits } from './limits.ts'
@@ -86,8 +87,9 @@ export class Calls implements StreamUser {
     const before = this.#reader.rest.length
     try {
       const values = this.#reader.next()
-      this.#parts.arriving.bytes -= before - this.#reader.rest.length
-      if (values) void this.#answer(callOf(values))
+      const bytes = before - this.#reader.rest.length
+      this.#parts.arriving.bytes -= bytes
+      if (values) void this.#answer(callOf(values), bytes)
       else this.#checkLimits()
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
@@ -113,11 +115,17 @@ export class Calls implements StreamUser {
     return false
   }
 
-  async #answer(call: Call): Promise<void> {
+  async #answer(call: Call, bytes: number): Promise<void> {
     clearTimeout(this.#timer)
     this.#timer = undefined
     this.#isAnswering = true
-    const outcome = await this.#parts.answer(call, this.#cancellation)
+    // A blocking query keeps its arguments for minutes.
+    const held =
+      numberOf(call.args['MinQueryIndex']) > 0 ? heldRequests.hold(parsedFactor * bytes) : undefined
+    const outcome =
+      held instanceof Error
+        ? { error: `${tooMuch}: ${held.message}` }
+        : await this.#parts.answer(call, this.#cancellation).finally(held)
     if (this.#cancellation.cancelled) return
     this.#reply(call, outcome)
     this.#isAnswering = false

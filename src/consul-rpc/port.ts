@@ -6,7 +6,7 @@ import type { Arriving } from '../base/body.ts'
 import type { Logger } from '../base/logger.ts'
 import { peerAddress, type ApiHandler } from '../ports/request.ts'
 import type { OtherProtocol } from '../rpc/agent-port.ts'
-import { streamOptions } from '../rpc/outgoing-stream.ts'
+import { serverOptions } from '../rpc/incoming/server-options.ts'
 import { answerWith } from './answer.ts'
 import { Calls, type Answer } from './calls.ts'
 import { withCertificates, type CertificateIssuer } from './certificates/answers.ts'
@@ -62,8 +62,10 @@ export class ConsulPort implements OtherProtocol {
     this.#limits = parts.limits ?? consulLimits
     this.#backlog = new Backlog(this.#limits.allQueuesBytesMax)
     this.grpc = new GrpcServer({
-      ...streamOptions,
-      'grpc.max_receive_message_length': subscriptionBytesMax,
+      ...serverOptions({
+        messageBytesMax: subscriptionBytesMax,
+        arrivingBytesMax: 256 * subscriptionBytesMax,
+      }),
       'grpc.max_concurrent_streams': this.#limits.streamsMax,
     })
     addUnaryMethods(this.grpc, parts.handler)

@@ -11,7 +11,7 @@ import type { CallTarget, ChannelSecurity, OutgoingCredentials } from './credent
 import { windowBytes } from './receive-window.ts'
 import { levelMetadata, sharedLevel } from './stream-level.ts'
 
-/** For both ends, including `new Server(streamOptions)`. */
+/** For both ends; a server adds its limits in `serverOptions`. */
 export const streamOptions: ChannelOptions = {
   // Only affects clients. For servers, see `widenReceiveWindows`.
   'grpc-node.flow_control_window': windowBytes,

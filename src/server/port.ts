@@ -13,7 +13,8 @@ import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { RaftServer } from '../raft/index.ts'
 import { openAgentPort } from '../rpc/agent-port.ts'
-import { streamOptions } from '../rpc/outgoing-stream.ts'
+import { linkLimits } from '../agent/link/limits.ts'
+import { newcomerMessages, serverOptions } from '../rpc/incoming/server-options.ts'
 import { metadataTopic } from '../state/index.ts'
 import { ConsulAgents } from './consul-agents.ts'
 import type { CertificateApi } from './consul-certificates.ts'
@@ -70,7 +71,10 @@ function serveAutoEncrypt({ config, network, registry: { state }, certificates }
     else state.watch([metadataTopic], trust)
   }
   trust()
-  const grpc = new GrpcServer(streamOptions)
-  new LinkService(certificates({ provesKey: true }), config.datacenter).addTo(grpc)
+  const grpc = new GrpcServer(serverOptions(newcomerMessages))
+  // Anybody may connect, and a client needs one short request.
+  const { messageBytesMax: bodyBytesMax, arrivingBytesMax } = newcomerMessages
+  const limits = { ...linkLimits, requestsMax: 16, bodyBytesMax, arrivingBytesMax }
+  new LinkService(certificates({ provesKey: true }), config.datacenter, limits).addTo(grpc)
   return grpc
 }

@@ -15,7 +15,7 @@ import type { ApiRequest } from '../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest, Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { RaftServer } from '../raft/index.ts'
-import { streamOptions } from '../rpc/outgoing-stream.ts'
+import { agentMessages, serverOptions } from '../rpc/incoming/server-options.ts'
 import { StateStore, type Table } from '../state/index.ts'
 import { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import type { CertificateApi } from './consul-certificates.ts'
@@ -89,7 +89,7 @@ async function open<Api extends ServerApi>(
   const { clock, random, metrics } = parts.tools
   const log = parts.tools.log.child({ area: 'server' })
   const tools = { clock, random, log, metrics }
-  const grpc = new GrpcServer(streamOptions)
+  const grpc = new GrpcServer(serverOptions(agentMessages))
   const state = new StateStore(parts.tables)
   const group = await openGroup({ ...parts, grpc, state }, shutdown)
   const { raft } = group

@@ -4,7 +4,7 @@ import type { Arriving } from '../../base/body.ts'
 import { levelMetadata } from '../../rpc/stream-level.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import { linkLimits, type LinkLimits } from './limits.ts'
-import { linkService } from './service-definition.ts'
+import { guardedLinkService } from './service-definition.ts'
 import { LinkSession, type IncomingStream } from './session.ts'
 
 /** Enough time for a caller whose request was declined to send it to another server. */
@@ -27,7 +27,7 @@ export class LinkService {
   }
 
   addTo(server: Server): void {
-    server.addService(linkService, { Exchange: (stream: IncomingStream) => this.#accept(stream) })
+    server.addService(guardedLinkService, { Exchange: (stream: IncomingStream) => this.#accept(stream) })
   }
 
   /**

@@ -2,6 +2,7 @@ import type { ServerDuplexStream } from '@grpc/grpc-js'
 import { Body, type Arriving } from '../../base/body.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { failure } from '../../base/failure.ts'
+import { heldRequests, parsedFactor } from '../../base/system/held-requests.ts'
 import type { Frame__Output } from '../../gen/proconsul/agent/v1/Frame.ts'
 import type { Frames, Frames__Output } from '../../gen/proconsul/agent/v1/Frames.ts'
 import type { ReplyHead } from '../../gen/proconsul/agent/v1/ReplyHead.ts'
@@ -20,6 +21,8 @@ interface Incoming {
   readonly head: RequestHead__Output
   readonly body: Body
   readonly cancellation: Cancellation
+  /** Ends the hold on the memory of a long head. */
+  readonly release: (() => void) | undefined
   isComplete: boolean
 }
 
@@ -92,10 +95,14 @@ export class LinkSession {
     // Only a faulty agent reuses an ID. The size of its earlier data must not be counted forever.
     if (this.#requests.has(id)) this.#forget(id)
     const body = new Body(bodyBytesMax, this.#arriving)
-    this.#requests.set(id, { head, body, cancellation: new Cancellation(), isComplete: false })
-    if (this.#requests.size <= requestsMax) return true
+    const held = heldRequests.hold(memoryOf(head))
+    const release = held instanceof Error ? undefined : held
+    const cancellation = new Cancellation()
+    if (release) cancellation.onCancel(release)
+    this.#requests.set(id, { head, body, cancellation, release, isComplete: false })
+    if (this.#requests.size <= requestsMax && !(held instanceof Error)) return true
     const reason = `${requestsMax} requests of this agent are already in progress`
-    this.#reply(id, replyOf(failure('link.busy', { reason })))
+    this.#reply(id, replyOf(held instanceof Error ? held : failure('link.busy', { reason })))
     return false
   }
 
@@ -142,9 +149,14 @@ export class LinkSession {
     if (appliedTerm !== undefined) head.appliedTerm = appliedTerm
     if (leader !== undefined) head.leader = leader
     this.#bodies.cancel(id)
-    if (!stream) return this.#outbox.addWithBody(id, { reply: head }, body)
+    if (!stream) {
+      incoming.release?.()
+      return this.#outbox.addWithBody(id, { reply: head }, body)
+    }
     this.#outbox.add({ id, reply: { ...head, streamed: true } })
-    this.#bodies.send(id, stream, () => incoming.cancellation.cancel())
+    this.#bodies.send(id, incoming.release ? until(stream, incoming.release) : stream, () =>
+      incoming.cancellation.cancel(),
+    )
   }
 
   #take(id: number): Incoming | undefined {
@@ -152,6 +164,20 @@ export class LinkSession {
     this.#requests.delete(id)
     incoming?.body.drop()
     return incoming
+  }
+}
+
+function memoryOf({ method = '', path = '', query = '', headers = {} }: RequestHead__Output): number {
+  let bytes = method.length + path.length + parsedFactor * query.length
+  for (const name in headers) bytes += 100 + name.length + (headers[name] as string).length
+  return bytes
+}
+
+async function* until(stream: AsyncIterable<Buffer>, end: () => void): AsyncGenerator<Buffer> {
+  try {
+    yield* stream
+  } finally {
+    end()
   }
 }
 

@@ -5,6 +5,7 @@ import { Server as SocketServer, type AddressInfo, type Socket } from 'node:net'
 import { isStreamedText, type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest, RouteFacts } from '../../ports/route.ts'
 import { formatAddress, type Address } from '../../base/net/address.ts'
+import { heldRequests, parsedFactor } from '../../base/system/held-requests.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
@@ -208,7 +209,7 @@ class HttpListener implements Listener {
       if (batch === this.#batch) batch.push({ asked, reply })
       else this.#send(asked, reply)
     }
-    const reply = this.#refusal(asked) ?? this.#reply(asked)
+    const reply = hold(asked) ?? this.#refusal(asked) ?? this.#reply(asked)
     if (reply instanceof Promise) void reply.then(finish)
     else finish(reply)
   }
@@ -321,6 +322,27 @@ class HttpListener implements Listener {
     asked.incoming.removeAllListeners('readable').resume()
     return reply
   }
+}
+
+/** Counts a long address and long headers until the response has left. Returns the refusal if too many are in progress. */
+function hold({ incoming, response, path, query }: Asked): ApiReply | undefined {
+  let bytes = path.length + parsedFactor * query.length
+  for (const text of incoming.rawHeaders) bytes += text.length
+  const held = heldRequests.hold(bytes)
+  if (!held) return undefined
+  const { socket } = incoming
+  if (held instanceof Error) {
+    // The refusal would wait behind another response, and keep its request as long.
+    if (!response.socket) socket.destroy()
+    return errorReply(held)
+  }
+  // A response that waits for its turn is not notified when its connection closes.
+  socket.setMaxListeners(0).once('close', held)
+  response.once('close', () => {
+    socket.off('close', held)
+    held()
+  })
+  return undefined
 }
 
 function requestOf(

@@ -25,8 +25,12 @@ function bodyOf({ body }: Pick<ApiRequest, 'body'>): TransactionBody {
   return known
 }
 
+/** Reads are far shorter. The leader checks the size of such a body before anybody decodes it. */
+const readsBytesMax = 524_288
+
 /** Also false for an invalid body. Any server can report the error. */
 export function changesState(request: Pick<ApiRequest, 'body'>): boolean {
+  if (request.body.length > readsBytesMax) return true
   try {
     return !bodyOf(request).onlyReads
   } catch {

@@ -1,5 +1,6 @@
 /** What servers ask agents about their readers, and what agents report. */
 import { failure } from '../../base/failure.ts'
+import { jsonExcess } from '../../base/syntax/json-limits.ts'
 
 const kinds = ['service', 'query', 'key', 'prefix'] as const
 const vias = ['http', 'stream', 'dns', 'watch', 'agent'] as const
@@ -78,6 +79,7 @@ export function decodeReport(body: Buffer): Report {
 }
 
 function parse(body: Buffer): Readonly<Record<string, unknown>> {
+  if (jsonExcess(body) !== undefined) return {}
   try {
     return Object(JSON.parse(body.toString())) as Record<string, unknown>
   } catch {

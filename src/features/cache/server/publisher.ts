@@ -4,6 +4,7 @@ import { refuseForeign } from '../../../api/reading/read-options.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { emptyReply } from '../../../api/replies.ts'
 import { failure } from '../../../base/failure.ts'
+import { jsonExcess } from '../../../base/syntax/json-limits.ts'
 import type { Metrics } from '../../../base/metrics.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { ApiReply } from '../../../ports/request.ts'
@@ -98,6 +99,8 @@ async function* until(stream: HostStream, close: Stop): AsyncGenerator<Buffer> {
 /** Throws `api.bad-request`. Ignores unknown fields, which a newer release may send. */
 export function parseStreamRequest(body: Buffer): StreamRequest {
   const refuse = (reason: string): Error => failure('api.bad-request', { reason })
+  const excess = jsonExcess(body)
+  if (excess !== undefined) throw refuse(excess)
   let json: { readonly [Field in keyof StreamRequest]?: unknown } | null
   try {
     json = JSON.parse(body.toString()) as typeof json

@@ -21,6 +21,8 @@ interface Parts extends SubjectParts {
 }
 
 export const listenersMax = 1_000
+/** What following one of them takes. */
+const listenerBytes = 8_192
 /** How soon a token that was refused is tried again. */
 export const retryMs = 2_000
 
@@ -49,6 +51,7 @@ class GrpcFeed implements Feed {
   readonly #caller: Caller
   readonly #listeners = new Map<string, Listener>()
   #changed = Promise.withResolvers<void>()
+  #isAuthorized = false
   #failure: { readonly error: unknown } | undefined
 
   constructor({ node, token, cancellation }: Client, parts: Parts) {
@@ -60,6 +63,10 @@ class GrpcFeed implements Feed {
       this.subscribe('listener', new Set())
       this.#changed.resolve()
     })
+  }
+
+  get heldBytes(): number {
+    return this.#listeners.size * listenerBytes
   }
 
   subscribe(type: ResourceType, names: ReadonlySet<string>): void {
@@ -99,6 +106,7 @@ class GrpcFeed implements Feed {
       // Nothing is withdrawn: a client uses an old cluster until the new one is ready, and then drops it by itself.
       yield {
         service: this.#caller.service ?? '',
+        isAuthorized: this.#isAuthorized,
         resources: () => resources,
         isLoading: absentIn(resources),
       }
@@ -122,7 +130,11 @@ class GrpcFeed implements Feed {
     const isKnown = (): Promise<boolean> => this.#parts.knowsRights(this.token)
     while (!cancellation.cancelled) {
       try {
-        if (await isKnown()) for await (const update of subject.follow(cancellation)) take(update)
+        if (await isKnown())
+          for await (const update of subject.follow(cancellation)) {
+            this.#isAuthorized = true
+            take(update)
+          }
       } catch (error) {
         if (!(error instanceof WatchEnded)) throw error
         // The other channels of the program go on, and this one recovers when the token gets the right.

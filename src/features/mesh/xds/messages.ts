@@ -1,6 +1,7 @@
 /** The requests and responses of ADS on the wire. */
+import { hasMoreValues } from '../../../rpc/incoming/values.ts'
 import { messageType } from './encode.ts'
-import type { Dialect, Request, Response } from './protocol.ts'
+import { namesMax, TooManyNames, type Dialect, type Request, type Response } from './protocol.ts'
 import { messageNames, typeUrl, type ResourceType } from './resource.ts'
 
 /** How a client describes itself, in the first request of a stream. */
@@ -54,8 +55,15 @@ const wireType = (dialect: Dialect, kind: 'Request' | 'Response') =>
 export const methodPath = (dialect: Dialect): string =>
   `/envoy.service.discovery.v3.AggregatedDiscoveryService/${dialect === 'delta' ? 'Delta' : 'Stream'}AggregatedResources`
 
-/** Throws if the bytes are no such message. */
+/** Each name may come with a version, which is an entry, a key and a value. The rest is for the node. */
+const valuesMax = 4 * namesMax + 20_000
+
+/** Throws if the bytes are no such message, or `TooManyNames`. */
 export function decodeRequest(dialect: Dialect, bytes: Uint8Array): Received {
+  if (hasMoreValues(valuesMax, wireType(dialect, 'Request'), bytes))
+    throw new TooManyNames(
+      `a request can have ${valuesMax} values, such as ${namesMax} names with their versions`,
+    )
   const wire = wireType(dialect, 'Request').decode(bytes) as unknown as WireRequest
   const type = typesByUrl.get(wire.type_url)
   return {

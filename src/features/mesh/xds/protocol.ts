@@ -55,9 +55,14 @@ interface Subscription {
   readonly rejected: Set<string>
   unanswered: Response | undefined
   hasResponse: boolean
+  /** The memory of `names`, and of the versions that the client began with. */
+  bytes: number
 }
 
 export const namesMax = 100_000
+
+/** A text with its places in the sets. */
+export const bytesOfText = (text: string): number => 100 + text.length
 
 export class TooManyNames extends Error {}
 
@@ -73,21 +78,27 @@ export class Protocol {
     this.#dialect = dialect
   }
 
+  /** The memory that the client's requests occupy. */
+  get heldBytes(): number {
+    let bytes = 0
+    for (const subscription of this.#subscriptions.values()) bytes += subscription.bytes
+    return bytes
+  }
+
   namesOf(type: ResourceType): ReadonlySet<string> {
     return this.#subscriptions.get(type)?.names ?? new Set()
   }
 
   /** Throws `TooManyNames`. */
   receive(request: Request): Rejection | undefined {
+    const count = Math.max(request.subscribe.length, Object.keys(request.initialVersions).length)
+    refuseMoreNames(count, request.type)
     const known = this.#subscriptions.get(request.type)
     const subscription = known ?? this.#begin(request)
     const rejection = settle(subscription, request)
     if (this.#dialect === 'delta') changeNames(subscription, request, { isFirst: !known })
     else replaceNames(subscription, request)
-    if (Math.max(subscription.names.size, Object.keys(request.initialVersions).length) > namesMax)
-      throw new TooManyNames(
-        `a stream can subscribe to at most ${namesMax} resources of the type ${request.type}`,
-      )
+    refuseMoreNames(subscription.names.size, request.type)
     return rejection
   }
 
@@ -123,7 +134,10 @@ export class Protocol {
       rejected: new Set(),
       unanswered: undefined,
       hasResponse: false,
+      bytes: 0,
     }
+    for (const { name, version } of subscription.sent.values())
+      subscription.bytes += bytesOfText(name) + version.length
     this.#subscriptions.set(type, subscription)
     return subscription
   }
@@ -205,6 +219,11 @@ export class Protocol {
   }
 }
 
+function refuseMoreNames(count: number, type: ResourceType): void {
+  if (count > namesMax)
+    throw new TooManyNames(`a stream can subscribe to at most ${namesMax} resources of the type ${type}`)
+}
+
 /** True for most types after most requests, so it copies nothing. */
 function isUpToDate(
   { isWildcard, names, sent, awaited, hasResponse }: Subscription,
@@ -250,6 +269,7 @@ function replaceNames(subscription: Subscription, { type, subscribe, nonce }: Re
 }
 
 function add(subscription: Subscription, name: string, type: ResourceType): void {
+  if (!subscription.names.has(name)) subscription.bytes += bytesOfText(name)
   subscription.names.add(name)
   if (name === '*' && isListed(type)) subscription.isWildcard = true
   else subscription.awaited.add(name)
@@ -257,6 +277,7 @@ function add(subscription: Subscription, name: string, type: ResourceType): void
 
 function drop(subscription: Subscription, name: string): void {
   const { names, sent, awaited, rejected } = subscription
+  if (names.has(name)) subscription.bytes -= bytesOfText(name)
   for (const set of [names, sent, awaited, rejected]) set.delete(name)
   if (name !== '*' || !subscription.isWildcard) return
   subscription.isWildcard = false

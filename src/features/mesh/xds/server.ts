@@ -1,17 +1,21 @@
 /** The gRPC service `AggregatedDiscoveryService`. */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import { Server, ServerCredentials, status, type ServerDuplexStream } from '@grpc/grpc-js'
+import { Server, ServerCredentials, status, type Metadata, type ServerDuplexStream } from '@grpc/grpc-js'
+import { memoryLimitBytes } from '../../../agent/telemetry/heap-limit.ts'
 import { tokenHeader } from '../../../api/rights.ts'
 import { relay } from '../../../consul-rpc/relay.ts'
+import { withIntake, type Intake } from '../../../rpc/incoming/intake.ts'
 import { ConnectionWarnings } from '../../../rpc/refusals.ts'
 import type { AgentBasics, ServingPorts } from '../../feature.ts'
 import { systemLookup } from '../grpc/host-names.ts'
 import { grpcSource } from '../grpc/source.ts'
 import { createMeshWatch } from '../watch/mesh-watch.ts'
+import { StreamBudgets, streamLimits, type StreamLimits } from './limits/budgets.ts'
 import { envoySource } from './envoy-source.ts'
-import { decodeRequest, encodeResponse, methodPath, type Received } from './messages.ts'
+import { encodeResponse, methodPath } from './messages.ts'
 import type { Dialect, Response } from './protocol.ts'
+import { readRequests, requestBytesMax } from './limits/requests.ts'
 import { SharedEncoder } from './shared-encoder.ts'
 import { Stream, type StreamParts, type StreamStatus } from './stream.ts'
 
@@ -21,15 +25,11 @@ export interface XdsServer {
   stop(): void
 }
 
-type Call = ServerDuplexStream<Received, Response>
-
-const streamsMax = 16_384
+type Call = ServerDuplexStream<Buffer, Response>
 
 const options = {
-  // After a reconnection, one request lists the name and version of every cluster.
-  'grpc.max_receive_message_length': 16 * 1_048_576,
+  'grpc.max_receive_message_length': requestBytesMax,
   'grpc.max_send_message_length': -1,
-  'grpc.max_concurrent_streams': streamsMax,
   'grpc.keepalive_time_ms': 30_000,
   'grpc.keepalive_timeout_ms': 20_000,
   'grpc.max_connection_idle_ms': 60_000,
@@ -64,7 +64,10 @@ export function startXds({ config, tools }: AgentBasics, { api, callers, tokens 
   })
 }
 
-export function createXdsServer(parts: StreamParts): XdsServer {
+export function createXdsServer(
+  parts: StreamParts,
+  limits: StreamLimits = streamLimits(memoryLimitBytes(), parts.callers !== undefined),
+): XdsServer {
   const streams = new Set<Stream>()
   // Envoy tries again for ever.
   const texts = {
@@ -73,17 +76,17 @@ export function createXdsServer(parts: StreamParts): XdsServer {
     peer: 'proxy',
   }
   const warnings = new ConnectionWarnings(parts.tools.log, texts)
-  const grpc = new Server(options)
+  const shared = { parts, streams, warnings, budgets: new StreamBudgets(limits) }
+  const intakes = new WeakMap<Metadata, Intake>()
+  const grpc = new Server({
+    ...options,
+    'grpc.max_concurrent_streams': limits.streamsMax,
+    interceptors: [withIntake((intake) => intakes.set(intake.metadata, intake))],
+  })
   for (const dialect of ['delta', 'state-of-the-world'] as const) {
-    const handle = (call: Call): void => {
-      if (streams.size < streamsMax) return serve(call, dialect, { parts, streams, warnings })
-      call.emit('error', {
-        code: status.RESOURCE_EXHAUSTED,
-        details: `an agent serves at most ${streamsMax} streams`,
-      })
-    }
+    const handle = (call: Call): void => serve(call, intakes.get(call.metadata) as Intake, dialect, shared)
     const encode = (response: Response): Buffer => encodeResponse(dialect, response)
-    grpc.register(methodPath(dialect), handle, encode, (bytes) => decodeRequest(dialect, bytes), 'bidi')
+    grpc.register(methodPath(dialect), handle, encode, (bytes) => bytes, 'bidi')
   }
   parts.tools.metrics.gauge('xds.server.streams', () => streams.size)
   const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure())
@@ -103,30 +106,35 @@ interface Shared {
   readonly parts: StreamParts
   readonly streams: Set<Stream>
   readonly warnings: ConnectionWarnings
+  readonly budgets: StreamBudgets
 }
 
-function serve(call: Call, dialect: Dialect, { parts, streams, warnings }: Shared): void {
-  const stream = new Stream(
+function serve(call: Call, intake: Intake, dialect: Dialect, shared: Shared): void {
+  const { parts, streams, warnings, budgets } = shared
+  const share = budgets.open((error) => stream.fail(error))
+  const stream: Stream = new Stream(
     {
       dialect,
       token: call.metadata.get(tokenHeader)[0]?.toString() || undefined,
       isFull: () => call.writableNeedDrain,
       write: (response) => void call.write(response),
+      assign: (accessorId) => share.assign(accessorId),
       end(error) {
-        streams.delete(stream)
+        close()
         const details = error.message.slice(0, 1_024).toWellFormed()
         warnings.add(stream.status?.node.id.slice(0, 256) ?? '', details)
-        call.emit('error', { code: status[error.status], details })
+        intake.end(status[error.status], details)
       },
     },
     parts,
   )
   const close = (): void => {
     streams.delete(stream)
+    share.release()
     stream.close()
   }
   streams.add(stream)
-  call.on('data', (received: Received) => stream.receive(received))
+  void readRequests({ call, intake, share, stream, nowMs: () => parts.tools.clock.nowMs() })
   call.on('drain', () => stream.flush())
   call.on('cancelled', close).on('close', close)
   call.on('end', () => {

@@ -21,6 +21,8 @@ export interface Feed {
   readonly token?: string | undefined
   /** A client that reconnects drops what a value lacks, unless `isLoading` names it. Throws `StreamError` to end the stream. */
   readonly configurations: AsyncIterable<Configuration>
+  /** The memory that following the client's names takes. */
+  readonly heldBytes?: number
   /** Called after each request with all names of its type that the client wants. They may be unchanged. */
   subscribe?(type: ResourceType, names: ReadonlySet<string>): void
 }
@@ -30,6 +32,8 @@ export interface Configuration extends Pick<Snapshot, 'isLoading'> {
   readonly service: string
   /** What the token needs for as long as the stream lasts, beyond what the source checks itself. */
   readonly permission?: Permission
+  /** The source has found that the token may read something of what the client asks for. */
+  readonly isAuthorized?: boolean
   /** One sentence for each part that is left out or lacks endpoints. */
   readonly missing?: readonly string[]
   /** If it throws, the client keeps what it has. A resource that is the same object as before costs nothing. */

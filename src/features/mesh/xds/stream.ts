@@ -1,11 +1,12 @@
 /** One ADS stream: connects a client to its source of resources, for as long as its token allows that. */
 import { Cancellation } from '../../../base/cancellation.ts'
-import { failure, isFailure } from '../../../base/failure.ts'
+import { anonymousAccessorId, failure, isFailure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Callers } from '../../../ports/access.ts'
+import type { Caller, Callers, Permission } from '../../../ports/access.ts'
 import type { Tools } from '../../../ports/tools.ts'
-import type { ClientNode, Received } from './messages.ts'
+import { decodeRequest, type ClientNode } from './messages.ts'
 import {
+  bytesOfText,
   Protocol,
   TooManyNames,
   type Dialect,
@@ -33,6 +34,8 @@ export interface Transport {
   /** While this is true, nothing is written. The transport calls `flush` when it ends. */
   isFull(): boolean
   write(response: Response): void
+  /** The stream leaves the budget of strangers for that of this token. */
+  assign(accessorId: string): void
   end(error: StreamError): void
 }
 
@@ -51,7 +54,8 @@ export interface StreamStatus {
 
 /** A check only reads the agent's cache of tokens, unless the entry has expired. */
 export const tokenCheckEveryMs = 5_000
-const firstRequestMs = 30_000
+/** Until then, a stream must have sent a request, and have a token's budget. */
+export const deadlineMs = 30_000
 const messageLengthMax = 4_096
 
 export class Stream {
@@ -61,7 +65,10 @@ export class Stream {
   readonly #cancellation = new Cancellation()
   readonly #startMs: number
   #log: Logger
-  #cancelTimer: () => void
+  readonly #cancelDeadline: () => void
+  #cancelTimer = (): void => {}
+  #isAssigned = false
+  #nodeBytes = 0
   #node: ClientNode | undefined
   #feed: Feed | undefined
   #newest: Configuration | undefined
@@ -77,9 +84,25 @@ export class Stream {
     this.#protocol = new Protocol(transport.dialect)
     this.#startMs = parts.wallNowMs()
     this.#log = parts.tools.log
-    this.#cancelTimer = parts.tools.clock.after(firstRequestMs, () =>
-      this.#fail(new StreamError('DEADLINE_EXCEEDED', 'the stream began without a request')),
-    )
+    this.#cancelDeadline = parts.tools.clock.after(deadlineMs, () => {
+      if (this.#node && this.#isAssigned) return
+      const reason = this.#node
+        ? `the stream was not authorized within ${deadlineMs / 1_000} s; register the proxy, and give it a token`
+        : 'the stream began without a request'
+      this.fail(new StreamError('DEADLINE_EXCEEDED', reason))
+    })
+  }
+
+  /** The memory that the client's requests occupy. */
+  get heldBytes(): number {
+    return this.#nodeBytes + this.#protocol.heldBytes + (this.#feed?.heldBytes ?? 0)
+  }
+
+  /** Before the first request: gives the stream the budget of the token in its header, or ends it if that is unknown. */
+  async identify(): Promise<void> {
+    if (!this.#parts.callers) this.#assign('')
+    else if (this.#transport.token)
+      await this.#isAllowed(undefined).catch((error: unknown) => this.fail(error))
   }
 
   /** Undefined before the first request. */
@@ -99,9 +122,10 @@ export class Stream {
     )
   }
 
-  receive({ node, request }: Received): void {
+  receive(bytes: Uint8Array): void {
     if (this.#cancellation.cancelled) return
     try {
+      const { node, request } = decodeRequest(this.#transport.dialect, bytes)
       if (!this.#node) this.#begin(node)
       if (!request) return
       const rejection = this.#protocol.receive(request)
@@ -109,7 +133,7 @@ export class Stream {
       this.#feed?.subscribe?.(request.type, this.#protocol.namesOf(request.type))
       this.flush()
     } catch (error) {
-      this.#fail(error)
+      this.fail(error)
     }
   }
 
@@ -123,14 +147,17 @@ export class Stream {
   }
 
   close(): void {
+    this.#cancelDeadline()
     this.#cancelTimer()
     this.#cancellation.cancel()
   }
 
   #begin(node: ClientNode | undefined): void {
     if (!node) throw new StreamError('INVALID_ARGUMENT', 'the first request of a stream needs a node')
-    this.#cancelTimer()
     this.#node = node
+    const { metadata, ...texts } = node
+    for (const text of [...Object.values(texts), ...Object.entries(metadata).flat()])
+      this.#nodeBytes += bytesOfText(text)
     this.#log = this.#log.child({ proxy: node.id.slice(0, 256) })
     const client = { node, token: this.#transport.token, cancellation: this.#cancellation }
     for (const source of this.#parts.sources) this.#feed ??= source(client)
@@ -139,7 +166,7 @@ export class Stream {
         'INVALID_ARGUMENT',
         'set node.id to the ID of a proxy that is registered with this agent',
       )
-    this.#follow(this.#feed).catch((error: unknown) => this.#fail(error))
+    this.#follow(this.#feed).catch((error: unknown) => this.fail(error))
   }
 
   async #follow({ configurations }: Feed): Promise<void> {
@@ -156,7 +183,7 @@ export class Stream {
     this.#cancelTimer = this.#parts.tools.clock.after(tokenCheckEveryMs, () => {
       this.#admit().then(
         () => this.#checkLater(),
-        (error: unknown) => this.#fail(error),
+        (error: unknown) => this.fail(error),
       )
     })
   }
@@ -184,30 +211,33 @@ export class Stream {
   async #isAllowed(configuration: Configuration | undefined): Promise<boolean> {
     const { callers, defaultToken } = this.#parts
     if (!callers) return true
+    const ownToken = this.#feed?.token ?? this.#transport.token
     let caller
     try {
-      caller = await callers.of(this.#feed?.token ?? this.#transport.token ?? defaultToken())
+      caller = await callers.of(ownToken ?? defaultToken())
     } catch (error) {
       if (!isFailure(error, 'access.unknown-token')) return false
       throw new StreamError('UNAUTHENTICATED', `unauthenticated: ${(error as Error).message}`)
     }
     if (caller.isUnresolved) return false
-    if (!configuration?.permission) return true
-    const { resource, access, name } = configuration.permission
-    if (caller.authorizer.allows(resource, access, name)) return true
-    const denial = failure('access.denied', {
-      token: caller.accessorId,
-      permission: `${resource}:${access}`,
-      name,
-    })
-    throw new StreamError('PERMISSION_DENIED', denial.message)
+    if (configuration?.permission) requirePermission(caller, configuration.permission)
+    // Anybody can use the anonymous and the default token, so such a stream must first prove to be a proxy.
+    const isOwn = Boolean(ownToken) && caller.accessorId !== anonymousAccessorId
+    if (isOwn || configuration?.permission || configuration?.isAuthorized) this.#assign(caller.accessorId)
+    return !this.#cancellation.cancelled
+  }
+
+  #assign(accessorId: string): void {
+    this.#isAssigned = true
+    this.#transport.assign(accessorId)
   }
 
   #noteRejection({ type, names, message }: Rejection): void {
     this.#rejection = {
       type,
       names,
-      message: message.slice(0, messageLengthMax),
+      // A part of the message would keep all of it in memory.
+      message: structuredClone(message.slice(0, messageLengthMax)),
       atMs: this.#parts.wallNowMs(),
     }
     this.#parts.tools.metrics.meter('xds.server.rejections').add(1)
@@ -218,7 +248,8 @@ export class Stream {
     })
   }
 
-  #fail(error: unknown): void {
+  /** Ends the stream, and tells the client why. */
+  fail(error: unknown): void {
     if (this.#cancellation.cancelled) return
     this.close()
     const { message } = error as Error
@@ -226,4 +257,10 @@ export class Stream {
     const reason = error instanceof StreamError ? error : new StreamError(status, message)
     this.#transport.end(reason)
   }
+}
+
+function requirePermission({ authorizer, accessorId }: Caller, { resource, access, name }: Permission): void {
+  if (authorizer.allows(resource, access, name)) return
+  const denial = failure('access.denied', { token: accessorId, permission: `${resource}:${access}`, name })
+  throw new StreamError('PERMISSION_DENIED', denial.message)
 }

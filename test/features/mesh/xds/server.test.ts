@@ -16,7 +16,7 @@ import { messageNames, typeUrl, type Resource } from '../../../../src/features/m
 import { createXdsServer } from '../../../../src/features/mesh/xds/server.ts'
 import { SharedEncoder } from '../../../../src/features/mesh/xds/shared-encoder.ts'
 import type { Configuration, ResourceSource } from '../../../../src/features/mesh/xds/source.ts'
-import { tokenCheckEveryMs } from '../../../../src/features/mesh/xds/stream.ts'
+import { deadlineMs, tokenCheckEveryMs } from '../../../../src/features/mesh/xds/stream.ts'
 import type { Caller } from '../../../../src/ports/access.ts'
 import { apiRequest } from '../../../../src/ports/request.ts'
 import type { ClassifiedRequest } from '../../../../src/ports/route.ts'
@@ -38,10 +38,11 @@ async function world() {
   ])
   const errors: string[] = []
   const log: Logger = { ...silentLogger, error: (text) => void errors.push(text), child: () => log }
-  const counts = { sources: 0, checks: 0 }
+  const counts = { sources: 0, begun: 0, checks: 0 }
   const source: ResourceSource = ({ cancellation }) => {
     const changes = on(events, 'change') as AsyncIterableIterator<[Resource[]]>
     counts.sources++
+    counts.begun++
     cancellation.onCancel(() => {
       counts.sources--
       void changes.return?.()
@@ -82,7 +83,7 @@ async function world() {
   const publish = (...resources: Resource[]): void => void events.emit('change', resources)
   const connect = async (token?: string, dialect: Dialect = 'delta') => {
     const stream = open(client, token, dialect)
-    const before = counts.checks
+    const before = counts.begun
     stream.send({
       node: {
         id: 'web-proxy',
@@ -90,7 +91,7 @@ async function world() {
         user_agent_build_version: { version: { major_number: 1, minor_number: 40 } },
       },
     })
-    await eventually('the stream has begun', () => counts.checks > before)
+    await eventually('the stream has begun', () => counts.begun > before || token === 'unknown')
     return stream
   }
   return { server, client, clock, tokens, errors, counts, publish, connect }
@@ -154,6 +155,33 @@ test.each([
   publish(cluster('a'))
   expect(await envoy.ended).toMatchObject({ code, details: expect.stringContaining(text) })
   expect([envoy.replies, counts.sources]).toEqual([[], 0])
+})
+
+test('a stream without a token of its own has a deadline to be authorized', async () => {
+  const { connect, clock, server } = await world()
+  const [stranger] = [await connect(), await connect('web')]
+  clock.advance(deadlineMs)
+  expect(await stranger.ended).toMatchObject({
+    code: status.DEADLINE_EXCEEDED,
+    details: expect.stringContaining('not authorized within 30 s'),
+  })
+  expect(server.streams()).toHaveLength(1)
+})
+
+test('a stream that the default token authorizes outlasts the deadline', async () => {
+  const { connect, publish, clock, tokens } = await world()
+  tokens.set('db', callerFor('web'))
+  const envoy = await connect()
+  publish(cluster('a'))
+  envoy.send({ response_nonce: (await envoy.next()).nonce })
+  clock.advance(deadlineMs)
+  publish(cluster('a'), cluster('b'))
+  expect((await envoy.next()).resources).toMatchObject([{ name: 'b' }])
+})
+
+test('an unknown token is refused before a request is read', async () => {
+  const { client } = await world()
+  expect(await open(client, 'unknown', 'delta').ended).toMatchObject({ code: status.UNAUTHENTICATED })
 })
 
 test('a revoked token loses its stream also while nothing changes', async () => {

@@ -1,0 +1,37 @@
+/**
+ * Bounds the memory of long requests that are in progress. Each has a limit, but a blocking query keeps its address, and
+ * what was made of it, for minutes. Requests of ordinary length are not counted, so they are never refused.
+ */
+import { getHeapStatistics } from 'node:v8'
+import { failure, type RegistryError } from '../failure.ts'
+
+/** Parsed parameters, such as a filter, take this many times their length. */
+export const parsedFactor = 16
+const freeBytes = 32_768
+
+export class HeldRequests {
+  readonly #bytesMax: number
+  #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  /** Returns the refusal, or what ends the hold, which may be called again. Undefined for an ordinary request. */
+  hold(memoryBytes: number): RegistryError | (() => void) | undefined {
+    let bytes = memoryBytes - freeBytes
+    if (bytes <= 0) return undefined
+    if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) {
+      const reason = `requests with long addresses or headers already take ${this.#bytes} bytes of this agent's memory`
+      return failure('api.busy', { reason })
+    }
+    this.#bytes += bytes
+    return () => {
+      this.#bytes -= bytes
+      bytes = 0
+    }
+  }
+}
+
+/** All ports share the heap. */
+export const heldRequests: HeldRequests = new HeldRequests(getHeapStatistics().heap_size_limit / 4)

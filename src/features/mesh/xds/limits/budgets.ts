@@ -1,0 +1,145 @@
+/** Divides the memory for streams among their tokens, so that nobody crowds out others. Pure. */
+import { StreamError } from '../source.ts'
+
+export interface StreamLimits {
+  /** Of all streams that have a token's budget. */
+  readonly streamsMax: number
+  readonly bytesMax: number
+  readonly tokenBytesMax: number
+  /** Of all other streams together. */
+  readonly strangersBytesMax: number
+}
+
+const mebibyte = 1_048_576
+
+/** Without access control, all streams count as those of one token. */
+export function streamLimits(memoryBytes: number, hasTokens: boolean): StreamLimits {
+  const bytesMax = Math.floor(memoryBytes / 4)
+  return {
+    streamsMax: 16_384,
+    bytesMax,
+    tokenBytesMax: hasTokens ? Math.floor(bytesMax / 2) : bytesMax,
+    strangersBytesMax: Math.max(16 * mebibyte, Math.floor(bytesMax / 8)),
+  }
+}
+
+/** What one stream uses. After each call, it or another stream may have been ended. */
+export interface Share {
+  readonly isStranger: boolean
+  resize(bytes: number): void
+  /** From now on, the stream counts for this token. */
+  assign(accessorId: string): void
+  release(): void
+}
+
+interface Account {
+  readonly accessorId: string | undefined
+  bytes: number
+  /** Oldest first. */
+  readonly holders: Set<Holder>
+}
+
+interface Holder {
+  /** Undefined after its release. */
+  account: Account | undefined
+  bytes: number
+  readonly end: (error: StreamError) => void
+}
+
+export class StreamBudgets {
+  readonly #limits: StreamLimits
+  readonly #strangers: Account = { accessorId: undefined, bytes: 0, holders: new Set() }
+  readonly #tokens = new Map<string, Account>()
+  /** Of all tokens. */
+  readonly #total = { bytes: 0, streams: 0 }
+
+  constructor(limits: StreamLimits) {
+    this.#limits = limits
+  }
+
+  /** A stream begins as a stranger, without bytes. */
+  open(end: Holder['end']): Share {
+    const holder: Holder = { account: undefined, bytes: 0, end }
+    const strangers = this.#strangers
+    this.#enter(holder, strangers)
+    return {
+      get isStranger() {
+        return holder.account === strangers
+      },
+      resize: (bytes) => {
+        if (holder.account) this.#add(holder.account, bytes - holder.bytes)
+        holder.bytes = bytes
+        this.#enforce(holder)
+      },
+      assign: (accessorId) => {
+        if (!holder.account || holder.account.accessorId === accessorId) return
+        this.#leave(holder)
+        const account = this.#tokens.get(accessorId) ?? { accessorId, bytes: 0, holders: new Set() }
+        this.#tokens.set(accessorId, account)
+        this.#enter(holder, account)
+        this.#enforce(holder)
+      },
+      release: () => this.#leave(holder),
+    }
+  }
+
+  #enforce(grown: Holder): void {
+    const { streamsMax, bytesMax, tokenBytesMax, strangersBytesMax } = this.#limits
+    const { account } = grown
+    if (account === this.#strangers) {
+      // A proxy is authorized within moments, so the oldest are the least likely ever to be.
+      const reason = `streams that are not authorized may take ${strangersBytesMax} bytes together; give the proxy a token`
+      if (grown.bytes > strangersBytesMax) return this.#end(grown, reason)
+      for (const oldest of account.holders) {
+        if (account.bytes <= strangersBytesMax) return
+        this.#end(oldest, reason)
+      }
+    } else if (account && account.bytes > tokenBytesMax) {
+      const remedy = 'give each proxy its own token, or the agent more memory'
+      this.#end(grown, `the streams of one token may take ${tokenBytesMax} bytes of this agent; ${remedy}`)
+    }
+    while (this.#total.bytes > bytesMax || this.#total.streams > streamsMax) {
+      const use =
+        this.#total.bytes > bytesMax ? (each: Account) => each.bytes : (each: Account) => each.holders.size
+      // Among equals, the stream that asks for more ends, and not one that works.
+      const largest = [...this.#tokens.values()].reduce(
+        (a, b) => (use(b) > use(a) ? b : a),
+        grown.account ?? this.#first(),
+      )
+      const reason = `an agent serves at most ${streamsMax} streams with ${bytesMax} bytes, and this token has the most`
+      this.#end(largest === grown.account ? grown : ([...largest.holders].at(-1) as Holder), reason)
+    }
+  }
+
+  #first(): Account {
+    return this.#tokens.values().next().value as Account
+  }
+
+  #end(holder: Holder, reason: string): void {
+    this.#leave(holder)
+    holder.end(new StreamError('RESOURCE_EXHAUSTED', reason))
+  }
+
+  #enter(holder: Holder, account: Account): void {
+    holder.account = account
+    account.holders.add(holder)
+    this.#add(account, holder.bytes, 1)
+  }
+
+  #leave(holder: Holder): void {
+    const { account } = holder
+    if (!account) return
+    holder.account = undefined
+    account.holders.delete(holder)
+    this.#add(account, -holder.bytes, -1)
+    if (account.accessorId !== undefined && account.holders.size === 0)
+      this.#tokens.delete(account.accessorId)
+  }
+
+  #add(account: Account, bytes: number, streams = 0): void {
+    account.bytes += bytes
+    if (account === this.#strangers) return
+    this.#total.bytes += bytes
+    this.#total.streams += streams
+  }
+}

@@ -1,0 +1,22 @@
+/** The limits of the gRPC servers behind the server port. */
+import type { ServerOptions } from '@grpc/grpc-js'
+import { streamOptions } from '../outgoing-stream.ts'
+import { withinLimits, type MessageLimits } from './intake.ts'
+
+const mebibyte = 1_048_576
+
+export const agentMessages: MessageLimits = {
+  messageBytesMax: 64 * mebibyte,
+  arrivingBytesMax: 256 * mebibyte,
+}
+/** For clients that ask for their first certificate, and so have proved nothing. */
+export const newcomerMessages: MessageLimits = { messageBytesMax: 65_536, arrivingBytesMax: 16 * mebibyte }
+
+export function serverOptions(limits: MessageLimits): ServerOptions {
+  return {
+    ...streamOptions,
+    // Our agents open a connection for each stream.
+    'grpc.max_concurrent_streams': 16,
+    interceptors: [withinLimits(limits)],
+  }
+}
