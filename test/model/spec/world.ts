@@ -39,8 +39,8 @@ export interface Registration extends InstanceKey {
 export interface Instance extends Registration {
   isInMaintenance: boolean
   hasPassed: boolean
-  /** It was registered without servers. Its sidecar needs one before it joins the mesh. */
-  awaitsServer: boolean
+  /** Those of its sidecar, which joins the mesh when its agent knows them. */
+  defaults: 'followed' | 'saved' | 'unknown'
 }
 
 export interface Override {
@@ -137,7 +137,7 @@ function listed(instance: Instance, { nodes }: Registry, { overrides, kept }: Wo
   const status = isInMaintenance ? 'critical' : worstOf([checkStatus, node?.status])
   const tags = tag === undefined ? instance.tags : withTag(instance.tags, tag)
   const isKept = kept.includes(instance.port) && status !== 'passing' && !isInMaintenance
-  const isInMesh = instance.isInMesh && !instance.awaitsServer
+  const isInMesh = instance.isInMesh && instance.defaults !== 'unknown'
   return { ...instance, weight, threshold, tags, isInMesh, checkStatus, status, isInMaintenance, isKept }
 }
 
