@@ -1,5 +1,6 @@
 /** The registrations of the agent `here`, beside the cache of a `TestHost`. */
 import { expect, onTestFinished } from 'vitest'
+import type { NodeContents } from '../../../src/agent/local/sync/compare.ts'
 import { Listeners } from '../../../src/base/listeners.ts'
 import { maintenanceCheckId } from '../../../src/base/rules/check-ids.ts'
 import type { LocalNode } from '../../../src/features/cache/client/own/own-node.ts'
@@ -12,6 +13,7 @@ import type { TestHost, TestServer } from './world.ts'
 export class TestAgent implements LocalNode {
   readonly refused = new Map<string, string>()
   isBehind = false
+  published: NodeContents | undefined
   readonly #host: TestHost
   readonly #node = aNode({ name: 'here' })
   readonly #services = new Map<string, ServiceData>()
@@ -19,6 +21,7 @@ export class TestAgent implements LocalNode {
   readonly #listeners = new Listeners()
   readonly catalogSync = {
     registrations: () => ({ node: this.#node, services: this.#services, checks: this.#checks }),
+    published: () => this.published,
     isUnanswered: () => this.isBehind,
     changes: this.#listeners,
   }
@@ -72,6 +75,7 @@ export class TestAgent implements LocalNode {
       )
       registry.apply({ type: 'register', node: this.#node, skipNodeUpdate: false, service, checks })
     }
+    this.published = { node: this.#node, services: new Map(this.#services), checks: new Map(this.#checks) }
     await this.#host.pass()
   }
 

@@ -2,6 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { emptyProxy } from '../../../src/records/proxy.ts'
+import { aNode, aService } from '../../state/builders.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ask } from '../../support/api-world.ts'
 import { TestAgent } from './own-agent.ts'
@@ -166,6 +167,37 @@ test('a registration that the catalog has refused does not appear', async () => 
   expect(ownPorts(await host.get(web))).toEqual([8001])
 })
 
+const readsOfTags = [
+  web,
+  ...['primary', 'replica'].map((tag) => `${web}&tag=${tag}`),
+  ...['primary', 'replica'].map((tag) => `${web}&tag=${tag}&near=nowhere`),
+  ...['health/checks/web', 'catalog/node/here', 'catalog/services'].map((path) => `/v1/${path}?stale`),
+]
+
+/** The second read keeps each answer in the cache. */
+async function textsOfTags(host: TestHost, secret = ''): Promise<readonly string[]> {
+  const readAll = () => Promise.all(readsOfTags.map(async (each) => (await host.get(each, secret)).text))
+  await readAll()
+  await host.pass(1_100)
+  return readAll()
+}
+
+test('with enable_tag_override, the tags of the catalog stay until the service is registered with others', async () => {
+  const { host, agent, server, cutOff } = await started()
+  const fields = { id: 'web-1', name: 'web', port: 8001, tags: ['primary'], enableTagOverride: true }
+  agent.register(fields)
+  await agent.sync()
+  const [node, service] = [aNode({ name: 'here' }), aService({ ...fields, tags: ['replica'] })]
+  server.registry.apply({ type: 'register', node, skipNodeUpdate: true, service, checks: [] })
+  const before = await textsOfTags(host)
+  await cutOff()
+  expect(await textsOfTags(host)).toEqual(before)
+  agent.register({ ...fields, port: 8002 })
+  expect(ownPorts(await host.get(`${web}&tag=replica`))).toEqual([8002])
+  agent.register({ ...fields, tags: ['new'] })
+  expect(ownPorts(await host.get(`${web}&tag=new`))).toEqual([8001])
+})
+
 describe('with access control', () => {
   const read = (resource: string, name?: string): string =>
     name === undefined
@@ -200,6 +232,21 @@ describe('with access control', () => {
     agent.register({ id: 'web-2', name: 'web' })
     agent.register({ id: 'private', name: 'private' })
     expect(await byAll()).toEqual([['web-2', 'private'], ['web-2'], [], []])
+  })
+
+  test('overrides that the agent may not read hold until a registration changes their field', async () => {
+    const { host, agent, cutOff } = await started({ access: tokens(rules).access, ownSecrets: ['none'] })
+    agent.register({ id: 'web-1', name: 'web', port: 8001, tags: ['primary'] })
+    await agent.sync()
+    const parts = { Tags: ['!primary', 'replica'], Meta: { canary: 'yes' }, Weights: { Passing: 5 } }
+    await agent.override({ ServiceID: 'web-1', ...parts }, 'operator')
+    const before = await textsOfTags(host, 'all')
+    await cutOff()
+    expect(await textsOfTags(host, 'all')).toEqual(before)
+    agent.register({ id: 'web-1', name: 'web', port: 8002, tags: ['new'] })
+    expect((await host.get(`${web}&tag=new`, 'all')).json).toMatchObject([
+      { Service: { Port: 8002, Meta: { canary: 'yes' }, Weights: { Passing: 5 } } },
+    ])
   })
 
   test.each([[['none', 'all']], [['none']]])(

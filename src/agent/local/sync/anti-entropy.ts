@@ -33,6 +33,8 @@ export interface AntiEntropyParts {
 export interface CatalogSync {
   /** What the catalog should contain. */
   registrations(): NodeContents
+  /** What it contained when the agent last read or changed it. Undefined before the first read. */
+  published(): NodeContents | undefined
   /** Whether the last pass got no response at all. */
   isUnanswered(): boolean
   /** Notified after each local change. */
@@ -98,6 +100,10 @@ export class AntiEntropy implements CatalogSync {
 
   registrations(): NodeContents {
     return this.#parts.local()
+  }
+
+  published(): NodeContents | undefined {
+    return this.#known
   }
 
   isUnanswered(): boolean {

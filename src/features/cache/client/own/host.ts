@@ -5,11 +5,13 @@ import { overlayKey, type Overlay } from '../../../../state/catalog/overlay.ts'
 import { healthCheck } from '../../../../state/catalog/serf-health.ts'
 import { checkRecordOf, nodeRecordOf, serviceRecordOf } from '../../../../state/catalog/stamping.ts'
 import type { NodeData } from '../../../../state/records.ts'
+import type { KeptFields } from './kept-fields.ts'
 
 export interface OwnHost {
   readonly host: Host
   /** If not, an instance that the cache shows as drained may be so by an override. */
   readonly knowsOverrides: boolean
+  readonly kept: KeptFields
   /** Whether the catalog has refused the last registration of the service with this ID. */
   isRefused(serviceId: string): boolean
 }
@@ -19,6 +21,7 @@ export function ownHost(
   { node, services, checks }: NodeContents,
   overlays: readonly Overlay[] | undefined,
   denials: ReadonlyMap<string, string>,
+  kept: KeptFields,
 ): OwnHost {
   const host = new Host(nodeRecordOf(node as NodeData, undefined, 0), { bytes: 0 }, (instance) => instance)
   if (overlays?.length) {
@@ -31,5 +34,5 @@ export function ownHost(
   for (const check of [healthCheck(true), ...checks.values()]) {
     host.setCheck(checkRecordOf(host, check, undefined, 0))
   }
-  return { host, knowsOverrides: overlays !== undefined, isRefused: (id) => denials.has(`service ${id}`) }
+  return { host, knowsOverrides: overlays !== undefined, kept, isRefused: (id) => denials.has(`service ${id}`) }
 }

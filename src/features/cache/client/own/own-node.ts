@@ -7,13 +7,14 @@ import type { Stop } from '../../../../base/stop.ts'
 import type { Authorizer } from '../../../../ports/access.ts'
 import { apiRequest } from '../../../../ports/request.ts'
 import type { ClassifiedRequest } from '../../../../ports/route.ts'
-import type { CheckRecord, NodeRecord, ServiceInstance } from '../../../../state/records.ts'
+import type { CheckRecord, NodeRecord, ServiceData, ServiceInstance } from '../../../../state/records.ts'
 import { foldCase } from '../../../../state/topics.ts'
 import { nameOf } from '../../protocol.ts'
 import type { Cache, Held } from '../cache.ts'
 import type { Content, Entry } from '../entry.ts'
 import type { View } from '../view.ts'
 import { ownHost, type OwnHost } from './host.ts'
+import { keptFieldsOf, type KeptFields } from './kept-fields.ts'
 import { overlaysIn, OwnOverrides } from './overrides.ts'
 import { withOwnChecks, withOwnInstances, withOwnNode, withOwnTags } from './records.ts'
 import { withOwnTexts } from './replies.ts'
@@ -38,11 +39,23 @@ export interface OwnNodeParts {
   readonly secrets: () => readonly string[]
 }
 
+interface Running {
+  readonly local: LocalNode
+  readonly overrides: OwnOverrides
+  /** Stands in for the catalog until the agent has read it. */
+  readonly servicesAtStart: ReadonlyMap<string, ServiceData>
+}
+
+function keptFieldsIn({ local: { catalogSync }, overrides, servicesAtStart }: Running): KeptFields {
+  const published = catalogSync.published()?.services ?? servicesAtStart
+  return keptFieldsOf(catalogSync.registrations().services, published, overrides.content !== undefined)
+}
+
 export class OwnNode {
   readonly #parts: OwnNodeParts
   /** By entry or last reply. Only for those that the agent has changed, or may have to. */
   readonly #shown = new WeakMap<object, Shown & { readonly madeWith: OwnHost | undefined }>()
-  #running: { readonly local: LocalNode; readonly overrides: OwnOverrides } | undefined
+  #running: Running | undefined
   /** Undefined after a local change. */
   #host: OwnHost | undefined
   #overridesUsed: Content | undefined
@@ -55,13 +68,14 @@ export class OwnNode {
   start(local: LocalNode): Stop {
     const { cache, clock, secrets } = this.#parts
     const overrides = new OwnOverrides(cache, this.#parts.nodeName)
-    this.#running = { local, overrides }
+    const servicesAtStart = new Map(local.catalogSync.registrations().services)
+    const running = (this.#running = { local, overrides, servicesAtStart })
     let cancel: Stop
-    let refused = ''
+    let answers = ''
     const refresh = (): void => {
-      // The catalog refuses a registration after the local change.
-      const now = [...local.denials().keys()].join()
-      if (now !== refused) [this.#host, refused] = [undefined, now]
+      // The catalog takes or refuses a registration after the local change.
+      const now = [...local.denials().keys(), ...keptFieldsIn(running)].join()
+      if (now !== answers) [this.#host, answers] = [undefined, now]
       overrides.follow(secrets())
       cancel = clock.after(refreshMs, refresh)
     }
@@ -127,13 +141,15 @@ export class OwnNode {
   }
 
   #currentHost(): OwnHost {
-    const { local, overrides } = this.#running as { local: LocalNode; overrides: OwnOverrides }
+    const running = this.#running as Running
+    const { local, overrides } = running
     const { content } = overrides
     if (content !== this.#overridesUsed) [this.#host, this.#overridesUsed] = [undefined, content]
     return (this.#host ??= ownHost(
       local.catalogSync.registrations(),
       content && overlaysIn(content),
       local.denials(),
+      keptFieldsIn(running),
     ))
   }
 

@@ -3,6 +3,7 @@ import { isMaintenanceId } from '../../../../base/rules/check-ids.ts'
 import type { Instance } from '../../../../state/catalog/host.ts'
 import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '../../../../state/records.ts'
 import { foldCase } from '../../../../state/topics.ts'
+import { keepsTags, withKeptFields, type KeptField, type KeptFields } from './kept-fields.ts'
 import { withOwnRows, type Own, type Place, type RowForm } from './rows.ts'
 
 const placeOf = (node: string, id = '', serviceName = ''): Place => ({ node, id, serviceId: id, serviceName })
@@ -15,7 +16,7 @@ const hasNoWeight = ({ weights }: Pick<ServiceRecord, 'weights'>): boolean => we
 /** The part of a cached instance that matters here. */
 export interface CachedInstance extends Pick<ServiceInstance, 'protectedAs'> {
   readonly node: Pick<NodeRecord, 'name'>
-  readonly service: Pick<ServiceRecord, 'id' | 'name' | 'address' | 'port' | 'weights' | 'taggedAddresses'>
+  readonly service: Pick<ServiceRecord, 'id' | 'name' | 'address' | 'port' | KeptField | 'taggedAddresses'>
   readonly checks: readonly Pick<CheckRecord, 'id'>[]
 }
 
@@ -28,9 +29,14 @@ export function instancesOn({ host }: Own): readonly Instance[] {
   return host.services().map(({ id }) => host.instance(id) as Instance)
 }
 
-/** Adds what only servers decide: the virtual address, and the protection of an instance that is still the same. */
-export function withServerFacts(own: ServiceInstance, cached: CachedInstance | undefined): ServiceInstance {
-  if (cached?.service.name !== own.service.name) return own
+/** Adds what only servers know: kept fields, the virtual address, and the protection of an instance that is still the same. */
+export function withServerFacts(
+  registered: ServiceInstance,
+  cached: CachedInstance | undefined,
+  kept: KeptFields,
+): ServiceInstance {
+  if (cached?.service.name !== registered.service.name) return registered
+  const own = withService(registered, withKeptFields(registered.service, cached.service, kept))
   const { address, port, taggedAddresses } = own.service
   const virtual = cached.service.taggedAddresses?.['consul-virtual']
   const service = virtual
@@ -42,6 +48,15 @@ export function withServerFacts(own: ServiceInstance, cached: CachedInstance | u
   return { ...own, service, ...(protectedAs && isSame && isFailing && { protectedAs }) }
 }
 
+/** The checks of a service repeat its tags. */
+function withService(instance: ServiceInstance, service: ServiceRecord): ServiceInstance {
+  if (service === instance.service) return instance
+  const checks = instance.checks.map((check) =>
+    check.serviceId === service.id ? { ...check, serviceTags: service.tags } : check,
+  )
+  return { ...instance, service, checks }
+}
+
 /** `name` is case-folded, here and below. */
 export function withOwnInstances(
   rows: readonly ServiceInstance[],
@@ -51,7 +66,7 @@ export function withOwnInstances(
   return withOwnRows<ServiceInstance>(rows, own, instanceForm, (cached) =>
     instancesOn(own)
       .filter(({ service }) => foldCase(service.name) === name)
-      .map(({ shown }) => withServerFacts(shown, cached.get(shown.service.id))),
+      .map(({ shown }) => withServerFacts(shown, cached.get(shown.service.id), own.kept)),
   )
 }
 
@@ -72,7 +87,13 @@ export function withOwnChecks(
       !host.check(check.id) &&
       (check.serviceId === '' || !!host.instance(check.serviceId))
     const kept = knowsOverrides ? [] : [...cached.values()].filter(isOverride)
-    return [...host.shownChecks().filter(isListed), ...kept].toSorted((a, b) => (a.id < b.id ? -1 : 1))
+    const withKeptTags = (check: CheckRecord): CheckRecord => {
+      const old = cached.get(check.id)
+      return old?.serviceId === check.serviceId && keepsTags(own.kept, check.serviceId)
+        ? { ...check, serviceTags: old.serviceTags }
+        : check
+    }
+    return [...host.shownChecks().filter(isListed).map(withKeptTags), ...kept].toSorted((a, b) => (a.id < b.id ? -1 : 1))
   })
 }
 
@@ -86,7 +107,12 @@ const nodeForm: RowForm<NodeRow> = {
 /** For the list of nodes, or with `hasServices` for the entry of the own node. */
 export function withOwnNode(rows: readonly NodeRow[], own: Own, hasServices: boolean): readonly NodeRow[] {
   const { node, services } = own.host.shown
-  return withOwnRows(rows, own, nodeForm, () => (hasServices ? [node, ...services] : [node]))
+  return withOwnRows(rows, own, nodeForm, (cached) => [
+    node,
+    ...(hasServices ? services : []).map((service) =>
+      withKeptFields(service, cached.get(service.id) as ServiceRecord | undefined, own.kept),
+    ),
+  ])
 }
 
 /**
@@ -108,6 +134,7 @@ export function withOwnTags(
     for (const { service } of instances ?? []) add(service)
   }
   for (const service of own.seesNode ? own.host.shown.services : []) {
+    if (keepsTags(own.kept, service.id) && tags.has(service.name)) continue
     if (!own.isRefused(service.id) && (listed.has(service.name) || own.seesService(service.name)))
       add(service)
   }

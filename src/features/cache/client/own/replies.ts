@@ -31,6 +31,7 @@ export function withOwnTexts(rows: readonly string[], own: Own, read: ListRead):
     isDrained: (row: string) => instanceForm.isDrained(parse(row)),
     precedes: near ? (): boolean => isNearest : undefined,
   }
+  const isNarrowed = !!query.first('tag') || !!query.first('filter')
   const encode = encoderOf(read)
   return withOwnRows(rows, own, form, (cached) =>
     instancesOn(own).flatMap((instance) => {
@@ -42,9 +43,10 @@ export function withOwnTexts(rows: readonly string[], own: Own, read: ListRead):
           ? foldCase(service.name) === name
           : (list.of === 'mesh' && foldCase(meshNameOf(service) ?? '') === name) ||
             (old !== undefined && service.kind.endsWith('-gateway'))
-      if (!isListed) return []
+      // The parameters may have left it out for a value that only the catalog has.
+      if (!isListed || (old === undefined && isNarrowed && own.kept.has(service.id))) return []
       const shown = list.of === 'service' ? instance.shown : withDestination(instance, false)
-      return encode(withServerFacts(shown, old === undefined ? undefined : parse(old))) ?? []
+      return encode(withServerFacts(shown, old === undefined ? undefined : parse(old), own.kept)) ?? []
     }),
   )
 }
@@ -98,6 +100,8 @@ function serviceIn(json: Json, prefix: string, name: unknown): CachedInstance['s
     name: name as string,
     address: json[`${prefix}Address`] as string,
     port: json[`${prefix}Port`] as number,
+    tags: serviceFields.tags.type.fromJson(json[`${prefix}Tags`]),
+    meta: serviceFields.meta.type.fromJson(json[`${prefix}Meta`]),
     weights: serviceFields.weights.type.fromJson(json[`${prefix}Weights`]),
     taggedAddresses: serviceFields.taggedAddresses.type.fromJson(json[`${prefix}TaggedAddresses`]),
   }
