@@ -292,7 +292,7 @@ export class World {
       return false
     }
     if (snapshot.index > (host.disk.snapshot?.index ?? 0)) host.disk.snapshot = snapshot
-    const isNeeded = host.core.install(snapshot)
+    const isNeeded = host.core.install(snapshot, from)
     this.events.push(
       isNeeded ? `${to} replaces its log up to ${snapshot.index}` : `${to} ignores the snapshot`,
     )
