@@ -64,7 +64,7 @@ export function chooseReaders(names: Names, dice: Dice): Reader[] {
     sdkKeyWatch(names, dice.pick(agents)),
     ...(['a', 'b'] as const).map((agent) => ({
       ...httpReader(names, ownServices(names, agent), linearizable, { agent }),
-      outlastsServers: true,
+      outlastsServers: !hasAccessControl,
     })),
   ]
 }

@@ -89,7 +89,11 @@ class Planner {
     const threshold = (): number => dice.pick([0, 0.3, 0.5, 0.6, 0.85, 1])
     this.#thresholds = { web: threshold(), db: threshold() }
     const always = [() => this.#register(), () => this.#report()]
-    const optional = [...this.#catalogMoves(), ...this.#storeMoves(hasAccessControl), ...this.#faults()]
+    const optional = [
+      ...this.#catalogMoves(),
+      ...this.#storeMoves(hasAccessControl),
+      ...this.#faults(hasAccessControl),
+    ]
     this.#moves = [...always, ...always, () => this.#shutDown(), ...optional.filter(() => dice.chance(0.6))]
   }
 
@@ -193,14 +197,14 @@ class Planner {
   }
 
   /** They take seconds, so they are rare. */
-  #faults(): (() => unknown)[] {
+  #faults(hasAccessControl: boolean): (() => unknown)[] {
     const { dice } = this
-    const restart = (): boolean =>
-      this.#add({
-        type: 'restart-client',
-        node: dice.pick(['a', 'b']),
-        signal: dice.pick(['SIGUSR2', 'SIGUSR2', 'SIGKILL']),
-      })
+    const restart = (): void => {
+      const [node, signal] = [dice.pick(['a', 'b']), dice.pick(['SIGUSR2', 'SIGUSR2', 'SIGKILL'])] as const
+      // An agent that has restarted without servers knows no token, and so takes no registration.
+      if (this.#add({ type: 'restart-client', node, signal }) && hasAccessControl)
+        this.#add({ type: 'start-servers' })
+    }
     const outage = (): void => {
       if (!this.#add({ type: 'stop-servers' })) return
       const end = this.#steps.length + 8
