@@ -271,7 +271,7 @@ class Planner {
       check,
       status,
       threshold: this.#thresholds[service],
-      isInMesh: dice.chance(0.8),
+      isInMesh: dice.chance(0.8) && !this.#world.lastKnown,
     } as const
     if (this.#add({ type: 'register', ...fields, ...this.#variable() }) && check === 'http')
       this.#probes.set(node + service, (this.#probes.get(node + service) ?? 0) + 1)
@@ -331,8 +331,9 @@ class Planner {
     if (old.length === 0 || listed.length > instancesMax) return
     const instances = old.map((each) => find(this.#world, each) as Instance)
     for (const instance of instances) {
+      const isInMesh = instance.isInMesh && !this.#world.lastKnown
       const start = (): boolean =>
-        this.#like(instance, { id: `${service}-${this.#port + 1}`, status: 'passing' })
+        this.#like(instance, { id: `${service}-${this.#port + 1}`, status: 'passing', isInMesh })
       if (startsFirst) start()
       this.#onInstance({ type: 'report', status: 'critical' }, instance)
       if (!startsFirst) start()

@@ -4,11 +4,12 @@ import { find, keyOf, owners, type InstanceKey, type Node, type World } from '..
 import { isOfCatalog } from './user.ts'
 
 export function isPossible(world: World, operation: Operation): boolean {
-  return (!world.lastKnown || worksWithoutServers(operation)) && hasSubject(world, operation)
+  return (!world.lastKnown || worksWithoutServers(world, operation)) && hasSubject(world, operation)
 }
 
-/** After SIGKILL, a cache may lack any of the last changes. */
-function worksWithoutServers(operation: Operation): boolean {
+/** A new sidecar may have to wait for a server. After SIGKILL, a cache may lack any of the last changes. */
+function worksWithoutServers(world: World, operation: Operation): boolean {
+  if (operation.type === 'register' && operation.isInMesh && !find(world, operation)) return false
   if (isOfCatalog(operation)) return owners[operation.node] === 'agent'
   return (
     operation.type === 'start-servers' ||

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { WrongAnswer, type Read, type Reader } from '../readers/reader.ts'
 import { chooseReaders, registryReaders } from '../readers/readers.ts'
 import { apply, type Operation } from '../spec/operations.ts'
-import { emptyWorld, find, owners, type World } from '../spec/world.ts'
+import { emptyWorld, find, owners, services, type World } from '../spec/world.ts'
 import { Backends } from './backends.ts'
 import { Dice } from './dice.ts'
 import { json } from './http.ts'
@@ -145,11 +145,13 @@ class Run {
   }
 
   #mustAnswer({ outlastsServers, isLimited }: Reader): boolean {
-    const { lastKnown, hasToken, instances } = this.#timeline.current
+    const { lastKnown, hasToken, instances, rights } = this.#timeline.current
     if (!lastKnown) return true
-    // Whether a limited token sees a new instance depends on what else its cached answers show.
+    // A cache keeps no refusals. Whether a limited token sees a new instance depends on what its other answers show.
     const hasNew = instances.some((instance) => !find(lastKnown, instance))
-    return outlastsServers && (!isLimited || (hasToken && !hasNew))
+    return (
+      outlastsServers && (!isLimited || (hasToken && rights.services.length === services.length && !hasNew))
+    )
   }
 
   /** Waits until the servers, their protection and these readers agree with the model. */

@@ -81,7 +81,7 @@ export function rivalOf({ instances }: World, { node, id }: InstanceKey): Instan
 
 type Effect<Of> = (world: World, operation: Of) => unknown
 
-/** A lost leader has none. */
+/** A lost leader and a restarted client agent have none. */
 const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }> } = {
   register(world, { type: _type, ...registration }) {
     const rival = rivalOf(world, registration)
@@ -89,8 +89,8 @@ const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }
     world.replaced = world.replaced
       .filter((key) => key !== keyOf(registration))
       .concat(rival ? [keyOf(rival)] : [])
-    const fresh = { isInMaintenance: false, hasPassed: false, defaults: defaultsFor(world, registration) }
-    if (!find(world, registration)) world.instances.push({ ...registration, ...fresh })
+    if (!find(world, registration))
+      world.instances.push({ ...registration, isInMaintenance: false, hasPassed: false })
     edit(world, registration, registration)
   },
   deregister: remove,
@@ -116,14 +116,7 @@ const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }
   'set-token': (world, { exists }) => (world.hasToken = exists),
 
   'stop-servers': (world) => (world.lastKnown = registryOf(world)),
-  'start-servers'(world) {
-    world.lastKnown = undefined
-    for (const instance of world.instances) instance.defaults = 'followed'
-  },
-  'restart-client'({ instances, lastKnown }, { node }) {
-    for (const instance of instances)
-      if (lastKnown && instance.node === node && instance.defaults === 'followed') instance.defaults = 'saved'
-  },
+  'start-servers': (world) => (world.lastKnown = undefined),
   save: (world) => (world.snapshot = registryOf(world)),
   /** Agents register again what they have. Everything else is as in the snapshot. */
   restore(world) {
@@ -136,12 +129,6 @@ const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }
     const nodes = { ...saved.nodes, a: world.nodes.a, b: world.nodes.b }
     Object.assign(world, saved, { instances, nodes, replaced: [] })
   },
-}
-
-/** Without servers, a new sidecar gets its defaults only from another one of its service on that agent. */
-function defaultsFor({ instances, lastKnown }: World, { node, service }: Registration): Instance['defaults'] {
-  const siblings = instances.filter((each) => each.node === node && each.service === service && each.isInMesh)
-  return !lastKnown || siblings.some(({ defaults }) => defaults === 'followed') ? 'followed' : 'unknown'
 }
 
 function edit(world: World, key: InstanceKey, change: Partial<Instance>): void {

@@ -39,8 +39,6 @@ export interface Registration extends InstanceKey {
 export interface Instance extends Registration {
   isInMaintenance: boolean
   hasPassed: boolean
-  /** Those of its sidecar, which joins the mesh when its agent knows them. */
-  defaults: 'followed' | 'saved' | 'unknown'
 }
 
 export interface Override {
@@ -137,8 +135,7 @@ function listed(instance: Instance, { nodes }: Registry, { overrides, kept }: Wo
   const status = isInMaintenance ? 'critical' : worstOf([checkStatus, node?.status])
   const tags = tag === undefined ? instance.tags : withTag(instance.tags, tag)
   const isKept = kept.includes(instance.port) && status !== 'passing' && !isInMaintenance
-  const isInMesh = instance.isInMesh && instance.defaults !== 'unknown'
-  return { ...instance, weight, threshold, tags, isInMesh, checkStatus, status, isInMaintenance, isKept }
+  return { ...instance, weight, threshold, tags, checkStatus, status, isInMaintenance, isKept }
 }
 
 function withTag(tags: readonly string[], tag: string): readonly string[] {
