@@ -54,6 +54,8 @@ export class Disk implements LogStore {
   /** Its next process has to find out whether it lost data. */
   #isSuspect = false
   health: Health = 'well'
+  /** Stays true if another fault changes `health` before the server has given up. */
+  hasFailed = false
 
   constructor(host: Host, world: World, medium = emptyMedium()) {
     this.#host = host
@@ -188,6 +190,7 @@ export class Disk implements LogStore {
     this.#underWay = sync
     if (this.health === 'hanging') return new Promise(() => {})
     return this.#take(() => {
+      this.hasFailed ||= this.health === 'failing'
       if (this.health === 'failing') return Promise.reject(new Error('input/output error'))
       if (this.#isFull) return Promise.reject(full())
       this.#underWay = undefined

@@ -124,7 +124,7 @@ export class Host {
       this.losses++
       return this.#world.faultInjector.crash(this, 50)
     }
-    if (this.disk.health !== 'failing') this.#world.refute(`${this.id} gave up: ${error.stack}`)
+    if (!this.disk.hasFailed) this.#world.refute(`${this.id} gave up: ${error.stack}`)
     else this.#world.faultInjector.crash(this, 500)
   }
 
