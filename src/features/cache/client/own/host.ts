@@ -34,5 +34,10 @@ export function ownHost(
   for (const check of [healthCheck(true), ...checks.values()]) {
     host.setCheck(checkRecordOf(host, check, undefined, 0))
   }
-  return { host, knowsOverrides: overlays !== undefined, kept, isRefused: (id) => denials.has(`service ${id}`) }
+  return {
+    host,
+    knowsOverrides: overlays !== undefined,
+    kept,
+    isRefused: (id) => denials.has(`service ${id}`),
+  }
 }

@@ -93,7 +93,9 @@ export function withOwnChecks(
         ? { ...check, serviceTags: old.serviceTags }
         : check
     }
-    return [...host.shownChecks().filter(isListed).map(withKeptTags), ...kept].toSorted((a, b) => (a.id < b.id ? -1 : 1))
+    return [...host.shownChecks().filter(isListed).map(withKeptTags), ...kept].toSorted((a, b) =>
+      a.id < b.id ? -1 : 1,
+    )
   })
 }
 
