@@ -45,7 +45,7 @@ test('the file has the catalog for the same token, with its age, and neither key
   const reply = await host.get(web, 'secret')
   expect([nodesIn(reply), reply.headers['Age'], (await host.get(web, 'other')).status]).toEqual([
     ['n1'],
-    '90',
+    '91',
     500,
   ])
 })
@@ -55,7 +55,7 @@ test('with a clock that is behind, the age is unknown and exceeds every limit', 
   host.connect(undefined)
   const reply = await host.get(web, 'secret')
   const limited = await host.get(`${web}&max_stale=24h`, 'secret')
-  expect([nodesIn(reply), reply.headers['Age'], limited.status]).toEqual([['n1'], String(365 * 86_400), 500])
+  expect([nodesIn(reply), reply.headers['Age'], limited.status]).toEqual([['n1'], String(365 * 86_400 + 1), 500])
 })
 
 test.each([
@@ -84,7 +84,9 @@ test.each([
 ])('the first reader after a restart waits a while for a join that takes %i ms', async (joinMs, nodes) => {
   const { host } = await start(await savedFile())
   for (const node of ['n1', 'n2']) host.reached.register('web', node)
-  host.joined = new Promise((resolve) => host.clock.after(3_000 + joinMs, resolve))
+  const server = host.reached
+  host.connect(undefined)
+  host.clock.after(3_000 + joinMs, () => host.connect(server))
   host.cache.unlock('secret')
   await host.pass(3_000)
   expect([nodesIn(await host.get(web, 'secret')), host.forwarded]).toEqual([nodes, []])

@@ -96,8 +96,6 @@ export class TestHost {
   received = ''
   /** Streams that receive something meanwhile stay silent for good. */
   isFrozen = false
-  /** Requests for streams wait for it. */
-  joined: Promise<void> | undefined
   readonly #reads: CachedReads
   #connection = new Cancellation()
 
@@ -182,7 +180,6 @@ export class TestHost {
 
   readonly #openStream = async (request: ApiRequest): Promise<ApiReply> => {
     this.opened.push(request.body.toString())
-    if (this.joined) await this.joined
     if (!this.server) return replyOf(failure('agent.no-servers'))
     const connection = this.#connection
     const cancellation = new Cancellation()

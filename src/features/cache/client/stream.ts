@@ -19,8 +19,11 @@ import type { Contact, Entry, Origin } from './entry.ts'
 
 /** Readers wait this long for a stream that is being opened, before they take what the cache has. */
 const startMs = 1_000
-/** After a start, the agent must first join. Entries from disk wait this long for that, from their first reader. */
-const joinMs = 2_000
+/**
+ * After a start, the agent must first join. Entries from disk wait this long for that, from their first reader. It ends
+ * before that reader gives up and asks a server.
+ */
+const joinMs = 1_900
 /** A stream that is silent for so long is lost. */
 const silentMsMax = 10_000
 /** The delay after a failure doubles from the first to the second. It is random, so that hosts do not return together. */
@@ -89,11 +92,17 @@ export class Stream {
   /** Whether a server will probably confirm the entries in a moment. */
   get isStarting(): boolean {
     const attempt = this.#attempt
+    if (this.#isJoining) return true
     if (this.isDown) return false
-    if (this.#isScheduled || this.#parts.clock.nowMs() < (this.#joinUntilMs ?? -Infinity)) return true
+    if (this.#isScheduled) return true
     return (
       attempt !== undefined && !attempt.contact && this.#parts.clock.nowMs() - attempt.beganAtMs < startMs
     )
+  }
+
+  /** Until the agent has joined, attempts fail at once, which says nothing about the servers. */
+  get #isJoining(): boolean {
+    return this.#parts.clock.nowMs() < (this.#joinUntilMs ?? -Infinity)
   }
 
   /** A reader wants an entry from disk. */
@@ -102,6 +111,7 @@ export class Stream {
     const { clock } = this.#parts
     this.#joinUntilMs = clock.nowMs() + joinMs
     clock.after(joinMs + 1, () => this.entries.forEach((entry) => entry.wake()))
+    if (this.isDown) this.reopen()
   }
 
   follows(entry: Entry): boolean {
@@ -236,7 +246,7 @@ export class Stream {
   #fail(reason: string): void {
     const { clock, random } = this.#parts
     this.#close()
-    const limitMs = Math.min(retryMsMax, retryMsMin * 2 ** this.#failures++)
+    const limitMs = this.#isJoining ? retryMsMin : Math.min(retryMsMax, retryMsMin * 2 ** this.#failures++)
     this.#cancelRetry = clock.after(limitMs * (0.2 + 0.8 * random.next()), () => this.reopen())
     const wasDown = this.isDown
     this.isDown = true
