@@ -250,6 +250,8 @@ test('the servers return, first one with an empty disk, and readers only ever se
     await cluster.leader()
     await register('web', '10.0.0.3')
     await eventually('the change has arrived', async () => (await readStale('web')) === all)
+    // After the agent has updated its node, HTTP asks a server while the stream may still be away.
+    await eventually('DNS has it too', async () => (await resolve('web.service')) === all)
   })
   expect(seen).toEqual([
     [both, all],

@@ -55,7 +55,11 @@ test('with a clock that is behind, the age is unknown and exceeds every limit', 
   host.connect(undefined)
   const reply = await host.get(web, 'secret')
   const limited = await host.get(`${web}&max_stale=24h`, 'secret')
-  expect([nodesIn(reply), reply.headers['Age'], limited.status]).toEqual([['n1'], String(365 * 86_400 + 1), 500])
+  expect([nodesIn(reply), reply.headers['Age'], limited.status]).toEqual([
+    ['n1'],
+    String(365 * 86_400 + 1),
+    500,
+  ])
 })
 
 test.each([
