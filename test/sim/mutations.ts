@@ -50,7 +50,7 @@ export const mutations = {
   },
   'a write confirmed by the leader commits whatever entry is at its index': {
     file: 'src/raft/core/core.ts',
-    find: 'if (index > log.commit && log.term(index) === term)',
+    find: 'if (index > (this.#comparison.matched ?? 0)) return\n    if (index > log.commit && log.term(index) === term)',
     replace: 'if (index > log.commit && index <= log.lastIndex)',
     scenario: { ...elections, silencedRate: 1 },
   },
