@@ -54,6 +54,20 @@ export class TimeSlice {
   }
 }
 
+/**
+ * Lets any number of waiters continue in order, as many in each turn as fit into a time slice. Together they take one place
+ * in the shared turns, so a flood of them does not starve other long work.
+ */
+export class TurnQueue {
+  readonly #slice = new TimeSlice(sharedTurns, 0.5)
+  #last: Promise<void> = Promise.resolve()
+
+  /** The time of the work that directly follows counts. */
+  wait(): Promise<void> {
+    return (this.#last = this.#last.then(() => (this.#slice.isUsedUp ? this.#slice.renew() : undefined)))
+  }
+}
+
 export const isShort = (items: number): boolean => items <= shortItemsMax
 
 /**

@@ -1,4 +1,5 @@
 /** Caches answers until the data changes that they were made from. */
+import { heapShare } from '../base/system/heap-share.ts'
 import type { Answer } from './answer/answer.ts'
 import type { Directory } from './directory/directory.ts'
 import type { Found, Lookup } from './answer/lookup.ts'
@@ -6,7 +7,8 @@ import { recordType } from './answer/message.ts'
 
 interface CachedAnswer {
   readonly answer: Answer
-  readonly unwatch: () => void
+  /** Removes it from the cache. */
+  readonly drop: () => void
 }
 
 /** Per record type. Queries for random names must not fill the memory. */
@@ -20,20 +22,24 @@ export class AnswerCache {
     [...Object.values(recordType), otherType].map((type) => [type, new Map<string, CachedAnswer>()]),
   )
 
-  constructor(lookup: Lookup, directory: Directory) {
+  /** Those of all types, oldest first. */
+  readonly #all = new Set<CachedAnswer>()
+  readonly #bytesMax: number
+  #bytes = 0
+
+  /** `bytesMax` bounds the sum, because many names can lead to the same large service. */
+  constructor(lookup: Lookup, directory: Directory, bytesMax = heapShare(1 / 8)) {
+    this.#bytesMax = bytesMax
     this.#lookup = lookup
     this.#directory = directory
   }
 
   clear(): void {
-    for (const answers of this.#cached.values()) {
-      for (const { unwatch } of answers.values()) unwatch()
-      answers.clear()
-    }
+    for (const { drop } of this.#all) drop()
   }
 
   get size(): number {
-    return [...this.#cached.values()].reduce((sum, answers) => sum + answers.size, 0)
+    return this.#all.size
   }
 
   get(name: string, type: number): Answer | undefined {
@@ -48,13 +54,23 @@ export class AnswerCache {
     if (cached) return { answer: cached.answer, topics: [] }
     const found = this.#lookup.find(name, type)
     if (!found.answer || found.topics.length === 0) return found
-    for (const [oldest, { unwatch }] of answers) {
-      if (answers.size < answersMax) break
-      unwatch()
-      answers.delete(oldest)
+    const bytes = memoryOf(found.answer)
+    if (answers.size >= answersMax) answers.values().next().value?.drop()
+    while (this.#all.size > 0 && this.#bytes + bytes > this.#bytesMax) this.#all.values().next().value?.drop()
+    const forget = (): void => {
+      if (!this.#all.delete(kept)) return
+      answers.delete(name)
+      this.#bytes -= bytes
     }
-    const unwatch = this.#directory.watch(found.topics, () => answers.delete(name))
-    answers.set(name, { answer: found.answer, unwatch })
+    const unwatch = this.#directory.watch(found.topics, forget)
+    const drop = (): void => {
+      unwatch()
+      forget()
+    }
+    const kept: CachedAnswer = { answer: found.answer, drop }
+    answers.set(name, kept)
+    this.#all.add(kept)
+    this.#bytes += bytes
     return found
   }
 
@@ -65,3 +81,17 @@ export class AnswerCache {
 }
 
 const otherType = 0
+
+/** The objects around the bytes of a record. */
+const recordOverhead = 300
+
+/** An estimate. The bytes of rows are kept twice, because of the ring. */
+function memoryOf({ lead, rows, additional, oneOf }: Answer): number {
+  let sum = recordOverhead
+  for (const { bytes, target } of [...lead, ...rows]) {
+    sum += 2 * bytes + recordOverhead * (target ? 2 + target.own.length + target.others.length : 1)
+  }
+  for (const { length } of additional) sum += length + recordOverhead
+  for (const each of oneOf) sum += memoryOf(each)
+  return sum
+}

@@ -14,7 +14,8 @@ import { Composer } from './answer/composer.ts'
 import type { DeclaredName } from './declared-name.ts'
 import type { Directory } from './directory/directory.ts'
 import type { Freshness } from './directory/freshness.ts'
-import { foreignAnswer, Lookup } from './answer/lookup.ts'
+import { foreignAnswer, Lookup, type Found } from './answer/lookup.ts'
+import { LookupPace } from './lookup-pace.ts'
 import { noReply, Question, rcode, recordType } from './answer/message.ts'
 import type { NameRights } from './name-rights.ts'
 import { Recursor } from './sockets/recursor.ts'
@@ -56,12 +57,14 @@ export class Responder {
   readonly #nameTimes: Meter
   readonly #addressTimes: Meter
   readonly #failures: Meter
+  readonly #pace: LookupPace
   #waiting = 0
 
   constructor(parts: ResponderParts, settings: DnsConfig, datacenter: string) {
     const { metrics } = parts
     this.#parts = parts
     this.#datacenter = datacenter
+    this.#pace = new LookupPace(parts.clock)
     this.#current = pipelineOf(parts, settings, datacenter)
     this.#times = metrics.meter('dns.query')
     this.#nameTimes = metrics.meter('dns.domain_query')
@@ -100,7 +103,7 @@ export class Responder {
     if (code === noReply) return undefined
     if (code !== rcode.none) return composer.refuse(packet, code, question)
     const { name, type } = question
-    const answer = answers.get(name, type) ?? answers.find(name, type).answer
+    const answer = answers.get(name, type) ?? (this.#pace.isBusy ? undefined : this.#lookUp(question).answer)
     // For external names, the age of our state does not matter.
     const isSure = freshness.isFresh() && !this.#parts.rights?.pending
     if (answer !== foreignAnswer && !isSure) return 'later'
@@ -163,9 +166,13 @@ export class Responder {
   }
 
   async #findFresh(packet: Buffer, question: Question, sender: string): Promise<Answer | undefined> {
-    const { answers, freshness } = this.#current
-    const { name, type } = question
-    if (answers.find(name, type).answer === foreignAnswer) return foreignAnswer
+    const { freshness } = this.#current
+    if (this.#mustWait(question)) {
+      const deadlineMs = this.#parts.clock.nowMs() + answerMsMax
+      await this.#pace.wait()
+      if (this.#parts.clock.nowMs() > deadlineMs) return undefined
+    }
+    if (this.#lookUp(question).answer === foreignAnswer) return foreignAnswer
     const pending = this.#parts.rights?.pending
     if (pending && !(await this.#inTime(pending.then(() => true)))) return undefined
     if (!freshness.isFresh() && !(await this.#inTime(freshness.refresh().then(() => true)))) return undefined
@@ -202,12 +209,24 @@ export class Responder {
     return withTimeout(this.#parts.clock, ms, work)
   }
 
+  #lookUp({ name, type }: Question, caller?: string): Found {
+    return this.#pace.run(() => this.#current.answers.find(name, type, caller))
+  }
+
+  #mustWait({ name, type }: Question, caller?: string): boolean {
+    return this.#pace.isBusy && (caller !== undefined || !this.#current.answers.get(name, type))
+  }
+
   /** Waits for missing data. Resolves with undefined if it does not arrive in time. */
-  async #find({ name, type }: Question, caller?: string): Promise<Answer | undefined> {
+  async #find(question: Question, caller?: string): Promise<Answer | undefined> {
     const { clock, directory } = this.#parts
     const deadlineMs = clock.nowMs() + answerMsMax
     for (;;) {
-      const { answer, topics } = this.#current.answers.find(name, type, caller)
+      if (this.#mustWait(question, caller)) {
+        await this.#pace.wait()
+        if (clock.nowMs() > deadlineMs) return undefined
+      }
+      const { answer, topics } = this.#lookUp(question, caller)
       const leftMs = deadlineMs - clock.nowMs()
       if (answer || leftMs <= 0) return answer
       await new Promise<void>((resolve) => {

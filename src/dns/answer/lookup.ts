@@ -51,6 +51,11 @@ export interface Request {
 }
 
 const aliasesMax = 3
+/**
+ * The instances that one query may look at behind aliases and targets, each of which can lead to thousands of others.
+ * Resolvers look up the remaining names themselves.
+ */
+const behindMax = 20_000
 const nameServersMax = 3
 /**
  * More do not fit into a message of 64 KiB: an address takes at least 16 bytes, and an SRV record with its address 48.
@@ -69,6 +74,7 @@ export class Lookup {
   /** State of the current query. */
   #topics: Topic[] = []
   #isPending = false
+  #behind = 0
   #caller: string | undefined
   #sought: Sought | undefined
   /** The last instance chosen from a service that does not fit into a message. */
@@ -91,6 +97,7 @@ export class Lookup {
   find(name: string, type: number, caller?: string): Found {
     this.#topics = []
     this.#isPending = false
+    this.#behind = 0
     this.#caller = caller
     this.#sought = undefined
     const labels = splitName(name)
@@ -176,6 +183,7 @@ export class Lookup {
       return this.#addresses(addresses, nodeTtl, asked) ?? this.#nothing(asked, rcode.none)
     }
     const all = found?.instances ?? []
+    if (asked.depth > 0) this.#behind += all.length
     const dot = name.lastIndexOf('.')
     if (found?.isLikeService && all.length === 0 && dot > 0) {
       return this.#declared(declaration, name.slice(dot + 1), asked, name.slice(0, dot))
@@ -210,6 +218,7 @@ export class Lookup {
     for (const { service, tag, port } of names) {
       const instances = this.#read(this.#directory.instances(service, datacenter)) ?? []
       const isFound = instances.length > 0
+      if (depth > 0) this.#behind += instances.length
       if (isFound || !this.#sought)
         this.#noteSought({ depth, datacenter }, { label: 'service', name: service, isFound })
       if (isFound) {
@@ -311,7 +320,11 @@ export class Lookup {
       return answerOf({ rows: rows.items, rowWeights: rows.weights, isShortened: true })
     // An alias here would replace the addresses of the other type in the caches of resolvers.
     if (ips.some(Boolean)) return undefined
-    const aliases = choiceOf(distinct.filter(isHostName), weights, (name) => this.#alias(name, ttl, asked))
+    const names = distinct.filter(isHostName)
+    // Behind an alias, only the first further one is followed.
+    const aliases = choiceOf(asked.depth > 0 ? names.slice(0, 1) : names, weights, (name) =>
+      this.#alias(name, ttl, asked),
+    )
     const { items: oneOf, weights: oneOfWeights } = aliases
     return oneOf.length > 1 ? answerOf({ oneOf, oneOfWeights }) : oneOf[0]
   }
@@ -331,7 +344,7 @@ export class Lookup {
     const labels = name.toLowerCase().replace(/\.$/, '').split('.')
     const { subject } = subjectOf(labels, this.#place)
     if (['foreign', 'reverse', 'net'].includes(subject.kind)) return undefined
-    if (asked.depth >= aliasesMax) return answerOf({})
+    if (asked.depth >= aliasesMax || this.#behind >= behindMax) return answerOf({})
     const found = this.#answer({ ...asked, labels, depth: asked.depth + 1 })
     return found.oneOf[0] ?? found
   }

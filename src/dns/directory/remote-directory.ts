@@ -9,6 +9,7 @@ import { failure } from '../../base/failure.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Random } from '../../base/random.ts'
+import { heapShare } from '../../base/system/heap-share.ts'
 import { createFollow, decodeJson, type Follow } from '../../follow/follow.ts'
 import type { Query, Topic } from '../../state/reader.ts'
 import {
@@ -31,6 +32,8 @@ interface RemoteParts {
   readonly clock: Clock
   readonly random?: Random
   readonly metrics: Metrics
+  /** Of all results as JSON. A template of a prepared query gives its large result for any number of names. */
+  readonly bytesMax?: number
 }
 
 /** Queries for random names must not fill the memory, nor burden the servers with blocking queries. */
@@ -51,6 +54,8 @@ interface Followed {
   readonly topic: Topic
   readonly ended: Cancellation
   value: unknown
+  /** Of the value as JSON. */
+  bytes: number
   /** Of the value; 0 if it has none. */
   index: number
   /** When a server last confirmed the value. */
@@ -71,8 +76,11 @@ export class RemoteDirectory implements Directory {
   /** Oldest first. */
   readonly #followed = new Map<Topic, Followed>()
   readonly #watchers = new Map<Topic, Set<() => void>>()
+  readonly #bytesMax: number
+  #bytes = 0
 
   constructor(parts: RemoteParts, settings: DnsConfig) {
+    this.#bytesMax = parts.bytesMax ?? heapShare(1 / 8)
     this.#parts = parts
     this.#follow = createFollow(parts)
     this.#settings = settings
@@ -169,6 +177,7 @@ export class RemoteDirectory implements Directory {
       topic,
       ended: new Cancellation(),
       value: pending,
+      bytes: 0,
       index: 0,
       confirmedMs: nowMs,
       isLost: false,
@@ -197,17 +206,28 @@ export class RemoteDirectory implements Directory {
       followed.isUnreachable = codeOf(reply) === 'dc.unreachable'
       if (this.#isDoubtful(followed, reply)) throw new Error('the server may know less than this agent')
       const value = read(isNowhere(reply) ? undefined : decodeJson(reply))
-      return { value, index: Number(reply.headers['X-Consul-Index'] ?? 0) }
+      return { value, bytes: reply.body.length, index: Number(reply.headers['X-Consul-Index'] ?? 0) }
     })
-    for await (const { value, index } of answers) {
+    for await (const { value, bytes, index } of answers) {
       if (ended.cancelled) return
       const confirmedMs = this.#parts.clock.nowMs()
       Object.assign(followed, { value, index, confirmedMs, isLost: false, unknownSinceMs: undefined })
+      this.#resize(followed, bytes)
       // Reverse lookups concern addresses anywhere, most of them only once.
       if (confirmedMs - followed.askedMs > (index === 0 ? pollIdleMsMax : idleMsMax))
         return this.#giveUp(followed)
       // Even if nothing changed, because new lookups then show that the value is still in use.
       this.#wake(topic)
+    }
+  }
+
+  /** Gives up the oldest other results until all fit. */
+  #resize(followed: Followed, bytes: number): void {
+    this.#bytes += bytes - followed.bytes
+    followed.bytes = bytes
+    for (const other of this.#followed.values()) {
+      if (this.#bytes <= this.#bytesMax) return
+      if (other !== followed && other.bytes > 0) this.#giveUp(other)
     }
   }
 
@@ -246,6 +266,8 @@ export class RemoteDirectory implements Directory {
 
   #giveUp(followed: Followed): void {
     this.#followed.delete(followed.topic)
+    this.#bytes -= followed.bytes
+    followed.bytes = 0
     followed.ended.cancel()
     // Waiting lookups would immediately follow it again and displace another one, without end.
     if (followed.value !== pending) this.#wake(followed.topic)

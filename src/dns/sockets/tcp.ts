@@ -3,6 +3,7 @@ import { createServer, type Socket } from 'node:net'
 import { formatAddress, type Address } from '../../base/net/address.ts'
 import { failure } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
+import { TurnQueue } from '../../base/steps.ts'
 import { questionBytesMax, uint16 } from '../answer/message.ts'
 import type { ServingParts } from './udp.ts'
 
@@ -12,6 +13,8 @@ export const tcpLimits = {
   idleMs: 10_000,
   /** Queries of one connection that wait for servers. No more are read until some of them are answered. */
   waiting: 64,
+  /** Queries of one connection that are answered in a row. Then others have their turn. */
+  inRow: 16,
 } as const
 
 /** Resolves with a function that stops the server. */
@@ -20,12 +23,13 @@ export async function serveTcp(
   { host, port }: Address,
 ): Promise<() => Promise<void>> {
   const sockets = new Set<Socket>()
+  const turns = new TurnQueue()
   const server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
     // DNS has no way to refuse a connection but to close it. Resolvers then ask their next server.
     if (!descriptors.admit(socket, 'dns')) return void socket.destroy()
     sockets.add(socket)
     socket.on('close', () => sockets.delete(socket))
-    new Connection(socket, responder).begin()
+    new Connection(socket, responder, turns).begin()
   })
   server.maxConnections = tcpLimits.connections
   await new Promise<void>((resolve, reject) => {
@@ -48,10 +52,13 @@ export async function serveTcp(
 class Connection {
   readonly #socket: Socket
   readonly #responder: ServingParts['responder']
+  readonly #turns: TurnQueue
   #received: Buffer = Buffer.alloc(0)
   #waiting = 0
+  #isQueued = false
 
-  constructor(socket: Socket, responder: ServingParts['responder']) {
+  constructor(socket: Socket, responder: ServingParts['responder'], turns: TurnQueue) {
+    this.#turns = turns
     this.#socket = socket
     this.#responder = responder
   }
@@ -75,7 +82,9 @@ class Connection {
    */
   #process(): void {
     const socket = this.#socket
-    while (this.#received.length >= 2) {
+    if (this.#isQueued || socket.destroyed) return
+    for (let answered = 0; this.#received.length >= 2; answered++) {
+      if (answered === tcpLimits.inRow) return void this.#continueLater()
       if (socket.writableNeedDrain || this.#waiting >= tcpLimits.waiting) {
         socket.pause()
         return
@@ -92,6 +101,14 @@ class Connection {
     }
     if (socket.readableEnded && this.#waiting === 0) socket.end()
     else socket.resume()
+  }
+
+  async #continueLater(): Promise<void> {
+    this.#isQueued = true
+    this.#socket.pause()
+    await this.#turns.wait()
+    this.#isQueued = false
+    this.#process()
   }
 
   #answer(packet: Buffer): void {

@@ -1,0 +1,40 @@
+/** A name that is not cached may take milliseconds for a large service, and a client can send thousands of such names. */
+import type { Clock } from '../base/clock.ts'
+import { TurnQueue } from '../base/steps.ts'
+
+/** Faster lookups do not count, because a whole batch of them delays others little. */
+const costlyMs = 0.5
+/** Costly lookups may take this long in a row, and half of the time in the long run. */
+const burstMs = 20
+
+export class LookupPace {
+  readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #turns = new TurnQueue()
+  /** When the time of the costly lookups so far is paid off. */
+  #paidAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(clock: Pick<Clock, 'nowMs'>) {
+    this.#clock = clock
+  }
+
+  /** True if further lookups must `wait`. */
+  get isBusy(): boolean {
+    return this.#paidAtMs - this.#clock.nowMs() > burstMs
+  }
+
+  wait(): Promise<void> {
+    return this.#turns.wait()
+  }
+
+  run<T>(lookUp: () => T): T {
+    const beganMs = this.#clock.nowMs()
+    const result = lookUp()
+    const tookMs = this.#clock.nowMs() - beganMs
+    if (tookMs >= costlyMs) {
+      // The debt has a limit, so that queries are answered at once again soon after a flood.
+      const paidAtMs = Math.max(this.#paidAtMs, beganMs) + 2 * tookMs
+      this.#paidAtMs = Math.min(paidAtMs, beganMs + tookMs + 10 * burstMs)
+    }
+    return result
+  }
+}
