@@ -11,6 +11,7 @@ import {
   type Value,
 } from '../base/msgpack/value.ts'
 import type { Arriving } from '../base/body.ts'
+import type { TurnQueue } from '../base/steps.ts'
 import { heldRequests, parsedFactor } from '../base/system/held-requests.ts'
 import type { Peer } from '../ports/request.ts'
 import { ValueReader } from './value-reader.ts'
@@ -43,6 +44,7 @@ interface CallParts {
   readonly limits: ConsulLimits
   /** Shared by all connections. */
   readonly arriving: Arriving
+  readonly turns: TurnQueue
   readonly refuse: (reason: string) => void
 }
 
@@ -128,6 +130,15 @@ export class Calls implements StreamUser {
         : await this.#parts.answer(call, this.#cancellation).finally(held)
     if (this.#cancellation.cancelled) return
     this.#reply(call, outcome)
+    void this.#continue()
+  }
+
+  /** Agents read a reply before their next call. Other callers can neither pile up replies nor keep the server busy. */
+  async #continue(): Promise<void> {
+    const unsent = this.#stream.untilSent()
+    if (unsent) await unsent
+    if (this.#reader.rest.length > 0) await this.#parts.turns.wait()
+    if (this.#cancellation.cancelled) return
     this.#isAnswering = false
     this.#stream.consumed(this.#held)
     this.#held = 0

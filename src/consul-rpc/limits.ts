@@ -1,7 +1,11 @@
+import { heapShare } from '../base/system/heap-share.ts'
+
 /** Limits for connections of Consul agents. `limits.rpc_max_conns_per_client` limits their number. */
 export interface ConsulLimits {
   /** Per connection. An agent needs one for each of its blocking queries. */
   readonly streamsMax: number
+  /** Of all connections together, besides the first ones of each. */
+  readonly allStreamsMax: number
   readonly callBytesMax: number
   /** Incomplete calls of all agents together, so that they cannot fill the memory. */
   readonly arrivingBytesMax: number
@@ -15,8 +19,12 @@ export interface ConsulLimits {
   readonly silentMs: number
 }
 
+/** The memory of a stream without a call. */
+const streamBytes = 2_048
+
 export const consulLimits: ConsulLimits = {
   streamsMax: 4_096,
+  allStreamsMax: Math.floor(heapShare(1 / 4) / streamBytes),
   callBytesMax: 8 * 1_048_576,
   arrivingBytesMax: 268_435_456,
   callMs: 60_000,

@@ -4,6 +4,7 @@ import { TLSSocket } from 'node:tls'
 import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js'
 import type { Arriving } from '../base/body.ts'
 import type { Logger } from '../base/logger.ts'
+import { TurnQueue } from '../base/steps.ts'
 import { peerAddress, type ApiHandler } from '../ports/request.ts'
 import type { OtherProtocol } from '../rpc/agent-port.ts'
 import { serverOptions } from '../rpc/incoming/server-options.ts'
@@ -54,6 +55,9 @@ export class ConsulPort implements OtherProtocol {
   readonly #admitGrpc: (socket: Socket) => void
   readonly #arriving: Arriving = { bytes: 0 }
   readonly #backlog: Backlog
+  readonly #room: { streams: number }
+  /** Apart, so that calls that were sent ahead do not delay the chunks of other agents. */
+  readonly #turns = { chunks: new TurnQueue(), calls: new TurnQueue() }
   readonly #open = new Set<Socket>()
   #isStopped = false
 
@@ -61,6 +65,7 @@ export class ConsulPort implements OtherProtocol {
     this.#parts = parts
     this.#limits = parts.limits ?? consulLimits
     this.#backlog = new Backlog(this.#limits.allQueuesBytesMax)
+    this.#room = { streams: this.#limits.allStreamsMax }
     this.grpc = new GrpcServer({
       ...serverOptions({
         messageBytesMax: subscriptionBytesMax,
@@ -115,12 +120,12 @@ export class ConsulPort implements OtherProtocol {
     const refuse = (reason: string): void => this.#entrance.report(socket, reason)
     const peer = { address: peerAddress(socket.remoteAddress, { hasPort: false }), isLegacy: true }
     const answer: Answer = (call, cancellation) => this.#answers.answer({ ...call, peer }, cancellation)
-    const parts = { answer, limits: this.#limits, arriving: this.#arriving, refuse }
+    const parts = { answer, limits: this.#limits, arriving: this.#arriving, turns: this.#turns.calls, refuse }
     const use = (stream: Stream): StreamUser => new Calls(stream, parts)
     const { silentMs, streamsMax, queueBytesMax } = this.#limits
     socket.setTimeout(silentMs, () => socket.destroy())
     const backlog = new Backlog(queueBytesMax, this.#backlog)
-    new Session(socket, { use, streamsMax, backlog, refuse })
+    new Session(socket, { use, streamsMax, room: this.#room, turns: this.#turns.chunks, backlog, refuse })
     socket.resume()
   }
 }

@@ -42,11 +42,11 @@ export class ValueReader {
     const reader = new Reader(this.#bytes.subarray(0, this.#seen))
     const values = Array.from({ length: this.#count }, () => readValue(reader))
     const rest = this.#bytes.subarray(this.#seen, this.#length)
-    this.#bytes = Buffer.alloc(0)
-    this.#length = 0
+    // Copying the rest after each of many short values would take quadratic time.
+    this.#bytes = rest.length > 0 ? this.#bytes.subarray(this.#seen) : Buffer.alloc(0)
+    this.#length = rest.length
     this.#seen = 0
     this.#pending = this.#count
-    if (rest.length > 0) this.add(rest)
     return values
   }
 

@@ -194,6 +194,60 @@ test('long replies are sent as far as the window of the caller allows', async ()
   expect((await caller.reply(stream)).result).toHaveLength(2 * windowBytes)
 })
 
+test('a stream gets no further replies while its caller does not take the last one', async () => {
+  const paths: string[] = []
+  const caller = await serve((request) => {
+    paths.push(request.path)
+    return answering(request.path.endsWith('leader') ? 'x'.repeat(2 * windowBytes) : [])(request)
+  })
+  const stream = caller.openStream()
+  const call = encodeValues({ ServiceMethod: 'Status.Leader', Seq: 1 }, {})
+  caller.data(stream, Buffer.concat([call, call]))
+  await caller.until(() => caller.bytesOf(stream).length === windowBytes || undefined)
+  await caller.call('Status.Ping')
+  expect(paths).toHaveLength(1)
+  caller.send(kinds.window, 0, stream, 4 * windowBytes)
+  await caller.until(() => caller.bytesOf(stream).length > 4 * windowBytes || undefined)
+  expect(paths).toHaveLength(2)
+})
+
+test('calls that were sent ahead leave turns for other work', async () => {
+  let [calls, callsInFirstTurn] = [0, 0]
+  const last = Promise.withResolvers<void>()
+  const caller = await serve((request) => {
+    if (++calls === 1) setImmediate(() => (callsInFirstTurn = calls))
+    if (calls === 5_000) last.resolve()
+    return answering('')(request)
+  })
+  const stream = caller.openStream()
+  caller.send(kinds.window, 0, stream, 4 * windowBytes)
+  const call = encodeValues({ ServiceMethod: 'Status.Leader', Seq: 1 }, {})
+  caller.data(stream, Buffer.concat(Array.from({ length: 5_000 }, () => call)))
+  await last.promise
+  expect(callsInFirstTurn).toBeGreaterThan(0)
+  expect(callsInFirstTurn).toBeLessThan(1_000)
+})
+
+test('connections share a number of streams, besides the first 64 of each', async () => {
+  const first = await serve(answering(''), { limits: { allStreamsMax: 6 } })
+  const second = new Caller(host)
+  endings.push(() => second.socket.destroy())
+  const accepted = async (caller: Caller, count: number): Promise<number> => {
+    const ids = Array.from({ length: count }, () => caller.openStream())
+    await caller.until(() => caller.frames.find(({ stream }) => stream === ids.at(-1)))
+    return caller.frames.filter((frame) => ids.includes(frame.stream) && frame.flags & flags.accept).length
+  }
+  expect([await accepted(first, 80), await accepted(second, 80)]).toEqual([70, 64])
+  first.send(kinds.window, flags.end, 1, 0)
+  await first.until(() => first.frames.find((frame) => frame.flags & flags.end))
+  expect(await accepted(second, 2)).toBe(1)
+  first.socket.destroy()
+  await eventually(
+    'the streams of a closed connection are free',
+    async () => (await accepted(second, 8)) === 5,
+  )
+})
+
 test('long calls arrive in pieces, and the window of the server grows with them', async () => {
   const sizes: number[] = []
   const caller = await serve(async ({ body }) => {

@@ -6,6 +6,7 @@ import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createServer, type Server, type TlsOptions } from 'node:tls'
 import type { Logger } from '../../base/logger.ts'
+import { TurnQueue } from '../../base/steps.ts'
 import type { OtherProtocol } from '../../rpc/agent-port.ts'
 import type { Credentials } from '../../rpc/credentials.ts'
 import { causeOf, clientOf, Refusals } from '../../rpc/refusals.ts'
@@ -39,6 +40,7 @@ export class CertificatePort implements OtherProtocol {
   readonly #refusals: Refusals
   readonly #tls: Server
   readonly #answer: Answer
+  readonly #turns = new TurnQueue()
   readonly #arriving = { bytes: 0 }
 
   /** `others` serves all other connections of Consul's agents. */
@@ -92,6 +94,7 @@ export class CertificatePort implements OtherProtocol {
       answer: this.#answer,
       limits,
       arriving: this.#arriving,
+      turns: this.#turns,
       refuse: (reason) => this.#refusals.add(socket.remoteAddress ?? '', reason),
     })
     socket.on('error', () => {})

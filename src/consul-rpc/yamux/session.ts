@@ -1,5 +1,6 @@
 /** The server's side of a yamux connection. Callers open all streams. */
 import type { Socket } from 'node:net'
+import type { TurnQueue } from '../../base/steps.ts'
 import type { Backlog } from './backlog.ts'
 import { encodeHead, flags, FrameReader, kinds, NotYamux, windowBytes, type Frame } from './frames.ts'
 import { Stream, type StreamUser } from './stream.ts'
@@ -8,25 +9,45 @@ interface SessionParts {
   /** Called for each new stream. */
   readonly use: (stream: Stream) => StreamUser
   readonly streamsMax: number
+  /** How many more streams all connections together may open, besides the first ones of each. */
+  readonly room: { streams: number }
+  readonly turns: TurnQueue
   readonly backlog: Backlog
   /** The connection broke a rule and is being closed. */
   readonly refuse: (reason: string) => void
 }
 
 const protocolError = 1
+/** A connection can always open so many streams, whatever the others do. */
+const ownStreams = 64
+/** A longer chunk may contain thousands of frames, so it waits for its turn. */
+const shortBytesMax = 4_096
 
 export class Session {
   readonly #socket: Socket
   readonly #parts: SessionParts
   readonly #frames = new FrameReader()
   readonly #streams = new Map<number, Stream>()
+  #isQueued = false
 
   constructor(socket: Socket, parts: SessionParts) {
     this.#socket = socket
     this.#parts = parts
-    socket.on('data', (chunk: Buffer) => this.#read(chunk))
+    socket.on('data', (chunk: Buffer) => {
+      if (chunk.length <= shortBytesMax) this.#read(chunk)
+      else void this.#readInTurn(chunk)
+    })
     socket.on('close', () => this.#end())
     socket.on('drain', () => this.#resume())
+  }
+
+  async #readInTurn(chunk: Buffer): Promise<void> {
+    this.#isQueued = true
+    this.#socket.pause()
+    await this.#parts.turns.wait()
+    this.#isQueued = false
+    this.#read(chunk)
+    if (!this.#socket.writableNeedDrain) this.#socket.resume()
   }
 
   #read(chunk: Buffer): void {
@@ -62,9 +83,12 @@ export class Session {
   #open(id: number): void {
     if (id % 2 === 0 || this.#streams.has(id))
       return this.#fail(`it opened stream ${id} twice, or as a server`)
-    if (this.#streams.size >= this.#parts.streamsMax) {
+    const { streamsMax, room } = this.#parts
+    const isExtra = this.#streams.size >= ownStreams
+    if (this.#streams.size >= streamsMax || (isExtra && room.streams <= 0)) {
       return this.#send({ kind: kinds.window, flags: flags.reset, stream: id, value: 0 })
     }
+    if (isExtra) room.streams--
     const stream = new Stream(this.#lineOf(id))
     this.#streams.set(id, stream)
     this.#send({ kind: kinds.window, flags: flags.accept, stream: id, value: 0 })
@@ -97,6 +121,7 @@ export class Session {
   #close(id: number, stream: Stream, why: number): void {
     // Its user may have closed it because of the same frame.
     if (!this.#streams.delete(id)) return
+    if (this.#streams.size >= ownStreams) this.#parts.room.streams++
     if (why & flags.end) this.#send({ kind: kinds.window, flags: flags.end, stream: id, value: 0 })
     stream.end()
   }
@@ -108,7 +133,7 @@ export class Session {
 
   /** The caller reads again. */
   #resume(): void {
-    this.#socket.resume()
+    if (!this.#isQueued) this.#socket.resume()
     for (const stream of this.#streams.values()) stream.resume()
   }
 
@@ -121,6 +146,7 @@ export class Session {
   #end(): void {
     const streams = [...this.#streams.values()]
     this.#streams.clear()
+    this.#parts.room.streams += Math.max(0, streams.length - ownStreams)
     for (const stream of streams) stream.end()
   }
 }

@@ -29,6 +29,7 @@ export class Stream {
   /** How many bytes the other side may send. */
   #granted = windowBytes
   #consumed = 0
+  #onSent: (() => void) | undefined
   user: StreamUser | undefined
 
   constructor(line: Line) {
@@ -39,6 +40,11 @@ export class Stream {
     this.#unsent.push(bytes)
     this.#line.backlog.add(bytes.length)
     this.resume()
+  }
+
+  /** Resolves when the connection has taken everything that was written, or the stream ends. Undefined if it has. */
+  untilSent(): Promise<void> | undefined {
+    return this.#unsent.length === 0 ? undefined : new Promise((resolve) => (this.#onSent = resolve))
   }
 
   /** Of the whole connection. */
@@ -72,6 +78,7 @@ export class Stream {
   end(): void {
     for (const { length } of this.#unsent.splice(0)) this.#line.backlog.add(-length)
     this.user?.end()
+    this.#onSent?.()
   }
 
   widen(bytes: number): void {
@@ -89,5 +96,8 @@ export class Stream {
       this.#window -= part.length
       this.#line.send(part, () => this.#line.backlog.add(-part.length))
     }
+    if (this.#unsent.length > 0) return
+    this.#onSent?.()
+    this.#onSent = undefined
   }
 }
