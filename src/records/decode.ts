@@ -24,8 +24,13 @@ class Refusal extends Error {}
  * Reads the first value of a body in strict mode and ignores the rest. Throws `api.bad-request` with a message that
  * names the field and begins like Consul's at this endpoint.
  */
-export function decodeBody<T>(body: Buffer, read: Reader<T>, trouble = 'Request decode failed'): T {
-  const excess = jsonExcess(body)
+export function decodeBody<T>(
+  body: Buffer,
+  read: Reader<T>,
+  trouble = 'Request decode failed',
+  valuesMax?: number,
+): T {
+  const excess = jsonExcess(body, valuesMax)
   if (excess === undefined) return decodeTrusted(body, read, trouble)
   throw failure('api.bad-request', { reason: `${trouble}: ${excess}; send less in one request` })
 }

@@ -62,6 +62,16 @@ test.each([
   expect([reply.status, reply.text]).toEqual([400, expect.stringContaining(reason)])
 })
 
+test.each([
+  'POST /v1/acl/login',
+  'PUT /v1/acl/bootstrap',
+  'POST /v1/internal/acl/authorize',
+  'POST /v1/internal/acl/explain',
+])('%s needs no rights, and takes only a body with few values', async (line) => {
+  const reply = await aclWorld().ask(line, { Meta: Array.from({ length: 10_000 }, () => 0) })
+  expect([reply.status, reply.text]).toEqual([400, expect.stringContaining('more than 8192 values')])
+})
+
 test('a registration at the limits is stored', async () => {
   const { api, registry } = registryWorld()
   const checks = many(jsonLimits.listItems, (at) => `{"Name":"${at}"}`)

@@ -9,6 +9,8 @@ export const jsonLimits = {
   objectMembers: 4_096,
   /** Items and members of the whole text. */
   values: 262_144,
+  /** The same for requests that need no rights, and whose real bodies have a few fields. */
+  fewValues: 8_192,
   /** Converting long integers takes more than linear time. */
   numberDigits: 512,
 } as const
@@ -37,7 +39,7 @@ interface Container {
  * Returns which limit the first value of the text exceeds, or undefined. Invalid JSON is left to the parser, which stops at
  * the first error.
  */
-export function jsonExcess(json: Buffer): string | undefined {
+export function jsonExcess(json: Buffer, valuesMax: number = jsonLimits.values): string | undefined {
   const open: Container[] = []
   let inner: Container | undefined
   let [values, digits, stringStart, stringEnd] = [0, 0, 0, 0]
@@ -67,7 +69,7 @@ export function jsonExcess(json: Buffer): string | undefined {
     } else if (digits > jsonLimits.numberDigits) {
       return `${pathOf(json, open)} has more than ${jsonLimits.numberDigits} digits`
     }
-    if (values > jsonLimits.values) return `the JSON has more than ${jsonLimits.values} values`
+    if (values > valuesMax) return `the JSON has more than ${valuesMax} values`
   }
   return undefined
 }

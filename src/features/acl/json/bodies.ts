@@ -18,6 +18,7 @@ import {
   text,
   type Reader,
 } from '../../../records/decode.ts'
+import { jsonLimits } from '../../../base/syntax/json-limits.ts'
 
 /** By id, or by name if there is no id. */
 export interface LinkBody {
@@ -84,8 +85,16 @@ export type GrantsBody = Pick<ReturnType<typeof roleFields>, keyof typeof grants
 export type TokenBody = ReturnType<typeof tokenFields>
 
 /** Each throws `api.bad-request` with a message that begins like Consul's. */
-function bodyReader<T>(fields: Reader<T>, trouble: string): (body: Buffer) => T {
-  return (body) => decodeBody(body, fields, trouble)
+function bodyReader<T>(fields: Reader<T>, trouble: string, valuesMax?: number): (body: Buffer) => T {
+  return (body) => decodeBody(body, fields, trouble, valuesMax)
+}
+
+/** For bodies that anyone may send. */
+function shortBodyReader<T>(
+  fields: Reader<T>,
+  trouble = 'Failed to decode request body',
+): (body: Buffer) => T {
+  return bodyReader(fields, trouble, jsonLimits.fewValues)
 }
 
 export const readTokenBody = bodyReader(tokenFields, 'Token decoding failed')
@@ -93,9 +102,9 @@ export const readPolicyBody = bodyReader(policy.fromJson, 'Policy decoding faile
 export const readRoleBody = bodyReader(roleFields, 'Role decoding failed')
 export const readAuthMethodBody = bodyReader(authMethod.fromJson, 'AuthMethod decoding failed')
 export const readBindingRuleBody = bodyReader(bindingRule.fromJson, 'BindingRule decoding failed')
-export const readLoginBody = bodyReader(loginFields, 'Failed to decode request body')
-export const readAuthorizations = bodyReader(authorizationFields, 'Failed to decode request body')
-export const readExplanationBody = bodyReader(explanationFields, 'Failed to decode request body')
+export const readLoginBody = shortBodyReader(loginFields)
+export const readAuthorizations = shortBodyReader(authorizationFields)
+export const readExplanationBody = shortBodyReader(explanationFields)
 export const readUsageBody = bodyReader(usageFields, 'Failed to decode request body')
 export const readVariablesBody = bodyReader(object({ Name: text }), 'Failed to decode request body')
-export const readBootstrapBody = bodyReader(object({ BootstrapSecret: text }), 'Request decoding failed')
+export const readBootstrapBody = shortBodyReader(object({ BootstrapSecret: text }), 'Request decoding failed')
