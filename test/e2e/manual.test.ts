@@ -36,6 +36,7 @@ const elsewhere: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/last\.snap/, 'the command that saves it names another host'],
   [/^proconsul (leave|force-leave|reload|exec|keyring|rtt)/, 'the cluster is not made for it'],
   [/^curl -N/, 'it never ends'],
+  [/-data-dir=rescue/, 'it needs the files of a diverged server; diverged.test.ts runs it'],
 ]
 
 const examplesOf = (name: string): Example[] => shellExamples(readFileSync(join(root, name), 'utf8'), name)
