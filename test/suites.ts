@@ -46,7 +46,7 @@ const heavy = [...filesOf('e2e/{leader-loss,sdk-traffic,far-apart,catch-up}'), .
 
 /** From the list of slowest files that each run prints. */
 export const longest = filesOf(
-  '{chaos/chaos,containers/cluster,install/*,interop/examples,e2e/{manual,membership,upgrade}}',
+  '{chaos/chaos,containers/cluster,install/*,interop/examples,model/{open,access-control},e2e/{diverged,manual,membership,upgrade}}',
 )
 
 /** Mocks, timers and the environment belong to the process, and the hooks of `loading.ts` to its first importer. */
