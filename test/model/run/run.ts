@@ -71,6 +71,7 @@ class Run {
   readonly #differences: Difference[] = []
   #steps = 0
   #answers = 0
+  #wasTokenDeleted = false
 
   constructor(parts: RunParts, end: AbortSignal) {
     const { plan, names } = (this.#parts = parts)
@@ -106,6 +107,7 @@ class Run {
     const expected = apply(before, operation)
     const after = expected ?? structuredClone(before)
     this.#timeline.add(after)
+    this.#wasTokenDeleted ||= !after.hasToken
     this.#protection.step(step, before, after)
 
     const refusal = await this.#parts.user.perform(operation, before, after)
@@ -145,12 +147,14 @@ class Run {
   }
 
   #mustAnswer({ outlastsServers, isLimited }: Reader): boolean {
-    const { lastKnown, hasToken, instances, rights } = this.#timeline.current
+    const { lastKnown, instances, rights } = this.#timeline.current
     if (!lastKnown) return true
-    // A cache keeps no refusals. Whether a limited token sees a new instance depends on what its other answers show.
+    // A cache keeps no refusals, and leaves a refused token to the servers for a while.
+    // Whether a limited token sees a new instance depends on what its other answers show.
     const hasNew = instances.some((instance) => !find(lastKnown, instance))
     return (
-      outlastsServers && (!isLimited || (hasToken && rights.services.length === services.length && !hasNew))
+      outlastsServers &&
+      (!isLimited || (!this.#wasTokenDeleted && rights.services.length === services.length && !hasNew))
     )
   }
 
