@@ -117,7 +117,17 @@ export function catalogAt(world: World, agent?: AgentName): Listed[] {
     .filter(({ node }) => node !== agent)
     .map((each) => listed(each, known, world))
   const own = world.instances.filter(({ node }) => node === agent).map((each) => listed(each, world, world))
-  return [...others, ...own]
+  // What was kept while it warned is not kept when it fails.
+  const wasCritical = (key: InstanceKey): boolean => {
+    const instance = find(known, key)
+    return instance !== undefined && listed(instance, known, world).status === 'critical'
+  }
+  return [
+    ...others,
+    ...own.map((each) =>
+      each.status === 'critical' && !wasCritical(each) ? { ...each, isKept: false } : each,
+    ),
+  ]
 }
 
 function listed(instance: Instance, { nodes }: Registry, { overrides, kept }: World): Listed {

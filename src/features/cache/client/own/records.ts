@@ -1,5 +1,6 @@
 /** What the registrations of the agent change in each kind of entry that holds records. Pure. */
 import { isMaintenanceId } from '../../../../base/rules/check-ids.ts'
+import { worstStatus } from '../../../../base/rules/traffic.ts'
 import type { Instance } from '../../../../state/catalog/host.ts'
 import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '../../../../state/records.ts'
 import { foldCase } from '../../../../state/topics.ts'
@@ -17,7 +18,7 @@ const hasNoWeight = ({ weights }: Pick<ServiceRecord, 'weights'>): boolean => we
 export interface CachedInstance extends Pick<ServiceInstance, 'protectedAs'> {
   readonly node: Pick<NodeRecord, 'name'>
   readonly service: Pick<ServiceRecord, 'id' | 'name' | 'address' | 'port' | KeptField | 'taggedAddresses'>
-  readonly checks: readonly Pick<CheckRecord, 'id'>[]
+  readonly checks: readonly { readonly id: string; readonly status: string }[]
 }
 
 export const instanceForm: RowForm<CachedInstance> = {
@@ -45,7 +46,9 @@ export function withServerFacts(
   const { protectedAs } = cached
   const isSame = cached.service.address === address && cached.service.port === port
   const isFailing = own.checks.some(({ status }) => status !== 'passing') && !isInMaintenance(own.checks)
-  return { ...own, service, ...(protectedAs && isSame && isFailing && { protectedAs }) }
+  // Warnings are kept outside a protection too, so one that was kept says nothing about a failure.
+  const hasFailedSince = worstStatus(own.checks) === 'critical' && worstStatus(cached.checks) !== 'critical'
+  return { ...own, service, ...(protectedAs && isSame && isFailing && !hasFailedSince && { protectedAs }) }
 }
 
 /** The checks of a service repeat its tags. */

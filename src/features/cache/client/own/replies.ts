@@ -3,6 +3,7 @@ import { instanceFields, serviceNodeFields } from '../../../../api/filter/fields
 import { filterOf } from '../../../../api/filter/filter.ts'
 import type { QueryString } from '../../../../api/query-string.ts'
 import { healthyInstancesWanted, instancesWanted } from '../../../../api/reading/narrowing.ts'
+import { realStatus } from '../../../../base/rules/protected-status.ts'
 import { instanceJson, serviceNodeJson } from '../../../../consul-json/instance.ts'
 import type { InstanceList } from '../../../../ports/route.ts'
 import { serviceFields } from '../../../../records/service.ts'
@@ -80,7 +81,7 @@ function parseHealthRow(row: string): CachedInstance {
   return {
     node: { name: Node.Node },
     service: serviceIn(Service, '', Service['Service']),
-    checks: Checks.map(({ CheckID }) => ({ id: CheckID })),
+    checks: Checks.map((check) => ({ id: check.CheckID, status: realStatus(check, Protected === true) })),
     ...(Protected && { protectedAs: (['critical', 'warning'] as const).find(shown) ?? 'passing' }),
   }
 }
