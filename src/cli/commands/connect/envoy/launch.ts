@@ -65,17 +65,29 @@ export async function becomeEnvoy(
 
 /** The bootstrap contains the token, so its file loses its name before it gets its content. */
 function setStandardInput(text: string): void {
-  const file = join(tmpdir(), `envoy-${crypto.randomUUID()}`)
   try {
     // Only the standard streams survive, and a new file gets the lowest free descriptor.
     closeSync(0)
-    const descriptor = openSync(file, 'wx+', 0o600)
-    unlinkSync(file)
-    if (descriptor !== 0 || writeSync(descriptor, text, 0) !== Buffer.byteLength(text))
-      throw new Error('it is incomplete')
+    openAsStandardInput(join(tmpdir(), `envoy-${crypto.randomUUID()}`))
+    if (writeSync(0, text, 0) !== Buffer.byteLength(text)) throw new Error('it is incomplete')
   } catch (error) {
     throw new Refusal(
       `Cannot pass the configuration to Envoy: ${(error as Error).message}; set TMPDIR to a writable folder`,
     )
   }
+}
+
+const attempts = { count: 1_000, pauseMs: 5 }
+
+/** Another thread of Node.js may take the free descriptor first, for a file that it reads. */
+function openAsStandardInput(file: string): void {
+  const never = new Int32Array(new SharedArrayBuffer(4))
+  for (let attempt = 0; attempt < attempts.count; attempt++) {
+    const descriptor = openSync(file, 'wx+', 0o600)
+    unlinkSync(file)
+    if (descriptor === 0) return
+    closeSync(descriptor)
+    Atomics.wait(never, 0, 0, attempts.pauseMs)
+  }
+  throw new Error('the standard input stays in use')
 }
