@@ -101,7 +101,10 @@ test('commands use the certificates of flags and environment', async () => {
   })
   expect(await run(['catalog', 'nodes'], environment)).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('it requires a client certificate; give one with -client-cert'),
+    // With TLS 1.3 the request is already on its way, and the reset that it causes can overtake the alert.
+    stderr: expect.stringMatching(
+      /it requires a client certificate; give one with -client-cert|it closed the connection; .* another client certificate/,
+    ),
   })
 })
 
