@@ -76,7 +76,8 @@ test('building states is charged, and an expression still works after a refusal'
 
 test('programs that were dropped for others are compiled again', () => {
   const pattern = compilePattern('^first-[0-9]+$')
-  for (let at = 0; at < 200; at++) compilePattern(`.{900}${at}`)
+  // Files of tests share a process, and a source that another one has compiled would displace nothing.
+  for (let at = 0; at < 200; at++) compilePattern(`.{900}filler${at}`)
   const spending = budget()
   expect(pattern.foundIn('first-1', spending)).toBe(true)
   expect(spending.spent).toBeGreaterThan(compileCost('^first-[0-9]+$'))
