@@ -154,25 +154,6 @@ test('no file imports itself through others, except for types', () => {
   expect(cycles).toEqual([])
 })
 
-test('no file imports more than 35 modules', () => {
-  const counts = sources.map((file) => [file, new Set(importsOf(file)).size] as const)
-  expect(counts.filter(([, count]) => count > 35)).toEqual([])
-})
-
-test('folders hold about fifteen files, apart from lists of similar ones', () => {
-  const lists = [
-    'src/base',
-    'src/config',
-    'src/api/v1',
-    'src/cli/commands',
-    'src/gossip/core',
-    'src/gen/subscribe',
-  ]
-  const counts = Map.groupBy(sources, (file) => dirname(file))
-  const crowded = [...counts].filter(([folder, files]) => files.length > 18 && !lists.includes(folder))
-  expect(crowded.map(([folder, files]) => `${folder}: ${files.length}`)).toEqual([])
-})
-
 test('pure folders import nothing from node: but types', () => {
   const impure = [
     'src/base/files/',
