@@ -160,6 +160,7 @@ test('pure folders import nothing from node: but types', () => {
     'src/base/net/proxy-agent.ts',
     'src/base/steps.ts',
     'src/base/system/',
+    'src/base/tls/',
     'src/base/version.ts',
   ]
   const files = sources.filter(

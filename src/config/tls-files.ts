@@ -2,7 +2,7 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { createSecureContext } from 'node:tls'
+import { createTlsContext } from '../base/tls/sockets.ts'
 import type { TlsSettings } from '../ports/tls.ts'
 import type { TlsRules } from './tls.ts'
 
@@ -88,7 +88,7 @@ export function readPair(
     key: key.export({ type: 'pkcs8', format: 'pem' }) as string,
   }
   try {
-    createSecureContext({ cert: pair.certificate, key: pair.key })
+    createTlsContext({ cert: pair.certificate, key: pair.key })
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     const reason = code?.endsWith('KEY_TOO_SMALL') ? 'a key is too short; RSA needs 2048 bits' : message

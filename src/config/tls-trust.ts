@@ -1,10 +1,10 @@
 /** Checks whether agents with the same authorities would accept the certificate of this one. */
 import { X509Certificate } from 'node:crypto'
 import { duplexPair } from 'node:stream'
-import { connect } from 'node:tls'
+import { connectTls, createTlsServer } from '../base/tls/sockets.ts'
 import type { TlsSettings } from '../ports/tls.ts'
 import { checkServerName } from '../rpc/agent-name.ts'
-import { contextOptions, createTlsServer } from '../rpc/tls-options.ts'
+import { contextOptions } from '../rpc/tls-options.ts'
 import type { TlsConfig } from './tls.ts'
 
 type Role = 'server' | 'client'
@@ -54,7 +54,10 @@ function handshake(settings: TlsSettings, name: string | undefined): Promise<Ver
     })
   })
   server.on('tlsClientError', fail).emit('connection', far)
-  const caller = connect({ ...options, socket: near, checkServerIdentity: () => undefined }).on('error', fail)
+  const caller = connectTls({ ...options, socket: near, checkServerIdentity: () => undefined }).on(
+    'error',
+    fail,
+  )
   return promise.finally(() => {
     for (const stream of [caller, far]) stream.destroy()
   })

@@ -6,9 +6,9 @@ import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { Server, TlsOptions, TLSSocket } from 'node:tls'
 import type { Logger } from '../base/logger.ts'
+import { createTlsServer } from '../base/tls/sockets.ts'
 import type { Credentials } from '../rpc/credentials.ts'
 import { causeOf, clientOf, Refusals } from '../rpc/refusals.ts'
-import { createTlsServer } from '../rpc/tls-options.ts'
 
 export interface EntranceParts {
   readonly credentials: Pick<Credentials, 'settings' | 'incomingOptions' | 'onChange'>

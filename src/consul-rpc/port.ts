@@ -1,10 +1,11 @@
 /** The connections of Consul's client agents to the server port. Their first byte selects the protocol. */
 import type { Socket } from 'node:net'
-import { TLSSocket } from 'node:tls'
-import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js'
+import { Server as GrpcServer } from '@grpc/grpc-js'
 import type { Arriving } from '../base/body.ts'
 import type { Logger } from '../base/logger.ts'
 import { TurnQueue } from '../base/steps.ts'
+import { plainServer } from '../base/tls/grpc.ts'
+import { isTlsSocket } from '../base/tls/sockets.ts'
 import { peerAddress, type ApiHandler } from '../ports/request.ts'
 import type { OtherProtocol } from '../rpc/agent-port.ts'
 import { serverOptions } from '../rpc/incoming/server-options.ts'
@@ -77,9 +78,8 @@ export class ConsulPort implements OtherProtocol {
     const answer = answerWith(parts.methods, parts.handler, parts.log)
     this.#answers = new StoppableAnswers(parts.issuer ? withCertificates(parts.issuer, answer) : answer)
     this.#entrance = new Entrance({ ...parts, admit: (socket, type) => this.#admit(socket, type) })
-    const injector = this.grpc.createConnectionInjector(ServerCredentials.createInsecure())
-    this.#admitGrpc = (socket) =>
-      injector.injectConnection(socket instanceof TLSSocket ? relay(socket) : socket)
+    const injector = this.grpc.createConnectionInjector(plainServer())
+    this.#admitGrpc = (socket) => injector.injectConnection(isTlsSocket(socket) ? relay(socket) : socket)
   }
 
   isMeant(firstByte: number): boolean {

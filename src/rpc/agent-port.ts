@@ -3,12 +3,13 @@
  */
 import { once } from 'node:events'
 import { createServer, type Socket } from 'node:net'
-import { ServerCredentials, type Server as GrpcServer } from '@grpc/grpc-js'
+import type { Server as GrpcServer } from '@grpc/grpc-js'
 import { formatAddress, parseAddress, type Address } from '../base/net/address.ts'
 import { ClientConnections } from '../base/net/client-connections.ts'
 import { failure } from '../base/failure.ts'
 import { descriptors, shortageText } from '../base/files/descriptors.ts'
 import type { Logger } from '../base/logger.ts'
+import { plainServer } from '../base/tls/grpc.ts'
 import type { Credentials } from './credentials.ts'
 import { HandshakeQueue } from './handshake-queue.ts'
 import { widenReceiveWindows } from './receive-window.ts'
@@ -53,8 +54,7 @@ export async function openAgentPort(parts: AgentPortParts, address: Address): Pr
   }
   const handshakes = new HandshakeQueue((socket) => refuse(socket, tooManyNew))
   widenReceiveWindows()
-  const admitTo = (server: GrpcServer) =>
-    server.createConnectionInjector(ServerCredentials.createInsecure()).injectConnection
+  const admitTo = (server: GrpcServer) => server.createConnectionInjector(plainServer()).injectConnection
   const gate = new TlsGate({
     credentials,
     log,

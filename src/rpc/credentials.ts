@@ -1,15 +1,16 @@
 /** What this agent presents to other agents, and what it requires from them. */
 import {
   checkServerIdentity,
-  createSecureContext,
   type PeerCertificate,
   type SecureContext,
   type SecureContextOptions,
 } from 'node:tls'
-import { ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js'
+import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js'
 import type { TlsSettings, TlsSource } from '../ports/tls.ts'
 import { Listeners } from '../base/listeners.ts'
 import { silentLogger, type Logger } from '../base/logger.ts'
+import { plainChannel, secureChannel, type IdentityCheck } from '../base/tls/grpc.ts'
+import { createTlsContext } from '../base/tls/sockets.ts'
 import { agentName, checkServer, serverName, type PoolName } from './agent-name.ts'
 import { acceptedModes, chooseSecurityMode, type SecurityMode } from './security-mode.ts'
 import { FailedHandshakes } from './failed-handshakes.ts'
@@ -54,7 +55,7 @@ export interface PeerCredentials extends OutgoingCredentials {
   mayReplicate(certificate: PeerCertificate | undefined): boolean
 }
 
-const unprotected: ChannelSecurity = { channel: ChannelCredentials.createInsecure(), options: {} }
+const unprotected: ChannelSecurity = { channel: plainChannel(), options: {} }
 
 /** Neither encrypts nor authenticates. */
 export const plainText: PeerCredentials = { to: () => unprotected, mayReplicate: () => true }
@@ -154,7 +155,7 @@ export class Credentials implements PeerCredentials {
       const { datacenter } = target
       const check: IdentityCheck = (_, certificate) => this.#checkServer(datacenter, certificate)
       // Never without TLS: what such a client sends is secret.
-      const context = this.#configured ?? createSecureContext({ ca: [] })
+      const context = this.#configured ?? createTlsContext({ ca: [] })
       return this.#secured(target, { context, name: `${newcomer}${datacenter}`, check })
     },
   }
@@ -213,7 +214,7 @@ export class Credentials implements PeerCredentials {
       return error
     }
     return {
-      channel: ChannelCredentials.createFromSecureContext(context, { checkServerIdentity: checkIdentity }),
+      channel: secureChannel(context, checkIdentity),
       options: { 'grpc.ssl_target_name_override': name },
       onFailure: (reason) => {
         this.#failures.add(address, reason, { wasAccepted })
@@ -228,8 +229,8 @@ export class Credentials implements PeerCredentials {
 
   #readCertificates(): void {
     const { settings, incomingOptions } = this
-    this.#configured = settings && createSecureContext(contextOptions(settings))
-    this.#incoming = incomingOptions && createSecureContext(incomingOptions)
+    this.#configured = settings && createTlsContext(contextOptions(settings))
+    this.#incoming = incomingOptions && createTlsContext(incomingOptions)
   }
 }
 
@@ -238,8 +239,6 @@ export const newcomer = 'newcomer.'
 
 /** The purpose in certificates of servers. */
 const forServers = '1.3.6.1.5.5.7.3.1'
-
-type IdentityCheck = (host: string, certificate: PeerCertificate) => Error | undefined
 
 interface Handshake {
   readonly context: SecureContext

@@ -4,8 +4,8 @@
  * they have the new key, and keep the older ones.
  */
 import { X509Certificate } from 'node:crypto'
-import { connect } from 'node:tls'
 import { parseAddress, type Address } from '../base/net/address.ts'
+import { connectTls } from '../base/tls/sockets.ts'
 import { fingerprintOf } from './agent-name.ts'
 import type { OpenedCall } from './credentials.ts'
 import type { RingIdentity } from './ring-identity.ts'
@@ -76,7 +76,7 @@ function exchangeCertificates(
   { context }: RingIdentity,
 ): Promise<X509Certificate | undefined> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port, servername, secureContext: context, timeout: proofTimeoutMs })
+    const socket = connectTls({ host, port, servername, secureContext: context, timeout: proofTimeoutMs })
     socket.on('secureConnect', () => {
       resolve(socket.getPeerX509Certificate())
       socket.end()

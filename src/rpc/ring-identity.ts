@@ -1,7 +1,8 @@
 /** The identity of this agent for agents with the same gossip keys. */
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
-import { createSecureContext, type SecureContext } from 'node:tls'
+import type { SecureContext } from 'node:tls'
 import { Listeners } from '../base/listeners.ts'
+import { createTlsContext } from '../base/tls/sockets.ts'
 import { agentName, type PoolName } from './agent-name.ts'
 import { deriveAuthority, issueFrom, type DerivedAuthority } from './derived-authority.ts'
 
@@ -66,7 +67,7 @@ export class RingIdentity {
     this.#authorities = new Map(keys.map((key) => [key, known.get(key) ?? deriveAuthority(key, this.pool)]))
     const all = [...this.#authorities.values()]
     const name = agentName(this.#nodeId, this.pool)
-    this.#context = createSecureContext({
+    this.#context = createTlsContext({
       minVersion: 'TLSv1.3',
       ca: all.map(({ certificate }) => certificate),
       cert: issueFrom(all[0] as DerivedAuthority, name, this.#own.publicKey),

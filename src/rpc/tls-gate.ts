@@ -7,11 +7,11 @@ import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { SecureContext, Server, TlsOptions, TLSSocket } from 'node:tls'
 import type { Logger } from '../base/logger.ts'
+import { createTlsServer } from '../base/tls/sockets.ts'
 import { fingerprintOf, poolOf, type PoolName } from './agent-name.ts'
 import { newcomer, type Credentials } from './credentials.ts'
 import type { HandshakeQueue } from './handshake-queue.ts'
 import { causeOf, clientOf, Refusals } from './refusals.ts'
-import { createTlsServer } from './tls-options.ts'
 
 interface GateParts {
   readonly credentials: Credentials

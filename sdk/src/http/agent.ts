@@ -1,6 +1,6 @@
 /** Agents for `node:http` and `node:https` that connect to instances of services. */
 import { Agent as HttpAgent, type AgentOptions, type ClientRequestArgs } from 'node:http'
-import { Agent as HttpsAgent, type AgentOptions as HttpsAgentOptions } from 'node:https'
+import { Agent as HttpsAgent, type AgentOptions as HttpsAgentOptions, type RequestOptions } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { Client } from '../client.ts'
 import type { NamedService } from './named-service.ts'
@@ -126,10 +126,23 @@ export function serviceAgent({ client = new Client(), ...options }: ServiceAgent
   return withServices(new HttpAgent({ keepAlive: true, ...options }), client, 'connect')
 }
 
+/** Whoever names an authority wants it checked, whatever `NODE_TLS_REJECT_UNAUTHORIZED` says. */
+class VerifyingAgent extends HttpsAgent {
+  override createConnection(
+    options: RequestOptions & Pick<HttpsAgentOptions, 'secureContext'>,
+    done?: Done,
+  ): Duplex | null | undefined {
+    const verifying = (options.ca ?? options.secureContext) && {
+      rejectUnauthorized: options.rejectUnauthorized !== false,
+    }
+    return super.createConnection({ ...options, ...verifying }, done)
+  }
+}
+
 /** For `https://cart.service.consul/…`. The certificate must be for this name. */
 export function secureServiceAgent({
   client = new Client(),
   ...options
 }: SecureServiceAgentOptions = {}): HttpsAgent {
-  return withServices(new HttpsAgent({ keepAlive: true, ...options }), client, 'secureConnect')
+  return withServices(new VerifyingAgent({ keepAlive: true, ...options }), client, 'secureConnect')
 }

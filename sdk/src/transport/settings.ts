@@ -33,6 +33,7 @@ export interface TlsSettings {
   readonly key?: string | Uint8Array | undefined
   /** The name that the agent's certificate must have. Default: the host in the address. */
   readonly servername?: string | undefined
+  /** Default: true, unless `CONSUL_HTTP_SSL_VERIFY` is false. With a `ca`, `NODE_TLS_REJECT_UNAUTHORIZED` has no effect. */
   readonly rejectUnauthorized?: boolean | undefined
 }
 
@@ -82,13 +83,14 @@ export function tlsOf({ tls }: ClientSettings, environment: Environment): TlsSet
     const file = environment[name]
     return file ? readFileSync(file) : undefined
   }
-  const verify = environment['CONSUL_HTTP_SSL_VERIFY']
+  const isOff = /^(0|f|false)$/i.test(environment['CONSUL_HTTP_SSL_VERIFY'] ?? '')
+  const ca = tls?.ca ?? fileIn('CONSUL_CACERT')
   const settings: TlsSettings = {
-    ca: tls?.ca ?? fileIn('CONSUL_CACERT'),
+    ca,
     cert: tls?.cert ?? fileIn('CONSUL_CLIENT_CERT'),
     key: tls?.key ?? fileIn('CONSUL_CLIENT_KEY'),
     servername: tls?.servername ?? (environment['CONSUL_TLS_SERVER_NAME'] || undefined),
-    rejectUnauthorized: tls?.rejectUnauthorized ?? (/^(0|f|false)$/i.test(verify ?? '') ? false : undefined),
+    rejectUnauthorized: tls?.rejectUnauthorized ?? (isOff || ca !== undefined ? !isOff : undefined),
   }
   // `tls.connect` takes `rejectUnauthorized: undefined` for false.
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined))

@@ -1,18 +1,19 @@
 /** Requests to the APIs of cloud providers. */
 import { once } from 'node:events'
 import * as http from 'node:http'
-import * as https from 'node:https'
+import type { AgentOptions } from 'node:https'
 import { homedir } from 'node:os'
 import { proxyOf } from '../../base/net/proxy.ts'
 import type { Trust } from '../../base/net/trust.ts'
 import { agentThrough } from '../../base/net/proxy-agent.ts'
+import { requestHttps } from '../../base/tls/https.ts'
 
 export interface CloudRequest {
   readonly url: string
   readonly method?: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string
-  readonly tls?: Trust & Pick<https.AgentOptions, 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>
+  readonly tls?: Trust & Pick<AgentOptions, 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>
   /** For metadata services, which only answer the host itself. */
   readonly isDirect?: boolean
   /** Default: ten seconds. */
@@ -66,7 +67,7 @@ export function openRequest(
   signal: AbortSignal,
 ): http.ClientRequest {
   const target = new URL(url)
-  return (target.protocol === 'https:' ? https : http).request(target, {
+  return (target.protocol === 'https:' ? requestHttps : http.request)(target, {
     method,
     headers: { 'User-Agent': 'proconsul', ...headers },
     agent: agentThrough(isDirect ? undefined : proxyOf(target, environment), target.protocol, tls),

@@ -1,11 +1,12 @@
 /** A small client for the API of a container engine. Docker checks and the registration of containers share it. */
 import { readFileSync } from 'node:fs'
 import { type IncomingMessage, request as httpRequest } from 'node:http'
-import { type RequestOptions, request as httpsRequest } from 'node:https'
+import type { RequestOptions } from 'node:https'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { parseAddress } from '../../base/net/address.ts'
 import { trusting } from '../../base/net/trust.ts'
+import { requestHttpsAt } from '../../base/tls/https.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -73,7 +74,7 @@ export async function sendToEngine(
   const headers = { 'Content-Type': 'application/json' }
   const options = { host: 'docker', ...target, ...(tls && tlsOptions(tls)), method, path, headers, signal }
   const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = (tls ? httpsRequest : httpRequest)({ ...options, agent: false }, resolve)
+    const request = (tls ? requestHttpsAt : httpRequest)({ ...options, agent: false }, resolve)
     request.setSocketKeepAlive(true, keepAliveMs)
     request.on('error', reject).end(body && JSON.stringify(body))
   })

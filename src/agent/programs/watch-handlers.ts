@@ -1,6 +1,5 @@
 /** Runs the handlers of configured watches. */
 import * as http from 'node:http'
-import * as https from 'node:https'
 import { proxyOf } from '../../base/net/proxy.ts'
 import { trusting } from '../../base/net/trust.ts'
 import type { WatchUpdate } from '../../watch/plan.ts'
@@ -8,6 +7,7 @@ import type { WatchHandler } from '../../config/watches.ts'
 import { runProgram } from './program.ts'
 import { agentThrough } from '../../base/net/proxy-agent.ts'
 import { system } from '../../base/system/system.ts'
+import { requestHttps } from '../../base/tls/https.ts'
 
 /** The end of a handler's output is logged, up to this size. */
 const outputBytesMax = 4_096
@@ -80,7 +80,7 @@ function post(
     const agent = agentThrough(proxyOf(target, process.env), target.protocol, trusting(undefined))
     const request =
       target.protocol === 'https:'
-        ? https.request(url, { ...options, agent, rejectUnauthorized: !tlsSkipVerify }, receive)
+        ? requestHttps(url, { ...options, agent, rejectUnauthorized: !tlsSkipVerify }, receive)
         : http.request(url, { ...options, agent }, receive)
     const abort = (): void => void request.destroy(new Error('the request was cancelled'))
     signal?.addEventListener('abort', abort)

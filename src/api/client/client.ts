@@ -1,6 +1,6 @@
 /** A client for an agent's HTTP API, used by the command line, tests and benchmarks. */
 import * as http from 'node:http'
-import * as https from 'node:https'
+import type { AgentOptions } from 'node:https'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { agentThrough } from '../../base/net/proxy-agent.ts'
@@ -8,6 +8,7 @@ import { failure, type RegistryError } from '../../base/failure.ts'
 import { type Proxy, proxyOf } from '../../base/net/proxy.ts'
 import type { Trust } from '../../base/net/trust.ts'
 import { system } from '../../base/system/system.ts'
+import { requestHttpsAt } from '../../base/tls/https.ts'
 
 export interface ApiClientSettings {
   /** `127.0.0.1:8500`, `http://…`, `https://…` or `unix:///path/to/socket`. Behind a proxy, it may include a path. */
@@ -19,7 +20,7 @@ export interface ApiClientSettings {
   readonly tls?: ClientTls
 }
 
-export type ClientTls = Trust & Pick<https.AgentOptions, 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>
+export type ClientTls = Trust & Pick<AgentOptions, 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>
 
 export interface ApiClientRequest {
   /** Raw, without `?`. */
@@ -43,7 +44,7 @@ export interface OpenResponse extends Omit<ApiResponse, 'body'> {
 
 export class ApiClient {
   readonly address: string
-  readonly #request: typeof http.request
+  readonly #request: typeof requestHttpsAt
   readonly #target: http.RequestOptions
   readonly #headers: Readonly<Record<string, string>>
   readonly #proxy: Proxy | undefined
@@ -55,7 +56,7 @@ export class ApiClient {
       ...(login && { Authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
     }
     const secure = this.address.startsWith('https://')
-    this.#request = secure ? https.request : http.request
+    this.#request = secure ? requestHttpsAt : http.request
     const target = targetOf(this.address)
     this.#proxy = target.socketPath === undefined ? this.#findProxy() : undefined
     const agent = agentThrough(this.#proxy, secure ? 'https:' : 'http:', { ...tls, keepAlive: true })

@@ -5,10 +5,11 @@ import type { Server as TlsServer, TlsOptions, TLSSocket } from 'node:tls'
 import { descriptors } from '../../base/files/descriptors.ts'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
 import type { Logger } from '../../base/logger.ts'
+import { createTlsServer } from '../../base/tls/sockets.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
 import { HandshakeQueue } from '../../rpc/handshake-queue.ts'
 import { causeOf, clientOf, rawSocketOf, Refusals } from '../../rpc/refusals.ts'
-import { contextOptions, createTlsServer } from '../../rpc/tls-options.ts'
+import { contextOptions } from '../../rpc/tls-options.ts'
 import { admit, closeWith, type ConnectionRefusal } from './connections.ts'
 
 export interface TlsFrontParts {

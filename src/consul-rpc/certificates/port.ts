@@ -4,9 +4,10 @@
  */
 import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { createServer, type Server, type TlsOptions } from 'node:tls'
+import type { Server, TlsOptions } from 'node:tls'
 import type { Logger } from '../../base/logger.ts'
 import { TurnQueue } from '../../base/steps.ts'
+import { createTlsServer } from '../../base/tls/sockets.ts'
 import type { OtherProtocol } from '../../rpc/agent-port.ts'
 import type { Credentials } from '../../rpc/credentials.ts'
 import { causeOf, clientOf, Refusals } from '../../rpc/refusals.ts'
@@ -50,7 +51,7 @@ export class CertificatePort implements OtherProtocol {
     this.#refusals = new Refusals(parts.log, 'the server port')
     const sign = withCertificates(parts.issuer, parts.answer)
     this.#answer = (call, cancellation) => (call.method === signMethod ? sign : onlyThis)(call, cancellation)
-    this.#tls = createServer({ ...this.#options(), handshakeTimeout: parts.handshakeMs }, (socket) => {
+    this.#tls = createTlsServer({ ...this.#options(), handshakeTimeout: parts.handshakeMs }, (socket) => {
       this.#serve(socket)
     })
     this.#tls.on('tlsClientError', (error, socket) => {

@@ -1,27 +1,36 @@
-/** Every place that takes authorities trusts the listed ones, and neither their parents nor their siblings. */
+/** Every place that takes authorities trusts the listed ones, and neither their parents nor their siblings, whatever the environment says. */
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:https'
+import { get, type Agent } from 'node:http'
+import { createServer, get as getSecurely } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { promisify } from 'node:util'
 import { build } from 'rolldown'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { secureServiceAgent } from '../../../sdk/src/http/agent.ts'
 import { askCloud, type CloudWorld } from '../../../src/agent/discovery/ask.ts'
 import { readCluster } from '../../../src/agent/discovery/kubeconfig.ts'
+import { askEngine, engineAddress } from '../../../src/agent/local/docker-engine.ts'
 import { probeOf } from '../../../src/agent/local/probes/index.ts'
 import type { ProbeResult } from '../../../src/agent/local/probes/probe.ts'
 import { runHandler } from '../../../src/agent/programs/watch-handlers.ts'
 import { ApiClient } from '../../../src/api/client/client.ts'
 import { startListener } from '../../../src/api/index.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import { agentThrough } from '../../../src/base/net/proxy-agent.ts'
+import { connectTls } from '../../../src/base/tls/sockets.ts'
 import { tlsOf } from '../../../src/cli/tls.ts'
+import { fetchJson } from '../../../src/features/acl/login/fetch-json.ts'
 import type { TlsSettings } from '../../../src/ports/tls.ts'
 import { httpCheck } from '../../agent/local/probes/result-of.ts'
 import { TestAuthority, TestCertificates } from '../../rpc/secured.ts'
 import { routes } from '../../support/routes.ts'
+
+vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0')
 
 const host = '127.0.13.7'
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-trust-'))
@@ -67,6 +76,7 @@ async function expectOnlyOurs(attempt: (peer: TlsSettings) => Promise<unknown>):
 function expectCalls(call: (url: string) => Promise<unknown>): Promise<void> {
   return expectOnlyOurs(async ({ certificate: cert, key }) => {
     const server = createServer({ cert, key }, (_, response) => response.end('"ok"'))
+    server.on('connect', (_, socket) => socket.end('HTTP/1.1 418 Reached\r\n\r\n'))
     onTestFinished(() => server.close().closeAllConnections())
     await new Promise<void>((listening) => server.listen(0, host, listening))
     await call(`https://${host}:${(server.address() as AddressInfo).port}`)
@@ -137,6 +147,44 @@ test('a kubeconfig, which may name the server', () =>
     await askCloud({ url: server, tls: { ...tls } }, {})
   }))
 
+test('key sets of auth methods', () => expectCalls((url) => fetchJson({ url, ca: authorities.join('') })))
+
+test('the Docker engine', () =>
+  expectCalls((DOCKER_HOST) =>
+    askEngine(engineAddress({ DOCKER_HOST, DOCKER_CERT_PATH: folder }), {
+      path: '/',
+      signal: AbortSignal.timeout(60_000),
+    }),
+  ))
+
+test('plain sockets', () =>
+  expectCalls(async (url) => {
+    const socket = connectTls({ host, port: Number(new URL(url).port), ca: authorities })
+    await once(socket, 'secureConnect').finally(() => socket.destroy())
+  }))
+
+async function fetchWith(agent: Agent, url: string): Promise<void> {
+  const request = (url.startsWith('https:') ? getSecurely : get)(url, { agent })
+  await once(request, 'response').finally(() => agent.destroy())
+}
+
+test('a proxy that speaks HTTPS, for plain requests', () => {
+  trustSystemWide()
+  return expectCalls((url) => fetchWith(agentThrough({ url, address: host }, 'http:'), `http://${host}:1`))
+})
+
+test('a proxy that speaks HTTPS, for tunnels', () => {
+  trustSystemWide()
+  return expectCalls((url) =>
+    expect(fetchWith(agentThrough({ url, address: host }, 'https:'), `https://${host}:1`)).rejects.toThrow(
+      '418 Reached',
+    ),
+  )
+})
+
+test("the SDK's agent for services", () =>
+  expectCalls((url) => fetchWith(secureServiceAgent({ ca: authorities, allowPartialTrustChain: true }), url)))
+
 test('the SDK, on the Node.js that runs npm', async () => {
   const file = join(folder, 'sdk.mjs')
   await build({
@@ -148,7 +196,7 @@ test('the SDK, on the Node.js that runs npm', async () => {
   const node = process.env['npm_node_execpath'] ?? process.execPath
   await expectCalls((url) =>
     promisify(execFile)(node, ['--input-type=module', '-e', program], {
-      env: { CONSUL_HTTP_ADDR: url, CONSUL_CACERT: caFile },
+      env: { CONSUL_HTTP_ADDR: url, CONSUL_CACERT: caFile, NODE_TLS_REJECT_UNAUTHORIZED: '0' },
     }),
   )
 })

@@ -2,16 +2,10 @@
 import { constants } from 'node:crypto'
 import { lookup as ask, type LookupAddress } from 'node:dns'
 import { isIP, connect as connectTcp, type LookupFunction, type Socket } from 'node:net'
-import {
-  checkServerIdentity,
-  connect as connectTls,
-  createSecureContext,
-  getCACertificates,
-  type ConnectionOptions,
-  type SecureContext,
-} from 'node:tls'
+import { checkServerIdentity, getCACertificates, type ConnectionOptions, type SecureContext } from 'node:tls'
 import { parseAddress, type Address } from '../../../base/net/address.ts'
 import { trusting } from '../../../base/net/trust.ts'
+import { connectTls, createTlsContext } from '../../../base/tls/sockets.ts'
 import type { AddressGuard, TlsTerms } from '../../../ports/local-services.ts'
 import type { TlsSettings } from '../../../ports/tls.ts'
 import { contextOptions } from '../../../rpc/tls-options.ts'
@@ -78,7 +72,7 @@ function contextOf(own: TlsSettings | undefined): SecureContext {
   const source = own ?? getCACertificates('default')
   const known = contexts.get(source)
   if (known) return known
-  const context = createSecureContext({ ...(own ? contextOptions(own) : trusting(undefined)), secureOptions })
+  const context = createTlsContext({ ...(own ? contextOptions(own) : trusting(undefined)), secureOptions })
   contexts.set(source, context)
   return context
 }

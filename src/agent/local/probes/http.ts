@@ -1,8 +1,8 @@
 import * as http from 'node:http'
-import * as https from 'node:https'
 import { type Proxy, proxyOf } from '../../../base/net/proxy.ts'
 import type { CheckStatus } from '../../../state/records.ts'
 import { agentThrough } from '../../../base/net/proxy-agent.ts'
+import { HttpsAgent, requestHttps } from '../../../base/tls/https.ts'
 import { cutBytes } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { BodySearch } from './body-search.ts'
@@ -20,7 +20,7 @@ const forFirstHost = new Set(['authorization', 'cookie', 'host', 'proxy-authoriz
 const agents = {
   'http:': new http.Agent({ keepAlive: false }),
   // Nor does a server show its certificate again in a session that is resumed.
-  'https:': new https.Agent({ keepAlive: false, maxCachedSessions: 0 }),
+  'https:': new HttpsAgent({ keepAlive: false, maxCachedSessions: 0 }),
 }
 
 /** 2xx is passing unless the check lists other statuses, 429 is a warning, everything else critical. Follows redirects. */
@@ -90,7 +90,7 @@ class HttpRun {
     const options = { method, headers, lookup: lookupFor(host, guard), ...lenience }
     const request =
       protocol === 'https:'
-        ? https.request(url, { ...tlsOptions(host, this.#action.tls), ...options, agent })
+        ? requestHttps(url, { ...tlsOptions(host, this.#action.tls), ...options, agent })
         : http.request(target, {
             ...options,
             agent,

@@ -1,5 +1,6 @@
-import { type ClientHttp2Session, connect } from 'node:http2'
+import type { ClientHttp2Session } from 'node:http2'
 import { formatAddress } from '../../../base/net/address.ts'
+import { http2Over } from '../../../base/tls/http2.ts'
 import type { AddressGuard, TlsTerms } from '../../../ports/local-services.ts'
 import { dial, dialErrorText, targetOf } from './dial.ts'
 import { failedWith, type Probe, type ProbeResult, foregone } from './probe.ts'
@@ -33,7 +34,7 @@ export function http2Probe({ address, tls, guard, talk, failed }: Conversation):
     // We open the socket ourselves, because a session that is still connecting does not report its end.
     const socket = dial({ ...target, guard, ALPNProtocols: ['h2'] }, tls, () => {
       connected = true
-      const session = connect(authority, { createConnection: () => socket })
+      const session = http2Over(socket, authority)
       session.on('error', fail)
       talk(session, (conclusion) => {
         result ??= conclusion

@@ -1,12 +1,12 @@
 /** Requests to the servers that auth methods depend on. */
 import { once } from 'node:events'
 import * as http from 'node:http'
-import * as https from 'node:https'
 import { setTimeout as delay } from 'node:timers/promises'
 import { agentThrough } from '../../../base/net/proxy-agent.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import { proxyOf } from '../../../base/net/proxy.ts'
 import { trusting } from '../../../base/net/trust.ts'
+import { requestHttps } from '../../../base/tls/https.ts'
 import { authFailure } from './auth-method.ts'
 
 /** For all requests of one question, and the pauses between them. */
@@ -86,7 +86,7 @@ async function send(
   { ca, accept = 'application/json', token, body }: Question,
   signal: AbortSignal,
 ): Promise<http.IncomingMessage> {
-  const { request } = target.protocol === 'https:' ? https : http
+  const request = target.protocol === 'https:' ? requestHttps : http.request
   const outgoing = request(target, {
     method: body ? 'POST' : 'GET',
     agent: agentThrough(proxyOf(target, process.env), target.protocol, trusting(ca || undefined)),

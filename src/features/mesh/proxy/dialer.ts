@@ -1,6 +1,7 @@
 /** Opens mutual TLS connections to instances, and checks who answers. */
 import { connect as connectTcp } from 'node:net'
-import { connect, createSecureContext, type SecureContext } from 'node:tls'
+import type { SecureContext } from 'node:tls'
+import { connectTls, createTlsContext } from '../../../base/tls/sockets.ts'
 import type { Endpoint } from '../watch/proxy-state.ts'
 import type { Choice } from './balancer.ts'
 import { ignore, socketOptions, type Ends } from './relay.ts'
@@ -21,7 +22,7 @@ export class Dialer {
 
   constructor(credentials: Credentials) {
     this.credentials = credentials
-    this.#context = createSecureContext(contextOptions(credentials, 'outgoing'))
+    this.#context = createTlsContext(contextOptions(credentials, 'outgoing'))
   }
 
   /** Resolves when the peer has proved its identity. No byte of the application has been sent by then. */
@@ -32,13 +33,11 @@ export class Dialer {
     return new Promise((resolve, reject) => {
       const transport = connectTcp({ host: endpoint.address, port: endpoint.port, ...socketOptions })
       transport.on('error', ignore)
-      const secure = connect({
+      const secure = connectTls({
         socket: transport,
         secureContext: this.#context,
         servername: sni,
         session: session?.ticket,
-        // Also if NODE_TLS_REJECT_UNAUTHORIZED is set.
-        rejectUnauthorized: true,
         // The certificate has no host name. Its URI is checked below.
         checkServerIdentity: () => undefined,
       })

@@ -1,6 +1,7 @@
 /** Connections from other services: mutual TLS, intentions, and then the local service. */
 import { connect, type Socket } from 'node:net'
-import { createServer, type Server, type TLSSocket } from 'node:tls'
+import type { Server, TLSSocket } from 'node:tls'
+import { createTlsServer } from '../../../base/tls/sockets.ts'
 import { decideConnection } from '../intentions/decision.ts'
 import type { SidecarState } from '../watch/proxy-state.ts'
 import { formatSocket, type InboundPlan } from './plan.ts'
@@ -64,7 +65,7 @@ export class Inbound {
   #newServer(state: SidecarState, { handshakeTimeoutMs: handshakeTimeout, isHttp2 }: InboundPlan): Server {
     const ALPNProtocols = isHttp2 ? ['h2', 'http/1.1'] : undefined
     const options = { requestCert: true, rejectUnauthorized: true, handshakeTimeout, ALPNProtocols }
-    return createServer({ ...contextOptions(state, 'incoming'), ...options }, (secure) =>
+    return createTlsServer({ ...contextOptions(state, 'incoming'), ...options }, (secure) =>
       this.#authorize(secure),
     ).on('tlsClientError', (error: NodeJS.ErrnoException, secure) => {
       // Node.js stores the code of OpenSSL here, or null.

@@ -26,8 +26,6 @@ export function contextOptions(
     cert: leaf.certPem,
     key: leaf.privateKeyPem,
     ca: trustedPem(roots),
-    // A root that users bring need not be self-signed.
-    allowPartialTrustChain: true,
     minVersion,
     maxVersion: /^TLSv1_[012]$/.test(tlsMaxVersion) ? 'TLSv1.2' : 'TLSv1.3',
     ciphers: [tls13Suites, ...allowed].join(':'),

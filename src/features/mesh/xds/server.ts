@@ -1,7 +1,8 @@
 /** The gRPC service `AggregatedDiscoveryService`. */
 import type { Socket } from 'node:net'
-import { TLSSocket } from 'node:tls'
-import { Server, ServerCredentials, status, type Metadata, type ServerDuplexStream } from '@grpc/grpc-js'
+import { Server, status, type Metadata, type ServerDuplexStream } from '@grpc/grpc-js'
+import { plainServer } from '../../../base/tls/grpc.ts'
+import { isTlsSocket } from '../../../base/tls/sockets.ts'
 import { memoryLimitBytes } from '../../../agent/telemetry/heap-limit.ts'
 import { tokenHeader } from '../../../api/rights.ts'
 import { relay } from '../../../consul-rpc/relay.ts'
@@ -89,10 +90,10 @@ export function createXdsServer(
     grpc.register(methodPath(dialect), handle, encode, (bytes) => bytes, 'bidi')
   }
   parts.tools.metrics.gauge('xds.server.streams', () => streams.size)
-  const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure())
+  const injector = grpc.createConnectionInjector(plainServer())
   return {
     take(socket) {
-      if (!socket.destroyed) injector.injectConnection(socket instanceof TLSSocket ? relay(socket) : socket)
+      if (!socket.destroyed) injector.injectConnection(isTlsSocket(socket) ? relay(socket) : socket)
     },
     streams: () => [...streams].flatMap((stream) => stream.status ?? []),
     stop() {

@@ -1,0 +1,7 @@
+/** HTTP/2 clients, which get their TLS from `sockets.ts` instead of opening their own. */
+import { connect, type ClientHttp2Session } from 'node:http2'
+import type { Duplex } from 'node:stream'
+
+export function http2Over(socket: Duplex, authority: URL): ClientHttp2Session {
+  return connect(authority, { createConnection: () => socket })
+}
