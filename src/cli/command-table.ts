@@ -115,6 +115,10 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Change weights, tags or metadata of instances on any host',
     load: async () => (await import('./commands/override.ts')).servicesOverride,
   },
+  'notifications silence': {
+    purpose: 'Hold back notifications about a service or node, or list the silences',
+    load: async () => (await import('./commands/silences.ts')).notificationsSilence,
+  },
   'health history': {
     purpose: 'Print the changes of health',
     load: async () => (await import('./commands/health-history.ts')).healthHistory,

@@ -17,6 +17,7 @@ import type {
   Status,
   StoredQuery,
 } from '../records/catalog.ts'
+import type { NewSilence, Silence } from '../records/cluster.ts'
 import type { Consumer, Consumers, KeyConsumer } from '../records/consumers.ts'
 import type { HealthChange, HealthTimeline } from '../records/history.ts'
 import type { GatewayService } from '../records/mesh.ts'
@@ -196,6 +197,28 @@ const timeText = (time: Date | string | undefined): string | undefined =>
 
 /** Services and their checks. */
 export class Health extends Endpoints {
+  /** All silences of notifications, or that of one service or node. Only in Proconsul. */
+  silences({
+    service,
+    node,
+    ...options
+  }: Partial<Record<'service' | 'node', string>> & ReadOptions = {}): Read<readonly Silence[]> {
+    return this.read(path`/v1/health/silences`, { ...options, query: { service, node, ...options.query } })
+  }
+
+  /** Holds back new notifications about a service or node, and replaces its earlier silence. Only in Proconsul. */
+  silence(silence: NewSilence, options?: RequestOptions): Promise<boolean> {
+    return this.write('PUT', path`/v1/health/silence`, { options, body: silence })
+  }
+
+  /** False if there was no silence. Only in Proconsul. */
+  unsilence(
+    target: { readonly service: string } | { readonly node: string },
+    options?: RequestOptions,
+  ): Promise<boolean> {
+    return this.write('DELETE', path`/v1/health/silence`, { options, query: { ...target } })
+  }
+
   service(name: string, options: HealthOptions = {}): Read<readonly HealthEntry[]> {
     return this.read(path`/v1/health/service/${name}`, healthy(options))
   }

@@ -126,3 +126,23 @@ export interface NotificationStatus {
   /** Why the watch holds notifications back; empty if it does not. */
   readonly Blocked: string
 }
+
+export type NewSilence = ({ readonly Service: string } | { readonly Node: string }) & {
+  readonly Reason: string
+  /** A duration such as `2h`, up to `720h`. */
+  readonly TTL: string
+}
+
+export interface Silence {
+  /** One of the two names is empty. */
+  readonly Service: string
+  readonly Node: string
+  readonly Reason: string
+  readonly SetAt: string
+  readonly ExpiresAt: string
+  /** The token that set it. Its description needs `acl:read`. */
+  readonly AccessorID: string
+  readonly Description: string
+  readonly CreateIndex: number
+  readonly ModifyIndex: number
+}

@@ -17,6 +17,7 @@ export interface Situation {
   readonly failing: readonly Failure[]
   readonly announced: readonly Failure[]
   endingOf(failure: Failure): Ending
+  isSilenced(failure: Failure): boolean
 }
 
 interface Candidate {
@@ -54,7 +55,14 @@ export class Planner {
       dueGroups(candidates, situation.nowMs, Math.min(holdMs, groupWaitMsMax))
         .flatMap(inPortions)
         .map((changes) => ({ event, changes }))
-    return [...drafts('failure', failures, forMs), ...drafts('recovery', recoveries, recoveryForMs)]
+    return [
+      ...drafts(
+        'failure',
+        failures.filter(({ change }) => !situation.isSilenced(change)),
+        forMs,
+      ),
+      ...drafts('recovery', recoveries, recoveryForMs),
+    ]
   }
 
   /** Removes from `unmatched` what still fails. */

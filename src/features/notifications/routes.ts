@@ -1,12 +1,10 @@
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
-import { featureRoutes, type FeatureRoute } from '../../api/routing/route.ts'
-import type { ApiReply } from '../../ports/request.ts'
+import { featureRoutes, sharing, type FeatureRoute, type Run } from '../../api/routing/route.ts'
+import type * as silences from './silences/handlers.ts'
 
-interface NotificationApi {
-  readonly readStatus: () => ApiReply
-}
+type NotificationApi = typeof silences & Readonly<Record<'readStatus', Run<RegistryContext>>>
 
-const { get } = featureRoutes<NotificationApi, RegistryContext>()
+const { get, put, del } = featureRoutes<NotificationApi, RegistryContext>()
 
 export const notificationRoutes: readonly FeatureRoute<NotificationApi, RegistryContext>[] = [
   get('/v1/operator/notifications', (api) => api.readStatus, {
@@ -14,4 +12,19 @@ export const notificationRoutes: readonly FeatureRoute<NotificationApi, Registry
     permission: { resource: 'operator', access: 'read' },
     exposes: ['/v1/operator/autopilot/state'],
   }),
+  get('/v1/health/silences', (api) => api.listSilences, {
+    permission: 'by-record',
+    exposes: ['/v1/health/state/'],
+  }),
+  ...sharing(
+    {
+      permission: 'by-record',
+      isRepeatable: true,
+      exposes: ['/v1/agent/maintenance', '/v1/agent/service/maintenance/'],
+    },
+    [
+      put('/v1/health/silence', (api) => api.setSilence),
+      del('/v1/health/silence', (api) => api.removeSilence),
+    ],
+  ),
 ]

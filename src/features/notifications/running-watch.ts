@@ -9,6 +9,7 @@ import { Planner, type Draft } from './planner.ts'
 import type { Failure } from './records.ts'
 import { Sender, type SenderParts } from './sender.ts'
 import { compileFilter, type HealthWatch } from './settings.ts'
+import { isSilenced } from './silences/table.ts'
 
 export interface WatchParts extends SenderParts {
   /** Undefined selects the agent's default token. Resolves with undefined if access control is disabled. */
@@ -78,6 +79,8 @@ export class RunningWatch {
       {
         nowMs,
         failing,
+        isSilenced: ({ node, serviceName: service }) =>
+          isSilenced(state, { node, service: '' }, nowMs) || isSilenced(state, { node: '', service }, nowMs),
         announced: ledger.announced.where('watch', this.watch.name),
         endingOf: (failure) =>
           isVisible(failure) ? endingOf(state, failure) : { reason: 'excluded', since: 0 },

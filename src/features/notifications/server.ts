@@ -9,12 +9,14 @@ import { differences, publishWatches } from './agreement.ts'
 import type { Notifier, NotifierParts, WatchStatus } from './notifier.ts'
 import { notificationRoutes } from './routes.ts'
 import { notificationSettings } from './settings.ts'
+import { expireSilences } from './silences/expiry.ts'
+import * as silences from './silences/handlers.ts'
 import { announcedTable, queueTable } from './tables.ts'
 
 export const notificationHandlers =
   (status: () => readonly WatchStatus[]): Handlers<RegistryContext> =>
   (core) =>
-    bindFeatureRoutes(notificationRoutes, { readStatus: () => jsonReply(status()) }, core)
+    bindFeatureRoutes(notificationRoutes, { ...silences, readStatus: () => jsonReply(status()) }, core)
 
 export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   const { registry, tools, conditions } = server
@@ -44,7 +46,9 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
     whileLeader() {
       isLeader = true
       void startIfNeeded()
+      const stopExpiry = expireSilences({ registry, ...tools })
       return () => {
+        stopExpiry()
         isLeader = false
         notifier?.stop()
         notifier = undefined

@@ -2,6 +2,7 @@
 import { table, type CommandDeclaration, type Table, type Unstamped } from '../../state/schema/table.ts'
 import { announced, announcedKey, failureOf, messageKey, queued } from './records.ts'
 import type { Announced, Message, Queued } from './records.ts'
+import { silenceTable } from './silences/table.ts'
 
 /** Queues a message, and records what it announces or ends. */
 export interface QueueNotificationCommand {
@@ -94,4 +95,4 @@ export const queueTable: Table<Queued, never, 'watch'> = table<Queued, never, 'w
   decodedAs: 'QueuedNotification',
 })
 
-export const tables: readonly Table[] = [announcedTable, queueTable]
+export const tables: readonly Table[] = [announcedTable, queueTable, silenceTable]

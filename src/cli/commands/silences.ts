@@ -1,0 +1,61 @@
+import { clusterFlags } from '../agent-api.ts'
+import { columns } from '../columns.ts'
+import { agentCommand } from '../command.ts'
+import { Refusal } from '../refusal.ts'
+
+const path = '/v1/health/silence'
+
+interface Silence {
+  readonly Service: string
+  readonly Node: string
+  readonly Reason: string
+  readonly ExpiresAt: string
+  readonly AccessorID: string
+  readonly Description: string
+}
+
+export const notificationsSilence = agentCommand({
+  purpose: 'Holds back new notifications about a service or a node; without a change, lists the silences.',
+  usage: '[flags]',
+  examples: [
+    ['No alarms about a service for two hours', '-service=shop -ttl=2h -reason="database migration"'],
+    ['End the silence of a node now', '-node=host-3 -remove'],
+    ['List all silences', ''],
+  ],
+  flags: {
+    service: { kind: 'text', value: 'NAME', help: 'The service, with its sidecars' },
+    node: { kind: 'text', value: 'NAME', help: 'The node, with its instances' },
+    ttl: { kind: 'text', value: 'DURATION', help: 'How long the silence lasts, e.g. 2h; at most 720h' },
+    reason: { kind: 'text', value: 'TEXT', help: 'Why, for the list of silences' },
+    remove: { kind: 'boolean', help: 'End the silence now' },
+    datacenter: clusterFlags.datacenter,
+  },
+  trouble: 'Error with silences',
+  async run({ flags: { service, node, ttl, reason, remove }, args, api, world }) {
+    if (args.length > 0) throw new Refusal(`Unexpected argument "${args[0]}"; give -service or -node`)
+    const isSetting = ttl !== undefined || reason !== undefined
+    if (!isSetting && !remove)
+      return world.print(table(await api.get<readonly Silence[]>(`${path}s`, { service, node })))
+    if (!service === !node) throw new Refusal('Give either -service or -node')
+    if (isSetting && remove) throw new Refusal('Either give -ttl and -reason, or -remove')
+    if (remove) {
+      const { body } = await api.send('DELETE', path, { query: { service, node } })
+      return world.print(api.read<boolean>(body) ? 'Removed\n' : 'There was no such silence\n')
+    }
+    if (!ttl || !reason) throw new Refusal('A silence needs -ttl and -reason')
+    await api.put(path, { Service: service, Node: node, Reason: reason, TTL: ttl })
+    world.print(`Silenced ${service ? `service ${service}` : `node ${node}`} for ${ttl}\n`)
+  },
+})
+
+function table(all: readonly Silence[]): string {
+  if (all.length === 0) return 'No silences\n'
+  const rows = all.map((each) => [
+    each.Service || '-',
+    each.Node || '-',
+    each.ExpiresAt.replace(/\.\d+Z$/, 'Z'),
+    each.Description || each.AccessorID || '-',
+    each.Reason,
+  ])
+  return columns([['Service', 'Node', 'Ends', 'Set by', 'Reason'], ...rows])
+}

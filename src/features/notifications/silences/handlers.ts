@@ -1,0 +1,112 @@
+/** Sets, lists and removes silences. */
+import type { Call } from '../../../api/call.ts'
+import { countMaxFor } from '../../../api/count-limit.ts'
+import { refuseForeign } from '../../../api/reading/read-options.ts'
+import { read, write, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { seesNode, seesNodes, seesService, type Visibility } from '../../../api/reading/visibility.ts'
+import { jsonReply } from '../../../api/replies.ts'
+import { formatDurationMs } from '../../../base/duration.ts'
+import { failure } from '../../../base/failure.ts'
+import { filterInSteps } from '../../../base/steps.ts'
+import { encodeRows } from '../../../consul-json/encode.ts'
+import type { Authorizer } from '../../../ports/access.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import { decodeBody, duration, each, object, text } from '../../../records/decode.ts'
+import { authorJson } from '../../../state/author.ts'
+import { changeTable } from '../../../state/schema/change-table.ts'
+import { silence, silenceKey, silencesMax, silenceTable, type Silence, type Target } from './table.ts'
+
+const nameLengthMax = 512
+const reasonLengthMax = 1_024
+const ttlMs = { min: 1_000, max: 30 * 86_400_000 }
+
+const readsTokens = (authorizer: Authorizer): boolean => authorizer.allowsAllBelow('acl', 'read', '')
+
+const visibleSilences: Visibility<readonly Silence[]> = {
+  isOpenTo: (authorizer) =>
+    readsTokens(authorizer) && seesNodes(authorizer) && authorizer.allowsAllBelow('service', 'read', ''),
+  lacksRows: (all, part) => part.length < all.length,
+  async partFor(all, authorizer) {
+    const part = await filterInSteps(all, ({ service, node }) =>
+      service === '' ? seesNode(authorizer, node) : seesService(authorizer, service),
+    )
+    return readsTokens(authorizer) ? part : part.map((row) => ({ ...row, description: '' }))
+  },
+}
+
+export function listSilences(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const key = call.query.has('service') || call.query.has('node') ? silenceKey(targetIn(call)) : ''
+  const keep = (row: Silence): boolean => key === '' || silenceKey(row) === key
+  return read(context, call, {
+    query: context.registry.state.table(silenceTable).all(),
+    form: key,
+    visible: visibleSilences,
+    encode: (all) => encodeRows(all.filter(keep), (row) => JSON.stringify(silence.toJson(row))),
+  })
+}
+
+const readBody = object({ ...each(text, 'Service', 'Node', 'Reason'), TTL: duration })
+
+export async function setSilence(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { registry } = context
+  const { Service: service, Node: node, Reason: reason, TTL } = decodeBody(call.request.body, readBody)
+  const target = checked({ service, node }, 'Service or Node')
+  if (reason.trim() === '') refuse('a silence needs a Reason, which tells others why no alarm comes')
+  if (reason.length > reasonLengthMax)
+    refuse(`Reason has ${reason.length} characters; shorten it to ${reasonLengthMax}`)
+  if (TTL < ttlMs.min || TTL > ttlMs.max)
+    refuse(`TTL is ${formatDurationMs(TTL)}; give a duration from "1s" to "720h", such as "2h"`)
+  await authorize(context, call, target)
+  const rows = registry.state.table(silenceTable).rows()
+  const count = rows.size + 1
+  const countMax = countMaxFor(silencesMax, call.rights, { count, isUrgent: () => false })
+  if (count > countMax && !rows.get(silenceKey(target)))
+    refuse(`there are ${rows.size} silences, and at most ${countMax} are allowed; remove some`)
+  const setAt = Math.floor(registry.nowMs())
+  const { AccessorID: accessorId, Description } = authorJson(call.rights.author ?? '\n')
+  const origin = { setAt, expiresAt: setAt + Math.round(TTL), accessorId }
+  const put = { ...target, reason, ...origin, description: Description.toWellFormed() }
+  return write(context, changeTable(silenceTable, [{ put }]))
+}
+
+/** Returns `false` if there was nothing to remove. */
+export async function removeSilence(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const target = targetIn(call)
+  await authorize(context, call, target)
+  const key = silenceKey(target)
+  if (!context.registry.state.table(silenceTable).rows().get(key)) return jsonReply(false)
+  return write(context, changeTable(silenceTable, [{ delete: key }]))
+}
+
+/** Who may put something into maintenance may also silence it. So may operators, who are on call for everything. */
+async function authorize({ registry }: RegistryContext, call: Call, target: Target): Promise<void> {
+  const { rights, request } = call
+  refuseForeign(request, registry.datacenter)
+  await registry.readBarrier('default')
+  if (rights.areOutdated) await rights.renew()
+  const [resource, name] =
+    target.service === '' ? (['node', target.node] as const) : (['service', target.service] as const)
+  if (!rights.allows(resource, 'write', name) && !rights.allows('operator', 'write'))
+    throw rights.refusal(resource, 'write', name)
+}
+
+function targetIn({ query }: Call): Target {
+  return checked(
+    { service: query.first('service') ?? '', node: query.first('node') ?? '' },
+    '?service or ?node',
+  )
+}
+
+function checked(target: Target, fields: string): Target {
+  const { service, node } = target
+  if ((service === '') === (node === ''))
+    refuse(`a silence has one service or one node; give either ${fields}`)
+  if (service.length + node.length > nameLengthMax)
+    refuse(`the name has ${service.length + node.length} characters, and may have ${nameLengthMax}`)
+  if (service === '*' || node === '*') refuse('a silence has no wildcard; give the name of a service or node')
+  return target
+}
+
+function refuse(reason: string): never {
+  throw failure('api.bad-request', { reason })
+}

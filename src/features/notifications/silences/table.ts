@@ -1,0 +1,49 @@
+/** The replicated silences: at most one for each service or node. Pure. */
+import { field, record, stamps } from '../../../records/record.ts'
+import { text, time, type TypeOf } from '../../../records/types.ts'
+import type { StateReader } from '../../../state/index.ts'
+import { table, type Table } from '../../../state/schema/table.ts'
+import { foldCase } from '../../../state/topics.ts'
+
+export const silence = record({
+  /** One of the two names is empty. */
+  service: field('Service', text),
+  node: field('Node', text),
+  reason: field('Reason', text),
+  setAt: field('SetAt', time),
+  expiresAt: field('ExpiresAt', time),
+  /** Empty without access control. */
+  accessorId: field('AccessorID', text),
+  /** Of the token, at that time. */
+  description: field('Description', text),
+  ...stamps,
+})
+export type Silence = TypeOf<typeof silence>
+export type Target = Pick<Silence, 'service' | 'node'>
+
+export const silencesMax = 10_000
+
+export const silenceKey = ({ service, node }: Target): string =>
+  service === '' ? `node ${foldCase(node)}` : `service ${foldCase(service)}`
+
+export const silenceTable: Table<Silence, never, never> = table<Silence>({
+  name: 'silence',
+  record: silence,
+  key: silenceKey,
+  command: 92,
+  snapshotKind: 92,
+  level: 5,
+  consul: 'none',
+  lostAs: 'silences of notifications',
+  decodedAs: 'Silence',
+  // Without them, watches only announce more.
+  isHistory: true,
+  check: ({ service, node }) =>
+    (service === '') === (node === '') ? 'a silence needs either a Service or a Node' : undefined,
+})
+
+/** A silence ends on time, also if the leader has not removed it yet. */
+export function isSilenced(state: StateReader, target: Target, nowMs: number): boolean {
+  const rows = state.table(silenceTable).rows()
+  return rows.size > 0 && (rows.get(silenceKey(target))?.expiresAt ?? 0) > nowMs
+}

@@ -1,0 +1,80 @@
+/** The endpoints of silences, and their end. */
+import { setImmediate } from 'node:timers/promises'
+import { expect, onTestFinished, test } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { expireSilences } from '../../../src/features/notifications/silences/expiry.ts'
+import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+
+const put = 'PUT /v1/health/silence'
+const list = 'GET /v1/health/silences'
+const shop = { Service: 'shop', Reason: 'migration', TTL: '2h' }
+
+async function tokenWith({ ask }: AclWorld, Name: string, Rules: string): Promise<string> {
+  await ask('PUT /v1/acl/policy', { Name, Rules })
+  const { json } = await ask('PUT /v1/acl/token', { Description: Name, Policies: [{ Name }] })
+  return (json as { SecretID: string }).SecretID
+}
+
+test('a silence replaces the earlier one of its target, and can be removed once', async () => {
+  const { ask } = aclWorld()
+  await ask(put, { ...shop, Service: 'SHOP', Reason: 'first' })
+  await ask(put, shop)
+  await ask(put, { Node: 'shop', Reason: 'disks', TTL: '1h' })
+  expect((await ask(`${list}?service=Shop`)).json).toMatchObject([
+    { Service: 'shop', Node: '', Reason: 'migration', ExpiresAt: '2026-12-24T10:00:00Z' },
+  ])
+  expect((await ask('DELETE /v1/health/silence?service=shop')).json).toBe(true)
+  expect((await ask('DELETE /v1/health/silence?service=shop')).json).toBe(false)
+  expect((await ask(list)).json).toMatchObject([{ Node: 'shop' }])
+})
+
+test.each([
+  [{ Service: '' }, 'give either Service or Node'],
+  [{ Node: 'host-1' }, 'give either Service or Node'],
+  [{ Service: '*' }, 'no wildcard'],
+  [{ Service: 'a'.repeat(513) }, 'may have 512'],
+  [{ Reason: ' ' }, 'needs a Reason'],
+  [{ Reason: 'a'.repeat(1_025) }, 'shorten it to 1024'],
+  [{ TTL: undefined }, 'from "1s" to "720h"'],
+  [{ TTL: '721h' }, 'from "1s" to "720h"'],
+])('a silence with %j is refused', async (fields, problem) => {
+  expect(await aclWorld().ask(put, { ...shop, ...fields })).toMatchObject({
+    status: 400,
+    text: expect.stringContaining(problem),
+  })
+})
+
+test('a token silences what it may write, an operator everything, and each sees what it may read', async () => {
+  const world = aclWorld()
+  const { ask } = world
+  const team = await tokenWith(world, 'team', 'service "shop" { policy = "write" }')
+  const operator = await tokenWith(world, 'on-call', 'operator = "write"')
+  const node = { ...shop, Service: '', Node: 'host-1' }
+  expect((await ask(put, shop, team)).status).toBe(200)
+  expect((await ask(put, node, team)).status).toBe(403)
+  expect((await ask(put, { ...shop, Service: 'db' }, team)).status).toBe(403)
+  expect((await ask(put, node, operator)).status).toBe(200)
+  expect((await ask('DELETE /v1/health/silence?node=host-1', '', team)).status).toBe(403)
+  expect((await ask(list, '', team)).json).toMatchObject([{ Service: 'shop', Description: '' }])
+  expect((await ask(list)).json).toMatchObject([{ Description: 'on-call' }, { Description: 'team' }])
+})
+
+test('the leader removes a silence at its end, and then runs no timer', async () => {
+  const { ask, registry } = aclWorld()
+  const clock = new ManualClock()
+  const leader = {
+    state: registry.state,
+    write: registry.write.bind(registry),
+    nowMs: () => registry.nowMs() + clock.nowMs(),
+  }
+  onTestFinished(expireSilences({ registry: leader, clock, log: silentLogger }))
+  await ask(put, { ...shop, TTL: '3s' })
+  const counts: number[] = []
+  for (let second = 0; second < 4; second++) {
+    clock.advance(1_000)
+    await setImmediate()
+    counts.push(((await ask(list)).json as unknown[]).length)
+  }
+  expect([counts, clock.pending]).toEqual([[1, 1, 0, 0], 0])
+})
