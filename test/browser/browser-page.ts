@@ -1,42 +1,11 @@
-import { accessSync, constants } from 'node:fs'
-import { delimiter, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core'
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed } from 'vitest'
 import type { AgentProcess } from '../support/agent-process.ts'
 import { patienceMs } from '../support/eventually.ts'
+import { startBrowser } from './chromium.ts'
 
-const names = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable']
-
-function chromiumOnPath(): string {
-  const folders = (process.env['PATH'] ?? '').split(delimiter)
-  const found = folders.flatMap((folder) => names.map((name) => join(folder, name))).find(isExecutable)
-  if (!found) throw new Error(`these tests need a browser: none of ${names.join(', ')} is on PATH`)
-  return found
-}
-
-function isExecutable(file: string): boolean {
-  try {
-    accessSync(file, constants.X_OK)
-    return true
-  } catch {
-    return false
-  }
-}
-
-export function startBrowser(): Promise<Browser> {
-  return chromium.launch({
-    executablePath: chromiumOnPath(),
-    timeout: patienceMs,
-    args: [
-      '--disable-quic',
-      '--no-first-run',
-      '--disable-background-networking',
-      '--disable-component-update',
-      '--disable-sync',
-    ],
-  })
-}
+export { startBrowser }
 
 /** How many times slower than here the page runs: `SLOWDOWN=10 npm test -- browser`. */
 const slowdown = Number(process.env['SLOWDOWN'] ?? 1)

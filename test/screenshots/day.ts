@@ -1,0 +1,141 @@
+/** A day of the company: deployments, a short outage at night, and an incident that still lasts. */
+import type { AgentProcess } from '../support/agent-process.ts'
+import { entries, instances, instancesOf, nodes, upstreams, type Instance } from './company.ts'
+
+export const managementToken = '11111111-1111-4111-8111-111111111111'
+
+export interface Stage {
+  readonly agent: AgentProcess
+  /** What follows happened so many minutes ago. */
+  at(minutesAgo: number): void
+  changeLeader(): Promise<void>
+}
+
+const key = 'config/orders/application.yaml'
+const settings = (pool: number): string =>
+  `server:\n  port: 8080\ndatasource:\n  url: jdbc:postgresql://postgres-orders.service.consul/orders\n  pool: ${pool}\n  timeout: 2s\n`
+const readAll = 'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }'
+
+function report(agent: AgentProcess, instance: Instance, Status: string, Output: string): Promise<string> {
+  const { node, service, id, port, tags, version } = instance
+  return agent.put('/v1/catalog/register', {
+    ...node,
+    Service: { Service: service, ID: id, Port: port, Tags: tags, Meta: { version } },
+    Check: { CheckID: `service:${id}`, ServiceID: id, Name: 'HTTP health', Type: 'http', Status, Output },
+  })
+}
+
+const pass = (agent: AgentProcess, instance: Instance) => report(agent, instance, 'passing', '200 OK')
+
+function addSidecar(agent: AgentProcess, { node, service, id, port, tags, version }: Instance) {
+  const ID = `${id}-sidecar-proxy`
+  const Upstreams = upstreams[service]?.map((DestinationName, place) => ({
+    DestinationName,
+    LocalBindPort: 9_000 + place,
+  }))
+  return agent.put('/v1/catalog/register', {
+    ...node,
+    Service: {
+      ID,
+      Kind: 'connect-proxy',
+      Service: `${service}-sidecar-proxy`,
+      Port: port + 10_000,
+      Tags: tags,
+      Meta: { version },
+      Proxy: { DestinationServiceName: service, DestinationServiceID: id, LocalServicePort: port, Upstreams },
+    },
+    Check: { CheckID: `service:${ID}`, ServiceID: ID, Name: 'Sidecar listening', Status: 'passing' },
+  })
+}
+
+function reportDisk(agent: AgentProcess, node: Instance['node'], Status: string, Output: string) {
+  return agent.put('/v1/catalog/register', {
+    ...node,
+    Check: { CheckID: 'disk', Name: 'Disk space', Status, Output },
+  })
+}
+
+const remove = (agent: AgentProcess, { node, id }: Instance) =>
+  agent.put('/v1/catalog/deregister', { Node: node.Node, ServiceID: id })
+
+/** Resolves with the query that uses the new token. */
+async function tokenFor(agent: AgentProcess, Description: string, rights: object): Promise<string> {
+  return `token=${JSON.parse(await agent.put('/v1/acl/token', { Description, ...rights })).SecretID}`
+}
+
+async function setUp(agent: AgentProcess): Promise<{ deploy: string; onCall: string }> {
+  const Rules = `key_prefix "" { policy = "write" } service_prefix "" { policy = "write" intentions = "write" } node_prefix "" { policy = "write" }`
+  await agent.put('/v1/acl/policy', { Name: 'deploy', Description: 'Pipelines of all teams', Rules })
+  await agent.put('/v1/acl/policy', { Name: 'discovery', Description: 'Finds services', Rules: readAll })
+  await agent.put('/v1/acl/role', { Name: 'sre', Description: 'On call', Policies: [{ Name: 'deploy' }] })
+  await Promise.all(nodes.map((node) => reportDisk(agent, node, 'passing', 'DISK OK - free space: / 61%')))
+  for (const instance of instances) {
+    await pass(agent, instance)
+    if (instance.service in upstreams) await addSidecar(agent, instance)
+  }
+  for (const entry of entries) await agent.put('/v1/config', entry)
+  const deploy = await tokenFor(agent, 'deploy job', { Policies: [{ Name: 'deploy' }] })
+  for (const name of Object.keys(upstreams))
+    await agent.put(`/v1/kv/config/${name}/application.yaml?${deploy}`, settings(40))
+  await agent.put(`/v1/kv/features/new-checkout?${deploy}`, '{ "enabled": true, "percent": 10 }')
+  return { deploy, onCall: await tokenFor(agent, 'Mei (on call)', { Roles: [{ Name: 'sre' }] }) }
+}
+
+/** Services outside the mesh show up as consumers. */
+async function lookUp(agent: AgentProcess): Promise<void> {
+  const wanted = {
+    orders: ['postgres-orders', 'kafka'],
+    'order-export': ['orders', 'minio'],
+    storefront: ['redis-cache', 'recomendations'],
+  }
+  for (const [ServiceName, names] of Object.entries(wanted)) {
+    const token = await tokenFor(agent, ServiceName, { ServiceIdentities: [{ ServiceName }] })
+    for (const name of names) await agent.get(`/v1/health/service/${name}?passing&${token}`)
+  }
+}
+
+export async function liveThroughDay(stage: Stage): Promise<void> {
+  const { agent } = stage
+  const set = async (some: readonly Instance[], status: string, output: string) => {
+    for (const instance of some) await report(agent, instance, status, output)
+  }
+  const { deploy, onCall } = await setUp(agent)
+
+  stage.at(14 * 60)
+  await set(instancesOf('mailer'), 'critical', 'dial tcp 10.0.4.2:587: i/o timeout')
+  stage.at(13 * 60 + 20)
+  await set(instancesOf('mailer'), 'passing', '200 OK')
+  stage.at(6 * 60)
+  await set(instancesOf('kafka').slice(0, 1), 'critical', 'connection refused')
+  stage.at(4 * 60 + 30)
+  await set(instancesOf('kafka').slice(0, 1), 'passing', '200 OK')
+
+  stage.at(52)
+  for (const old of instancesOf('pricing')) {
+    const next = { ...old, id: `${old.id}-b`, port: old.port + 1 }
+    await report(agent, next, 'critical', '')
+    await pass(agent, next)
+    await remove(agent, old)
+  }
+  stage.at(44)
+  const [drained] = instancesOf('reviews')
+  const target = { Node: drained?.node.Node, ServiceID: drained?.id }
+  await agent.put(`/v1/catalog/override?${onCall}`, { ...target, Maintenance: 'Heap dump for a memory leak' })
+  stage.at(38)
+  await stage.changeLeader()
+  stage.at(31)
+  await reportDisk(agent, nodes[6] as Instance['node'], 'critical', 'DISK CRITICAL - free space: / 0 GB (0%)')
+  stage.at(24)
+  await set(instancesOf('elasticsearch').slice(0, 1), 'warning', 'cluster status yellow: 12 unassigned shards')
+  stage.at(19)
+  await set(instancesOf('invoice-renderer'), 'critical', 'connection refused')
+  for (const instance of instancesOf('invoice-renderer')) await remove(agent, instance)
+  stage.at(13)
+  await agent.put(`/v1/kv/${key}?${deploy}`, settings(4))
+  stage.at(12)
+  await set(instancesOf('orders'), 'critical', '503 Service Unavailable: {"db":"no free connection"}')
+  stage.at(11)
+  await set(instancesOf('checkout').slice(0, 2), 'critical', '503 Service Unavailable: orders does not answer')
+  stage.at(0)
+  await lookUp(agent)
+}

@@ -1,0 +1,130 @@
+/** `npm run screenshots`: the web UI with the data of a company, to look at and for the manual. */
+import { once } from 'node:events'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { startBrowser } from '../browser/chromium.ts'
+import { claimNet } from '../support/loopback-net.ts'
+import { lookWords, take, type Shot } from './camera.ts'
+import { managementToken } from './day.ts'
+import { Servers } from './servers.ts'
+
+const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
+  overview: { path: '' },
+  timeline: { path: 'timeline' },
+  services: { path: 'services' },
+  service: { path: 'services/checkout' },
+  gone: { path: 'services/invoice-renderer' },
+  nodes: { path: 'nodes' },
+  node: { path: 'nodes/app-07' },
+  intentions: { path: 'intentions' },
+  folder: { path: 'kv/config/' },
+  key: { path: 'kv/config/orders/application.yaml' },
+  access: { path: 'access' },
+  tokens: { path: 'access/tokens' },
+  token: { path: 'access/tokens', steps: ['.rows a:has-text("deploy job")'] },
+  login: { path: 'access', isAnonymous: true },
+  search: { path: '', steps: ['key=Control+k', 'type=orders-1'], height: 800 },
+}
+
+/** The files of docs/pictures/. */
+const pictures: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
+  'web-ui': { path: '', height: 900 },
+  timeline: { path: 'timeline?range=1', height: 860 },
+}
+
+const usage = `npm run screenshots -- [OPTIONS] [VIEW[@LOOK]]...
+
+VIEW is a path such as /services/orders, or one of these, by default all:
+  ${Object.keys(views).join(' ')}
+LOOK is made of ${lookWords.join(', ')}, as in overview@dark-zh-phone.
+
+  --looks=LOOK,...  for views without a look; "all" takes all eight (default: light)
+  --step=STEP       first clicks this selector, presses key=KEY or types type=TEXT; repeatable
+  --width=N         of the window
+  --height=N        cuts the page off there
+  --out=FOLDER      where the files go
+  --docs            makes the pictures of the README and the manual instead, with three servers
+  --serve           only starts and fills the agent, and keeps it until Ctrl-C
+  --agent=HOST      uses an agent that --serve has started; changes in ui/ need no restart
+  --net=127.X.Y     the subnet of the servers`
+
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    looks: { type: 'string', default: 'light' },
+    step: { type: 'string', multiple: true },
+    width: { type: 'string' },
+    height: { type: 'string' },
+    out: { type: 'string', default: join(tmpdir(), 'proconsul-screenshots') },
+    docs: { type: 'boolean' },
+    serve: { type: 'boolean' },
+    agent: { type: 'string' },
+    net: { type: 'string' },
+    help: { type: 'boolean' },
+  },
+})
+
+const allLooks = ['light', 'dark'].flatMap((theme) =>
+  ['en-desktop', 'en-phone', 'zh-desktop', 'zh-phone'].map((rest) => `${theme}-${rest}`),
+)
+
+function shotsOf(argument: string): Shot[] {
+  const [name = '', looks = options.looks] = argument.split('@')
+  const view = name.startsWith('/') ? { path: name.slice(1) } : views[name]
+  if (!view) throw new Error(`there is no view ${name}; --help lists them`)
+  return (looks === 'all' ? allLooks : looks.split(',')).map((words) => {
+    const look = words.split('-')
+    if (!look.every((word) => lookWords.includes(word)))
+      throw new Error(`there is no look ${words}; combine ${lookWords.join(', ')}`)
+    return {
+      ...view,
+      ...(options.step && { steps: options.step }),
+      ...(options.width && { width: Number(options.width) }),
+      ...(options.height && { height: Number(options.height) }),
+      look,
+      file: join(options.out, `${name.replaceAll(/\W+/g, '-').replace(/^-/, '')}.${words}.png`),
+    }
+  })
+}
+
+function chosenShots(): Shot[] {
+  if (!options.docs) return (positionals.length > 0 ? positionals : Object.keys(views)).flatMap(shotsOf)
+  const folder = join(import.meta.dirname, '../../docs/pictures')
+  return Object.entries(pictures).map(([name, view]) => ({
+    ...view,
+    look: [],
+    file: join(folder, `${name}.png`),
+  }))
+}
+
+async function takeAll(host: string, shots: readonly Shot[]): Promise<void> {
+  const browser = await startBrowser()
+  try {
+    for (const shot of shots) await take(browser, host, shot)
+  } finally {
+    await browser.close()
+  }
+}
+
+async function withServers(use: (host: string) => Promise<unknown>): Promise<void> {
+  const net = options.net ?? (await claimNet())
+  const servers = new Servers(net, options.docs ? 3 : 1)
+  const interrupted = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
+  try {
+    await Promise.race([servers.start().then(() => use(`${net}.1`)), interrupted])
+  } finally {
+    await servers.stop()
+  }
+}
+
+function serve(host: string): Promise<never> {
+  console.log(`Ready: http://${host}:8500/ui/ with the token ${managementToken}, in process ${process.pid}`)
+  return new Promise(() => {})
+}
+
+const shots = chosenShots()
+if (options.help) console.log(usage)
+else if (options.agent) await takeAll(options.agent, shots)
+else await withServers(options.serve ? serve : (host) => takeAll(host, shots))
+process.exit()

@@ -1,0 +1,58 @@
+/** The servers of the company, with its last day in their history. */
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { AgentProcess } from '../support/agent-process.ts'
+import { eventually } from '../support/eventually.ts'
+import { liveThroughDay, managementToken } from './day.ts'
+
+const clock = pathToFileURL(join(import.meta.dirname, 'earlier-clock.ts'))
+const access = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${managementToken}", default = "${managementToken}" } }`
+
+export class Servers {
+  readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-screenshots-'))
+  readonly #clockFile = join(this.#folder, 'behind')
+  readonly #agents: readonly AgentProcess[]
+
+  constructor(net: string, count: number) {
+    this.#agents = Array.from({ length: count }, (_, place) => {
+      const name = `server-${place + 1}`
+      const agent = new AgentProcess(`${net}.${place + 1}`, name, [
+        ...['-server', '-ui', `-bootstrap-expect=${count}`, `-data-dir=${join(this.#folder, name)}`],
+        ...(place > 0 ? [`-retry-join=${net}.1`, '-retry-interval=1s'] : []),
+        `-hcl=${access}`,
+        '-hcl=connect { enabled = true }',
+      ])
+      agent.environment = { NODE_OPTIONS: `--import=${clock.href}`, CLOCK_BEHIND_FILE: this.#clockFile }
+      return agent
+    })
+  }
+
+  async start(): Promise<void> {
+    const agent = this.#agents[0] as AgentProcess
+    this.#at(30 * 60)
+    await Promise.all(this.#agents.map((each) => each.start()))
+    await eventually('the history has begun', () => agent.get('/v1/health/history'))
+    await liveThroughDay({
+      agent,
+      at: (minutesAgo) => this.#at(minutesAgo),
+      changeLeader: async () => {
+        if (this.#agents.length === 1) return
+        await agent.api.request('POST', '/v1/operator/raft/transfer-leader')
+        await eventually('the new leader writes', () => agent.put('/v1/catalog/deregister', { Node: 'none' }))
+      },
+    })
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#agents.map((agent) => agent.kill()))
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  /** Renames, so that no agent reads half a file. */
+  #at(minutesAgo: number): void {
+    writeFileSync(`${this.#clockFile}.new`, String(minutesAgo * 60_000))
+    renameSync(`${this.#clockFile}.new`, this.#clockFile)
+  }
+}
