@@ -1,4 +1,5 @@
 /** The parts of the agent's responses that the page uses. */
+import type { State } from './parts/vocabulary.js'
 
 export type Status = 'passing' | 'warning' | 'critical'
 
@@ -281,11 +282,27 @@ export interface Timeline {
   Node: string
   ServiceID: string
   ServiceName: string
-  Status: Status | 'maintenance'
+  /** Empty for a service without instances. */
+  Status: RecordedStatus
   Since: string
   SinceIsExact: boolean
   Strip: string
+  Checks?: { CheckID: string; Status: RecordedStatus }[]
+  /** Servers of release 0.4.0 omit this and what follows. */
+  State?: State
+  StateSince?: string
+  Instances?: Record<
+    'Total' | 'Healthy' | 'Passing' | 'Warning' | 'Critical' | 'Starting' | 'Maintenance',
+    number
+  >
+  /** How the last instance of a service ended. */
+  Gone?: { Time: string; Node: string; ServiceID: string; Cause: Ending; ExitCode?: number; Output: string }
 }
+
+export type RecordedStatus = Status | 'starting' | 'maintenance' | ''
+
+/** Why an instance left. Empty for an ordinary deregistration. */
+export type Ending = 'crashed' | 'failing' | 'node-failed' | 'stopped' | ''
 
 /** A row of `/v1/catalog/consumers/:name`, `key-consumers/:key` or `missing-services`. */
 export interface Consumer {

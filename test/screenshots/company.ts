@@ -1,6 +1,7 @@
 /** What an online shop runs: 60 services on 20 nodes, some of them in the mesh. */
 
-const names = `api-gateway storefront checkout cart orders payments inventory catalog-search user-profile auth-service
+const names =
+  `api-gateway storefront checkout cart orders payments inventory catalog-search user-profile auth-service
   fraud-detection shipping-quotes tax-calculator recommendations pricing promotions reviews wishlist invoice-renderer mailer
   sms-sender push-notifications image-resizer cdn-purger geo-lookup currency-rates returns-portal warehouse-sync loyalty-points
   gift-cards admin-console feature-flags session-store audit-log sitemap-builder order-export partner-api webhooks
@@ -34,8 +35,11 @@ const sizes: Readonly<Record<string, number>> = {
 
 const nodeNames = [
   ...Array.from({ length: 15 }, (_, place) => `app-${String(place + 1).padStart(2, '0')}`),
-  ...['db-01', 'db-02', 'edge-01'],
-  ...['ip-10-0-1-29.eu-central-1.compute.internal', 'ip-10-0-1-30.eu-central-1.compute.internal'],
+  'db-01',
+  'db-02',
+  'edge-01',
+  'ip-10-0-1-29.eu-central-1.compute.internal',
+  'ip-10-0-1-30.eu-central-1.compute.internal',
 ]
 
 export const nodes = nodeNames.map((Node, place) => ({

@@ -126,7 +126,11 @@ export async function liveThroughDay(stage: Stage): Promise<void> {
   stage.at(31)
   await reportDisk(agent, nodes[6] as Instance['node'], 'critical', 'DISK CRITICAL - free space: / 0 GB (0%)')
   stage.at(24)
-  await set(instancesOf('elasticsearch').slice(0, 1), 'warning', 'cluster status yellow: 12 unassigned shards')
+  await set(
+    instancesOf('elasticsearch').slice(0, 1),
+    'warning',
+    'cluster status yellow: 12 unassigned shards',
+  )
   stage.at(19)
   await set(instancesOf('invoice-renderer'), 'critical', 'connection refused')
   for (const instance of instancesOf('invoice-renderer')) await remove(agent, instance)
@@ -135,7 +139,11 @@ export async function liveThroughDay(stage: Stage): Promise<void> {
   stage.at(12)
   await set(instancesOf('orders'), 'critical', '503 Service Unavailable: {"db":"no free connection"}')
   stage.at(11)
-  await set(instancesOf('checkout').slice(0, 2), 'critical', '503 Service Unavailable: orders does not answer')
+  await set(
+    instancesOf('checkout').slice(0, 2),
+    'critical',
+    '503 Service Unavailable: orders does not answer',
+  )
   stage.at(0)
   await lookUp(agent)
 }

@@ -19,7 +19,10 @@ export class Servers {
     this.#agents = Array.from({ length: count }, (_, place) => {
       const name = `server-${place + 1}`
       const agent = new AgentProcess(`${net}.${place + 1}`, name, [
-        ...['-server', '-ui', `-bootstrap-expect=${count}`, `-data-dir=${join(this.#folder, name)}`],
+        '-server',
+        '-ui',
+        `-bootstrap-expect=${count}`,
+        `-data-dir=${join(this.#folder, name)}`,
         ...(place > 0 ? [`-retry-join=${net}.1`, '-retry-interval=1s'] : []),
         `-hcl=${access}`,
         '-hcl=connect { enabled = true }',

@@ -73,7 +73,10 @@ export function since({ Node, Status, Since, SinceIsExact }) {
   const began = new Date(Since)
   const length = lengthOf(clusterNow() - began.getTime())
   // A service has this status also if some of its instances are critical.
-  const phrase = Node === '' && Status === 'warning' ? 'degradedFor' : phrases[Status]
+  const phrase =
+    Node === '' && Status === 'warning'
+      ? 'degradedFor'
+      : phrases[/** @type {keyof typeof phrases} */ (Status)]
   return h(
     'time.since',
     { class: `is-${Status[0]}`, datetime: Since, title: say('since', { time: dateOf(began) }) },

@@ -2,16 +2,14 @@
 import { statuses } from './counts.js'
 import { h } from './dom.js'
 import { duration, say, sentence, verbatim } from './language.js'
+import { stateMark as mark } from './states.js'
 
 /**
- * @import { Status, Check } from '../answers.d.ts'
+ * @import { Check } from '../answers.d.ts'
  * @import { Counts } from './counts.js'
  */
 
-/** @param {Status} status @param {string} [title] empty if the word is beside it */
-export function mark(status, title = say(status)) {
-  return h('i.mark', { class: status, ...(title ? { role: 'img', 'aria-label': title } : {}) })
-}
+export { mark }
 
 /** @param {Counts} counts */
 export function bar(counts) {

@@ -6,7 +6,8 @@ import { reloadAt } from './focus.js'
  * @import { Child } from './dom.js'
  * @import { texts as english } from '../texts/en.js'
  * @import { texts as ofMesh } from '../texts/mesh/en.js'
- * @typedef {typeof english & typeof ofMesh} Texts
+ * @import { texts as ofHealth } from '../texts/health/en.js'
+ * @typedef {typeof english & typeof ofHealth & typeof ofMesh} Texts
  * @typedef {string | { one?: string, other: string }} Text with `one`, `other` is for all other counts
  * @typedef {Readonly<Record<keyof typeof english, Text>>} Translation
  */
@@ -27,8 +28,9 @@ export const language =
 const locale = navigator.languages.find((tag) => tag.startsWith(language)) ?? language
 document.documentElement.lang = language === 'zh' ? 'zh-CN' : language
 
-/** @type {{ texts: Readonly<Record<string, Text>> }} */
-const { texts } = await import(`../texts/${language}.js`)
+const parts = await Promise.all([import(`../texts/${language}.js`), import(`../texts/health/${language}.js`)])
+/** @type {Readonly<Record<string, Text>>} */
+const texts = { ...parts[0].texts, ...parts[1].texts }
 const plural = new Intl.PluralRules(language)
 const numbers = new Intl.NumberFormat(locale)
 const percents = new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 1 })

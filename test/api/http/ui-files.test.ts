@@ -14,11 +14,10 @@ function referencesOf(path: string, text: string): string[] {
 
 test('every file that the page refers to is served', async () => {
   const files = await loadUiFiles()
-  const languages = ['/ui/texts/en.js', '/ui/texts/zh.js']
   const own = [...files].filter(([path]) => !path.startsWith('/ui/yaml/'))
   const wanted = own
     .flatMap(([path, { body }]) => referencesOf(path, body.toString()))
-    .flatMap((path) => (path.includes('$') ? languages : [path]))
+    .flatMap((path) => ['en', 'zh'].map((language) => path.replace(/\$.*\.js$/, `${language}.js`)))
     .filter((path) => !path.endsWith('.ts'))
   expect(files.has('/ui/yaml/index.js')).toBe(true)
   expect(new Set(wanted).size).toBeGreaterThan(10)
@@ -30,7 +29,7 @@ test('every file that the page refers to is served', async () => {
 
 test('what the page loads at first is small', async () => {
   const files = await loadUiFiles()
-  const loaded = new Set(['/ui/texts/en.js'])
+  const loaded = new Set(['/ui/texts/en.js', '/ui/texts/health/en.js'])
   const visit = (path: string): void => {
     const text = files.get(path)?.body.toString()
     if (text === undefined || loaded.has(path)) return
@@ -40,7 +39,7 @@ test('what the page loads at first is small', async () => {
   visit('/ui/')
   expect(loaded.size).toBeGreaterThan(10)
   const sizes = [...loaded].map((path) => gzipSync(files.get(path)?.body ?? '').length)
-  expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(75_000)
+  expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(100_000)
 })
 
 test('every path below /ui/ is the page, which may load nothing from elsewhere', async () => {

@@ -1,0 +1,67 @@
+/** The words for health. The servers decide which one applies; counts only stand in where they do not say. */
+
+/**
+ * @import { Check, Timeline } from '../answers.d.ts'
+ * @typedef {'gone' | 'down' | 'flapping' | 'degraded' | 'starting' | 'maintenance' | 'passing'} ServiceState
+ * @typedef {ServiceState | 'critical' | 'warning'} State of a service, instance, node or check
+ */
+
+/** Worst first. @type {readonly State[]} */
+export const states = [
+  'gone',
+  'down',
+  'critical',
+  'flapping',
+  'degraded',
+  'warning',
+  'starting',
+  'maintenance',
+  'passing',
+]
+
+/** The worst has the lowest. @param {State} state */
+export const rankOf = (state) => states.indexOf(state)
+
+/** @param {readonly State[]} some */
+export const worstState = (some) => states.find((state) => some.includes(state)) ?? 'passing'
+
+/** Starting and maintenance are no failures. @param {State} state */
+export const isFailure = (state) => rankOf(state) < rankOf('starting')
+
+/** It takes no traffic, although it should. Only this is red. @param {State} state */
+export const isOutage = (state) => rankOf(state) < rankOf('flapping')
+
+/** Servers of release 0.4.0 only have a status. @param {Timeline} timeline @returns {State} */
+export function stateOf({ Node, Status, State }) {
+  if (State) return State
+  if (Node === '' && Status === 'critical') return 'down'
+  return Node === '' && Status === 'warning' ? 'degraded' : Status || 'gone'
+}
+
+/**
+ * Of a service whose timeline the reader does not get.
+ *
+ * @param {Readonly<Partial<Record<'passing' | 'warning' | 'critical' | 'maintenance', number>>>} instances
+ * @returns {ServiceState}
+ */
+export function stateOfCounts({ passing = 0, warning = 0, critical = 0, maintenance = 0 }) {
+  if (passing + warning === 0) return critical > 0 ? 'down' : maintenance > 0 ? 'maintenance' : 'passing'
+  return warning + critical > 0 ? 'degraded' : 'passing'
+}
+
+/** The API shows maintenance as a critical check. @param {Pick<Check, 'CheckID'>} check */
+export const isMaintenance = ({ CheckID }) => /^_(?:node_maintenance$|service_maintenance:)/.test(CheckID)
+
+/**
+ * Of an instance or a node. Only its timeline knows whether it starts or flaps.
+ *
+ * @param {readonly Check[]} checks
+ * @param {Timeline} [timeline]
+ * @returns {State}
+ */
+export function stateOfChecks(checks, timeline) {
+  if (checks.some(isMaintenance)) return 'maintenance'
+  if (timeline?.State === 'flapping') return 'flapping'
+  const status = worstState(checks.map(({ Status }) => Status))
+  return status === 'critical' && timeline?.Status === 'starting' ? 'starting' : status
+}
