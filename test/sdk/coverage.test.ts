@@ -93,6 +93,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     leafCertificate: ['a'],
     heldCertificates: [],
     xdsStreams: [],
+    explainConnection: [{ source: 'a', destination: 'b' }],
     authorizeConnection: [connection],
   },
   catalog: {

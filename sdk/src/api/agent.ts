@@ -8,7 +8,7 @@ import type {
   Status,
 } from '../records/catalog.ts'
 import type { AgentMetrics, AgentSelf, AgentVersion, CertificateRoots, Member } from '../records/cluster.ts'
-import type { HeldCertificate, LeafCertificate, XdsStream } from '../records/mesh.ts'
+import type { Explanation, HeldCertificate, LeafCertificate, XdsStream } from '../records/mesh.ts'
 import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
@@ -231,6 +231,24 @@ export class Agent extends Endpoints {
   /** The proxies that get their configuration from this agent. Not in Consul. */
   xdsStreams(options?: ReadOptions): Read<readonly XdsStream[]> {
     return this.read(path`/v1/agent/connect/xds`, options)
+  }
+
+  /** Whether one service can reach another through the mesh, and why. Not in Consul. */
+  explainConnection(
+    call: {
+      readonly source: string
+      readonly destination: string
+      /** With any of these three, the question is about one HTTP request. */
+      readonly method?: string
+      readonly path?: string
+      readonly headers?: Readonly<Record<string, string>>
+    },
+    options: ReadOptions = {},
+  ): Read<Explanation> {
+    const { headers = {}, ...others } = call
+    const header = Object.entries(headers).map(([name, value]) => `${name}:${value}`)
+    const query = { ...others, header, ...options.query }
+    return this.read(path`/v1/agent/connect/explain`, { ...options, query })
   }
 
   /** Whether intentions allow a caller. Verify its certificate first. */

@@ -159,6 +159,21 @@ export interface GatewayService extends MeshRecord {
   readonly FromWildcard?: boolean
 }
 
+/** Whether one service can reach another. */
+export interface Explanation {
+  readonly Source: string
+  readonly Destination: string
+  readonly Verdict: 'yes' | 'partly' | 'no' | 'unknown'
+  readonly Findings: readonly {
+    /** Such as `intention`. Later releases may add topics. */
+    readonly Topic: string
+    readonly Status: 'ok' | 'warning' | 'partly' | 'failed' | 'unknown' | 'unchecked'
+    readonly Message: string
+    /** Empty if there is none. */
+    readonly Remedy: string
+  }[]
+}
+
 /** The connection of an Envoy or a gRPC program to its agent. */
 export interface XdsStream extends MeshRecord {
   readonly ProxyID: string

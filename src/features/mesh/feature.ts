@@ -4,6 +4,7 @@ import { certificateAuthority } from './ca/feature.ts'
 import { meshCatalog } from './catalog/feature.ts'
 import { discoveryChain } from './chain/feature.ts'
 import { configEntries } from './entries/feature.ts'
+import { explanations } from './explain/feature.ts'
 import { intentions } from './intentions/feature.ts'
 import { sidecars } from './sidecars/feature.ts'
 import { xds } from './xds/feature.ts'
@@ -16,4 +17,5 @@ export const mesh: readonly Feature[] = [
   meshCatalog,
   sidecars,
   xds,
+  explanations,
 ]

@@ -77,7 +77,7 @@ afterAll(async () => {
 
 test('it names the default and its origin, and signs no leaf', async () => {
   const text = await explain('web db')
-  expect(text).toMatch(/^1 No: web cannot reach db\./)
+  expect(text).toMatch(/^1 No: web cannot reach db/)
   expect(text).toContain(
     'none matches web => db, so the default denies it (acl.default_policy of this agent)',
   )
@@ -217,11 +217,12 @@ test('what a token may not read is unknown', async () => {
     await tokenWith('no-nodes', services),
     await tokenWith('web', 'service_prefix "web" { policy = "read" } node_prefix "" { policy = "read" }'),
   ]
-  for (const token of [...narrow, '', 'aaaaaaaa-0000-4000-8000-00000000dead']) {
+  for (const token of [...narrow, '']) {
     const text = await explain('web db', token)
     expect(text).toMatch(/^2 Unknown/)
     expect(text).not.toMatch(/FAILED|not in the catalog/)
   }
+  expect(await explain('web db', 'aaaaaaaa-0000-4000-8000-00000000dead')).toMatch(/^2 Error.*ACL not found/)
 })
 
 test.each([

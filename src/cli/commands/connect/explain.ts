@@ -1,10 +1,18 @@
+import { Cancellation } from '../../../base/cancellation.ts'
 import { printable } from '../../../base/syntax/printable.ts'
 import type { FlagValues } from '../../../config/flags.ts'
-import type { Finding, Question, Request } from '../../../features/mesh/explain/facts.ts'
+import type { Question } from '../../../features/mesh/explain/facts.ts'
+import { explainPath } from '../../../features/mesh/explain/feature.ts'
 import { gather } from '../../../features/mesh/explain/gather.ts'
-import { explain as explainFacts, type Explanation } from '../../../features/mesh/explain/verdict.ts'
-import type { ApiHandler } from '../../../ports/request.ts'
-import { clusterFlags, tokenOf, type reachFlags } from '../../agent-api.ts'
+import {
+  explanationJson,
+  type ExplanationJson,
+  type FindingJson,
+} from '../../../features/mesh/explain/json.ts'
+import { questionOf, type Asked } from '../../../features/mesh/explain/question.ts'
+import { explain as explainFacts } from '../../../features/mesh/explain/verdict.ts'
+import { systemTimers } from '../../../follow/follow.ts'
+import { clusterFlags, tokenOf, type AgentApi, type reachFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Command } from '../../command.ts'
 import { Refusal } from '../../refusal.ts'
@@ -26,8 +34,8 @@ const ownFlags = {
 } as const
 
 const exitCodes = { yes: 0, no: 1, partly: 1, unknown: 2 } as const
-/** Longer than an agent waits for a leader. */
-const answerWithinMs = 20_000
+/** Longer than an agent needs to check the token and to explain. */
+const answerWithinMs = 30_000
 
 const command = agentCommand({
   purpose:
@@ -40,18 +48,18 @@ const command = agentCommand({
   flags: ownFlags,
   trouble: 'Error explaining the connection',
   async run({ flags, args, api, world }) {
-    const question = questionOf(args, flags)
-    const { format = 'pretty' } = flags
+    const [source, destination] = args
+    if (args.length !== 2 || !source || !destination)
+      throw new Refusal("Error: give the flags and then two services, such as 'connect explain web db'")
+    const { format = 'pretty', method, path, header } = flags
+    const asked = { source, destination, method, path, header }
+    const question = checked(asked)
     if (format !== 'pretty' && format !== 'json')
       throw new Refusal(`-format=${format}: expected pretty or json`)
-    // Without an agent, one error says more than a list of unknowns.
-    await api.send('GET', '/v1/agent/services', { accept: 403, signal: AbortSignal.timeout(answerWithinMs) })
     const hasToken = Boolean(tokenOf(flags as FlagValues<typeof reachFlags>, world.environment))
-    const explanation = explainFacts(
-      await gather(impatient(api.handler), question, { hasToken, nowMs: Date.now() }),
-    )
-    world.print((format === 'json' ? asJson : asText)(question, explanation))
-    return exitCodes[explanation.verdict]
+    const explanation = (await askAgent(api, asked)) ?? (await explainHere(api, question, hasToken))
+    world.print(format === 'json' ? `${JSON.stringify(explanation, undefined, 2)}\n` : asText(explanation))
+    return exitCodes[explanation.Verdict]
   },
 })
 
@@ -64,72 +72,54 @@ export const explain: Command = {
     }),
 }
 
-function impatient(handler: ApiHandler): ApiHandler {
-  return (request) => {
-    const timer = setTimeout(() => request.cancellation.cancel(), answerWithinMs)
-    return handler(request).finally(() => clearTimeout(timer))
+function checked(asked: Asked): Question {
+  try {
+    return questionOf(asked, '-')
+  } catch (error) {
+    throw new Refusal((error as Error).message)
   }
 }
 
-function questionOf(args: readonly string[], flags: FlagValues<typeof ownFlags>): Question {
-  const [source, destination] = args
-  if (args.length !== 2 || !source || !destination)
-    throw new Refusal("Error: give the flags and then two services, such as 'connect explain web db'")
-  if (args.includes('*'))
-    throw new Refusal("Error: * is no service; 'intention match' lists the intentions of one")
-  const isRequest = flags.method !== undefined || flags.path !== undefined || flags.header !== undefined
-  return { source, destination, request: isRequest ? requestOf(flags) : undefined }
+/** Undefined if the agent lacks the endpoint. */
+async function askAgent(api: AgentApi, asked: Asked): Promise<ExplanationJson | undefined> {
+  const { status, body } = await api.send('GET', explainPath, {
+    query: { ...asked },
+    accept: 404,
+    signal: AbortSignal.timeout(answerWithinMs),
+  })
+  return status === 404 ? undefined : api.read<ExplanationJson>(body)
 }
 
-function requestOf({ method = 'GET', path = '/', header = [] }: FlagValues<typeof ownFlags>): Request {
-  if (!/^[A-Za-z-]+$/.test(method)) throw new Refusal(`-method=${method}: expected a method such as GET`)
-  if (!path.startsWith('/')) throw new Refusal(`-path=${path}: expected a path that begins with /`)
-  const headers = new Map<string, string>()
-  for (const line of header) {
-    const [, given, value = ''] = /^(:?[^:\s]+):(.*)$/.exec(line) ?? []
-    if (!given) throw new Refusal(`-header=${line}: expected NAME:VALUE`)
-    const name = given.toLowerCase()
-    headers.set(name, headers.has(name) ? `${headers.get(name)},${value.trim()}` : value.trim())
+async function explainHere(api: AgentApi, question: Question, hasToken: boolean): Promise<ExplanationJson> {
+  const parts = {
+    ask: api.handler,
+    clock: systemTimers,
+    cancellation: new Cancellation(),
+    learnsOmissions: hasToken,
   }
-  const [plain = '', ...query] = path.split('?')
-  return {
-    method: method.toUpperCase(),
-    path: plain,
-    query: query.join('?'),
-    headers: Object.fromEntries(headers),
-  }
+  return explanationJson(question, explainFacts(await gather(parts, question, Date.now())))
 }
 
-function asText({ source, destination }: Question, { verdict, findings }: Explanation): string {
-  const isComplete = findings.every(({ status }) => status !== 'unchecked')
+function asText({ Source: source, Destination: destination, Verdict, Findings }: ExplanationJson): string {
+  const limit = Findings.some(({ Status }) => Status === 'unchecked') ? ', as far as this agent knows' : ''
   const headline = {
-    yes: `Yes: ${source} can reach ${destination}${isComplete ? '' : ', as far as this agent knows'}.`,
-    partly: `Partly: some calls from ${source} to ${destination} fail.`,
-    no: `No: ${source} cannot reach ${destination}.`,
+    yes: `Yes: ${source} can reach ${destination}${limit}.`,
+    partly: `Partly: some calls from ${source} to ${destination} fail${limit}.`,
+    no: `No: ${source} cannot reach ${destination}${limit}.`,
     unknown: `Unknown: whether ${source} can reach ${destination}.`,
-  }[verdict]
-  const rows = condensed(findings).flatMap(({ status, topic, message, remedy }) => [
-    [`  ${status === 'ok' || status === 'unchecked' ? status : status.toUpperCase()}`, topic, message],
-    ...(remedy ? [['', '', `-> ${remedy}`]] : []),
+  }[Verdict]
+  const rows = condensed(Findings).flatMap(({ Status, Topic, Message, Remedy }) => [
+    [`  ${Status === 'ok' || Status === 'unchecked' ? Status : Status.toUpperCase()}`, Topic, Message],
+    ...(Remedy ? [['', '', `-> ${Remedy}`]] : []),
   ])
   return `${printable(headline)}\n${columns(rows)}`
 }
 
 /** Certificates that are fine share one line. */
-function condensed(findings: readonly Finding[]): Finding[] {
-  const fine = findings.filter(({ topic, status }) => topic === 'certificates' && status === 'ok')
-  const message = fine.map((each) => each.message).join('; ')
+function condensed(findings: readonly FindingJson[]): FindingJson[] {
+  const fine = findings.filter(({ Topic, Status }) => Topic === 'certificates' && Status === 'ok')
+  const Message = fine.map((each) => each.Message).join('; ')
   return findings.flatMap((each) =>
-    each === fine[0] ? { ...each, message } : fine.includes(each) ? [] : each,
+    each === fine[0] ? { ...each, Message } : fine.includes(each) ? [] : each,
   )
-}
-
-function asJson({ source, destination }: Question, { verdict, findings }: Explanation): string {
-  const Findings = findings.map(({ topic, status, message, remedy = '' }) => ({
-    Topic: topic,
-    Status: status,
-    Message: message,
-    Remedy: remedy,
-  }))
-  return `${JSON.stringify({ Source: source, Destination: destination, Verdict: verdict, Findings }, undefined, 2)}\n`
 }

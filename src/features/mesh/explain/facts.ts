@@ -8,7 +8,9 @@ import type { DefaultPolicy, Intention } from '../intentions/intention.ts'
 import type { StreamJson } from '../xds/handlers.ts'
 
 /** An answer of the agent, or why there is none. A partial list lacks what the token may not read. */
-export type Fact<T> = { readonly value: T; readonly isPartial: boolean } | { readonly problem: string }
+export type Fact<T> =
+  | { readonly value: T; readonly isPartial: boolean }
+  | { readonly problem: string; readonly isDenied?: boolean }
 
 export const valueOf = <T>(fact: Fact<T> | undefined): T | undefined =>
   fact && 'value' in fact ? fact.value : undefined

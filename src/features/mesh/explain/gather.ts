@@ -1,7 +1,6 @@
 /** Asks an agent for the facts of an explanation. It only reads, and never asks for a leaf, which would sign one. */
 import { realStatus } from '../../../base/rules/protected-status.ts'
-import { decodeJson } from '../../../follow/follow.ts'
-import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
+import type { ApiReply } from '../../../ports/request.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
 import { heldLeaves, roots } from '../ca/records.ts'
 import { gatewayServices } from '../catalog/gateway-service.ts'
@@ -23,7 +22,7 @@ import {
   type Question,
   type TargetFacts,
 } from './facts.ts'
-import { oneLine } from './words.ts'
+import { Reader as TimedReader, type ReaderParts } from './reader.ts'
 
 /** The targets of one chain that are read, and how many at a time. */
 const targetsMax = 256
@@ -38,14 +37,9 @@ interface Reader {
 
 const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
 
-export async function gather(
-  ask: ApiHandler,
-  question: Question,
-  { hasToken, nowMs }: { readonly hasToken: boolean; readonly nowMs: number },
-): Promise<Facts> {
-  // Agents do not tell callers without a token that they left something out.
-  const mayHide = !hasToken && (await ask(apiRequest('GET', '/v1/acl/token/self'))).status !== 401
-  const read = reading(ask, mayHide)
+export async function gather(parts: ReaderParts, question: Question, nowMs: number): Promise<Facts> {
+  const reader = new TimedReader(parts)
+  const read: Read = (target, decode) => reader.read({ target }, decode)
   const host = Promise.all([
     read('/v1/agent/self', agentOf),
     read('/v1/agent/services', (json) => json as Readonly<Record<string, LocalJson>>),
@@ -64,20 +58,8 @@ export async function gather(
     read('/v1/agent/connect/ca/leaves', (json) => heldLeaves.fromJson(json)),
     read('/v1/agent/connect/xds', (json) => json as readonly StreamJson[]),
   ])
+  reader.close()
   return { question, nowMs, agent, ...way, roots: authority, leaves, streams }
-}
-
-function reading(ask: ApiHandler, mayHide: boolean): Read {
-  return async (target, decode) => {
-    const reply = await ask(apiRequest('GET', target))
-    const isPartial = mayHide || reply.headers['X-Consul-Results-Filtered-By-Acls'] === 'true'
-    if (reply.status === 404) return { problem: 'this agent or its servers are too old to tell' }
-    try {
-      return { value: decode(decodeJson(reply), reply), isPartial }
-    } catch (error) {
-      return { problem: oneLine((error as Error).message) || `status ${reply.status}` }
-    }
-  }
 }
 
 async function readWay(

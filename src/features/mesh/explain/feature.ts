@@ -1,0 +1,49 @@
+/** The endpoint that says whether one service can reach another. */
+import { answeredHere, featureRoutes, type FeatureRoute } from '../../../api/routing/route.ts'
+import type { ApiHandler } from '../../../ports/request.ts'
+import type { AgentBasics, Feature, FeatureOnAgent } from '../../feature.ts'
+import type * as handlers from './handlers.ts'
+
+export const explainPath = '/v1/agent/connect/explain'
+
+const { get } = featureRoutes<typeof handlers, handlers.ExplainContext>()
+
+const routes: readonly FeatureRoute<typeof handlers, handlers.ExplainContext>[] = answeredHere([
+  get(explainPath, (api) => api.explainConnection, {
+    permission: 'by-record',
+    exposes: [
+      '/v1/agent/connect/ca/roots',
+      '/v1/agent/self',
+      '/v1/agent/services',
+      '/v1/catalog/gateway-services/',
+      '/v1/config/',
+      '/v1/connect/intentions/match',
+      '/v1/discovery-chain/',
+      '/v1/health/connect/',
+      '/v1/health/service/',
+    ],
+  }),
+])
+
+export const explanations: Feature = {
+  name: 'mesh/explain',
+  routes,
+  open: (agent) => Promise.resolve(openExplanations(agent)),
+}
+
+function openExplanations({ tools }: AgentBasics): FeatureOnAgent {
+  // The first request may arrive before `serve` runs.
+  const api = Promise.withResolvers<ApiHandler>()
+  const context = { api: api.promise, clock: tools.clock, running: [] }
+  return {
+    handlers: () =>
+      routes.map((route) => [
+        route,
+        async (call) => route.handler(await import('./handlers.ts'))(context, call),
+      ]),
+    serve(ports) {
+      api.resolve(ports.api)
+      return Promise.resolve(() => {})
+    },
+  }
+}

@@ -1,0 +1,54 @@
+import type { Call } from '../../../api/call.ts'
+import { jsonReply } from '../../../api/replies.ts'
+import { tokenHeaders, tokenOf } from '../../../api/rights.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { failure } from '../../../base/failure.ts'
+import type { ApiHandler, ApiReply } from '../../../ports/request.ts'
+import { observerHeader } from '../../../ports/route.ts'
+import { gather } from './gather.ts'
+import { explanationJson } from './json.ts'
+import { questionOf } from './question.ts'
+import { explain } from './verdict.ts'
+
+export interface ExplainContext {
+  /** The whole API of this agent. */
+  readonly api: Promise<ApiHandler>
+  readonly clock: Clock
+  /** The token of each explanation that is under way. */
+  readonly running: string[]
+}
+
+export const runningMax = 64
+export const runningPerTokenMax = 16
+
+export async function explainConnection(
+  { api, clock, running }: ExplainContext,
+  { request, query, rights }: Call,
+): Promise<ApiReply> {
+  const question = questionOf({
+    source: query.first('source'),
+    destination: query.first('destination'),
+    method: query.first('method'),
+    path: query.first('path'),
+    header: query.has('header') ? query.all('header') : undefined,
+  })
+  const token = tokenOf(request)
+  if (running.length >= runningMax || running.filter((each) => each === token).length >= runningPerTokenMax) {
+    const reason = `an agent explains ${runningMax} calls at a time, and ${runningPerTokenMax} for one token`
+    throw failure('api.busy', { reason })
+  }
+  const headers = { ...tokenHeaders(request), [observerHeader]: '1' }
+  const ask: ApiHandler = async (read) => (await api)({ ...read, headers })
+  running.push(token)
+  try {
+    const { cancellation } = request
+    const readsAll = (['service', 'node'] as const).every(
+      (resource) => rights.authorizer?.allowsAllBelow(resource, 'read', '') ?? true,
+    )
+    const learnsOmissions = token !== '' || readsAll
+    const facts = await gather({ ask, clock, cancellation, learnsOmissions }, question, Date.now())
+    return jsonReply(explanationJson(question, explain(facts)))
+  } finally {
+    running.splice(running.indexOf(token), 1)
+  }
+}

@@ -1,0 +1,107 @@
+/** Turns the answers of an agent into facts, within a bounded time. */
+import type { Cancellation } from '../../../base/cancellation.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { decodeJson } from '../../../follow/follow.ts'
+import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
+import type { Fact } from './facts.ts'
+import { oneLine } from './words.ts'
+
+export interface ReaderParts {
+  readonly ask: ApiHandler
+  readonly clock: Pick<Clock, 'after'>
+  readonly cancellation: Cancellation
+  /** The caller has a token, or may read all services and nodes. */
+  readonly learnsOmissions: boolean
+}
+
+type Decode<T> = (json: unknown, reply: ApiReply) => T
+
+/** For one answer; for one that needs a server, once none seems to be there; and for all together. */
+export const patienceMs = { each: 3_000, withoutServers: 500, all: 10_000 } as const
+
+export interface Wanted<T> {
+  readonly target: string
+  /** Who has the answer; by default the servers of this datacenter, or the cache. */
+  readonly from?: 'agent' | 'servers' | 'other-datacenter'
+  /** The value for status 404, if that is an answer. */
+  readonly absent?: { readonly value: T }
+}
+
+export class Reader {
+  /** The age of the oldest answer that no leader confirmed, or undefined if a leader confirmed all. */
+  unconfirmedMs: number | undefined
+  readonly #parts: ReaderParts
+  readonly #replies = new Map<string, Promise<ApiReply | undefined>>()
+  readonly #lacksServers = Promise.withResolvers<void>()
+  /** Each ends the wait for one answer. */
+  readonly #waiting = new Set<() => void>()
+  readonly #stops: (() => void)[] = []
+  #isClosed = false
+
+  constructor(parts: ReaderParts) {
+    this.#parts = parts
+    const close = (): void => this.close()
+    this.#stops.push(parts.clock.after(patienceMs.all, close))
+    this.#stops.push(parts.cancellation.onCancel(close))
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const stop of [...this.#stops, ...this.#waiting]) stop()
+  }
+
+  /** Equal targets are asked once. */
+  async read<T>(wanted: Wanted<NoInfer<T>>, decode: Decode<T>): Promise<Fact<T>> {
+    const { from, absent } = wanted
+    const [reply, mayHide] = await Promise.all([this.#reply(wanted), this.#mayHide()])
+    if (!reply) return { problem: from === 'agent' ? 'no answer in time' : 'no server answered in time' }
+    const isPartial = mayHide || reply.headers['X-Consul-Results-Filtered-By-Acls'] === 'true'
+    if (reply.status === 404)
+      return absent ? { ...absent, isPartial } : { problem: 'this agent or its servers are too old to tell' }
+    try {
+      return { value: decode(decodeJson(reply), reply), isPartial }
+    } catch (error) {
+      const problem = oneLine((error as Error).message) || `status ${reply.status}`
+      return { problem, isDenied: reply.status === 403 }
+    }
+  }
+
+  /** Agents do not tell callers without a token that they left something out. */
+  async #mayHide(): Promise<boolean> {
+    if (this.#parts.learnsOmissions) return false
+    return (await this.#reply({ target: '/v1/acl/token/self' }))?.status !== 401
+  }
+
+  #reply(wanted: Wanted<unknown>): Promise<ApiReply | undefined> {
+    const reply = this.#replies.get(wanted.target) ?? this.#ask(wanted)
+    this.#replies.set(wanted.target, reply)
+    return reply
+  }
+
+  async #ask({ target, from = 'servers' }: Wanted<unknown>): Promise<ApiReply | undefined> {
+    if (this.#isClosed) return undefined
+    const { ask, clock } = this.#parts
+    const request = apiRequest('GET', target)
+    const late = Promise.withResolvers<undefined>()
+    const giveUp = (): void => late.resolve(undefined)
+    const timers = [clock.after(patienceMs.each, giveUp)]
+    this.#waiting.add(giveUp)
+    if (from !== 'agent')
+      void this.#lacksServers.promise.then(
+        () => this.#waiting.has(giveUp) && timers.push(clock.after(patienceMs.withoutServers, giveUp)),
+      )
+    const reply = await Promise.race([ask(request), late.promise])
+    this.#waiting.delete(giveUp)
+    for (const cancel of timers) cancel()
+    if (!reply) request.cancellation.cancel()
+    if (from === 'servers') this.#noteServers(reply)
+    return reply
+  }
+
+  #noteServers(reply: ApiReply | undefined): void {
+    if (reply && reply.headers['X-Consul-Knownleader'] !== 'false') return
+    this.#lacksServers.resolve()
+    const ageMs = Number(reply?.headers['X-Consul-Lastcontact']) || 0
+    if (reply) this.unconfirmedMs = Math.max(this.unconfirmedMs ?? 0, ageMs)
+  }
+}
