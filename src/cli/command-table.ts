@@ -119,6 +119,14 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Hold back notifications about a service or node, or list the silences',
     load: async () => (await import('./commands/silences.ts')).notificationsSilence,
   },
+  'health services': {
+    purpose: 'Print the state of each service',
+    load: async () => (await import('./commands/health-services.ts')).healthServices,
+  },
+  'health dismiss': {
+    purpose: 'Forget a service that is gone',
+    load: async () => (await import('./commands/health-services.ts')).healthDismiss,
+  },
   'health history': {
     purpose: 'Print the changes of health',
     load: async () => (await import('./commands/health-history.ts')).healthHistory,

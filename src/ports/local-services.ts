@@ -1,4 +1,5 @@
 /** The services and checks registered with this agent, which is the source of truth for its node. */
+import type { Ending } from '../base/rules/ending.ts'
 import type { CheckData, CheckStatus, ServiceData } from '../state/records.ts'
 import type { TlsSettings } from './tls.ts'
 
@@ -127,8 +128,8 @@ export interface LocalAgent {
   ): Promise<void>
   /** Only an agent has this. */
   readonly table?: ProxyProgress
-  /** Also removes its sidecar. Resolves with false if the service does not exist. */
-  deregisterService(id: string): Promise<boolean>
+  /** Also removes its sidecar. Resolves with false if the service does not exist. The history of health shows `ending`. */
+  deregisterService(id: string, ending?: Ending): Promise<boolean>
   registerCheck(check: CheckDefinition, token?: string): Promise<void>
   deregisterCheck(id: string): Promise<boolean>
   /** Returns the checks that an update for `id` affects. */

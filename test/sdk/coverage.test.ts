@@ -145,6 +145,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     silence: [{ Service: 'a', Reason: 'b', TTL: '1h' }],
     unsilence: [{ service: 'a' }],
     timelines: ['nodes'],
+    dismiss: ['a'],
     connect: ['a'],
     ingress: ['a'],
   },

@@ -19,7 +19,7 @@ import type {
 } from '../records/catalog.ts'
 import type { NewSilence, Silence } from '../records/cluster.ts'
 import type { Consumer, Consumers, KeyConsumer } from '../records/consumers.ts'
-import type { HealthChange, HealthTimeline } from '../records/history.ts'
+import type { GoneService, HealthChange, HealthTimeline } from '../records/history.ts'
 import type { GatewayService } from '../records/mesh.ts'
 import { path } from '../transport/query.ts'
 import { Endpoints } from './endpoints.ts'
@@ -175,7 +175,7 @@ export interface TimelineOptions extends ReadOptions {
   readonly node?: string | readonly string[] | undefined
   /** The ID of an instance. */
   readonly instance?: string | readonly string[] | undefined
-  /** Leaves out what passes. */
+  /** Leaves out what passes or is starting. */
   readonly failing?: boolean | undefined
 }
 
@@ -190,6 +190,8 @@ export interface HistoryOptions extends Omit<TimelineOptions, 'failing'> {
   readonly before?: number | undefined
   /** Default: 1,000. */
   readonly limit?: number | undefined
+  /** Also the entries about what is gone or flapping. */
+  readonly states?: boolean | undefined
 }
 
 const timeText = (time: Date | string | undefined): string | undefined =>
@@ -249,20 +251,35 @@ export class Health extends Endpoints {
       'after-index': options.afterIndex,
       before,
       limit,
+      states: options.states,
       ...period,
       ...options.query,
     }
     return this.read(path`/v1/health/history`, { ...options, query })
   }
 
+  /** The same for services, with those that are gone. */
+  timelines(
+    of: 'services',
+    options: TimelineOptions & { readonly gone: boolean },
+  ): Read<readonly (HealthTimeline | GoneService)[]>
   /** Since when each has its status, and its last 24 hours. Only in Proconsul. */
   timelines(
     of: 'services' | 'instances' | 'nodes',
-    options: TimelineOptions = {},
-  ): Read<readonly HealthTimeline[]> {
-    const { service, node, instance, failing } = options
-    const query = { of, service, node, instance, failing, ...options.query }
+    options?: TimelineOptions,
+  ): Read<readonly HealthTimeline[]>
+  timelines(
+    of: string,
+    options: TimelineOptions & { readonly gone?: boolean } = {},
+  ): Read<readonly (HealthTimeline | GoneService)[]> {
+    const { service, node, instance, failing, gone } = options
+    const query = { of, service, node, instance, failing, gone, ...options.query }
     return this.read(path`/v1/health/timelines`, { ...options, query })
+  }
+
+  /** Forgets a service that is gone. Resolves with false if it is not. Only in Proconsul. */
+  dismiss(name: string, options?: RequestOptions): Promise<boolean> {
+    return this.write('DELETE', path`/v1/health/gone/${name}`, { options })
   }
 
   /** The proxies, native instances and terminating gateways through which the mesh reaches a service. */

@@ -1,7 +1,12 @@
 import type { Status } from './catalog.ts'
 
 /** Empty for a check, instance or node that does not exist. */
-export type HistoryStatus = Status | 'maintenance' | ''
+export type HistoryStatus = Status | 'starting' | 'maintenance' | ''
+
+export type ServiceState = 'passing' | 'starting' | 'degraded' | 'down' | 'gone' | 'flapping' | 'maintenance'
+
+/** Why an instance has left. `stopped` is an orderly end. */
+export type EndCause = 'crashed' | 'failing' | 'node-failed' | 'stopped'
 
 /** An entry in the history of health. Only in Proconsul. */
 export interface HealthChange {
@@ -10,7 +15,18 @@ export interface HealthChange {
   /** Entries that one write has caused share it. */
   readonly Index: number
   readonly Time: string
-  readonly Kind: 'check' | 'node' | 'maintenance' | 'registration' | 'deregistration'
+  /** The last four only come with the option `states`. */
+  readonly Kind:
+    | 'check'
+    | 'node'
+    | 'maintenance'
+    | 'registration'
+    | 'deregistration'
+    | 'gone'
+    | 'dismissal'
+    | 'flapping'
+    | 'steady'
+  /** Empty for an entry about a whole service. */
   readonly Node: string
   /** Empty for an entry about the node itself. */
   readonly ServiceID: string
@@ -26,6 +42,9 @@ export interface HealthChange {
   readonly Status: HistoryStatus
   /** The check belongs to the node, and has changed the status of this instance. */
   readonly Inherited: boolean
+  /** Servers before 0.5.0 do not send it. */
+  readonly Cause?: EndCause | ''
+  readonly ExitCode?: number
 }
 
 export interface StatusSince {
@@ -43,4 +62,24 @@ export interface HealthTimeline extends StatusSince {
   /** The first letter of the worst status in each of the last 96 quarters of an hour, or `-`. */
   readonly Strip: string
   readonly Checks: readonly (StatusSince & { readonly CheckID: string })[]
+  /** For an instance or a node, its status or `flapping`. Servers before 0.5.0 send none of the following fields. */
+  readonly State?: ServiceState | StatusSince['Status']
+  readonly StateSince?: string
+  /** Only for a service. Instances that pass or have a warning are healthy. */
+  readonly Instances?: Readonly<
+    Record<'Total' | 'Healthy' | 'Passing' | 'Warning' | 'Critical' | 'Starting' | 'Maintenance', number>
+  >
+}
+
+/** A service whose last instance has crashed or left while it failed. Only in Proconsul. */
+export interface GoneService extends Omit<HealthTimeline, 'Status'> {
+  readonly Status: ''
+  readonly Gone: {
+    readonly Time: string
+    readonly Node: string
+    readonly ServiceID: string
+    readonly Cause: EndCause
+    readonly ExitCode?: number
+    readonly Output: string
+  }
 }

@@ -5,9 +5,10 @@ import type { Definitions } from '../../config/definitions.ts'
 import { adviseOnChecks, adviseOnService } from './advice.ts'
 import { Aliases } from './checks/alias.ts'
 import { AntiEntropy, type CatalogSync } from './sync/anti-entropy.ts'
-import { cutOutput, expiredOutput } from './checks/check-output.ts'
+import { cutOutput, expiredOutput, givenUp } from './checks/check-output.ts'
 import { mayRun, outputLimit, probeFor, refuseScripts } from './checks/check-terms.ts'
 import { definitionFault, hold, idsOf, withSidecars } from './defined.ts'
+import type { Ending } from '../../base/rules/ending.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import {
   type HeldCheck,
@@ -29,6 +30,7 @@ import {
   updateOutcomes,
 } from '../../ports/local-services.ts'
 import {
+  type Memory,
   nothingRegistered,
   type Registered,
   RegistrationFiles,
@@ -56,11 +58,6 @@ export async function openLocalAgent(
   const files = settings.dataDir === undefined ? undefined : new RegistrationFiles(settings.dataDir, log)
   const registered = await files?.load()
   return new LocalServices({ ...parts, log }, settings, { files, registered })
-}
-
-interface Memory {
-  readonly files: RegistrationFiles | undefined
-  readonly registered: Registered | undefined
 }
 
 /**
@@ -106,6 +103,7 @@ export class LocalServices implements LocalAgent {
       clusterSize,
       outputsEveryMs: settings.checks.outputsEveryMs,
       tokens: this.#tokens,
+      endings: files?.endings,
       catalog: new NodeCatalog({ clock, catalog, node: this.#node, datacenter: settings.datacenter }),
       local: () => ({ node: this.#node, services: this.#services, checks: this.#checks }),
       heldBack: this.table.incomplete,
@@ -252,8 +250,9 @@ export class LocalServices implements LocalAgent {
     return given
   }
 
-  async deregisterService(id: string): Promise<boolean> {
+  async deregisterService(id: string, ending?: Ending): Promise<boolean> {
     if (!this.#services.has(id)) return false
+    this.#entropy.endings.set(id, ending)
     await Promise.all([...sidecarOf(id, this.table.registered), id].map((each) => this.#removeService(each)))
     return true
   }
@@ -417,7 +416,7 @@ export class LocalServices implements LocalAgent {
     const service = this.#checks.get(checkId)?.serviceId
     if (!service) return
     this.#parts.log.info('deregistering a critical service', { service, check: checkId })
-    this.#inBackground(this.deregisterService(service))
+    this.#inBackground(this.deregisterService(service, givenUp))
   }
 
   /** For removals without a request, where no caller can receive the error. */

@@ -27,6 +27,7 @@ import type { Type } from '../../records/types.ts'
 import { nodeFields, nodeOf } from '../../consul-json/node.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
 import { uuidFault } from '../../consul-json/uuid.ts'
+import { endingOf } from './ending.ts'
 import { write, type RegistryContext } from '../reading/registry-context.ts'
 import { requireDeregistration, requireRegistration } from './catalog-rights.ts'
 
@@ -157,12 +158,16 @@ function withText<T extends object>(record: T, asSent: string | undefined): T {
   return asSent === undefined ? record : { ...record, asSent }
 }
 
-export function deregister(context: RegistryContext, { request, rights }: Call): Promise<ApiReply> {
+export function deregister(context: RegistryContext, { request, query, rights }: Call): Promise<ApiReply> {
   const body = decodeBody(request.body, readDeregistration)
   if (body.Node === '') throw refusal('Must provide node')
   refuseOtherDatacenter(context, body.Datacenter)
   const what = { node: body.Node, serviceId: body.ServiceID, checkId: body.CheckID }
   requireDeregistration(rights, context.registry.state, what)
+  const ending = endingOf(query, what.serviceId)
+  // The instance must leave also while older servers cannot record why.
+  if (ending && context.registry.state.formatLevel >= levelOf('deregister-with-cause'))
+    return write(context, { type: 'deregister-with-cause', ...what, ending })
   return write(context, { type: 'deregister', ...what })
 }
 

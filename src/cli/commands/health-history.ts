@@ -46,6 +46,7 @@ export const healthHistory = agentCommand({
       until,
       filter,
       limit,
+      states: true,
     })
     if (flags.json) world.print(`${JSON.stringify(entries, undefined, 2)}\n`)
     else if (entries.length === 0) world.complain('No changes match the given query.')
@@ -58,14 +59,34 @@ export const healthHistory = agentCommand({
 function rowOf(entry: EntryJson): string[] {
   const { Time, Node, ServiceID, ServiceName, Output } = entry
   const instance = ServiceID.includes(ServiceName) ? ServiceID : `${ServiceID} (${ServiceName})`
-  const line = Output.replaceAll(/\s+/g, ' ').trim()
-  const output = line.length > outputLengthMax ? `${line.slice(0, outputLengthMax)}…` : line
-  return [Time, Node, instance || '-', changeOf(entry), output]
+  return [Time, Node || '-', (ServiceID ? instance : ServiceName) || '-', changeOf(entry), outputLine(Output)]
 }
 
-function changeOf({ Kind, CheckID, CheckName, From, To, Inherited }: EntryJson): string {
-  if (Kind === 'registration') return 'registered'
-  if (Kind === 'deregistration') return 'deregistered'
+export function outputLine(output: string): string {
+  const line = output.replaceAll(/\s+/g, ' ').trim()
+  return line.length > outputLengthMax ? `${line.slice(0, outputLengthMax)}…` : line
+}
+
+const endings = {
+  '': 'deregistered',
+  crashed: 'crashed',
+  stopped: 'stopped',
+  failing: 'left while failing',
+  'node-failed': 'removed with its failed node',
+}
+
+const states: Partial<Record<EntryJson['Kind'], string>> = {
+  gone: 'service is gone',
+  dismissal: 'service dismissed',
+  flapping: 'flapping',
+  steady: 'no longer flapping',
+}
+
+function changeOf({ Kind, CheckID, CheckName, From, To, Inherited, Cause }: EntryJson): string {
+  if (states[Kind]) return states[Kind]
+  if (Kind === 'registration') return To === 'starting' ? 'registered, starting' : 'registered'
+  // Older servers send no cause.
+  if (Kind === 'deregistration') return endings[Cause] ?? endings['']
   const owner = Inherited ? 'node ' : ''
   if (Kind === 'maintenance') return `${owner}maintenance ${To === 'maintenance' ? 'began' : 'ended'}`
   if (Kind === 'node' && To === 'critical') return 'node failed'

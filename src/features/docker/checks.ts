@@ -6,6 +6,7 @@ import { checkDefinition, readCheckBody } from '../../consul-json/check-body.ts'
 import type { CheckDefinition, RunResult } from '../../ports/local-services.ts'
 import type { Container } from './container.ts'
 import { describe, type Labels, type Problems } from './labels.ts'
+import { startingOutput } from './owner.ts'
 
 export interface ContainerCheck {
   readonly definition: CheckDefinition
@@ -27,7 +28,8 @@ export function healthCheck(serviceId: string, { health, name }: Container): Con
   if (health === undefined) return undefined
   const hint = health === 'unhealthy' ? `; "docker inspect ${name}" shows why` : ''
   const status = health === 'healthy' ? 'passing' : 'critical'
-  const output = `Docker reports that the container is ${health}${hint}`
+  const output =
+    health === 'starting' ? startingOutput : `Docker reports that the container is ${health}${hint}`
   return reported(healthCheckId(serviceId), 'Docker HEALTHCHECK', { status, output })
 }
 

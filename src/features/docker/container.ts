@@ -51,6 +51,8 @@ export interface Inspection {
   readonly State: {
     readonly Status: string
     readonly StartedAt: string
+    readonly ExitCode?: number
+    readonly OOMKilled?: boolean
     readonly Health?: { readonly Status?: string } | null
   }
   readonly Config: {
@@ -65,15 +67,18 @@ export interface Inspection {
 }
 
 /**
- * Returns undefined if the container names no service, or cannot answer because it is paused, restarting or stopped.
+ * Returns undefined if the container says nothing about a service, or cannot answer because it is paused, restarting or stopped.
  * `networkOwner` is the container whose network it uses.
  */
 export function containerOf(inspection: Inspection, networkOwner = inspection): Container | undefined {
   const { Id, Name, State, Config } = inspection
   const labels = serviceEntries(Object.entries(Config.Labels ?? {}))
   const variables = serviceEntries((Config.Env ?? []).map(splitVariable))
-  const isNamed = [...labels.keys(), ...variables.keys()].some((key) => /^(\d+_)?name$/.test(key))
-  if (State.Status !== 'running' || !isNamed) return undefined
+  // Many programs have variables such as SERVICE_PORT for themselves.
+  const isMeant =
+    labels.size > 0 ||
+    [...variables.keys()].some((key) => /^(\d+_(tcp_|udp_)?)?(name$|tags$|check_)/.test(key))
+  if (State.Status !== 'running' || !isMeant) return undefined
   const usesHostNetwork = networkOwner.HostConfig?.NetworkMode === 'host'
   // A restarted owner has a new network, and leaves this container in the old one.
   if (!usesHostNetwork && Date.parse(networkOwner.State.StartedAt) > Date.parse(State.StartedAt))
@@ -90,10 +95,13 @@ export function containerOf(inspection: Inspection, networkOwner = inspection): 
     networkOwnerId: networkOwner.Id,
     networks: networksOf(networkOwner.NetworkSettings),
     ports: portsOf(inspection, networkOwner),
-    stopSignal: signalNumber(String(Config.StopSignal || 'TERM')),
+    stopSignal: stopSignalOf(inspection),
     stopTimeoutMs: (Config.StopTimeout ?? 10) * 1_000,
   }
 }
+
+export const stopSignalOf = ({ Config }: Inspection): number =>
+  signalNumber(String(Config.StopSignal || 'TERM'))
 
 function splitVariable(text: string): readonly [string, string] {
   const at = text.indexOf('=')

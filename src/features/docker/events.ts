@@ -1,10 +1,14 @@
 /** Reads the engine's stream of events, which has one JSON object on each line. */
+import { isExitCode } from '../../base/rules/ending.ts'
+import type { Exit } from './endings.ts'
 
 export interface ContainerEvent {
   readonly id: string
   readonly action: string
   /** For `kill`. */
   readonly signal: string
+  /** For `die`. */
+  readonly exit: Exit
 }
 
 interface EngineEvent {
@@ -13,7 +17,7 @@ interface EngineEvent {
   readonly Actor?: { readonly ID?: string; readonly Attributes?: Readonly<Record<string, string>> | null }
 }
 
-const actions = 'start kill die destroy pause unpause rename health_status connect disconnect'.split(' ')
+const actions = 'start kill oom die destroy pause unpause rename health_status connect disconnect'.split(' ')
 const filters = JSON.stringify({ type: ['container', 'network'], event: actions })
 export const eventsPath = `/events?filters=${encodeURIComponent(filters)}`
 
@@ -40,7 +44,10 @@ function parseEvent(line: string): ContainerEvent | undefined {
   try {
     const { Type, Action = '', Actor } = JSON.parse(line) as EngineEvent
     const id = Type === 'network' ? Actor?.Attributes?.['container'] : Actor?.ID
-    return id ? { id, action: Action, signal: String(Actor?.Attributes?.['signal']) } : undefined
+    if (!id) return undefined
+    const { signal = '', name = id, exitCode: code } = Actor?.Attributes ?? {}
+    const exitCode = isExitCode(Number(code)) ? Number(code) : undefined
+    return { id, action: Action, signal: String(signal), exit: { name: String(name), exitCode } }
   } catch {
     return undefined
   }

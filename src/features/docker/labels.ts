@@ -58,6 +58,31 @@ export function namedPorts({ labels, variables }: Container): number[] {
   return named.map(([key]) => Number.parseInt(key, 10))
 }
 
+/** Whether it has `SERVICE_NAME`, or a name for one of its ports. */
+export function isNamed(container: Container): boolean {
+  return labelsFor(container, undefined).has('name') || namedPorts(container).length > 0
+}
+
+/** Why labels that are meant for a service give none. */
+export function namingProblems(container: Container): string[] {
+  const keys = [...new Map([...container.variables, ...container.labels])].flatMap(([key, value]) =>
+    value ? key : [],
+  )
+  if (labelsFor(container, undefined).has('ignore')) return []
+  const withProtocol = keys.flatMap((key) => {
+    const [, port] = /^(\d+)_(?:tcp|udp)_name$/.exec(key) ?? []
+    return port ? `${nameOf(key)} is unknown; use SERVICE_${port}_NAME, which applies to TCP and UDP` : []
+  })
+  if (withProtocol.length > 0 || isNamed(container)) return withProtocol
+  const meant = keys.find(
+    (key) => !key.endsWith('ignore') && (container.labels.has(key) || isKnownKey(key.replace(/^\d+_/, ''))),
+  )
+  if (!meant) return []
+  return [
+    `it has ${nameOf(meant)}, but no name, so it is not registered; set SERVICE_NAME, or SERVICE_IGNORE`,
+  ]
+}
+
 /** The labels that add something to the service of one port, such as `SERVICE_80_TAGS`. */
 export function portDetails({ labels, variables }: Container): { name: string; port: number }[] {
   return [...new Map([...variables, ...labels])].flatMap(([fullKey, value]) => {

@@ -57,7 +57,7 @@ export function openDocker(
         clock,
         onListed,
         onError,
-        onContainer: (id, container) => services.setContainer(id, container),
+        onContainer: (id, container, ending) => services.setContainer(id, container, ending),
       },
       services.unconfirmed,
     )

@@ -4,3 +4,6 @@ import type { ServiceData } from '../../state/records.ts'
 export const ownerKey = 'proconsul-container'
 
 export const ownerOf = ({ meta }: ServiceData): string | undefined => meta?.[ownerKey]
+
+/** The history of health recognizes a container that starts by this output of its `HEALTHCHECK`, so it never changes. */
+export const startingOutput = 'Docker reports that the container is starting'

@@ -8,9 +8,11 @@ import type { Container, Port } from './container.ts'
 import {
   describe,
   isKnownKey,
+  isNamed,
   type Labels,
   labelsFor,
   namedPorts,
+  namingProblems,
   portDetails,
   type Problems,
   splitTags,
@@ -35,9 +37,9 @@ const problemsMax = 20
 const labelCharactersMax = 16_384
 
 export function planOf(container: Container, site: Site): Plan {
-  const problems: Problems = new Set()
+  const problems: Problems = new Set(namingProblems(container))
   const services = new Map<string, PlannedService>()
-  const choices = choosePorts(container, problems)
+  const choices = isNamed(container) ? choosePorts(container, problems) : []
   for (const choice of choices) {
     const planned = planService(container, choice, site, problems)
     if (!planned) continue

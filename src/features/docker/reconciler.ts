@@ -1,12 +1,14 @@
 /** Makes the services of the agent match its containers, and leaves all other services alone. */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import type { Ending } from '../../base/rules/ending.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { LocalAgent } from '../../ports/local-services.ts'
 import type { ServiceData } from '../../state/records.ts'
 import type { Site } from './addresses.ts'
 import { healthCheckId } from './checks.ts'
 import type { Container } from './container.ts'
+import { isNamed } from './labels.ts'
 import { ownerOf } from './owner.ts'
 import { type Plan, type PlannedService, planOf } from './plan.ts'
 
@@ -40,6 +42,8 @@ export class Reconciler {
   readonly #parts: ReconcilerParts
   readonly #entries = new Map<string, Entry>()
   readonly #applied = new Map<string, Applied>()
+  /** Why containers have ended since the last pass. */
+  readonly #endings = new Map<string, Ending>()
   /** The containers with services from before the start. These stay until the engine has described the container. */
   readonly unconfirmed: Set<string>
   readonly #stopListening: Stop
@@ -61,14 +65,16 @@ export class Reconciler {
   }
 
   containerCount(): number {
-    return this.#entries.size
+    return [...this.#entries.values()].filter(({ container }) => isNamed(container)).length
   }
 
   problemCount(): number {
     return [...this.#entries.values()].reduce((sum, { problems }) => sum + problems.size, 0)
   }
 
-  setContainer(id: string, container: Container | undefined): void {
+  setContainer(id: string, container: Container | undefined, ending?: Ending): void {
+    // A container that was stopped may still exit with an error.
+    if (ending && !this.#endings.has(id)) this.#endings.set(id, ending)
     this.unconfirmed.delete(id)
     const problems = this.#entries.get(id)?.problems ?? new Set()
     if (container) this.#entries.set(id, { container, plan: planOf(container, this.#site), problems })
@@ -92,6 +98,7 @@ export class Reconciler {
   #schedule(): void {
     this.#cancelPass ??= this.#parts.clock.after(batchMs, () => {
       this.#removeUnwanted()
+      this.#endings.clear()
       const strangers = this.#servicesOfRegistrator()
       for (const entry of this.#entries.values()) this.#apply(entry, strangers)
       this.#cancelPass = undefined
@@ -107,7 +114,8 @@ export class Reconciler {
       const applied = this.#applied.get(service.id)
       const owner = ownerOf(service) ?? (applied?.planned.hasDefaultId ? applied.container.id : undefined)
       if (!owner || this.unconfirmed.has(owner) || wanted.has(`${owner} ${service.id}`)) continue
-      if (!isDefined(service.id)) this.#inBackground(local.deregisterService(service.id))
+      if (!isDefined(service.id))
+        this.#inBackground(local.deregisterService(service.id, this.#endings.get(owner)))
     }
     for (const [id, { container }] of this.#applied)
       if (!wanted.has(`${container.id} ${id}`)) this.#applied.delete(id)

@@ -6,6 +6,7 @@ import {
   sendToEngine,
 } from '../../agent/local/docker-engine.ts'
 import type { Clock } from '../../base/clock.ts'
+import { type Ending, isExitCode } from '../../base/rules/ending.ts'
 import type { Stop } from '../../base/stop.ts'
 import {
   type Container,
@@ -15,7 +16,9 @@ import {
   type NetworkSettings,
   networksOf,
   signalNumber,
+  stopSignalOf,
 } from './container.ts'
+import { endingOf, killSignal, paused, type Signs, stopped } from './endings.ts'
 import { type ContainerEvent, eventsPath, readEvents } from './events.ts'
 
 export interface WatcherParts {
@@ -23,8 +26,8 @@ export interface WatcherParts {
   readonly clock: Clock
   /** Receives the networks of each running container, after each list and before the inspections that follow it. */
   readonly onListed: (networks: readonly (readonly Network[])[]) => void
-  /** `container` is undefined if it should have no services. */
-  readonly onContainer: (id: string, container: Container | undefined) => void
+  /** `container` is undefined if it should have no services, and `ending` says why, if that is known. */
+  readonly onContainer: (id: string, container: Container | undefined, ending?: Ending) => void
   /** The engine failed; the watcher tries again by itself. `id` names the container if only that one is affected. */
   readonly onError: (error: Error, id?: string) => void
 }
@@ -37,6 +40,11 @@ interface Summary {
   readonly Status?: string
   readonly Ports?: readonly object[] | null
   readonly NetworkSettings?: NetworkSettings | null
+}
+
+interface Reading {
+  readonly container?: Container | undefined
+  readonly ending?: Ending | undefined
 }
 
 export const compareEveryMs = 30_000
@@ -57,6 +65,9 @@ export class ContainerWatcher {
   readonly #inspecting = new Map<string, { isOutdated: boolean }>()
   /** The containers that received their stop signal. */
   readonly #stopping = new Map<string, { readonly startedAt: string; readonly cancel: Stop }>()
+  /** What events have said about the containers since their start. */
+  readonly #signs = new Map<string, Partial<Omit<Signs, 'stopSignal'>>>()
+  #connectedAtMs = 0
   #connection = new AbortController()
   #hasListed = false
   #cancelTimer: Stop = () => {}
@@ -87,6 +98,7 @@ export class ContainerWatcher {
       const events = await this.#request((limited) =>
         sendToEngine(this.#parts.engine, { path: eventsPath, signal: limited }),
       )
+      this.#connectedAtMs = this.#parts.clock.nowMs()
       void this.#compare()
       await readEvents(events.setEncoding('utf8'), (event) => signal.aborted || this.#onEvent(event))
       throw new Error('the engine closed the connection')
@@ -145,20 +157,34 @@ export class ContainerWatcher {
       .filter(({ id, networkOwnerId }) => id !== networkOwnerId)
   }
 
-  #onEvent({ id, action, signal }: ContainerEvent): void {
+  #onEvent({ id, action, signal, exit }: ContainerEvent): void {
     if (action === 'kill') return this.#onSignal(id, signalNumber(signal))
+    if (action === 'oom') return this.#noteSigns(id, { ranOutOfMemory: true })
+    if (action === 'start') this.#signs.set(id, { stop: 'no' })
     const inspection = this.#inspecting.get(id)
     if (inspection) inspection.isOutdated = true
     this.#listed.delete(id)
     for (const guest of this.#guests()) if (guest.networkOwnerId === id) this.#inspectSoon(guest.id)
     if (action !== 'die' && action !== 'destroy') return this.#inspectSoon(id)
     this.#queue.delete(id)
-    this.#report(id, undefined)
+    this.#report(id, { ending: action === 'die' ? endingOf(exit, this.#signsOf(id)) : undefined })
+  }
+
+  #noteSigns(id: string, signs: Partial<Signs>): void {
+    if (this.#known.has(id) || this.#signs.has(id)) this.#signs.set(id, { ...this.#signs.get(id), ...signs })
+  }
+
+  #signsOf(id: string, stopSignal = this.#known.get(id)?.stopSignal ?? signalNumber('TERM')): Signs {
+    const mayHaveMissedStop = this.#parts.clock.nowMs() < this.#connectedAtMs + stoppingMsMin
+    const stop = mayHaveMissedStop ? 'possible' : 'no'
+    return { stopSignal, stop, wasKilled: false, ranOutOfMemory: false, ...this.#signs.get(id) }
   }
 
   /** Callers should leave a container while it still answers. Other signals, such as the one for a reload, change nothing. */
   #onSignal(id: string, signal: number): void {
     const container = this.#known.get(id)
+    if (signal === this.#signsOf(id).stopSignal) this.#noteSigns(id, { stop: 'seen' })
+    if (signal === killSignal) this.#noteSigns(id, { wasKilled: true })
     if (!container || signal !== container.stopSignal || this.#stopping.has(id)) return
     const cancel = this.#parts.clock.after(Math.max(container.stopTimeoutMs + 5_000, stoppingMsMin), () => {
       // The container ignored the signal.
@@ -166,7 +192,7 @@ export class ContainerWatcher {
       this.#inspectSoon(id)
     })
     this.#stopping.set(id, { startedAt: container.startedAt, cancel })
-    this.#report(id, container)
+    this.#report(id, { container, ending: stopped(container.name) })
   }
 
   #inspectSoon(id: string): void {
@@ -188,8 +214,8 @@ export class ContainerWatcher {
     const inspection = { isOutdated: false }
     this.#inspecting.set(id, inspection)
     try {
-      const container = await this.#read(id)
-      if (!inspection.isOutdated && !signal.aborted) this.#report(id, container)
+      const reading = await this.#read(id)
+      if (!inspection.isOutdated && !signal.aborted) this.#report(id, reading)
     } catch (error) {
       // The services stay as they are, and the next comparison tries again.
       this.#listed.delete(id)
@@ -199,28 +225,40 @@ export class ContainerWatcher {
     this.#inspectQueued()
   }
 
-  async #read(id: string): Promise<Container | undefined> {
+  async #read(id: string): Promise<Reading> {
     const inspect = (name: string) => this.#get<Inspection>(`/containers/${encodeURIComponent(name)}/json`)
     try {
       const inspection = await inspect(id)
       const container = containerOf(inspection)
       const [, owner] = /^container:(.+)$/.exec(inspection.HostConfig?.NetworkMode ?? '') ?? []
-      return container && owner ? containerOf(inspection, await inspect(owner)) : container
+      if (!container) return { ending: this.#endingIn(inspection) }
+      return { container: owner ? containerOf(inspection, await inspect(owner)) : container }
     } catch (error) {
-      if (error instanceof EngineRefusal && error.status === 404) return undefined
+      if (error instanceof EngineRefusal && error.status === 404) return {}
       throw error
     }
   }
 
-  #report(id: string, container: Container | undefined): void {
+  /** For an end whose event was lost, or is still to come. */
+  #endingIn(inspection: Inspection): Ending | undefined {
+    const { Id, Name, State } = inspection
+    if (!this.#known.has(Id) || State.Status === 'running') return undefined
+    const name = Name.replace(/^\//, '')
+    if (State.Status === 'paused') return paused(name)
+    const exitCode = isExitCode(State.ExitCode) ? State.ExitCode : undefined
+    const exit = { name, exitCode, ranOutOfMemory: State.OOMKilled === true }
+    return endingOf(exit, this.#signsOf(Id, stopSignalOf(inspection)))
+  }
+
+  #report(id: string, { container, ending }: Reading): void {
     if (container) this.#known.set(id, container)
-    else this.#known.delete(id)
+    else for (const each of [this.#known, this.#signs]) each.delete(id)
     const stopping = this.#stopping.get(id)
     if (stopping && stopping.startedAt !== container?.startedAt) {
       stopping.cancel()
       this.#stopping.delete(id)
     }
-    this.#parts.onContainer(id, this.#stopping.has(id) ? undefined : container)
+    this.#parts.onContainer(id, this.#stopping.has(id) ? undefined : container, ending)
   }
 }
 

@@ -1,9 +1,9 @@
-/** `GET /v1/health/history` and `GET /v1/health/timelines`. */
+/** The endpoints of the history. */
 import { noteInstances } from '../../access/read-scopes.ts'
 import type { Call } from '../../api/call.ts'
 import { filterOf, type Filter } from '../../api/filter/filter.ts'
 import { readOptions } from '../../api/reading/read-options.ts'
-import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
+import { read, write, type RegistryContext } from '../../api/reading/registry-context.ts'
 import {
   seesNode,
   seesNodes,
@@ -16,16 +16,19 @@ import { filterInSteps, runSteps, type Steps } from '../../base/steps.ts'
 import { encodeKept } from '../../consul-json/encode.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
+import { sidecarSuffix } from '../../records/proxy.ts'
 import type { Query, StateReader } from '../../state/index.ts'
 import { entryFields, entryJson, timelineFields, timelineJson } from './json.ts'
 import { invalid, isSwitchedOn, pointInTime, selectionOf, wholeNumber, type Selection } from './parameters.ts'
-import type { Entry, Timeline } from './records.ts'
+import { stateKinds, type Entry, type Timeline } from './records.ts'
+import { isFlapping, isStarting } from './states.ts'
 import { slotOf } from './strip.ts'
 import { historyEntries, historyLimit, historyTimelines, limitKey } from './tables.ts'
 import type { Timelines } from './timelines.ts'
 import { waitingFor } from './waiting.ts'
 
 const pageSize = { default: 1_000, min: 1, max: 10_000 }
+const kindsOnRequest: ReadonlySet<string> = new Set(stateKinds)
 
 export async function readHistory(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { query } = call
@@ -39,9 +42,14 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
   if (afterIndex !== undefined && after === undefined)
     throw invalid('after-index', String(afterIndex), 'it together with after, the ID of the same entry')
   const limit = wholeNumber(query, 'limit', pageSize) ?? pageSize.default
+  const withStates = isSwitchedOn(query, 'states')
   noteRights(call, selection)
   const isWanted = (entry: Entry): boolean =>
-    entry.id < before && entry.time >= since && entry.time <= until && selection.has(entry)
+    (withStates || !kindsOnRequest.has(entry.kind)) &&
+    entry.id < before &&
+    entry.time >= since &&
+    entry.time <= until &&
+    selection.has(entry)
   const matches = (entry: Entry): boolean => filter.form === '' || filter.keep(entryJson(entry))
   const candidates = state
     .store(historyEntries)
@@ -50,7 +58,17 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
     )
   const reply = await read(context, call, {
     query: narrowed(context, call, candidates, { selects: isWanted, filter }),
-    form: JSON.stringify([selection.form, since, until, after, afterIndex, before, limit, filter.form]),
+    form: JSON.stringify([
+      selection.form,
+      since,
+      until,
+      after,
+      afterIndex,
+      before,
+      limit,
+      withStates,
+      filter.form,
+    ]),
     visible: visibleAmong(isWanted),
     async encode(entries) {
       // A reader that continues after an ID needs the oldest entries, or a full page would leave a gap.
@@ -66,7 +84,7 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
 const subjects: Readonly<
   Record<string, (timelines: Timelines, selection: Selection) => readonly Timeline[]>
 > = {
-  services: (timelines) => timelines.services(),
+  services: (timelines) => timelines.services().concat(timelines.goneServices()),
   nodes: (timelines) => timelines.nodes(),
   instances: (timelines, { nodes }) =>
     (nodes.size === 0
@@ -84,13 +102,14 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
   const selection = selectionOf(query)
   const filter = filterOf(query, timelineFields)
   const onlyFailing = isSwitchedOn(query, 'failing')
+  const withGone = isSwitchedOn(query, 'gone')
   noteRights(call, selection)
   const isWanted = (timeline: Timeline): boolean =>
-    !(onlyFailing && timeline.status === 'passing') && selection.has(timeline)
-  const form = JSON.stringify([of, selection.form, onlyFailing, filter.form])
+    (withGone || timeline.status !== '') && !(onlyFailing && isWell(timeline)) && selection.has(timeline)
+  const form = JSON.stringify([of, selection.form, onlyFailing, withGone, filter.form])
   const candidates = state.store(historyTimelines).query((timelines) => list(timelines, selection))
   const concerns = (entry: Entry): boolean =>
-    (entry.serviceId === '') === (of === 'nodes') && selection.has(entry)
+    (entry.serviceName === '') === (of === 'nodes') && selection.has(entry)
   const reply = await read(context, call, {
     query: narrowed(context, call, candidates, { selects: concerns }),
     // Strips move with the time, also while a request waits.
@@ -100,14 +119,37 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
     visible: visibleAmong(isWanted),
     encode(timelines) {
       const period = { beganAt: beganAt(state) ?? 0, now: nowSeconds() }
+      const store = state.store(historyTimelines).current()
+      // Encoding may pause, and the counts must fit their timelines.
+      const counts = new Map(
+        of === 'services' ? timelines.map((each) => [each, store.counts(each.serviceName)]) : [],
+      )
       return encodeKept(
         timelines,
-        (each) => (isWanted(each) ? timelineJson(each, period) : undefined),
+        (each) => (isWanted(each) ? timelineJson(each, period, counts.get(each)) : undefined),
         filter,
       )
     },
   })
   return ifKept(reply, state)
+}
+
+const isWell = (timeline: Timeline): boolean =>
+  (timeline.status === 'passing' || isStarting(timeline)) && !isFlapping(timeline)
+
+/** A sidecar leaves with its service, so it is dismissed with it. */
+export async function dismissService(
+  context: RegistryContext,
+  { rest: name, rights }: Call,
+): Promise<ApiReply> {
+  if (name === '')
+    throw failure('api.bad-request', { reason: 'missing service name; use /v1/health/gone/NAME' })
+  // Names ignore case here, but not in policies.
+  const gone = context.registry.state.store(historyTimelines).current().gone(name)
+  if (gone) rights.require('service', 'write', gone.serviceName)
+  const sidecar = (gone?.serviceName ?? name) + sidecarSuffix
+  const names = rights.allows('service', 'write', sidecar) ? [name, sidecar] : [name]
+  return write(context, { type: 'dismiss-gone-services', names })
 }
 
 const nowSeconds = (): number => Math.floor(Date.now() / 1_000)

@@ -1,7 +1,8 @@
 /** Entries and timelines as the API shows them. */
 import type { Field, Fields } from '../../api/filter/fields.ts'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
-import type { Entry, Timeline } from './records.ts'
+import type { Entry, Loss, Timeline } from './records.ts'
+import { isGone, memberState, serviceState, stateSince, type Counts } from './states.ts'
 import { dayUntil } from './strip.ts'
 
 export type EntryJson = ReturnType<typeof entryJson>
@@ -23,6 +24,8 @@ export function entryJson(entry: Entry) {
     StatusBefore: entry.statusBefore,
     Status: entry.status,
     Inherited: entry.isInherited,
+    Cause: entry.cause ?? ('' as const),
+    ExitCode: entry.exitCode,
   }
 }
 
@@ -32,8 +35,11 @@ export interface Period {
   readonly now: number
 }
 
-export function timelineJson(timeline: Timeline, { beganAt, now }: Period): object {
-  const since = (time: number): object => ({ Since: timeOfSeconds(time), SinceIsExact: time !== beganAt })
+export type TimelineJson = ReturnType<typeof timelineJson>
+
+/** Only a service has `counts`. */
+export function timelineJson(timeline: Timeline, { beganAt, now }: Period, counts: Counts | undefined) {
+  const since = (time: number) => ({ Since: timeOfSeconds(time), SinceIsExact: time !== beganAt })
   return {
     Node: timeline.node,
     ServiceID: timeline.serviceId,
@@ -46,6 +52,33 @@ export function timelineJson(timeline: Timeline, { beganAt, now }: Period): obje
       Status: check.status,
       ...since(check.since),
     })),
+    State: counts ? serviceState(timeline) : memberState(timeline),
+    StateSince: timeOfSeconds(stateSince(timeline)),
+    Instances: counts && countsJson(counts),
+    Gone: timeline.loss && isGone(timeline) ? lossJson(timeline.loss) : undefined,
+  }
+}
+
+function countsJson(counts: Counts) {
+  return {
+    Total: counts.total,
+    Healthy: counts.healthy,
+    Passing: counts.passing,
+    Warning: counts.warning,
+    Critical: counts.critical,
+    Starting: counts.starting,
+    Maintenance: counts.maintenance,
+  }
+}
+
+function lossJson(loss: Loss) {
+  return {
+    Time: timeOfSeconds(loss.time),
+    Node: loss.node,
+    ServiceID: loss.serviceId,
+    Cause: loss.cause,
+    ExitCode: loss.exitCode,
+    Output: loss.output,
   }
 }
 
@@ -56,13 +89,44 @@ const subjectFields = each({ kind: 'text' }, 'Node', 'ServiceID', 'ServiceName',
 
 export const entryFields: Fields = {
   ...subjectFields,
-  ...each({ kind: 'text' }, 'Time', 'Kind', 'CheckID', 'CheckName', 'From', 'To', 'Output', 'StatusBefore'),
-  ...each({ kind: 'number' }, 'ID', 'Index'),
+  ...each(
+    { kind: 'text' },
+    'Time',
+    'Kind',
+    'CheckID',
+    'CheckName',
+    'From',
+    'To',
+    'Output',
+    'StatusBefore',
+    'Cause',
+  ),
+  ...each({ kind: 'number' }, 'ID', 'Index', 'ExitCode'),
   Inherited: { kind: 'flag' },
 }
 
 export const timelineFields: Fields = {
   ...subjectFields,
-  ...each({ kind: 'text' }, 'Since', 'Strip'),
+  ...each({ kind: 'text' }, 'Since', 'Strip', 'State', 'StateSince'),
+  Instances: {
+    kind: 'object',
+    fields: each(
+      { kind: 'number' },
+      'Total',
+      'Healthy',
+      'Passing',
+      'Warning',
+      'Critical',
+      'Starting',
+      'Maintenance',
+    ),
+  },
+  Gone: {
+    kind: 'object',
+    fields: {
+      ...each({ kind: 'text' }, 'Time', 'Node', 'ServiceID', 'Cause', 'Output'),
+      ExitCode: { kind: 'number' },
+    },
+  },
   Checks: { kind: 'rows', fields: each({ kind: 'text' }, 'CheckID', 'Status', 'Since') },
 }

@@ -2,13 +2,24 @@
 import type { CheckRecord } from '../../state/index.ts'
 import type { StateWriter } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
+import type { Moment, Observation, Revision } from './continuation.ts'
 import type { EntryLog } from './entry-log.ts'
 import { entryOverheadBytes, hashOfCheck } from './eviction.ts'
-import { worse, type CheckState, type Entry, type Limit, type Status, type Timeline } from './records.ts'
-import type { Moment, Observation, Timelines } from './timelines.ts'
-
-/** In characters. */
-export const outputLengthMax = 512
+import { steadyAt } from './flapping.ts'
+import { leavingOf } from './loss.ts'
+import {
+  cut,
+  worse,
+  type CheckState,
+  type Entry,
+  type Limit,
+  type Reason,
+  type Status,
+  type Timeline,
+} from './records.ts'
+import { discardsOutput, startingUntil, surroundingsOf, type Surroundings } from './starting.ts'
+import { isFlapping, isGone } from './states.ts'
+import type { Timelines } from './timelines.ts'
 
 export interface Recording extends Moment {
   readonly catalog: StateWriter['catalog']
@@ -19,7 +30,10 @@ export interface Recording extends Moment {
 }
 
 /** The part of an entry that says what happened. */
-type Change = Pick<Entry, 'kind' | 'checkId' | 'checkName' | 'from' | 'to' | 'output' | 'isInherited'>
+type Change = Pick<
+  Entry,
+  'kind' | 'checkId' | 'checkName' | 'from' | 'to' | 'output' | 'isInherited' | 'cause' | 'exitCode'
+>
 
 const noChecks: readonly CheckState[] = []
 
@@ -27,32 +41,66 @@ const noChecks: readonly CheckState[] = []
 export function record(recording: Recording, node: string, serviceId: string): void {
   const { catalog, timelines, time } = recording
   const host = catalog.host(node)
-  const serviceName = serviceId === '' ? host && '' : host?.instance(serviceId)?.service.name
+  const service = host?.instance(serviceId)?.service
+  const serviceName = serviceId === '' ? host && '' : service?.name
   const onNode = timelines.on(node)
   let old = onNode?.get(serviceId)
   if (old && old.serviceName !== serviceName) {
-    const gone: Observation = { ...old, status: '', checks: noChecks }
-    append(recording, old, gone, membership(old.status, ''))
-    timelines.update(old, gone, recording)
+    recordRemoval(recording, old)
     old = undefined
   }
   if (!host || serviceName === undefined) return
-  const { checks, changes } = compare(old?.checks, host.shownChecksOf(serviceId), time)
+  const current = host.shownChecksOf(serviceId)
+  const around = recording.hasStates ? surroundingsOf(service, current, time) : undefined
+  const { checks, changes } = compare(old?.checks, current, { time, around })
   let status: Status = (serviceId !== '' && onNode?.get('')?.status) || 'passing'
   for (const check of checks) status = worse(status, check.status)
-  if (old?.status === status && changes.length === 0 && old.node === host.record.name) return
+  const isAsBefore = old?.status === status && changes.length === 0 && old.node === host.record.name
+  if (old && isAsBefore && time < steadyAt(old)) return
   const seen = { node: host.record.name, serviceId, serviceName, status, checks }
-  if (!old) append(recording, old, seen, membership('', status))
+  if (!old) append(recording, old, seen, plainChange('registration', '', status))
   else if (changes.length === 0 && old.status !== status) changes.push(...inherited(recording, node, status))
   for (const change of changes) append(recording, old, seen, change)
-  timelines.update(old, seen, recording)
+  for (const revision of timelines.update(old, seen, recording)) announce(recording, revision)
 }
 
-/** Both lists are sorted by ID. The passing checks of a new instance or node are no changes. */
+function recordRemoval(recording: Recording, old: Timeline): void {
+  const { catalog, timelines, hasStates } = recording
+  const { node, serviceId, serviceName } = old
+  const { reason, loss } =
+    hasStates && serviceId !== '' ? leavingOf(old, catalog.departures.of(node, serviceId), recording) : {}
+  const seen = {
+    node,
+    serviceId,
+    serviceName,
+    status: '',
+    checks: noChecks,
+    isLost: loss !== undefined,
+  } as const
+  append(recording, old, seen, plainChange('deregistration', old.status, '', reason))
+  for (const revision of timelines.update(old, seen, recording, loss)) announce(recording, revision)
+}
+
+/** Writes the entries for a service that is gone now, and for flapping that begins or ends. */
+export function announce(recording: Recording, { before, after }: Revision): void {
+  if (!recording.hasStates || !before) return
+  const tell = (kind: Entry['kind'], reason?: Reason): void =>
+    append(recording, before, after, plainChange(kind, before.status, after.status, reason))
+  // The same log entry may have brought a successor.
+  if (isGone(after) && !isGone(before) && !recording.catalog.hasService(after.serviceName))
+    tell('gone', after.loss)
+  if (isFlapping(before) !== isFlapping(after)) tell(isFlapping(after) ? 'flapping' : 'steady')
+}
+
+export function announceDismissal(recording: Recording, gone: Timeline, output: string): void {
+  append(recording, gone, gone, { ...plainChange('dismissal', '', ''), output })
+}
+
+/** Both lists are sorted by ID. The passing and starting checks of a new instance or node are no changes. */
 function compare(
   known: readonly CheckState[] | undefined,
   current: readonly CheckRecord[],
-  time: number,
+  { time, around }: { readonly time: number; readonly around: Surroundings | undefined },
 ): { readonly checks: readonly CheckState[]; readonly changes: Change[] } {
   const changes: Change[] = []
   const before = known ?? noChecks
@@ -61,18 +109,32 @@ function compare(
     for (let gone = before[at]; gone && (id === undefined || gone.id < id); gone = before[++at])
       changes.push(checkChange(gone, gone.status, '', ''))
   }
-  const checks = current.map((check) => {
+  const checks = current.map((check): CheckState => {
     const { id, name } = check
     removeUntil(id)
     const old = before[at]?.id === id ? before[at++] : undefined
-    const status: Status = isMaintenance(id) && check.status === 'critical' ? 'maintenance' : check.status
-    if (old?.status === status) return old
-    const output = isMaintenance(id) ? check.notes : check.output
-    if (known || status !== 'passing') changes.push(checkChange(check, old?.status ?? '', status, output))
-    return { id, name, status, since: time }
+    const shown: Status = isMaintenance(id) && check.status === 'critical' ? 'maintenance' : check.status
+    const until = around && shown === 'critical' ? startingUntil(check, old, around) : 0
+    const status: Status = until > 0 ? 'starting' : shown
+    if (old?.status === status) return until > 0 ? { ...old, until } : old
+    if (known || (status !== 'passing' && status !== 'starting'))
+      changes.push(checkChange(check, old?.status ?? '', status, outputOf(check, old, time)))
+    const state = { id, name, status, since: time }
+    if (until > 0) return { ...state, until }
+    return around && discardsOutput(check) ? { ...state, isSilent: true } : state
   })
   removeUntil()
   return { checks: checks.length > 0 ? checks : noChecks, changes }
+}
+
+function outputOf(
+  { id, status, notes, output }: CheckRecord,
+  old: CheckState | undefined,
+  time: number,
+): string {
+  if (isMaintenance(id)) return notes
+  const isOverdue = old?.status === 'starting' && status === 'critical' && output === ''
+  return isOverdue ? `no result within ${time - old.since} s` : output
 }
 
 const isMaintenance = (id: string): boolean =>
@@ -88,16 +150,26 @@ function checkChange(
   return { kind, checkId: id, checkName: name, from, to, output: cut(output), isInherited: false }
 }
 
-function membership(from: Status, to: Status): Change {
-  const kind = to === '' ? 'deregistration' : 'registration'
-  return { kind, checkId: '', checkName: '', from, to, output: '', isInherited: false }
+function plainChange(kind: Entry['kind'], from: Status, to: Status, reason?: Reason): Change {
+  const change = {
+    kind,
+    checkId: '',
+    checkName: '',
+    from,
+    to,
+    output: reason?.output ?? '',
+    isInherited: false,
+  }
+  return reason ? { ...change, ...causeOf(reason) } : change
 }
 
-/** The copy frees the long output, which a slice would keep in memory. */
-function cut(output: string): string {
-  if (output.length <= outputLengthMax) return output
-  return Buffer.from(`${output.slice(0, outputLengthMax - 1)}…`).toString()
-}
+const causeOf = ({
+  cause,
+  exitCode,
+}: Pick<Change, 'cause' | 'exitCode'>): Pick<Change, 'cause' | 'exitCode'> => ({
+  ...(cause !== undefined && { cause }),
+  ...(exitCode !== undefined && { exitCode }),
+})
 
 /** Finds the check of the node that this log entry has changed, preferably the one that gave the instance its status. */
 function inherited({ log, index }: Recording, node: string, status: Status): readonly Change[] {
@@ -113,9 +185,10 @@ function append(
   { log, limit, index, time }: Recording,
   old: Timeline | undefined,
   { node, serviceId, serviceName, status }: Observation,
-  { kind, checkId, checkName, from, to, output, isInherited }: Change,
+  change: Change,
 ): void {
   if (!log) return
+  const { kind, checkId, checkName, from, to, output, isInherited } = change
   const id = Math.max(log.lastId, limit.lastId) + 1
   const names = node.length + serviceId.length + serviceName.length
   const statusBefore = old?.status ?? ''
@@ -139,6 +212,7 @@ function append(
       checkHash: hashOfCheck(node, checkId),
       createIndex: index,
       modifyIndex: index,
+      ...(change.cause && causeOf(change)),
     },
     limit.bytesMax,
   )

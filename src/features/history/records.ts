@@ -1,17 +1,39 @@
 /** The records of the history. Times are the leader's, in seconds since 1970. */
-import { field, internal, record, stamps } from '../../records/record.ts'
-import { choice, count, flag, list, text, type TypeOf } from '../../records/types.ts'
+import { field, internal, optional, record, stamps } from '../../records/record.ts'
+import {
+  choice,
+  count,
+  dictionary,
+  flag,
+  list,
+  orNil,
+  text,
+  texts,
+  type TypeOf,
+} from '../../records/types.ts'
+
+/** The format level from which the history knows starting, gone and flapping, and why an instance left. */
+export const statesLevel = 5
 
 /** From best to worst. The empty status means that the check, instance, node or service does not exist. */
-export const statuses = ['', 'passing', 'warning', 'critical', 'maintenance'] as const
+export const statuses = ['', 'passing', 'warning', 'starting', 'critical', 'maintenance'] as const
 export type Status = (typeof statuses)[number]
 const status = choice(...statuses)
+
+const cause = choice('crashed', 'failing', 'node-failed', 'stopped')
+
+/** The entries of these kinds tell what follows from the others, and only readers who ask for them get them. */
+export const stateKinds = ['gone', 'dismissal', 'flapping', 'steady'] as const
 
 export const entry = record({
   /** Grows by one with each entry. */
   id: field('ID', count),
   time: field('Time', count),
-  kind: field('Kind', choice('check', 'node', 'maintenance', 'registration', 'deregistration')),
+  kind: field(
+    'Kind',
+    choice('check', 'node', 'maintenance', 'registration', 'deregistration', ...stateKinds),
+  ),
+  /** Empty for an entry about a whole service. */
   node: field('Node', text),
   /** Empty for an entry about the node itself. */
   serviceId: field('ServiceID', text),
@@ -31,6 +53,9 @@ export const entry = record({
   bytes: internal(count),
   checkHash: internal(count),
   ...stamps,
+  /** Why an instance has left. */
+  cause: optional(field('Cause', cause)),
+  exitCode: optional(field('ExitCode', count)),
 })
 export type Entry = TypeOf<typeof entry>
 
@@ -39,8 +64,38 @@ const checkState = record({
   name: field('CheckName', text),
   status: field('Status', status),
   since: field('Since', count),
+  /** When a starting check becomes critical. */
+  until: optional(field('Until', count)),
+  /** It passed without an output, although its type has one. */
+  isSilent: optional(internal(flag)),
 })
 export type CheckState = TypeOf<typeof checkState>
+
+/** An instance that has crashed or left while it failed. */
+const loss = record({
+  time: field('Time', count),
+  index: field('Index', count),
+  node: field('Node', text),
+  serviceId: field('ServiceID', text),
+  cause: field('Cause', cause),
+  output: field('Output', text),
+  exitCode: optional(field('ExitCode', count)),
+  /** The check that failed, if one did. */
+  checkId: field('CheckID', text),
+  checkName: field('CheckName', text),
+  notes: field('Notes', text),
+  /** Notifications select and route by these. */
+  tags: field('ServiceTags', texts),
+  meta: field('ServiceMeta', dictionary(text)),
+  nodeMeta: field('NodeMeta', dictionary(text)),
+})
+export type Loss = TypeOf<typeof loss>
+export type Reason = Pick<Loss, 'cause' | 'output' | 'exitCode'>
+
+/** `until` is 0 while it lasts. */
+const failure = record({ from: field('From', count), until: field('Until', count) })
+
+const flappingInstance = record({ since: field('Since', count), changedAt: field('ChangedAt', count) })
 
 /** The current status and the last day of an instance, a node (without `serviceId`) or a service (without `node`). */
 export const timeline = record({
@@ -54,6 +109,12 @@ export const timeline = record({
   /** Its own checks, sorted by ID. */
   checks: field('Checks', list(checkState)),
   ...stamps,
+  /** The latest, oldest first. See flapping.ts. */
+  failures: optional(field('Failures', list(failure))),
+  flappingSince: optional(field('FlappingSince', count)),
+  /** Only services have the last two. One without instances that has a loss is gone. */
+  loss: optional(field('Loss', orNil(loss))),
+  flappingInstance: optional(field('FlappingInstance', orNil(flappingInstance))),
 })
 export type Timeline = TypeOf<typeof timeline>
 
@@ -64,7 +125,18 @@ export const limit = record({
   /** The ID of the newest entry when the history was last turned off, so that no ID is used twice. */
   lastId: field('LastID', count),
   ...stamps,
+  /** The timelines may need `statesLevel`. A cluster below it restores no limit, and so begins them anew. */
+  hasStates: optional(internal(flag)),
 })
 export type Limit = TypeOf<typeof limit>
 
 export const worse = (a: Status, b: Status): Status => (statuses.indexOf(b) > statuses.indexOf(a) ? b : a)
+
+/** In characters. */
+export const outputLengthMax = 512
+
+/** The copy frees the long output, which a slice would keep in memory. */
+export function cut(output: string): string {
+  if (output.length <= outputLengthMax) return output
+  return Buffer.from(`${output.slice(0, outputLengthMax - 1)}…`).toString()
+}

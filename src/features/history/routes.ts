@@ -4,12 +4,16 @@ import type * as handlers from './handlers.ts'
 
 type HistoryApi = typeof handlers
 
-const { get } = featureRoutes<HistoryApi, RegistryContext>()
+const { get, del } = featureRoutes<HistoryApi, RegistryContext>()
 
 export const historyRoutes: readonly FeatureRoute<HistoryApi, RegistryContext>[] = sharing(
   { permission: 'by-record', exposes: ['/v1/health/state/', '/v1/health/service/', '/v1/health/node/'] },
   [
     get('/v1/health/history', (api) => api.readHistory),
     get('/v1/health/timelines', (api) => api.readTimelines),
+    del('/v1/health/gone/', (api) => api.dismissService, {
+      permission: { resource: 'service', access: 'write', on: 'name-in-path' },
+      exposes: ['/v1/catalog/deregister'],
+    }),
   ],
 )

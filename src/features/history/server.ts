@@ -8,6 +8,7 @@ import { leaderMoved } from '../../server/registry.ts'
 import { formatLevelTopic } from '../../state/index.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import * as handlers from './handlers.ts'
+import { reviewWhenDue } from './reviewer.ts'
 import { historyRoutes } from './routes.ts'
 import { historySettings } from './settings.ts'
 import { historyLimit, limitKey } from './tables.ts'
@@ -19,7 +20,7 @@ export const historyHandlers: Handlers<RegistryContext> = (core) =>
 
 export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
   handlers: historyHandlers,
-  whileLeader: () => publishLimit(server),
+  whileLeader: () => stopAll([publishLimit(server), reviewWhenDue(server)]),
 })
 
 /** Writes the leader's limit to the log: after the election, when the format level permits it, and after a restore. */

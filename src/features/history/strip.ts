@@ -1,4 +1,5 @@
 /** A strip has one letter for each quarter of an hour, oldest first: the worst status in it. */
+import { isInFailure } from './flapping.ts'
 import type { Status, Timeline } from './records.ts'
 
 export const slotSeconds = 900
@@ -6,19 +7,21 @@ export const slots = 96
 
 const letters: Readonly<Record<Status, string>> = {
   '': '-',
+  starting: 's',
   passing: 'p',
   maintenance: 'm',
   warning: 'w',
   critical: 'c',
 }
 /** A failure must stay visible beside the maintenance that followed it. */
-const bestFirst = '-pmwc'
+const bestFirst = '-spmwc'
 
 export const slotOf = (time: number): number => Math.floor(time / slotSeconds)
 
 /** Continues the past with the current status. The result ends with the slot of `time`, and may be shorter than a day. */
-export function stripUntil({ past, status, since }: Timeline, time: number): string {
-  const [letter, last] = [letters[status], past.at(-1) ?? '-']
+export function stripUntil(timeline: Timeline, time: number): string {
+  const { past, status, since } = timeline
+  const [letter, last] = [letters[isInFailure(timeline) ? 'critical' : status], past.at(-1) ?? '-']
   const shared = bestFirst.indexOf(last) > bestFirst.indexOf(letter) ? last : letter
   // The clock of a new leader may be behind.
   const elapsed = Math.min(slots, Math.max(0, slotOf(time) - slotOf(since)))

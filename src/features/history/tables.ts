@@ -2,7 +2,17 @@
 import { customTable, table, type CommandDeclaration, type StateWriter } from '../../state/schema/table.ts'
 import { EntryLog } from './entry-log.ts'
 import { record, type Recording } from './recorder.ts'
-import { entry, limit, timeline, type Limit } from './records.ts'
+import {
+  entry,
+  limit,
+  stateKinds,
+  statesLevel,
+  timeline,
+  type Entry,
+  type Limit,
+  type Timeline,
+} from './records.ts'
+import { dismiss, review } from './review.ts'
 import { Timelines } from './timelines.ts'
 
 /** How much history the cluster keeps from now on. 0 removes it. */
@@ -11,9 +21,20 @@ export interface LimitHistoryCommand {
   readonly bytesMax: number
 }
 
+/** Applies what has become due by the time of this log entry. */
+export interface ReviewHealthCommand {
+  readonly type: 'review-health'
+}
+
+/** Done if the first service was gone. */
+export interface DismissCommand {
+  readonly type: 'dismiss-gone-services'
+  readonly names: readonly string[]
+}
+
 declare module '../../state/commands/command.ts' {
   interface FeatureCommands {
-    readonly history: LimitHistoryCommand
+    readonly history: LimitHistoryCommand | ReviewHealthCommand | DismissCommand
   }
 }
 
@@ -30,12 +51,58 @@ const setLimit: CommandDeclaration<LimitHistoryCommand> = {
     const [rows, log] = [state.rows(historyLimit), state.store(historyEntries)]
     const old = rows.get(limitKey)
     const beganAt = old?.bytesMax ? old.beganAt : (state.writtenAt ?? 0)
-    rows.put({ bytesMax, beganAt, lastId: Math.max(log.lastId, old?.lastId ?? 0) }, index)
+    const lastId = Math.max(log.lastId, old?.lastId ?? 0)
+    rows.put(
+      { bytesMax, beganAt, lastId, ...(state.formatLevel >= statesLevel && { hasStates: true }) },
+      index,
+    )
     log.shrink(bytesMax, index)
     if (!old?.bytesMax || bytesMax === 0) begin(state, index)
     return { done: true }
   },
 }
+
+const reviewHealth: CommandDeclaration<ReviewHealthCommand> = {
+  type: 'review-health',
+  number: 141,
+  level: statesLevel,
+  growth: () => 0,
+  apply(_, state, index) {
+    const recording = recordingOf(state, index)
+    if (recording) review(recording)
+    return { done: true }
+  },
+}
+
+const dismissGone: CommandDeclaration<DismissCommand> = {
+  type: 'dismiss-gone-services',
+  number: 142,
+  level: statesLevel,
+  growth: () => 0,
+  apply({ names }, state, index) {
+    const recording = recordingOf(state, index)
+    const found = names.map((name) => {
+      const gone = recording?.timelines.gone(name)
+      if (recording && gone) dismiss(recording, gone, '')
+      return gone !== undefined
+    })
+    return { done: found[0] ?? false }
+  },
+}
+
+const levelOfEntry = ({ kind, cause, from, to, status, statusBefore }: Entry): number =>
+  cause || stateKinds.some((each) => each === kind) || [from, to, status, statusBefore].includes('starting')
+    ? statesLevel
+    : common.level
+
+const levelOfTimeline = ({ status, checks, failures, loss, flappingInstance }: Timeline): number =>
+  failures ||
+  loss ||
+  flappingInstance ||
+  status === 'starting' ||
+  checks.some((each) => each.until ?? each.isSilent)
+    ? statesLevel
+    : common.level
 
 export const historyEntries = customTable({
   ...common,
@@ -43,6 +110,7 @@ export const historyEntries = customTable({
   record: entry,
   snapshotKind: 86,
   decodedAs: 'HealthChange',
+  levelOf: levelOfEntry,
   store: (report) => new EntryLog(report),
 })
 
@@ -52,6 +120,7 @@ export const historyTimelines = customTable({
   record: timeline,
   snapshotKind: 87,
   decodedAs: 'HealthTimeline',
+  levelOf: levelOfTimeline,
   store: (report) => new Timelines(report),
 })
 
@@ -62,7 +131,8 @@ export const historyLimit = table<Limit>({
   key: () => limitKey,
   snapshotKind: 88,
   decodedAs: 'HealthHistoryLimit',
-  command: [setLimit],
+  levelOf: ({ hasStates }) => (hasStates ? statesLevel : common.level),
+  command: [setLimit, reviewHealth, dismissGone],
   onNodeChange(node, state, index) {
     const recording = recordingOf(state, index)
     if (recording) record(recording, node, '')
@@ -80,7 +150,11 @@ function recordingOf(state: StateWriter, index: number): Recording | undefined {
   const limit = state.rows(historyLimit).get(limitKey)
   if (!limit?.bytesMax) return undefined
   const [log, timelines] = [state.store(historyEntries), state.store(historyTimelines)]
-  return { catalog: state.catalog, timelines, log, limit, index, time: state.writtenAt ?? limit.beganAt }
+  const { bytesMax, beganAt, lastId } = limit
+  const hasStates = state.formatLevel >= statesLevel
+  if (hasStates && !limit.hasStates)
+    state.rows(historyLimit).put({ bytesMax, beganAt, lastId, hasStates }, index)
+  return { catalog: state.catalog, timelines, log, limit, index, hasStates, time: state.writtenAt ?? beganAt }
 }
 
 /** Starts anew with a timeline for everything in the catalog, or with none if the history is off. */

@@ -1,31 +1,38 @@
 import type { CustomStore, ReportChange } from '../../state/schema/custom-store.ts'
 import { foldCase } from '../../state/topics.ts'
-import type { Status, Timeline } from './records.ts'
-import { stripUntil } from './strip.ts'
+import {
+  continued,
+  dueAt,
+  keyOf,
+  timelineBytes,
+  type Moment,
+  type Observation,
+  type Revision,
+} from './continuation.ts'
+import type { Loss, Status, Timeline } from './records.ts'
+import { Removed } from './removed.ts'
+import { absentService, serviceAfter, type InstanceChange } from './service-course.ts'
+import { isGone, serviceStatus, type Counts } from './states.ts'
 
-/** What a log entry has made of an instance or a node. */
-export type Observation = Pick<Timeline, 'node' | 'serviceId' | 'serviceName' | 'status' | 'checks'>
+/** The number of instances with each status. */
+type Tally = Record<Status, number>
 
-export interface Moment {
-  readonly index: number
-  readonly time: number
-}
+const emptyTally = (): Tally => ({ '': 0, passing: 0, warning: 0, starting: 0, critical: 0, maintenance: 0 })
 
-interface Service {
-  timeline: Timeline
-  /** The number of instances with each status. */
-  readonly counts: Record<Status, number>
-}
-
-const noChecks: Timeline['checks'] = []
+/** Enough for about 5,000 services. */
+export const goneBytesMax = 4 * 1_048_576
 
 /** The timeline of every node, instance and service. Eviction of entries does not affect them. */
 export class Timelines implements CustomStore {
   /** By case-folded node name, then by service ID. The node itself has the empty ID. */
   readonly #byNode = new Map<string, Map<string, Timeline>>()
-  readonly #services = new Map<string, Service>()
+  readonly #services = new Map<string, { timeline: Timeline; readonly tally: Tally }>()
+  /** The latest removals, so that a restart or a deployment does not erase the strip. */
   readonly #removed = new Removed()
   readonly #removedServices = new Removed()
+  readonly #gone = new Removed(goneBytesMax)
+  /** The timelines of what exists, if they have a `dueAt`. */
+  readonly #waiting = new Set<Timeline>()
   readonly #report: ReportChange
   #bytes = 0
 
@@ -34,7 +41,7 @@ export class Timelines implements CustomStore {
   }
 
   get bytes(): number {
-    return this.#bytes + this.#removed.bytes + this.#removedServices.bytes
+    return this.#bytes + this.#removed.bytes + this.#removedServices.bytes + this.#gone.bytes
   }
 
   /** The timelines on a node by service ID, with its own under the empty ID. */
@@ -42,12 +49,25 @@ export class Timelines implements CustomStore {
     return this.#byNode.get(foldCase(node))
   }
 
+  /** Only while it has instances. */
   service(name: string): Timeline | undefined {
     return this.#services.get(foldCase(name))?.timeline
   }
 
   services(): Timeline[] {
     return Array.from(this.#services.values(), ({ timeline }) => timeline)
+  }
+
+  gone(name: string): Timeline | undefined {
+    return this.#gone.get(absentService(name))
+  }
+
+  goneServices(): Timeline[] {
+    return this.#gone.all()
+  }
+
+  counts(service: string): Counts {
+    return countsOf(this.#services.get(foldCase(service))?.tally ?? emptyTally())
   }
 
   nodes(): Timeline[] {
@@ -60,36 +80,69 @@ export class Timelines implements CustomStore {
     return all
   }
 
-  /** Replaces `old`, which must have the same service name. The empty status removes it. */
-  update(old: Timeline | undefined, seen: Observation, moment: Moment): void {
-    const next = continued(old ?? this.#removed.take(seen), seen, moment)
-    this.#bytes -= old ? timelineBytes(old) : 0
-    if (seen.status === '') this.#remove(next)
-    else this.#set(next)
-    if (seen.serviceId !== '' && old?.status !== seen.status) this.#count(old?.status ?? '', seen, moment)
-    this.#report(moment.index, next.since)
+  /** The timelines that change because this time has come, in the same order on every server. */
+  due(time: number): Timeline[] {
+    const due = [...this.#waiting, ...this.#gone.all()].filter((each) => dueAt(each) <= time)
+    const keyed = due.map((timeline) => ({ timeline, key: keyOf(timeline) }))
+    return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ timeline }) => timeline)
+  }
+
+  /** Replaces `old`, which must have the same service name. The empty status removes it. Returns what has changed. */
+  update(old: Timeline | undefined, seen: Observation, moment: Moment, loss?: Loss): readonly Revision[] {
+    const before = old ?? this.#removed.take(seen)
+    const after = continued(before, seen, moment)
+    if (old) this.#release(old)
+    if (seen.status === '') this.#remove(after)
+    else this.#set(after)
+    const revisions: Revision[] = [{ before, after }]
+    if (seen.serviceId !== '' && old?.status !== seen.status)
+      revisions.push(this.#count({ from: old?.status ?? '', instance: after, loss }, moment))
+    this.#report(moment.index, after.since)
+    return revisions
+  }
+
+  /** Ends the flapping of a service if its time has come. */
+  review(before: Timeline, moment: Moment): Revision {
+    return this.#revise(before, serviceAfter(before, before.status, moment), moment)
+  }
+
+  /** Turns a service that is gone into one that has ended in order. */
+  dismiss(before: Timeline, moment: Moment): Revision {
+    return this.#revise(before, continued(before, absentService(before.serviceName), moment), moment)
   }
 
   clear(index: number): void {
-    for (const each of [this.#byNode, this.#services, this.#removed, this.#removedServices]) each.clear()
+    for (const each of [this.#byNode, this.#services, this.#waiting]) each.clear()
+    for (const each of [this.#removed, this.#removedServices, this.#gone]) each.clear()
     this.#bytes = 0
     this.#report(index, 0)
   }
 
   /** Services come first, because `load` counts their instances. */
   copy(): readonly Timeline[] {
-    return this.services().concat(this.nodesAndInstances(), this.#removedServices.all(), this.#removed.all())
+    const absent = [this.#removedServices, this.#removed, this.#gone].map((each) => each.all())
+    return this.services().concat(this.nodesAndInstances(), ...absent)
   }
 
   load(timeline: Timeline): void {
     const { node, serviceName, status } = timeline
-    if (status === '') (node === '' ? this.#removedServices : this.#removed).add(timeline)
-    else if (node === '') this.#addService(timeline)
+    if (node === '') this.#setService(timeline, emptyTally())
+    else if (status === '') this.#removed.add(timeline)
     else {
       this.#set(timeline)
       const service = this.#services.get(foldCase(serviceName))
-      if (service) service.counts[status]++
+      if (service) service.tally[status]++
     }
+  }
+
+  #hold(timeline: Timeline): void {
+    this.#bytes += timelineBytes(timeline)
+    if (dueAt(timeline) < Infinity) this.#waiting.add(timeline)
+  }
+
+  #release(timeline: Timeline): void {
+    this.#bytes -= timelineBytes(timeline)
+    if (this.#waiting.size > 0) this.#waiting.delete(timeline)
   }
 
   #set(timeline: Timeline): void {
@@ -97,7 +150,7 @@ export class Timelines implements CustomStore {
     const known = this.#byNode.get(name)
     if (known) known.set(timeline.serviceId, timeline)
     else this.#byNode.set(name, new Map([[timeline.serviceId, timeline]]))
-    this.#bytes += timelineBytes(timeline)
+    this.#hold(timeline)
   }
 
   #remove(timeline: Timeline): void {
@@ -108,102 +161,54 @@ export class Timelines implements CustomStore {
     this.#removed.add(timeline)
   }
 
-  #addService(timeline: Timeline): Service {
-    const service = { timeline, counts: { '': 0, passing: 0, warning: 0, critical: 0, maintenance: 0 } }
-    this.#services.set(foldCase(timeline.serviceName), service)
-    this.#bytes += timelineBytes(timeline)
-    return service
+  #count(change: InstanceChange, moment: Moment): Revision {
+    const { serviceName, status } = change.instance
+    const known = this.#services.get(foldCase(serviceName))
+    const { timeline: before, tally } = known ?? this.#returning(serviceName, moment)
+    tally[change.from]--
+    tally[status]++
+    const after = serviceAfter(before, serviceStatus(countsOf(tally)), moment, change)
+    if (known) this.#release(before)
+    this.#setService(after, tally)
+    if (moment.hasStates) this.#report(moment.index, digestOf(after))
+    return { before, after }
   }
 
-  /** Called when the status of an instance has changed. */
-  #count(before: Status, { serviceName, status }: Observation, moment: Moment): void {
-    const name = foldCase(serviceName)
-    let service = this.#services.get(name)
-    if (!service) {
-      const absent = { node: '', serviceId: '', serviceName, status: '', checks: noChecks } as const
-      service = this.#addService(continued(this.#removedServices.take(absent), absent, moment))
-    }
-    const { timeline: old, counts } = service
-    counts[before]--
-    counts[status]++
-    if (serviceStatus(counts) === old.status) return
-    service.timeline = continued(old, { ...old, status: serviceStatus(counts) }, moment)
-    this.#bytes -= timelineBytes(old)
-    if (service.timeline.status !== '') this.#bytes += timelineBytes(service.timeline)
-    else {
+  #returning(serviceName: string, moment: Moment): { readonly timeline: Timeline; readonly tally: Tally } {
+    const absent = absentService(serviceName)
+    const gone = this.#gone.take(absent)
+    const timeline = gone
+      ? { ...gone, serviceName }
+      : continued(this.#removedServices.take(absent), absent, moment)
+    return { timeline, tally: emptyTally() }
+  }
+
+  #revise(before: Timeline, after: Timeline, { index }: Moment): Revision {
+    const known = this.#services.get(foldCase(before.serviceName))
+    if (known) this.#release(before)
+    else this.#gone.take(before)
+    this.#setService(after, known?.tally ?? emptyTally())
+    this.#report(index, digestOf(after))
+    return { before, after }
+  }
+
+  #setService(timeline: Timeline, tally: Tally): void {
+    const name = foldCase(timeline.serviceName)
+    if (timeline.status === '') {
       this.#services.delete(name)
-      this.#removedServices.add(service.timeline)
+      return (isGone(timeline) ? this.#gone : this.#removedServices).add(timeline)
     }
+    this.#services.set(name, { timeline, tally })
+    this.#hold(timeline)
   }
 }
 
-/** A service is critical if no instance works, and has a warning if some do not. Instances in maintenance do not count. */
-function serviceStatus({ passing, warning, critical, maintenance }: Service['counts']): Status {
-  if (passing + warning > 0) return warning + critical > 0 ? 'warning' : 'passing'
-  if (critical > 0) return 'critical'
-  return maintenance > 0 ? 'maintenance' : ''
+function countsOf({ passing, warning, starting, critical, maintenance }: Tally): Counts {
+  const healthy = passing + warning
+  const total = healthy + starting + critical + maintenance
+  return { total, healthy, passing, warning, starting, critical, maintenance }
 }
 
-function continued(old: Timeline | undefined, seen: Observation, { index, time }: Moment): Timeline {
-  const { node, serviceId, serviceName, status, checks } = seen
-  const isSame = old?.status === status
-  // No reader has seen a status that this very log entry has set.
-  const hasLasted = old !== undefined && !isSame && old.modifyIndex !== index
-  return {
-    node,
-    serviceId,
-    serviceName,
-    status,
-    since: isSame ? old.since : time,
-    past: hasLasted ? stripUntil(old, time) : (old?.past ?? ''),
-    checks,
-    createIndex: old?.createIndex ?? index,
-    modifyIndex: isSame ? old.modifyIndex : index,
-  }
-}
-
-function timelineBytes({ node, serviceId, serviceName, past, checks }: Timeline): number {
-  let bytes = 200 + node.length + serviceId.length + serviceName.length + past.length
-  for (const { id, name } of checks) bytes += 100 + id.length + name.length
-  return bytes
-}
-
-const removedBytesMax = 1_048_576
-
-/** Remembers the latest removals, so that a restart or a deployment does not erase the strip. */
-class Removed {
-  bytes = 0
-  /** Oldest first. */
-  readonly #byKey = new Map<string, Timeline>()
-
-  all(): Timeline[] {
-    return [...this.#byKey.values()]
-  }
-
-  add(timeline: Timeline): void {
-    this.#byKey.set(keyOf(timeline), timeline)
-    this.bytes += timelineBytes(timeline)
-    if (this.bytes <= removedBytesMax) return
-    for (const oldest of this.#byKey.values()) {
-      if (this.bytes <= removedBytesMax * 0.75) return
-      this.take(oldest)
-    }
-  }
-
-  take(subject: Observation): Timeline | undefined {
-    if (this.#byKey.size === 0) return undefined
-    const key = keyOf(subject)
-    const found = this.#byKey.get(key)
-    if (found && this.#byKey.delete(key)) this.bytes -= timelineBytes(found)
-    return found
-  }
-
-  clear(): void {
-    this.#byKey.clear()
-    this.bytes = 0
-  }
-}
-
-function keyOf({ node, serviceId, serviceName }: Observation): string {
-  return `${node.length}:${serviceId.length}:${foldCase(node)}${serviceId}${foldCase(serviceName)}`
-}
+/** Lets the hash of the state show servers that disagree about a service. */
+const digestOf = ({ since, loss, flappingSince = 0, flappingInstance }: Timeline): number =>
+  since + (loss?.time ?? 0) + flappingSince + (flappingInstance?.changedAt ?? 0)

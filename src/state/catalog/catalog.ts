@@ -7,6 +7,7 @@ import type {
   RegisterCommand,
   SetCoordinatesCommand,
 } from '../commands/command.ts'
+import { Departures } from './departures.ts'
 import { Host, type Instance, type HostCopy, type ShowInstance } from './host.ts'
 import type { MeshIndex } from './mesh-index.ts'
 import type { Progress } from './kept-list.ts'
@@ -55,6 +56,7 @@ interface CatalogParts {
 export class Catalog {
   readonly usage: ByteCount = { bytes: 0 }
   readonly mesh: MeshIndex
+  readonly departures = new Departures()
   /** By case-folded name, like the groups. */
   readonly #hosts = new OrderedMap<Host>()
   readonly #hostsById = new Map<string, Host>()
@@ -165,10 +167,12 @@ export class Catalog {
     )
   }
 
-  deregister({ node, serviceId, checkId }: DeregisterCommand, index: number): CommandResult {
+  deregister(command: DeregisterCommand, index: number): CommandResult {
+    const { node, serviceId, checkId } = command
     const host = this.#hosts.get(foldCase(node))
     if (!host) return done
     this.#index = index
+    this.departures.note(host, command)
     if (serviceId !== '') this.#removeService(host, serviceId)
     else if (checkId !== '') this.#removeCheck(host, checkId)
     else this.#removeHost(host)

@@ -26,6 +26,7 @@ export function applyCommand(tables: Tables, command: Command, index: number): C
     case 'register-as-sent':
       return catalog.register(command, index)
     case 'deregister':
+    case 'deregister-with-cause':
       return catalog.deregister(command, index)
     case 'reap-tombstones':
       kv.reap(command)

@@ -2,6 +2,7 @@
  * All commands that can be written to the log. A command contains every input: `apply`
  * reads no clock, settings or random numbers.
  */
+import type { Ending } from '../../base/rules/ending.ts'
 import type { AccessCommand } from '../access.ts'
 import type { Operation, TransactionOutcome } from './operations.ts'
 import type { ChangeTableCommand } from '../schema/change-table.ts'
@@ -31,10 +32,12 @@ export interface RegisterCommand {
  * is set, else the node with everything on it.
  */
 export interface DeregisterCommand {
-  readonly type: 'deregister'
+  readonly type: 'deregister' | 'deregister-with-cause'
   readonly node: string
   readonly serviceId: string
   readonly checkId: string
+  /** Only in `deregister-with-cause`. */
+  readonly ending?: Ending
 }
 
 export interface KvSetCommand {

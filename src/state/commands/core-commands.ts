@@ -25,6 +25,7 @@ export const coreCommands = {
   'set-coordinates': { number: 40, level: 1 },
   'kv-set-expiring': { number: 80, level: 4 },
   'expire-keys': { number: 81, level: 4 },
+  'deregister-with-cause': { number: 140, level: 5 },
 } as const satisfies Record<CoreCommand['type'], { number: number; level: number }>
 
 /** First bytes that are not the number of a command. */

@@ -46,7 +46,10 @@ export interface StateWriter extends StateView {
   /** When the leader wrote the current log entry, in seconds since 1970. Every entry has it from format level 4. */
   readonly writtenAt: number | undefined
   readonly catalog: StateView['catalog'] &
-    Pick<Catalog, 'nodes' | 'instance' | 'instances' | 'refreshInstance' | 'register' | 'deregister'>
+    Pick<
+      Catalog,
+      'nodes' | 'instance' | 'instances' | 'refreshInstance' | 'register' | 'deregister' | 'departures'
+    >
 }
 
 /** `before` is undefined for a new record, and `after` for a deleted one. */
@@ -181,7 +184,7 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly showInstance?: (instance: ServiceInstance, state: StateView) => ServiceInstance
   /**
    * Runs at the end of a log entry for each instance that it added, changed, refreshed or removed, possibly more than
-   * once. `catalog.instance(mark)` returns what readers see now.
+   * once. `catalog.instance(mark)` returns what readers see now, and `catalog.departures` what was deregistered.
    */
   readonly onInstanceChange?: (mark: InstanceMark, state: StateWriter) => void
   /** Changes how readers see a node or an instance. The key of a record must determine its target, and no two may share one. */
@@ -227,7 +230,7 @@ export function table<Row extends Stamped, Unique extends string = never, Group 
 type CustomDeclaration<Row, Store extends CustomStore> = StoreRef<Store> &
   Pick<
     Declaration<Row, never, never>,
-    'record' | 'snapshotKind' | 'level' | 'consul' | 'decodedAs' | 'isHistory'
+    'record' | 'snapshotKind' | 'level' | 'consul' | 'decodedAs' | 'isHistory' | 'levelOf'
   >
 
 /** Declares a table without keys and commands. Hooks and commands of other tables change it through `state.store`. */

@@ -137,6 +137,7 @@ export class Tables implements StateWriter {
       if (changedNodes.length > 0) this.#reportNodeChanges()
     }
     changed.length = 0
+    this.catalog.departures.clear()
     // These hooks may have changed the catalog.
     if (this.#due.length > 0) this.reportInstanceChanges()
   }

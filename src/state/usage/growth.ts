@@ -44,6 +44,7 @@ export function growthOf(tables: Tables, command: Command, roomBytes: number): n
     case 'kv-delete':
     case 'expire-keys':
     case 'deregister':
+    case 'deregister-with-cause':
     case 'end-sessions':
     case 'end-lock-delays':
     case 'reap-tombstones':

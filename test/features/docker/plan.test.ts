@@ -78,13 +78,25 @@ describe('names, IDs and tags', () => {
   })
 
   test.each<Wishes>([
-    { labels: { SERVICE_TAGS: 'a' } },
+    { labels: {}, env: ['SERVICE_PORT=80', 'SERVICE_ID=7'] },
     { status: 'paused' },
     { status: 'restarting' },
     { status: 'exited' },
   ])('the container %j is left out', (wishes) =>
     expect(containerOf(anInspection('c', wishes))).toBeUndefined(),
   )
+
+  test.each<[Wishes, string | undefined]>([
+    [{ labels: { SERVICE_TAGS: 'a', SERVICE_PORT: 'x' } }, 'it has SERVICE_TAGS, but no name'],
+    [{ labels: {}, env: ['SERVICE_80_CHECK_HTTP=/'] }, 'it has SERVICE_80_CHECK_HTTP, but no name'],
+    [{ labels: {}, env: ['SERVICE_80_tcp_NAME=web'] }, 'SERVICE_80_TCP_NAME is unknown; use SERVICE_80_NAME'],
+    [{ labels: { SERVICE_TAGS: 'a', SERVICE_IGNORE: 'true' } }, undefined],
+  ])('the container %j has no service, and says why unless that is meant', (wishes, problem) => {
+    expect(plan(wishes)).toEqual({
+      services: [],
+      problems: problem ? [expect.stringContaining(problem)] : [],
+    })
+  })
 
   test('other labels are metadata, other variables are not, and no label can change the owner', () => {
     const labels = {

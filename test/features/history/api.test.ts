@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import type { EntryJson } from '../../../src/features/history/json.ts'
 import type { Command } from '../../../src/state/index.ts'
+import { aNode, aService } from '../../state/builders.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
-import { check, instance, limitTo } from './world.ts'
+import { check, crash, instance, limitTo } from './world.ts'
 
 function historyApi(rules?: string) {
   const { api, registry, clock } = registryWorld(
@@ -24,7 +25,9 @@ function historyApi(rules?: string) {
   const get = (target: string) => ask(api, `GET /v1/health/${target}`, { headers: { 'x-consul-token': 't' } })
   const ids = async (query: string) =>
     ((await get(`history?${query}`)).json as EntryJson[]).map(({ ID }) => ID)
-  return { get, ids, write, clock }
+  const send = (line: string, body?: object) =>
+    ask(api, line, { headers: { 'x-consul-token': 't' }, body: JSON.stringify(body) })
+  return { get, ids, write, send, clock }
 }
 
 test('an entry has the documented fields', async () => {
@@ -45,6 +48,7 @@ test('an entry has the documented fields', async () => {
       StatusBefore: 'passing',
       Status: 'critical',
       Inherited: false,
+      Cause: '',
     },
   ])
 })
@@ -144,6 +148,8 @@ test('timelines tell since when each status holds', async () => {
       ...since,
       Strip: 'c'.repeat(96),
       Checks: [{ CheckID: 'web-1:http', ...since }],
+      State: 'critical',
+      StateSince: since.Since,
     },
   ])
   expect((await get('timelines?of=nodes&failing=false')).json).toHaveLength(2)
@@ -162,4 +168,79 @@ test('a token sees only the history of its nodes and services, and a page is ful
   const other = historyApi('node_prefix "" { policy = "read" } service "db" { policy = "read" }')
   expect(await other.ids('')).toEqual([7, 6, 4, 3, 1])
   expect((await other.get('timelines')).json).toMatchObject([{ ServiceName: 'db' }])
+})
+
+const level5: Command = { type: 'raise-format-level', level: 5 }
+const web1 = { Node: 'n1', ServiceID: 'web-1' }
+
+test('a service that is gone is listed on request with its cause, until somebody dismisses it', async () => {
+  const { get, write, send } = historyApi()
+  write(level5)
+  await send('PUT /v1/catalog/deregister?cause=crashed&exit-code=0&output=it%20exited', web1)
+  const cause = { Cause: 'crashed', ExitCode: 0, Output: 'it exited' }
+  expect((await get('timelines')).json).toMatchObject([
+    { ServiceName: 'db', State: 'down', Instances: { Total: 1, Healthy: 0, Critical: 1 } },
+  ])
+  expect((await get('timelines?gone&failing&filter=Gone.Cause==crashed')).json).toMatchObject([
+    { ServiceName: 'web', Status: '', State: 'gone', Instances: { Total: 0 }, Gone: { ...web1, ...cause } },
+  ])
+  expect((await get('history?limit=1')).json).toMatchObject([{ Kind: 'deregistration', ...cause }])
+  expect((await get('history?states&filter=ExitCode==0')).json).toMatchObject([
+    { Kind: 'gone', Node: '', ...cause },
+    { Kind: 'deregistration' },
+  ])
+  expect((await send('DELETE /v1/health/gone/web')).json).toBe(true)
+  expect((await send('DELETE /v1/health/gone/web')).json).toBe(false)
+  expect((await get('timelines?gone&service=web')).json).toEqual([])
+})
+
+test('below format level 5, an instance leaves without its cause', async () => {
+  const { get, send } = historyApi()
+  await send('PUT /v1/catalog/deregister?cause=crashed', web1)
+  expect((await get('history?states&limit=1')).json).toMatchObject([{ Kind: 'deregistration', Cause: '' }])
+})
+
+test.each([
+  ['cause=bored', web1, 'invalid cause "bored"; use crashed'],
+  ['exit-code=1', web1, 'invalid cause ""'],
+  ['cause=crashed&exit-code=-1', web1, 'invalid exit-code "-1"'],
+  [`cause=crashed&output=${'x'.repeat(513)}`, web1, 'shorten it to 512'],
+  ['cause=crashed', { Node: 'n1' }, 'give its ServiceID'],
+])('the invalid cause %# is refused with the remedy', async (query, body, text) => {
+  const reply = await historyApi().send(`PUT /v1/catalog/deregister?${query}`, body)
+  expect(reply).toMatchObject({ status: 400, text: expect.stringContaining(text) })
+})
+
+test('a waiting reader learns of a dismissal', async () => {
+  const { get, write, send, clock } = historyApi()
+  write(level5, crash())
+  const waiting = get(
+    `timelines?gone&service=web&index=${(await get('timelines')).headers['X-Consul-Index']}`,
+  )
+  await send('DELETE /v1/health/gone/web')
+  write(instance('db-2', 'passing'))
+  clock.advance(1_000)
+  expect((await waiting).json).toEqual([])
+})
+
+test.each([
+  ['service "web" { policy = "read" }', 'web', 403, ['web']],
+  ['service "db" { policy = "write" }', 'web', 403, []],
+  ['service "WEB" { policy = "write" } service "web" { policy = "read" }', 'WEB', 403, ['web']],
+  ['service_prefix "web" { policy = "write" }', 'web', 200, []],
+  [
+    'service "web" { policy = "write" } service_prefix "web-" { policy = "read" }',
+    'web',
+    200,
+    ['web-sidecar-proxy'],
+  ],
+])('with %s, dismissing %s answers %i and leaves %j to see', async (rules, name, status, left) => {
+  const { get, write, send } = historyApi(`node_prefix "" { policy = "read" } ${rules}`)
+  const service = aService({ id: 'proxy', name: 'web-sidecar-proxy' })
+  write(level5, { type: 'register', node: aNode({ name: 'n1' }), skipNodeUpdate: true, service, checks: [] })
+  write(crash(), crash('proxy'))
+  expect((await send(`DELETE /v1/health/gone/${name}`)).status).toBe(status)
+  expect((await get('timelines?gone&filter=State==gone')).json).toMatchObject(
+    left.map((ServiceName) => ({ ServiceName })),
+  )
 })

@@ -1,4 +1,5 @@
 /** A state that keeps a history, with a clock that the test sets. */
+import type { Ending } from '../../../src/base/rules/ending.ts'
 import type { Entry } from '../../../src/features/history/records.ts'
 import { historyEntries, historyTimelines } from '../../../src/features/history/tables.ts'
 import type { Timelines } from '../../../src/features/history/timelines.ts'
@@ -24,14 +25,21 @@ export function removal({ node = 'n1', serviceId = '', checkId = '' }): Command 
   return { type: 'deregister', node, serviceId, checkId }
 }
 
+export function crash(
+  serviceId = 'web-1',
+  ending: Ending = { cause: 'crashed', output: 'killed', exitCode: 137 },
+): Command {
+  return { type: 'deregister-with-cause', node: 'n1', serviceId, checkId: '', ending }
+}
+
 export class HistoryWorld {
   store: StateStore = newStore()
   index = 1
   /** At the beginning of a quarter of an hour. */
   time = 1_800_000_000
 
-  constructor(bytesMax = 1_000_000) {
-    this.write({ type: 'raise-format-level', level: 4 })
+  constructor(bytesMax = 1_000_000, level = 4) {
+    this.write({ type: 'raise-format-level', level })
     if (bytesMax > 0) this.write(limitTo(bytesMax))
   }
 

@@ -1,3 +1,10 @@
+import type { Ending } from '../../../base/rules/ending.ts'
+
+export const givenUp: Ending = {
+  cause: 'failing',
+  output: 'it was critical for longer than DeregisterCriticalServiceAfter',
+}
+
 /** The first bytes as text, without an incomplete character at the end. */
 export function cutBytes(bytes: Buffer, bytesMax: number): string {
   return new TextDecoder().decode(bytes.subarray(0, bytesMax), { stream: bytes.length >= bytesMax })

@@ -10,6 +10,7 @@ import { ConsulFiles } from './consul-files.ts'
 import { type HeldCheck, noRules, rulesOf } from '../checks/held-check.ts'
 import type { CheckAction, CheckRules } from '../../../ports/local-services.ts'
 import { keyOf, type Kind, noteToken } from '../registration-tokens.ts'
+import { Endings } from '../sync/endings.ts'
 import { RecordFolder } from './record-folder.ts'
 import { type CheckState, StateJournal } from './state-journal.ts'
 
@@ -21,27 +22,38 @@ export interface Registered {
   readonly tokens: ReadonlyMap<string, string>
 }
 
+/** Both are undefined for an agent that saves nothing. */
+export interface Memory {
+  readonly files: RegistrationFiles | undefined
+  readonly registered: Registered | undefined
+}
+
 export const nothingRegistered: Registered = { services: [], checks: [], states: [], tokens: new Map() }
 
 /** Hosts with hundreds of services start sooner if the disk gets many files at once. */
 const savesAtOnce = 64
 
-/** The folders `services` and `checks` in the data directory; the latter also has a journal of states. */
+/** The folders `services`, `endings` and `checks` in the data directory; the last also has a journal of states. */
 export class RegistrationFiles {
   readonly services: RecordFolder
   readonly checks: RecordFolder
   readonly states: StateJournal
+  readonly endings: Endings
+  readonly #endingsFolder: RecordFolder
   readonly #consul: ConsulFiles
 
   constructor(dataDir: string, log: Logger) {
     this.services = new RecordFolder(join(dataDir, 'services'), log)
     this.checks = new RecordFolder(join(dataDir, 'checks'), log)
     this.states = new StateJournal(join(dataDir, 'checks', 'states'), log)
+    this.#endingsFolder = new RecordFolder(join(dataDir, 'endings'), log)
+    this.endings = new Endings(log, this.#endingsFolder)
     this.#consul = new ConsulFiles(dataDir, log)
   }
 
   /** Includes registrations that Consul left behind and that were not imported before. */
   async load(): Promise<Registered> {
+    await this.endings.load()
     const own = await this.#read()
     const consuls = await this.#consul.load()
     if (!consuls) return own
@@ -83,7 +95,8 @@ export class RegistrationFiles {
 
   /** Resolves when no writes are pending, whether they succeeded or not, or when the disk stalls. */
   async idle(): Promise<void> {
-    const records = fileWrites.unlessStalled(() => Promise.all([this.services.idle(), this.checks.idle()]))
+    const folders = [this.services, this.checks, this.#endingsFolder]
+    const records = fileWrites.unlessStalled(() => Promise.all(folders.map((each) => each.idle())))
     await Promise.all([records.catch(() => {}), this.states.close()])
   }
 }

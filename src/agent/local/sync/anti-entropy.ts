@@ -3,8 +3,9 @@ import { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { type Random, shuffle } from '../../../base/random.ts'
 import type { CheckData } from '../../../state/records.ts'
-import { type NodeContents, compare, same, withoutServices } from './compare.ts'
+import { type CatalogChange, type NodeContents, compare, same, withoutServices } from './compare.ts'
 import { type ChangeTokens, Denials, type SentChange, withTokens } from './denials.ts'
+import { Endings } from './endings.ts'
 import { reportForeign } from './foreign-changes.ts'
 import type { KnownContents, NodeCatalog } from './node-catalog.ts'
 import { PortFallback } from './port-fallback.ts'
@@ -15,6 +16,8 @@ export interface AntiEntropyParts {
   readonly log: Logger
   readonly catalog: NodeCatalog
   readonly tokens: ChangeTokens
+  /** Undefined if the agent saves nothing. */
+  readonly endings?: Endings | undefined
   /** Number of agents that share the servers. The more there are, the less often each one reads the catalog. */
   readonly clusterSize: () => number
   /** How old the output of a check may be in the catalog. Output changes with every run, and few readers need it. */
@@ -67,6 +70,7 @@ interface Outcome {
  */
 export class AntiEntropy implements CatalogSync {
   readonly changes = new Listeners()
+  readonly endings: Endings
   readonly #parts: AntiEntropyParts
   readonly #waiting = new Set<() => void>()
   /** The next pass publishes the output of these checks, although it is not due. */
@@ -89,6 +93,7 @@ export class AntiEntropy implements CatalogSync {
 
   constructor(parts: AntiEntropyParts) {
     this.#parts = parts
+    this.endings = parts.endings ?? new Endings(parts.log)
     this.#denials = new Denials(parts.log)
     this.#fallback = new PortFallback(parts.catalog, parts.log)
   }
@@ -223,13 +228,25 @@ export class AntiEntropy implements CatalogSync {
       const unexplained = changes.filter((change) => !this.#fallback.explains(change))
       reportForeign(this.#parts.log, { local: local(), before, changes: unexplained })
     }
-    const sent = withTokens(changes, this.#parts.tokens)
+    const sent = withTokens(
+      changes.map((change) => this.#withEnding(change)),
+      this.#parts.tokens,
+    )
     if (reads) this.#denials.keepOnly(sent)
     const outcome = await this.#send(
       reads ? sent : sent.filter((each) => !this.#denials.has(each, known)),
       known,
     )
+    // After a refusal, the catalog may have more than is known.
+    if (outcome.refusal === undefined)
+      this.endings.keepOnly((id) => known.services.has(id) && !local().services.has(id))
     return { ...outcome, answered: outcome.answered || reads }
+  }
+
+  #withEnding(change: CatalogChange): CatalogChange {
+    if (change.kind !== 'deregister-service') return change
+    const ending = this.endings.of(change.id)
+    return ending ? { ...change, ending } : change
   }
 
   /** Sends several changes at a time, so that servers can write them as one batch. */

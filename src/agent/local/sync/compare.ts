@@ -1,4 +1,5 @@
 /** Finds the changes that bring this node up to date in the catalog. Pure. */
+import type { Ending } from '../../../base/rules/ending.ts'
 import type { CheckData, NodeData, ServiceData } from '../../../state/records.ts'
 
 /** A node with its services and checks, as the agent or as the catalog has it. */
@@ -17,7 +18,7 @@ export type CatalogChange =
       readonly service: ServiceData | undefined
       readonly checks: readonly CheckData[]
     }
-  | { readonly kind: 'deregister-service'; readonly id: string }
+  | { readonly kind: 'deregister-service'; readonly id: string; readonly ending?: Ending }
   | { readonly kind: 'deregister-check'; readonly id: string }
 
 /** The leader maintains this service, based on gossip. */

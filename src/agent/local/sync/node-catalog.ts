@@ -1,5 +1,6 @@
 import { Cancellation } from '../../../base/cancellation.ts'
 import { codeOf } from '../../../base/error-code.ts'
+import { endingQuery } from '../../../base/rules/ending.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { CheckData, NodeData, ServiceData } from '../../../state/records.ts'
 import { type ApiHandler, type ApiReply, apiRequest } from '../../../ports/request.ts'
@@ -72,7 +73,9 @@ export class NodeCatalog {
   /** Undefined when the catalog accepted the change, which `known` then includes. */
   async apply({ change, token }: SentChange, known: KnownContents): Promise<Refusal | undefined> {
     const deregisters = change.kind === 'deregister-service' || change.kind === 'deregister-check'
-    const target = `/v1/catalog/${deregisters ? 'deregister' : 'register'}`
+    const query =
+      change.kind === 'deregister-service' && change.ending ? `?${endingQuery(change.ending)}` : ''
+    const target = `/v1/catalog/${deregisters ? 'deregister' : 'register'}${query}`
     const reply = await this.#ask('PUT', target, { body: this.#bodyOf(change), token })
     if (reply.status !== 200) {
       const code = codeOf(reply)

@@ -1,0 +1,23 @@
+/** Reads why `/v1/catalog/deregister` removes an instance. */
+import { failure } from '../../base/failure.ts'
+import { endingCauses, endingOutputLengthMax, isExitCode, type Ending } from '../../base/rules/ending.ts'
+import type { QueryString } from '../query-string.ts'
+
+/** Undefined if the request does not say. Throws `api.bad-request` for an invalid value. */
+export function endingOf(query: QueryString, serviceId: string): Ending | undefined {
+  const [given = '', code = '', output = ''] = ['cause', 'exit-code', 'output'].map((name) =>
+    query.first(name),
+  )
+  if (given === '' && code === '' && output === '') return undefined
+  const cause = endingCauses.find((each) => each === given)
+  if (!cause) throw refusal(`invalid cause ${JSON.stringify(given)}; use crashed, failing or stopped`)
+  if (serviceId === '')
+    throw refusal('only an instance has a cause; give its ServiceID, or leave the cause out')
+  if (output.length > endingOutputLengthMax)
+    throw refusal(`output has ${output.length} characters; shorten it to ${endingOutputLengthMax}`)
+  if (code === '') return { cause, output }
+  if (/^\d+$/.test(code) && isExitCode(Number(code))) return { cause, output, exitCode: Number(code) }
+  throw refusal(`invalid exit-code ${JSON.stringify(code)}; use a whole number such as 137`)
+}
+
+const refusal = (reason: string): Error => failure('api.bad-request', { reason })

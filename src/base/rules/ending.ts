@@ -1,0 +1,23 @@
+/** Why an instance leaves the catalog, as told by whoever removes it. */
+
+export const endingCauses = ['crashed', 'failing', 'stopped'] as const
+
+export interface Ending {
+  readonly cause: (typeof endingCauses)[number]
+  /** A sentence for people. */
+  readonly output: string
+  readonly exitCode?: number
+}
+
+/** In characters. */
+export const endingOutputLengthMax = 512
+
+/** Windows has exit codes of 32 bits. */
+export const isExitCode = (code: unknown): code is number =>
+  Number.isInteger(code) && (code as number) >= 0 && (code as number) < 2 ** 32
+
+/** For `/v1/catalog/deregister`. Older servers ignore unknown parameters, but would refuse a field in the body. */
+export function endingQuery({ cause, output, exitCode }: Ending): string {
+  const code = exitCode === undefined ? '' : `&exit-code=${exitCode}`
+  return `cause=${cause}&output=${encodeURIComponent(output.toWellFormed())}${code}`
+}

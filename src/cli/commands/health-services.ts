@@ -1,0 +1,70 @@
+import type { TimelineJson } from '../../features/history/json.ts'
+import { serviceStates } from '../../features/history/states.ts'
+import { clusterFlags } from '../agent-api.ts'
+import { columns } from '../columns.ts'
+import { agentCommand } from '../command.ts'
+import { Refusal } from '../refusal.ts'
+import { outputLine } from './health-history.ts'
+
+export const healthServices = agentCommand({
+  purpose: 'Prints the state of each service, the most urgent first.',
+  usage: '[flags]',
+  examples: [
+    ['What needs attention', '-failing'],
+    [
+      'Services with fewer than two healthy instances',
+      "-filter='Instances.Healthy == 0 or Instances.Healthy == 1'",
+    ],
+  ],
+  flags: {
+    service: { kind: 'list', value: 'NAME', help: 'Only this service; repeat for more' },
+    failing: { kind: 'boolean', help: 'Leave out the services that pass or are starting' },
+    filter: { kind: 'text', value: 'EXPRESSION', help: "Only services that match, e.g. 'State == gone'" },
+    json: { kind: 'boolean', help: 'Print the services as JSON' },
+    ...clusterFlags,
+  },
+  trouble: 'Error reading the states of services',
+  async run({ flags, args, api, world }) {
+    if (args.length > 0)
+      throw new Refusal(`Too many arguments (expected 0, got ${args.length}); use -service`)
+    const { service, failing, filter } = flags
+    const rows = await api.get<TimelineJson[]>('/v1/health/timelines', {
+      gone: true,
+      service,
+      failing,
+      filter,
+    })
+    if (rows.some(({ Instances }) => !Instances))
+      throw new Refusal('The server that answered does not know the states of services; update it to 0.5.0')
+    rows.sort((a, b) => urgency(a) - urgency(b) || (a.ServiceName < b.ServiceName ? -1 : 1))
+    if (flags.json) world.print(`${JSON.stringify(rows, undefined, 2)}\n`)
+    else if (rows.length === 0) world.complain('No services match the given query.')
+    else world.print(columns([['Service', 'State', 'Since', 'Healthy', 'Cause'], ...rows.map(rowOf)]))
+  },
+})
+
+const urgency = ({ State }: TimelineJson): number => serviceStates.findIndex((each) => each === State)
+
+function rowOf({ ServiceName, State, StateSince, Instances, Gone }: TimelineJson): string[] {
+  const cause = Gone ? outputLine(`${Gone.Cause} on ${Gone.Node}${Gone.Output && `: ${Gone.Output}`}`) : ''
+  return [ServiceName, State, StateSince, `${Instances?.Healthy} of ${Instances?.Total}`, cause]
+}
+
+export const healthDismiss = agentCommand({
+  purpose: 'Forgets a service that is gone, because it is not meant to return.',
+  usage: '[flags] SERVICE',
+  examples: [['The service shop was retired', 'shop']],
+  flags: { datacenter: clusterFlags.datacenter },
+  trouble: 'Error dismissing the service',
+  async run({ args, api, world }) {
+    const [name] = args
+    if (!name || args.length > 1)
+      throw new Refusal(`Expected the name of one service, but got ${args.length} arguments`)
+    const { body } = await api.send('DELETE', `/v1/health/gone/${encodeURIComponent(name)}`)
+    if (!api.read<boolean>(body))
+      throw new Refusal(
+        `The service ${JSON.stringify(name)} is not gone; "proconsul health services" lists those that are`,
+      )
+    world.print(`Dismissed ${name}\n`)
+  },
+})

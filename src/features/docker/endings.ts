@@ -1,0 +1,43 @@
+/** Tells a container that was stopped from one that crashed. Pure. */
+import type { Ending } from '../../base/rules/ending.ts'
+
+export interface Exit {
+  readonly name: string
+  readonly exitCode: number | undefined
+  /** Only an inspection has this; events have their own kind for it. */
+  readonly ranOutOfMemory?: boolean
+}
+
+/** What the agent has seen of a container before its end. */
+export interface Signs {
+  readonly stopSignal: number
+  /** It has received its stop signal, or may have while the agent did not listen. */
+  stop: 'seen' | 'possible' | 'no'
+  wasKilled: boolean
+  ranOutOfMemory: boolean
+}
+
+export const killSignal = 9
+/** The exit code of a process that a signal has ended is this plus the number of the signal. */
+const signalled = 128
+
+const ending = (cause: Ending['cause'], name: string, what: string): Ending => ({
+  cause,
+  output: `the container ${name.slice(0, 255)} ${what}`,
+})
+
+export const stopped = (name: string): Ending => ending('stopped', name, 'was stopped')
+export const paused = (name: string): Ending => ending('stopped', name, 'was paused')
+
+export function endingOf(exit: Exit, { stop, stopSignal, wasKilled, ranOutOfMemory }: Signs): Ending {
+  const { name, exitCode } = exit
+  const isKilled = exitCode === signalled + killSignal
+  const hasObeyed = exitCode === 0 || exitCode === signalled + stopSignal
+  // The engine kills a container that takes too long to stop.
+  if ((stop !== 'no' && hasObeyed) || (stop === 'seen' && wasKilled)) return stopped(name)
+  if (exitCode === undefined) return ending('crashed', name, 'has ended')
+  // The kernel may also have ended another process of the container, long ago.
+  const isOutOfMemory = isKilled && !wasKilled && (ranOutOfMemory || exit.ranOutOfMemory)
+  const what = isOutOfMemory ? 'ran out of memory' : isKilled ? 'was killed' : 'exited'
+  return { ...ending('crashed', name, `${what} (exit code ${exitCode})`), exitCode }
+}

@@ -1,0 +1,85 @@
+/** How a timeline continues with a log entry, and when it needs one although nothing happens. */
+import { foldCase } from '../../state/topics.ts'
+import { courseAfter, isInFailure, steadyAfter, steadyAt } from './flapping.ts'
+import { lossBytes } from './loss.ts'
+import type { Timeline } from './records.ts'
+import { isGone, isHealthy } from './states.ts'
+import { stripUntil } from './strip.ts'
+
+/** What a log entry has made of an instance, a node or a service. */
+export interface Observation extends Pick<
+  Timeline,
+  'node' | 'serviceId' | 'serviceName' | 'status' | 'checks'
+> {
+  /** It has not left in order, so its absence is a failure. */
+  readonly isLost?: boolean
+}
+
+export interface Moment {
+  readonly index: number
+  readonly time: number
+  /** False below `statesLevel`, where nothing is starting, gone or flapping. */
+  readonly hasStates: boolean
+}
+
+export interface Revision {
+  readonly before: Timeline | undefined
+  readonly after: Timeline
+}
+
+/** In seconds. */
+export const goneSeconds = 7 * 86_400
+
+export function continued(old: Timeline | undefined, seen: Observation, moment: Moment): Timeline {
+  const { node, serviceId, serviceName, status, checks, isLost = false } = seen
+  const { index, time, hasStates } = moment
+  const isSame = old?.status === status && (status !== '' || isInFailure(old) === isLost)
+  // No reader has seen a status that this very log entry has set.
+  const hasLasted = old !== undefined && !isSame && old.modifyIndex !== index
+  const next = {
+    node,
+    serviceId,
+    serviceName,
+    status,
+    since: isSame ? old.since : time,
+    past: hasLasted ? stripUntil(old, time) : (old?.past ?? ''),
+    checks,
+    createIndex: old?.createIndex ?? index,
+    modifyIndex: isSame ? old.modifyIndex : index,
+  }
+  const isFailing = status === 'critical' || isLost
+  // An orderly end forgets earlier failures.
+  if (!hasStates || (!isFailing && (status === '' || !old?.failures))) return next
+  return {
+    ...next,
+    ...courseAfter(old ?? {}, { time, isFailing, wasHealthy: old !== undefined && isHealthy(old) }),
+  }
+}
+
+/** When a start is overdue, flapping ends, or a service has been gone long enough. Infinity if never. */
+export function dueAt(timeline: Timeline): number {
+  const { flappingInstance, checks, since } = timeline
+  let at = Math.min(steadyAt(timeline), (flappingInstance?.changedAt ?? Infinity) + steadyAfter)
+  for (const { until = Infinity } of checks) at = Math.min(at, until)
+  return isGone(timeline) ? Math.min(at, since + goneSeconds) : at
+}
+
+export function timelineBytes({
+  node,
+  serviceId,
+  serviceName,
+  past,
+  checks,
+  failures,
+  loss,
+}: Timeline): number {
+  let bytes = 200 + node.length + serviceId.length + serviceName.length + past.length
+  for (const { id, name } of checks) bytes += 100 + id.length + name.length
+  return bytes + 60 * (failures?.length ?? 0) + (loss ? lossBytes(loss) : 0)
+}
+
+type Subject = Pick<Timeline, 'node' | 'serviceId' | 'serviceName'>
+
+export function keyOf({ node, serviceId, serviceName }: Subject): string {
+  return `${node.length}:${serviceId.length}:${foldCase(node)}${serviceId}${foldCase(serviceName)}`
+}

@@ -1,0 +1,49 @@
+/** When an instance, a node or a service flaps. All servers must decide alike, so these numbers are part of the format. */
+import type { Timeline } from './records.ts'
+
+/** In seconds. Failures count if they reach into this window. */
+export const flappingWindow = 600
+/** This many failures in the window are flapping, however short they were. */
+export const flappingFailures = 3
+/** In seconds. Flapping ends when no failure has begun or ended for this long. */
+export const steadyAfter = 300
+
+export type Course = Pick<Timeline, 'failures' | 'flappingSince'>
+
+export interface Step {
+  readonly time: number
+  readonly isFailing: boolean
+  /** Whether it was healthy until now. A failure that follows a start continues a bad time, and is no relapse. */
+  readonly wasHealthy: boolean
+}
+
+export const isInFailure = ({ failures }: Course): boolean => failures?.at(-1)?.until === 0
+
+/** When the latest failure began or ended. */
+export function changedAt({ failures }: Course): number {
+  const last = failures?.at(-1)
+  return last ? last.until || last.from : 0
+}
+
+/** When its flapping ends unless something changes. */
+export const steadyAt = (course: Course): number =>
+  course.flappingSince === undefined ? Infinity : changedAt(course) + steadyAfter
+
+export function courseAfter(old: Course, { time, isFailing, wasHealthy }: Step): Course {
+  const isSteady = time >= steadyAt(old)
+  let flappingSince = isSteady ? undefined : old.flappingSince
+  let failures = (old.failures ?? []).filter(
+    ({ until }) => until === 0 || (!isSteady && until > time - flappingWindow),
+  )
+  if (!isFailing) failures = failures.map(({ from, until }) => ({ from, until: until || time }))
+  else if (!isInFailure(old)) {
+    const failed = failures.reduce(
+      (sum, { from, until }) => sum + until - Math.max(from, time - flappingWindow),
+      0,
+    )
+    failures = [...failures, { from: time, until: 0 }].slice(-flappingFailures)
+    if (failures.length === flappingFailures || (wasHealthy && failed > flappingWindow / 2))
+      flappingSince ??= time
+  }
+  return { ...(failures.length > 0 && { failures }), ...(flappingSince !== undefined && { flappingSince }) }
+}

@@ -1,0 +1,55 @@
+/** Decides whether an instance has left in order, and what is remembered if it has not. */
+import type { Departure } from '../../state/catalog/departures.ts'
+import { serfHealth } from '../../state/catalog/serf-health.ts'
+import type { Moment } from './continuation.ts'
+import { cut, type Loss, type Reason, type Timeline } from './records.ts'
+
+/** In characters. Longer tags and metadata are not kept, or one service could displace all others that are gone. */
+const labelsLengthMax = 16_384
+
+export interface Leaving {
+  /** Undefined for an ordinary deregistration. */
+  readonly reason: Reason | undefined
+  /** Undefined for an orderly end. */
+  readonly loss: Loss | undefined
+}
+
+/** `departure` is undefined if the instance was not deregistered, but its service or node has another name now. */
+export function leavingOf(old: Timeline, departure: Departure | undefined, { time, index }: Moment): Leaving {
+  const { ending, nodeChecks = [], checks = [] } = departure ?? {}
+  const fails = old.status === 'critical'
+  const critical = fails ? [...checks, ...nodeChecks].filter(({ status }) => status === 'critical') : []
+  const check =
+    critical.find(({ id }) => id === serfHealth) ?? critical.find(({ output }) => output) ?? critical[0]
+  const isBad = fails || (ending !== undefined && ending.cause !== 'stopped')
+  if (!isBad) return { reason: ending, loss: undefined }
+  const reason: Reason =
+    ending && ending.cause !== 'stopped'
+      ? ending
+      : {
+          cause: check?.id === serfHealth ? 'node-failed' : 'failing',
+          output: cut([ending?.output, check?.output].filter(Boolean).join('; ')),
+        }
+  if (old.status === 'maintenance') return { reason, loss: undefined }
+  const subject = { time, index, node: old.node, serviceId: old.serviceId }
+  const about = { checkId: check?.id ?? '', checkName: check?.name ?? '', notes: cut(check?.notes ?? '') }
+  return { reason, loss: { ...subject, ...reason, ...about, ...labelsOf(departure) } }
+}
+
+type Labels = Pick<Loss, 'tags' | 'meta' | 'nodeMeta'>
+
+function labelsOf(departure: Departure | undefined): Labels {
+  const { tags = [], meta = {} } = departure?.service ?? {}
+  const labels = { tags, meta, nodeMeta: departure?.node.meta ?? {} }
+  return labelsLength(labels) <= labelsLengthMax ? labels : { tags: [], meta: {}, nodeMeta: {} }
+}
+
+function labelsLength({ tags, meta, nodeMeta }: Labels): number {
+  const texts = [...tags, ...Object.entries(meta).flat(), ...Object.entries(nodeMeta).flat()]
+  return texts.reduce((sum, text) => sum + 16 + text.length, 0)
+}
+
+export function lossBytes(loss: Loss): number {
+  const { node, serviceId, output, checkId, checkName, notes } = loss
+  return 250 + (node + serviceId + output + checkId + checkName + notes).length + labelsLength(loss)
+}

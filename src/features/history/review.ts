@@ -1,0 +1,30 @@
+/** The changes that no write to the catalog causes: those that come with time, and dismissals. */
+import { goneSeconds } from './continuation.ts'
+import { announce, announceDismissal, record, type Recording } from './recorder.ts'
+import type { Timeline } from './records.ts'
+import { isGone } from './states.ts'
+
+/** One log entry reviews at most this many timelines, so that it stays short. */
+const reviewsMax = 1_000
+
+export function review(recording: Recording): void {
+  const { timelines, time } = recording
+  for (const { node, serviceId, serviceName } of timelines.due(time).slice(0, reviewsMax)) {
+    if (node === '') reviewService(recording, serviceName)
+    else if (serviceId !== '') record(recording, node, serviceId)
+    else for (const id of ['', ...(timelines.on(node)?.keys() ?? [])]) record(recording, node, id)
+  }
+}
+
+function reviewService(recording: Recording, name: string): void {
+  const { timelines, time } = recording
+  const service = timelines.service(name) ?? timelines.gone(name)
+  if (!service) return
+  if (isGone(service) && time >= service.since + goneSeconds) dismiss(recording, service, 'a week has passed')
+  else announce(recording, timelines.review(service, recording))
+}
+
+export function dismiss(recording: Recording, gone: Timeline, reason: string): void {
+  recording.timelines.dismiss(gone, recording)
+  announceDismissal(recording, gone, reason)
+}

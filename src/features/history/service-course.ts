@@ -1,0 +1,62 @@
+/** How the timeline of a service follows those of its instances. Pure. */
+import { continued, type Moment, type Observation } from './continuation.ts'
+import { changedAt, steadyAfter } from './flapping.ts'
+import type { Loss, Status, Timeline } from './records.ts'
+import { isGone, isHealthy } from './states.ts'
+
+/** A change in the status of an instance. */
+export interface InstanceChange {
+  readonly from: Status
+  readonly instance: Timeline
+  /** Only if the instance has left, and not in order. */
+  readonly loss: Loss | undefined
+}
+
+const noChecks: Timeline['checks'] = []
+
+export function absentService(serviceName: string): Observation {
+  return { node: '', serviceId: '', serviceName, status: '', checks: noChecks }
+}
+
+/** Without `change`, only time has passed. */
+export function serviceAfter(
+  old: Timeline,
+  status: Status,
+  moment: Moment,
+  change?: InstanceChange,
+): Timeline {
+  if (!moment.hasStates) return status === old.status ? old : continued(old, { ...old, status }, moment)
+  const loss = change ? lossAfter(old, status, change, moment) : old.loss
+  const isLost = isGone({ status, ...(loss && { loss }) })
+  const next = continued(old, { ...absentService(old.serviceName), status, isLost }, moment)
+  if (status === '' && !isLost) return next
+  const flappingInstance = flappingInstanceAfter(old, change?.instance, moment)
+  return { ...next, ...(loss && { loss }), ...(flappingInstance && { flappingInstance }) }
+}
+
+/**
+ * A loss counts until the service is seen healthy in a later log entry. So the order in which one entry removes several
+ * instances does not matter, and neither does a successor that never finishes its start.
+ */
+function lossAfter(
+  old: Timeline,
+  status: Status,
+  change: InstanceChange,
+  { index }: Moment,
+): Loss | undefined {
+  if (change.loss) return change.loss
+  if (old.loss?.index === index) return old.loss
+  const isRetired = status === '' && change.from === 'maintenance'
+  return isHealthy(old) || isHealthy({ status }) || isRetired ? undefined : old.loss
+}
+
+/** The service remembers this itself, because an instance in a restart loop is absent much of the time. */
+function flappingInstanceAfter(
+  { flappingInstance: known }: Timeline,
+  instance: Timeline | undefined,
+  { time }: Moment,
+): Timeline['flappingInstance'] {
+  const lasting = known && time < known.changedAt + steadyAfter ? known : undefined
+  if (instance?.flappingSince === undefined) return lasting
+  return { since: lasting?.since ?? time, changedAt: Math.max(lasting?.changedAt ?? 0, changedAt(instance)) }
+}

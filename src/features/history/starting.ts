@@ -1,0 +1,73 @@
+/**
+ * Tells a check without a result from one that fails; the catalog has both as `critical`. All servers must decide alike, so
+ * these rules are part of the format.
+ */
+import { parseDurationMs } from '../../base/duration.ts'
+import type { CheckRecord, ServiceRecord } from '../../state/index.ts'
+import { ownerOf, startingOutput } from '../docker/owner.ts'
+import type { CheckState } from './records.ts'
+
+/** In seconds. A check may be starting for this long, plus its interval. */
+export const startingSeconds = 60
+/** No check is starting for longer. This also applies while Docker says that a container starts. */
+export const startingSecondsMax = 900
+
+export interface Surroundings {
+  readonly time: number
+  /** Containers and proxies are registered before their program can listen, so their first probes prove nothing. */
+  readonly listensLate: boolean
+  readonly isContainerStarting: boolean
+}
+
+export function surroundingsOf(
+  service: ServiceRecord | undefined,
+  checks: readonly CheckRecord[],
+  time: number,
+): Surroundings {
+  const isContainer = service !== undefined && ownerOf(service) !== undefined
+  return {
+    time,
+    listensLate: isContainer || Boolean(service?.kind),
+    isContainerStarting: isContainer && checks.some(({ output }) => output === startingOutput),
+  }
+}
+
+/** Each result of these has an output, unless the agent discards it. */
+const talkativeTypes = new Set(['http', 'tcp', 'udp', 'grpc', 'h2ping', 'alias'])
+
+/** An empty output of such a check does not show that it lacks a result. */
+export const discardsOutput = ({ type, output, status }: CheckRecord): boolean =>
+  output === '' && status !== 'critical' && talkativeTypes.has(type)
+
+/** The time at which a critical check stops being starting. 0 if it fails already. */
+export function startingUntil(check: CheckRecord, old: CheckState | undefined, around: Surroundings): number {
+  const isNew = old === undefined || old.status === 'starting'
+  if (!(isNew ? awaitsResult(check, around) : wasReset(check, old))) return 0
+  const until = Math.min(old?.until ?? Infinity, around.time + allowedSeconds(check, around))
+  return until > around.time ? until : 0
+}
+
+function awaitsResult({ type, output, definition }: CheckRecord, { listensLate }: Surroundings): boolean {
+  // Nothing runs such a check, so its writer means what it says.
+  if (type === '' && Object.keys(definition).length === 0) return false
+  return (listensLate && type !== 'ttl') || isNoResult(output)
+}
+
+/** An agent without saved results begins its checks anew, and so does a container that restarts. */
+function wasReset({ type, output }: CheckRecord, old: CheckState): boolean {
+  if (old.status === 'critical') return false
+  return output === startingOutput || (output === '' && talkativeTypes.has(type) && !old.isSilent)
+}
+
+/** An alias repeats the output of the check that it follows. */
+function isNoResult(output: string): boolean {
+  const own = output.replace(/^(?:Aliased check "(?:[^"\\]|\\.){0,256}" failing: ){1,8}/, '')
+  return own === '' || own === startingOutput
+}
+
+function allowedSeconds({ interval, definition }: CheckRecord, around: Surroundings): number {
+  if (around.isContainerStarting) return startingSecondsMax
+  const given = interval || definition['Interval']
+  const intervalMs = (typeof given === 'string' && parseDurationMs(given)) || 0
+  return Math.min(startingSecondsMax, startingSeconds + Math.ceil(Math.max(0, intervalMs) / 1_000))
+}
