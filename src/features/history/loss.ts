@@ -33,7 +33,8 @@ export function leavingOf(old: Timeline, departure: Departure | undefined, { tim
   if (old.status === 'maintenance') return { reason, loss: undefined }
   const subject = { time, index, node: old.node, serviceId: old.serviceId }
   const about = { checkId: check?.id ?? '', checkName: check?.name ?? '', notes: cut(check?.notes ?? '') }
-  return { reason, loss: { ...subject, ...reason, ...about, ...labelsOf(departure) } }
+  const sidecarOf = departure?.service.proxy?.destinationServiceName ?? ''
+  return { reason, loss: { ...subject, ...reason, ...about, sidecarOf, ...labelsOf(departure) } }
 }
 
 type Labels = Pick<Loss, 'tags' | 'meta' | 'nodeMeta'>
@@ -50,6 +51,8 @@ function labelsLength({ tags, meta, nodeMeta }: Labels): number {
 }
 
 export function lossBytes(loss: Loss): number {
-  const { node, serviceId, output, checkId, checkName, notes } = loss
-  return 250 + (node + serviceId + output + checkId + checkName + notes).length + labelsLength(loss)
+  const { node, serviceId, output, checkId, checkName, notes, sidecarOf } = loss
+  return (
+    250 + (node + serviceId + output + checkId + checkName + notes + sidecarOf).length + labelsLength(loss)
+  )
 }

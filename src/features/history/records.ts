@@ -54,7 +54,7 @@ export const entry = record({
   checkHash: internal(count),
   ...stamps,
   /** Why an instance has left. */
-  cause: optional(field('Cause', cause)),
+  cause: optional(field('Cause', orNil(cause))),
   exitCode: optional(field('ExitCode', count)),
 })
 export type Entry = TypeOf<typeof entry>
@@ -88,6 +88,8 @@ const loss = record({
   tags: field('ServiceTags', texts),
   meta: field('ServiceMeta', dictionary(text)),
   nodeMeta: field('NodeMeta', dictionary(text)),
+  /** The service behind it, if it was a sidecar. */
+  sidecarOf: field('SidecarOf', text),
 })
 export type Loss = TypeOf<typeof loss>
 export type Reason = Pick<Loss, 'cause' | 'output' | 'exitCode'>
@@ -112,9 +114,11 @@ export const timeline = record({
   /** The latest, oldest first. See flapping.ts. */
   failures: optional(field('Failures', list(failure))),
   flappingSince: optional(field('FlappingSince', count)),
-  /** Only services have the last two. One without instances that has a loss is gone. */
+  /** Only services have the last three. One without instances that has a loss is gone. */
   loss: optional(field('Loss', orNil(loss))),
   flappingInstance: optional(field('FlappingInstance', orNil(flappingInstance))),
+  /** When it went down or was gone, unless it has been healthy or in maintenance since. */
+  outageSince: optional(field('OutageSince', count)),
 })
 export type Timeline = TypeOf<typeof timeline>
 

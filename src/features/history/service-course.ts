@@ -2,7 +2,7 @@
 import { continued, type Moment, type Observation } from './continuation.ts'
 import { changedAt, steadyAfter } from './flapping.ts'
 import type { Loss, Status, Timeline } from './records.ts'
-import { isGone, isHealthy } from './states.ts'
+import { isGone, isHealthy, outageSince } from './states.ts'
 
 /** A change in the status of an instance. */
 export interface InstanceChange {
@@ -31,7 +31,20 @@ export function serviceAfter(
   const next = continued(old, { ...absentService(old.serviceName), status, isLost }, moment)
   if (status === '' && !isLost) return next
   const flappingInstance = flappingInstanceAfter(old, change?.instance, moment)
-  return { ...next, ...(loss && { loss }), ...(flappingInstance && { flappingInstance }) }
+  const outage = outageAfter(old, next)
+  return {
+    ...next,
+    ...(loss && { loss }),
+    ...(flappingInstance && { flappingInstance }),
+    ...(outage !== undefined && { outageSince: outage }),
+  }
+}
+
+/** A start is no recovery, so the outage goes on. */
+function outageAfter(old: Timeline, { status, since }: Timeline): number | undefined {
+  const known = outageSince(old)
+  if (status === 'critical' || status === '') return known ?? since
+  return status === 'starting' ? known : undefined
 }
 
 /**

@@ -56,6 +56,12 @@ export function memberState({ status, flappingSince }: Timeline): Status | 'flap
 /** In seconds since 1970. */
 export const stateSince = (timeline: Timeline): number => flappingStateSince(timeline) ?? timeline.since
 
+/** Since when a service has been down or gone, with nothing but starts in between. Undefined if it has no outage. */
+export function outageSince(service: Timeline): number | undefined {
+  // Timelines from a lower format level lack the field.
+  return service.outageSince ?? (service.status === 'critical' ? service.since : undefined)
+}
+
 /** One flapping instance must not hide that the whole service is down. */
 function flappingStateSince({ status, flappingSince, flappingInstance }: Timeline): number | undefined {
   return flappingSince ?? (status === 'critical' || status === '' ? undefined : flappingInstance?.since)

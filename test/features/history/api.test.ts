@@ -185,7 +185,7 @@ test('a service that is gone is listed on request with its cause, until somebody
     { ServiceName: 'web', Status: '', State: 'gone', Instances: { Total: 0 }, Gone: { ...web1, ...cause } },
   ])
   expect((await get('history?limit=1')).json).toMatchObject([{ Kind: 'deregistration', ...cause }])
-  expect((await get('history?states&filter=ExitCode==0')).json).toMatchObject([
+  expect((await get('history?states&filter=Cause==crashed')).json).toMatchObject([
     { Kind: 'gone', Node: '', ...cause },
     { Kind: 'deregistration' },
   ])

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.ts'
 import type { Ending } from '../../../src/base/rules/ending.ts'
 import { ownerKey, startingOutput } from '../../../src/features/docker/owner.ts'
-import { isFlapping, serviceState } from '../../../src/features/history/states.ts'
+import { isFlapping, outageSince, serviceState } from '../../../src/features/history/states.ts'
 import { dayUntil } from '../../../src/features/history/strip.ts'
 import { historyEntries, historyLimit, historyTimelines } from '../../../src/features/history/tables.ts'
 import { goneBytesMax } from '../../../src/features/history/timelines.ts'
@@ -139,6 +139,23 @@ describe('gone', () => {
     expect(new World(up(), crash()).states(dismissal, up(), leave())).toEqual(['absent', 'passing', 'absent'])
     expect(new World(up(), crash()).states(7 * 86_400 - 1, 1)).toEqual(['gone', 'absent'])
     expect(new World(up()).states(dismissal)).toEqual(['passing'])
+  })
+
+  test('an outage goes on through a start, and ends when the service is healthy', () => {
+    const world = new World(up())
+    const began = world.time
+    const outages = [
+      down(),
+      crash(),
+      probed('web-1'),
+      probed('web-1', [fails]),
+      probed('web-1', [passes]),
+    ].map((command) => {
+      world.states(command, 5)
+      const service = world.timelines.service('web') ?? world.timelines.gone('web')
+      return service && outageSince(service)
+    })
+    expect(outages).toEqual([began, began, began, began, undefined])
   })
 
   test('its time is a failure in the strip, until it is dismissed', () => {
