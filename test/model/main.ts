@@ -1,6 +1,7 @@
 /**
  * Compares real agents with the model: `npm run model -- --minutes=N --seed=S`. Runs have the seeds S, S + 1 and so on.
  *
+ *     --topic=mesh      registry (the default), mesh or alarms
  *     --runs=N          stop after so many runs
  *     --acl             with access control
  *     --release=0.4.0   run that release instead of the sources
@@ -14,14 +15,15 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { setup } from '../support/build-bundle.ts'
 import { oldRelease, type Release } from '../support/old-release.ts'
-import { planOf, type Plan } from './run/plan.ts'
 import { describeDifference, describeSteps } from './run/report.ts'
-import type { Difference } from './run/run.ts'
 import { Runner } from './run/runner.ts'
 import { shrink } from './run/shrink.ts'
+import type { Difference, Plan } from './run/topic.ts'
+import { topicNamed } from './topics.ts'
 
 const { values } = parseArgs({
   options: {
+    topic: { type: 'string', default: 'registry' },
     minutes: { type: 'string', default: '3' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
     runs: { type: 'string', default: 'Infinity' },
@@ -44,12 +46,13 @@ const [minutes, seed, runs, patienceMs] = [
   numberOf('runs'),
   1_000 * numberOf('patience'),
 ]
+const topic = topicNamed(values.topic)
 const shrinkingMs = 5 * 60_000
 const total = { runs: 0, steps: 0, answers: 0, differences: 0 }
 
 if (values.release) process.env['PROCONSUL'] = oldRelease(values.release as Release)
 const removeBundle = await setup()
-const runner = new Runner(process.env['PROCONSUL'] as string)
+const runner = new Runner(topic, process.env['PROCONSUL'] as string)
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void finish(1))
 try {
   if (values.replay) await attempt(JSON.parse(readFileSync(values.replay, 'utf8')) as Plan)
@@ -69,7 +72,7 @@ await finish(total.differences === 0 ? 0 : 1)
 async function search(): Promise<void> {
   const untilMs = performance.now() + minutes * 60_000
   while (total.runs < runs && performance.now() < untilMs) {
-    const plan = planOf(seed + total.runs, values.acl)
+    const plan = topic.planOf(seed + total.runs, values.acl)
     const [first] = await attempt(plan)
     if (first && !values['keep-going']) return explain(plan, first)
   }
@@ -94,10 +97,12 @@ async function explain(plan: Plan, difference: Difference): Promise<void> {
     const { differences } = await runner.run(shorter, Math.min(patienceMs, 5_000))
     return differences.some(({ subject }) => subject === difference.subject)
   }
-  const shortest = await shrink(plan, difference, fails, performance.now() + shrinkingMs)
+  const shortest = await shrink(topic, plan, difference, fails, performance.now() + shrinkingMs)
   console.log(describeSteps(shortest))
   const file = save('plan.json', JSON.stringify(shortest))
-  console.log(`npm run model -- --replay=${file}${values.release ? ` --release=${values.release}` : ''}`)
+  console.log(
+    `npm run model -- --topic=${values.topic} --replay=${file}${values.release ? ` --release=${values.release}` : ''}`,
+  )
 }
 
 function save(name: string, text: string): string {

@@ -1,10 +1,12 @@
 /** The parts of a run that need no agents: plans, shrinking, and the verdicts themselves. */
 import { globSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import type { Reader } from './readers/reader.ts'
-import { planOf, type Plan } from './run/plan.ts'
+import type { Reader } from './registry/readers/reader.ts'
+import { planOf, type Plan } from './registry/plan.ts'
 import { shrink } from './run/shrink.ts'
-import { Timeline } from './run/timeline.ts'
+import { Timeline } from './registry/timeline.ts'
+import { registry } from './registry/topic.ts'
+import type { Plan as AnyPlan } from './run/topic.ts'
 import { seeds } from './seeds.ts'
 import { answers } from './spec/answers.ts'
 import { apply, type Operation } from './spec/operations.ts'
@@ -12,8 +14,8 @@ import { afterChange, noLosses, wrongProtection } from './spec/protection.ts'
 import { catalogAt, emptyWorld, type Status, type World } from './spec/world.ts'
 
 const plans = [
-  ...seeds.open.map((seed) => planOf(seed, false)),
-  ...seeds.withAccessControl.map((seed) => planOf(seed, true)),
+  ...seeds.registry.open.map((seed) => planOf(seed, false)),
+  ...seeds.registry.withAccessControl.map((seed) => planOf(seed, true)),
 ]
 
 test('the specification imports nothing from outside', () => {
@@ -43,10 +45,10 @@ test('the seeds of the tests have every kind of operation, on every node', () =>
 
 test('shrinking keeps only the steps that a difference needs, and those that make them possible', async () => {
   const plan = plans.find(({ steps }) => steps.some(({ operation }) => operation.type === 'restore')) as Plan
-  const fails = ({ steps }: Plan) =>
+  const fails = ({ steps }: AnyPlan) =>
     Promise.resolve(steps.some(({ operation }) => operation.type === 'restore'))
   const difference = { step: plan.steps.length, subject: 'a reader', text: '' }
-  const { steps, reader } = await shrink(plan, difference, fails, Infinity)
+  const { steps, reader } = await shrink(registry, plan, difference, fails, Infinity)
   expect([steps.map(({ operation }) => operation.type), reader]).toEqual([['save', 'restore'], 'a reader'])
 })
 

@@ -1,6 +1,6 @@
 /** When all that a run created is removed, memory returns. */
 import { keptMemory, type KeptMemory } from '../../support/agent-memory.ts'
-import type { Site } from './site.ts'
+import type { Site } from './topic.ts'
 
 const mebibyte = 2 ** 20
 

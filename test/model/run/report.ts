@@ -1,5 +1,4 @@
-import type { Plan } from './plan.ts'
-import type { Difference } from './run.ts'
+import type { Difference, Plan } from './topic.ts'
 
 export const describeDifference = ({ step, subject, text }: Difference): string =>
   `  step ${step}: ${subject} ${text}`

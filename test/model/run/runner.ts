@@ -1,26 +1,26 @@
 /** Runs plans one after the other on one cluster. A run that could not clean up costs a new one. */
 import { claimNet } from '../../support/loopback-net.ts'
 import { MemoryWatch } from './memory.ts'
-import type { Plan } from './plan.ts'
-import { run, type Outcome } from './run.ts'
-import { Site } from './site.ts'
+import type { Outcome, Plan, Site, Topic } from './topic.ts'
 
 export class Runner {
   readonly memory = new MemoryWatch()
   /** What the agents logged, up to the end of the last run. */
   log = ''
+  readonly #topic: Topic
   readonly #program: string
   #site: Site | undefined
   #runs = 0
 
-  constructor(program: string) {
+  constructor(topic: Topic, program: string) {
+    this.#topic = topic
     this.#program = program
   }
 
   async run(plan: Plan, patienceMs: number): Promise<Outcome> {
     const site = this.#site ?? (await this.#start(plan))
     try {
-      const outcome = await run(site, plan, `r${++this.#runs}-`, patienceMs)
+      const outcome = await this.#topic.run(site, plan, `r${++this.#runs}-`, patienceMs)
       if (!outcome.isComplete) await this.stop()
       const faults = outcome.isComplete ? await this.memory.faults(site) : []
       const ofMemory = faults.map((text) => ({ step: outcome.steps, subject: 'memory', text }))
@@ -36,7 +36,7 @@ export class Runner {
   }
 
   async #start({ hasAccessControl }: Plan): Promise<Site> {
-    this.#site = new Site({ net: await claimNet(), program: this.#program, hasAccessControl })
+    this.#site = this.#topic.site({ net: await claimNet(), program: this.#program, hasAccessControl })
     await this.#site.start()
     return this.#site
   }

@@ -12,25 +12,18 @@ import {
   type Service,
   type World,
 } from '../spec/world.ts'
-import { Dice } from './dice.ts'
+import { Dice } from '../run/dice.ts'
+import type { Plan as AnyPlan, Step as AnyStep } from '../run/topic.ts'
 import { isPossible } from './possible.ts'
 
-export interface Step {
-  readonly operation: Operation
-  /** The run waits until all readers agree. */
-  readonly isQuiet?: boolean
+export interface Step extends AnyStep<Operation> {
   /** This step ends a deployment of so many steps, which gave every instance that it stopped a successor. */
   readonly endsDeployment?: { readonly service: Service; readonly steps: number }
 }
 
-export interface Plan {
-  readonly seed: number
-  readonly hasAccessControl: boolean
+export interface Plan extends AnyPlan<Step> {
   /** `protect-window`. The short one ends during a run, and the long one never. */
   readonly window: '1s' | '1h'
-  readonly steps: readonly Step[]
-  /** The name of the only reader to ask. */
-  readonly reader?: string
 }
 
 const stepsPerRun = 70

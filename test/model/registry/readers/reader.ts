@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Answer, Asker } from '../spec/answers.ts'
+import type { Answer, Asker } from '../../spec/answers.ts'
 
 /** One way to learn one thing, at one agent. */
 export interface Reader extends Asker {

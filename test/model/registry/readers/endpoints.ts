@@ -1,7 +1,7 @@
 /** The endpoints of the HTTP API that a run reads, and how their bodies become rows. */
-import { sidecarOffset, type Names } from '../run/names.ts'
-import { answers, rows, type Answer } from '../spec/answers.ts'
-import { owners, services, worstOf, type Node, type Service, type Status } from '../spec/world.ts'
+import { sidecarOffset, type Names } from '../names.ts'
+import { answers, rows, type Answer } from '../../spec/answers.ts'
+import { owners, services, worstOf, type Node, type Service, type Status } from '../../spec/world.ts'
 
 export interface Endpoint {
   readonly target: string

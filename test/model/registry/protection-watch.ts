@@ -1,5 +1,5 @@
 /** Learns which instances the servers keep, and holds that against the bounds of the model. */
-import { healthOf, type HealthJson } from '../readers/endpoints.ts'
+import { healthOf, type HealthJson } from './readers/endpoints.ts'
 import {
   afterChange,
   noLosses,
@@ -9,7 +9,7 @@ import {
   type Losses,
 } from '../spec/protection.ts'
 import { catalogAt, services, type Listed, type Service, type World } from '../spec/world.ts'
-import { json } from './http.ts'
+import { json } from '../run/http.ts'
 import type { Names } from './names.ts'
 import type { Plan, Step } from './plan.ts'
 

@@ -7,24 +7,11 @@ import { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ProxyProcess } from '../../support/proxy-process.ts'
 import type { AgentName, Node } from '../spec/world.ts'
-import { json, managementToken } from './http.ts'
-
-export interface SiteOptions {
-  readonly net: string
-  readonly program: string
-  readonly hasAccessControl: boolean
-}
+import { json, managementToken } from '../run/http.ts'
+import { accessControl, capped, patient } from '../run/settings.ts'
+import type { SiteOptions } from '../run/topic.ts'
 
 const hostNumbers = { s1: 1, s2: 2, s3: 3, a: 11, b: 12, catalog: 21, txn: 22, h1: 31, h2: 32 }
-
-/** A busy machine must not fail a node or a request: the model would not know why. */
-const patient = `
-  performance { raft_multiplier = 5, rpc_hold_timeout = "60s" }
-  gossip_lan { suspicion_mult = 60 }
-  retry_interval = "1s"`
-
-/** With these caps, what removed names leave behind stays small. */
-const capped = 'limits { health_history_size = 1048576, kv_versions_size = 1048576 }'
 
 export const dnsOptions: Readonly<Record<AgentName, { weighted?: boolean; only_passing?: boolean }>> = {
   s1: {},
@@ -32,14 +19,6 @@ export const dnsOptions: Readonly<Record<AgentName, { weighted?: boolean; only_p
   s3: { weighted: true, only_passing: true },
   a: {},
   b: { weighted: true },
-}
-
-function accessControl(isServer: boolean): string {
-  const first = isServer ? `initial_management = "${managementToken}",` : ''
-  return `acl {
-    enabled = true, default_policy = "deny", token_ttl = "1s"
-    tokens { ${first} agent = "${managementToken}", dns = "${managementToken}" }
-  }`
 }
 
 export class Site {
@@ -100,7 +79,6 @@ export class Site {
     rmSync(this.#folder, { recursive: true, force: true })
   }
 
-  /** What every process logged. */
   output(): string {
     const logs = Object.values(this.agents).map(({ name, output }) => `--- ${name}\n${output}`)
     return [...logs, `--- proxy\n${this.#proxy?.output ?? ''}`].join('\n')

@@ -1,5 +1,5 @@
 /** The worlds of a run, and until when each may have been the current one. */
-import type { Reader } from '../readers/reader.ts'
+import type { Reader } from './readers/reader.ts'
 import type { World } from '../spec/world.ts'
 
 /** Ages are whole seconds, and a follower applies an entry a little after it hears of it. */

@@ -4,7 +4,7 @@ import { createServer as createHttpServer } from 'node:http'
 import type { Server } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
 import { keyOf, owners, services, type Registration, type Service, type Status } from '../spec/world.ts'
-import { json } from './http.ts'
+import { json } from '../run/http.ts'
 import { sidecarOffset, type Names } from './names.ts'
 
 const healthPort = 9999

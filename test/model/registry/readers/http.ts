@@ -1,9 +1,9 @@
 /** Readers of the HTTP API: single reads, blocking queries and streams of changes. */
-import { readEvents } from '../../support/event-reader.ts'
-import { open, send, type Reply } from '../run/http.ts'
-import type { Names } from '../run/names.ts'
-import { answers, denied, rows, type Asker, type Mode } from '../spec/answers.ts'
-import type { AgentName, Service } from '../spec/world.ts'
+import { readEvents } from '../../../support/event-reader.ts'
+import { open, send, type Reply } from '../../run/http.ts'
+import type { Names } from '../names.ts'
+import { answers, denied, rows, type Asker, type Mode } from '../../spec/answers.ts'
+import type { AgentName, Service } from '../../spec/world.ts'
 import { healthOf, keyRow, type Endpoint, type HealthJson, type KeyJson } from './endpoints.ts'
 import { following, WrongAnswer, type Reader } from './reader.ts'
 

@@ -1,8 +1,8 @@
-import { Client } from '../../../sdk/src/index.ts'
-import { managementToken } from '../run/http.ts'
-import type { Names } from '../run/names.ts'
-import { answers, rows } from '../spec/answers.ts'
-import type { AgentName, Service } from '../spec/world.ts'
+import { Client } from '../../../../sdk/src/index.ts'
+import { managementToken } from '../../run/http.ts'
+import type { Names } from '../names.ts'
+import { answers, rows } from '../../spec/answers.ts'
+import type { AgentName, Service } from '../../spec/world.ts'
 import { following, type Reader } from './reader.ts'
 
 /** More than the weights of a service add up to, so that each instance has its turn. */

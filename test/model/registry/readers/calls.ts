@@ -1,10 +1,10 @@
 /** Calls through the built-in proxy. Each instance answers with its port. */
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
-import type { Names } from '../run/names.ts'
-import { upstreamPorts } from '../run/user.ts'
-import { answers } from '../spec/answers.ts'
-import type { Service } from '../spec/world.ts'
+import type { Names } from '../names.ts'
+import { upstreamPorts } from '../user.ts'
+import { answers } from '../../spec/answers.ts'
+import type { Service } from '../../spec/world.ts'
 import type { Reader } from './reader.ts'
 import { turns } from './sdk.ts'
 

@@ -1,13 +1,14 @@
 /** Carries out a plan, and compares each reader with the model. */
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
-import { WrongAnswer, type Read, type Reader } from '../readers/reader.ts'
-import { chooseReaders, registryReaders } from '../readers/readers.ts'
+import { WrongAnswer, type Read, type Reader } from './readers/reader.ts'
+import { chooseReaders, registryReaders } from './readers/readers.ts'
 import { apply, type Operation } from '../spec/operations.ts'
 import { emptyWorld, find, owners, services, type World } from '../spec/world.ts'
 import { Backends } from './backends.ts'
-import { Dice } from './dice.ts'
-import { json } from './http.ts'
+import { Dice } from '../run/dice.ts'
+import { json } from '../run/http.ts'
+import type { Difference, Outcome } from '../run/topic.ts'
 import { Names } from './names.ts'
 import { removals, type Plan, type Step } from './plan.ts'
 import { changesThreshold, ProtectionWatch } from './protection-watch.ts'
@@ -15,28 +16,11 @@ import type { Site } from './site.ts'
 import { Timeline } from './timeline.ts'
 import { isFault, isOfCatalog, User } from './user.ts'
 
-export interface Difference {
-  /** Counted from 1. */
-  readonly step: number
-  /** The name of a reader, `protection`, or `operation`. */
-  readonly subject: string
-  readonly text: string
-}
-
-export interface Outcome {
-  readonly steps: number
-  readonly answers: number
-  readonly differences: readonly Difference[]
-  /** The run reached its end, and removed all that it had created. */
-  readonly isComplete: boolean
-}
-
 /** The leader looks for new policies ten times a second, and nothing shows that it has. */
 const policyDelayMs = 300
 /** Without servers, most readers wait for one. */
 const outageWaitMs = 200
 
-/** `patienceMs`: how long readers may take to agree. */
 export async function run(site: Site, plan: Plan, prefix: string, patienceMs: number): Promise<Outcome> {
   const names = new Names(site, prefix)
   const backends = new Backends(names)
@@ -87,7 +71,10 @@ class Run {
     const { plan, user } = this.#parts
     const removeAll = (): Step[] =>
       removals(this.#timeline.current, plan.hasAccessControl).map((operation) => ({ operation }))
-    const isComplete = (await this.#takeAll(plan.steps)) && (await this.#takeAll(removeAll()))
+    const restart = (): Step[] =>
+      this.#timeline.current.lastKnown ? [{ operation: { type: 'start-servers' } }] : []
+    const isComplete =
+      (await this.#takeAll(plan.steps)) && (await this.#takeAll([...restart(), ...removeAll()]))
     if (isComplete) await user.tidy()
     return { steps: this.#steps, answers: this.#answers, differences: this.#differences, isComplete }
   }

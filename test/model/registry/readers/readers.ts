@@ -1,8 +1,8 @@
 /** There are about 2,000 readers, so each run takes some of each kind. */
-import type { Dice } from '../run/dice.ts'
-import type { Names } from '../run/names.ts'
-import { modes, type Mode } from '../spec/answers.ts'
-import { services, type AgentName } from '../spec/world.ts'
+import type { Dice } from '../../run/dice.ts'
+import type { Names } from '../names.ts'
+import { modes, type Mode } from '../../spec/answers.ts'
+import { services, type AgentName } from '../../spec/world.ts'
 import { callReader } from './calls.ts'
 import { dnsReaders } from './dns.ts'
 import { endpoints, healthEndpoint, ownServices, storeEndpoints } from './endpoints.ts'

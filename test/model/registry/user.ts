@@ -2,7 +2,7 @@
 import { buffer } from 'node:stream/consumers'
 import type { CatalogOperation, Fault, Operation, StoreOperation } from '../spec/operations.ts'
 import { keyOf, owners, services, type Rights, type World } from '../spec/world.ts'
-import { json, open, send, type Reply } from './http.ts'
+import { json, open, send, type Reply } from '../run/http.ts'
 import { catalogRequests, ttlCheckId, type Request, type Setting } from './registrations.ts'
 
 /** Where the proxy of the caller offers each service. */

@@ -1,0 +1,174 @@
+/** The processes of a run in the mesh: a server, the callers with their agent `a`, and the instances with their agent `b`. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import type { Server } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Peer } from '../../interop/mesh/grpc/peers.ts'
+import { withMemoryProbe } from '../../support/agent-memory.ts'
+import { AgentProcess, run } from '../../support/agent-process.ts'
+import { EnvoyProcess } from '../../support/envoy.ts'
+import { eventually } from '../../support/eventually.ts'
+import { ProxyProcess } from '../../support/proxy-process.ts'
+import { json, managementToken } from '../run/http.ts'
+import { accessControl, capped, patient } from '../run/settings.ts'
+import type { SiteOptions } from '../run/topic.ts'
+import type { Call, Ending } from '../spec/calls.ts'
+import { instanceIds, instances, type InstanceId, type MeshOperation, type Protocol } from '../spec/mesh.ts'
+import { callGrpc, callHttp1, endingOf, startApplication } from './applications.ts'
+import { applicationPort, callerRegistrations, pathOf, requestOf, tokenOf, upstreamPort } from './requests.ts'
+
+type Node = 's' | 'a' | 'b'
+const hostNumbers = { s: 1, a: 11, b: 12 }
+const envoyNodes = { web: 'a', door: 'a', exit: 'b', 'shop-1': 'b', 'stock-1': 'b' } as const
+type EnvoyName = keyof typeof envoyNodes
+
+export class MeshSite {
+  readonly agents: Readonly<Record<Node, AgentProcess>>
+  readonly #options: SiteOptions
+  readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
+  readonly #envoys = new Map<EnvoyName, EnvoyProcess>()
+  readonly #proxies: ProxyProcess[] = []
+  readonly #peers = new Map<'app' | 'cart', Peer>()
+  readonly #applications: Server[] = []
+  /** A peer takes one line at a time. */
+  #grpcCalls: Promise<unknown> = Promise.resolve()
+
+  constructor(options: SiteOptions) {
+    this.#options = options
+    this.agents = { s: this.#agent('s'), a: this.#agent('a'), b: this.#agent('b') }
+  }
+
+  /** Proxies start only if they are registered, so the instances are registered for that time. */
+  async start(): Promise<void> {
+    const { a, b } = this.agents
+    await Promise.all(Object.values(this.agents).map((agent) => agent.start()))
+    await this.ready()
+    const register = (host: string, body: object) => json(host, 'PUT /v1/agent/service/register', { body })
+    for (const body of callerRegistrations(a.host)) await register(a.host, body)
+    await register(b.host, { Name: 'exit', Kind: 'terminating-gateway', Address: b.host, Port: 8443 })
+    for (const id of instanceIds) {
+      const { guard } = instances[id]
+      if (guard !== 'grpc') this.#applications.push(await startApplication(id, b.host, applicationPort(id)))
+      if (guard === 'envoy' && this.#options.hasAccessControl) await this.#must({ type: 'grant', id })
+      await this.#must({ type: 'register', id })
+    }
+    this.#proxies.push(this.#proxy('a', 'batch'), this.#proxy('b', 'shop-2'))
+    await Promise.all([
+      ...Object.keys(envoyNodes).map((name) => this.restartEnvoy(name as EnvoyName)),
+      this.#startPeer('a', 'app'),
+      this.#startPeer('b', 'cart', `${b.host}:${applicationPort('cart-1')}`),
+      ...this.#proxies.map((proxy) => proxy.logs('listen')),
+    ])
+    for (const id of instanceIds) await this.#must({ type: 'deregister', id })
+  }
+
+  async ready(): Promise<void> {
+    for (const { host, name } of Object.values(this.agents)) {
+      await eventually(`${name} is ready`, async () => {
+        await json(host, 'GET /v1/agent/connect/ca/leaf/web')
+        return (await json<unknown[]>(host, 'GET /v1/catalog/nodes')).length === 3
+      })
+    }
+  }
+
+  async restartEnvoy(name: EnvoyName): Promise<void> {
+    await this.#envoys.get(name)?.kill()
+    const { host } = this.agents[envoyNodes[name]]
+    const token = name in instances ? tokenOf(name as InstanceId).SecretID : managementToken
+    const envoy = new EnvoyProcess({
+      agent: host,
+      admin: `${host}:${19_000 + Object.keys(envoyNodes).indexOf(name)}`,
+      flags: [
+        `-proxy-id=${name === 'door' || name === 'exit' ? name : `${name}-sidecar-proxy`}`,
+        `-grpc-addr=${host}:8502`,
+        `-token=${token}`,
+      ],
+      options: ['--drain-time-s', '1', '--disable-hot-restart'],
+      program: this.#options.program,
+    })
+    this.#envoys.set(name, envoy)
+    await envoy.ready()
+  }
+
+  /** The endings of so many calls. */
+  async call({ caller, destination, method }: Call, protocol: Protocol, count: number): Promise<Ending[]> {
+    if (caller === 'app') {
+      const calls = this.#grpcCalls.then(() =>
+        (this.#peers.get('app') as Peer).call(destination, count, method),
+      )
+      this.#grpcCalls = calls
+      return Object.keys(await calls).map(endingOf)
+    }
+    const address = {
+      host: this.agents.a.host,
+      port: upstreamPort(caller, destination, protocol),
+      authority: `${destination}.ingress.consul`,
+      path: pathOf(method),
+    }
+    const call = protocol === 'grpc' ? callGrpc : callHttp1
+    return Promise.all(Array.from({ length: count }, () => call(address, AbortSignal.timeout(20_000))))
+  }
+
+  async stop(): Promise<void> {
+    const processes = [...Object.values(this.agents), ...this.#envoys.values(), ...this.#proxies]
+    await Promise.all([
+      ...processes.map((each) => each.kill()),
+      ...[...this.#peers.values()].map((peer) => peer.stop()),
+    ])
+    for (const application of this.#applications) application.close()
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  output(): string {
+    const all = [...Object.entries(this.agents), ...this.#envoys, ...this.#peers, ...this.#proxies.entries()]
+    return all.map(([name, { output }]) => `--- ${name}\n${output}`).join('\n')
+  }
+
+  #must(operation: MeshOperation): Promise<unknown> {
+    const { host } = this.agents.b
+    const { line, body } = requestOf(operation, 'tcp', host) as { line: string; body?: unknown }
+    return json(host, line, { body })
+  }
+
+  #proxy(node: Node, id: string): ProxyProcess {
+    const flags = [`-sidecar-for=${id}`, `-token=${managementToken}`]
+    return new ProxyProcess(this.agents[node].host, flags, this.#options.program)
+  }
+
+  async #startPeer(node: Node, service: 'app' | 'cart', address?: string): Promise<void> {
+    const { host } = this.agents[node]
+    const flags = [
+      `-http-addr=${host}:8500`,
+      `-token=${managementToken}`,
+      `-service=${service}`,
+      `-cert-dir=${join(this.#folder, service)}`,
+    ]
+    const connect = async (...args: string[]): Promise<string> => {
+      const { code, stdout, stderr } = await run(['connect', ...args, ...flags], {}, this.#options.program)
+      if (code !== 0) throw new Error(stderr)
+      return stdout
+    }
+    await connect('grpc-certificates', '-once')
+    const file = join(this.#folder, `${service}.json`)
+    writeFileSync(file, await connect('grpc-bootstrap', `-grpc-addr=${host}:8502`))
+    this.#peers.set(service, new Peer('node', file, address))
+  }
+
+  #agent(name: Node): AgentProcess {
+    const { net, program, hasAccessControl } = this.#options
+    const isServer = name === 's'
+    const settings = [
+      patient,
+      isServer ? capped : 'ports { grpc = 8502 }',
+      ...(hasAccessControl ? [accessControl(isServer)] : []),
+    ]
+    const agent = new AgentProcess(`${net}.${hostNumbers[name]}`, name, [
+      ...(isServer ? ['-server', '-bootstrap-expect=1'] : [`-retry-join=${net}.1`]),
+      `-data-dir=${join(this.#folder, name)}`,
+      ...settings.map((text) => `-hcl=${text}`),
+    ])
+    agent.program = program
+    agent.environment = withMemoryProbe
+    return agent
+  }
+}

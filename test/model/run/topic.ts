@@ -1,0 +1,56 @@
+/** What the command, the runner and the shrinker know of a topic of the model. */
+import type { AgentProcess } from '../../support/agent-process.ts'
+
+export interface Step<Operation = { readonly type: string }> {
+  readonly operation: Operation
+  /** The run waits until all readers agree. */
+  readonly isQuiet?: boolean
+}
+
+export interface Plan<Each = Step> {
+  readonly seed: number
+  readonly hasAccessControl: boolean
+  readonly steps: readonly Each[]
+  /** The name of the only reader to ask. */
+  readonly reader?: string
+}
+
+export interface Difference {
+  /** Counted from 1. */
+  readonly step: number
+  /** The name of a reader or of a promise, or `operation`. */
+  readonly subject: string
+  readonly text: string
+}
+
+export interface Outcome {
+  readonly steps: number
+  readonly answers: number
+  readonly differences: readonly Difference[]
+  /** The run reached its end, and removed all that it had created. */
+  readonly isComplete: boolean
+}
+
+export interface SiteOptions {
+  readonly net: string
+  readonly program: string
+  readonly hasAccessControl: boolean
+}
+
+/** The processes that runs share. */
+export interface Site {
+  readonly agents: Readonly<Record<string, AgentProcess>>
+  start(): Promise<void>
+  stop(): Promise<void>
+  /** What every process logged. */
+  output(): string
+}
+
+export interface Topic<OwnPlan extends Plan = Plan, OwnSite extends Site = Site> {
+  planOf(seed: number, hasAccessControl: boolean): OwnPlan
+  /** The steps of a shortened plan, without those that have lost their subject. */
+  possible(plan: OwnPlan): OwnPlan['steps']
+  site(options: SiteOptions): OwnSite
+  /** Names of the run begin with `prefix`. `patienceMs` is how long readers may take to agree. */
+  run(site: OwnSite, plan: OwnPlan, prefix: string, patienceMs: number): Promise<Outcome>
+}

@@ -1,0 +1,12 @@
+import { alarms } from './alarms/topic.ts'
+import { mesh } from './mesh/topic.ts'
+import { registry } from './registry/topic.ts'
+import type { Topic } from './run/topic.ts'
+
+export const topics = { registry, mesh, alarms } satisfies Record<string, Topic>
+export type TopicName = keyof typeof topics
+
+export function topicNamed(name: string): Topic {
+  if (Object.hasOwn(topics, name)) return topics[name as TopicName]
+  throw new Error(`--topic=${name} is not valid; give one of ${Object.keys(topics).join(', ')}`)
+}
