@@ -237,13 +237,16 @@ export type FailureCode = keyof typeof failures
 type Details<C extends FailureCode> = Parameters<(typeof failures)[C]['say']>
 
 /** An expected failure. Users see its message, and logs also contain its cause. */
+/** Messages quote values, and a key may have been pasted into any field. It may be cut off, and escaped as JSON. */
+const privateKey = /(PRIVATE KEY-----)(?:[\w+/=\s]|\\+[nrt/])+(?:-----END[ A-Z]*-*)?/gi
+
 export class RegistryError extends Error {
   override readonly name = 'RegistryError'
   readonly code: FailureCode
   readonly status: number
 
   constructor(code: FailureCode, status: number, text: string, cause?: unknown) {
-    super(text, cause === undefined ? undefined : { cause })
+    super(text.replace(privateKey, '$1 (hidden)'), cause === undefined ? undefined : { cause })
     this.code = code
     this.status = status
   }

@@ -63,6 +63,12 @@ export function checkPattern(source: string): void {
   compile(source)
 }
 
+/** Matches whole texts. Without limits, so it is only for expressions that we made ourselves. */
+export function wholeMatcher(source: string): (text: string) => boolean {
+  const compiled = RE2JS.compile(source)
+  return (text) => compiled.matches(text)
+}
+
 class LoadedPattern implements Pattern {
   readonly cost: number
   readonly #source: string

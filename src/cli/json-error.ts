@@ -1,5 +1,6 @@
 /** The message of a syntax error in JSON, with its line. V8 names none for an unexpected token. */
 export function describeJsonError(text: string, { message }: Error): string {
+  if (message.startsWith('Unexpected end')) return `${message} ${placeOf(text, text.length)}`
   if (!isUnexpectedToken(message)) return message
   // The shortest prefix with this error ends with the token.
   let [good, bad] = [0, text.length]
@@ -8,9 +9,12 @@ export function describeJsonError(text: string, { message }: Error): string {
     if (hasUnexpectedToken(text.slice(0, middle))) bad = middle
     else good = middle
   }
-  const lines = text.slice(0, good).split('\n')
-  const column = (lines.at(-1) ?? '').length + 1
-  return `Unexpected token ${JSON.stringify(text[good])} in JSON (line ${lines.length} column ${column})`
+  return `Unexpected token ${JSON.stringify(text[good])} in JSON ${placeOf(text, good)}`
+}
+
+function placeOf(text: string, offset: number): string {
+  const lines = text.slice(0, offset).split('\n')
+  return `(line ${lines.length} column ${(lines.at(-1) ?? '').length + 1})`
 }
 
 const isUnexpectedToken = (message: string): boolean => message.startsWith('Unexpected token')

@@ -3,7 +3,15 @@
  * order of fields and the choice between null, empty and absent are Consul's, because clients compare them.
  */
 import { failure } from '../base/failure.ts'
-import { each, membersOf, object, onlyDefault, optional, type WholeJson } from '../records/decode.ts'
+import {
+  each,
+  membersOf,
+  object,
+  onlyDefault,
+  optional,
+  unsupported,
+  type WholeJson,
+} from '../records/decode.ts'
 import {
   emptyProxy,
   exposePath,
@@ -46,6 +54,7 @@ export const serviceBodyFields = {
   Weights: optional(weights.fromJson),
   Connect: inCatalog,
   ...each(onlyDefault, 'Namespace', 'Partition'),
+  AI: unsupported,
 }
 
 const dataOf = fromBody(serviceFields)

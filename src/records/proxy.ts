@@ -1,5 +1,5 @@
 /** What makes a service part of the mesh: `Proxy` of proxies and gateways, and `Connect` of native services. */
-import { dictionary, list as listOf, small, type Reader } from './decode.ts'
+import { dictionary, list as listOf, small, unsupported, type Reader } from './decode.ts'
 import { field, record } from './record.ts'
 import { anything, flag, isObject, list, number, orNil, text, type Type, type TypeOf } from './types.ts'
 
@@ -113,7 +113,7 @@ export const upstream = record(
     /** Consul's agents add such upstreams in transparent mode. They have no local address. */
     centrallyConfigured: field('CentrallyConfigured', flag, omitted),
   },
-  { ...snakeCase, ignored: ['IngressHosts'] },
+  { ...snakeCase, ignored: ['IngressHosts'], alsoAccepted: { DestinationPort: unsupported } },
 )
 
 const proxyRecord = record(
@@ -136,7 +136,11 @@ const proxyRecord = record(
     mutualTlsMode: field('MutualTLSMode', text, omitted),
     accessLogs: field('AccessLogs', accessLogs),
   },
-  { ...snakeCase, jsonOrder: ['TransparentProxy', 'AccessLogs'] },
+  {
+    ...snakeCase,
+    jsonOrder: ['TransparentProxy', 'AccessLogs'],
+    alsoAccepted: { LocalServicePorts: unsupported },
+  },
 )
 
 export const serviceProxy: typeof proxyRecord = {

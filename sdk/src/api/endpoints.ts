@@ -42,6 +42,9 @@ export class Endpoints {
       unref,
       ...more,
     })
+    const warnings = reply.headers['x-proconsul-warnings']
+    if (options.onWarning && typeof warnings === 'string')
+      for (const warning of JSON.parse(warnings) as readonly string[]) options.onWarning(warning)
     return (isJson(reply.body) ? parseJson(reply.body) : undefined) as T
   }
 }

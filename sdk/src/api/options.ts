@@ -10,6 +10,8 @@ export interface RequestOptions {
   readonly timeoutMs?: number | undefined
   /** Do not keep the process running for this request alone. */
   readonly unref?: boolean | undefined
+  /** Called for each warning of a successful write, such as that of a configuration entry. Not in Consul. */
+  readonly onWarning?: ((warning: string) => void) | undefined
   /** Further parameters, named as in the URL, such as `{ ns: 'team' }` for Consul Enterprise. */
   readonly query?: QueryParameters | undefined
 }

@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto'
 import type { LocalAgent, ServiceOwner } from '../../ports/local-services.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
+import { warningsHeaders } from '../../base/warnings-header.ts'
+import { listenerFault, proxyWarnings } from '../../consul-json/proxy-advice.ts'
 import type { ServiceData } from '../../state/records.ts'
 import type { AgentContext, OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
@@ -118,6 +120,8 @@ export async function register(context: OwnerContext, { request, query, rights }
   const { service, checks, sidecar } = registration
   for (const each of sidecar ? [registration, sidecar] : [registration]) {
     requireOwnNames(rights, each.service)
+    const fault = listenerFault(each.service)
+    if (fault !== undefined) throw failure('api.bad-request', { reason: `Validation failed: ${fault}` })
     const before = local.services().get(each.service.id)
     if (before) rights.require('service', 'write', before.name)
     requireServiceChecks(context, rights, { serviceId: each.service.id, checks: each.checks })
@@ -130,7 +134,10 @@ export async function register(context: OwnerContext, { request, query, rights }
     tokenOf(request),
     sidecar,
   )
-  return emptyReply
+  const warnings = (sidecar ? [service, sidecar.service] : [service]).flatMap((each) =>
+    proxyWarnings(each).map((warning) => `${each.id}: ${warning}`),
+  )
+  return { ...emptyReply, headers: { ...emptyReply.headers, ...warningsHeaders(warnings) } }
 }
 
 export async function deregister({ local }: OwnerContext, { rest: id, rights }: Call): Promise<ApiReply> {

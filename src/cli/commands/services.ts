@@ -10,6 +10,7 @@ import { parseMerging } from '../../base/syntax/members.ts'
 import { decodeText } from '../../base/text.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
+import { printWarnings } from '../warnings.ts'
 import type { World } from '../world.ts'
 
 const datacenter = {
@@ -71,11 +72,12 @@ export const servicesRegister = agentCommand({
       ? [{ service: typed, from: '' }]
       : args.flatMap((file) => readServices(file, world).map((service) => ({ service, from: `${file}: ` })))
     for (const { service, from } of services) {
-      await api
+      const response = await api
         .send('PUT', '/v1/agent/service/register', { body: exactText(service) })
         .catch((error: unknown) => {
           throw error instanceof Refusal ? new Refusal(from + error.message) : error
         })
+      printWarnings(world, response)
       const name = fieldOf(service, 'name') ?? fieldOf(service, 'service')
       world.print(`Registered service: ${String(name)}\n`)
     }

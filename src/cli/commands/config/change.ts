@@ -2,13 +2,11 @@ import type { ApiResponse } from '../../../api/client/client.ts'
 import { exactText } from '../../../base/syntax/exact-json.ts'
 import { printable } from '../../../base/syntax/printable.ts'
 import type { FlagValues } from '../../../config/flags.ts'
-import { decodeEntry } from '../../../features/mesh/entries/decode.ts'
 import { entryLabel } from '../../../features/mesh/entries/entry.ts'
-import { openPathWarnings } from '../../../features/mesh/intentions/open-paths.ts'
-import { defaultPolicyHeader } from '../../../features/mesh/intentions/routes.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { Refusal } from '../../refusal.ts'
+import { printWarnings } from '../../warnings.ts'
 import { entryPath, readEntryFiles, type EntryFile, type EntryName } from './files.ts'
 
 const commonFlags = {
@@ -47,10 +45,7 @@ export const write = agentCommand({
     if (api.read(response.body) !== true)
       throw new Refusal(`Config entry not updated: ${labelOf(only)}; ${casRemedy(cas)}`)
     for (const entry of entries) world.print(`Config entry written: ${labelOf(entry)}\n`)
-    // Only our servers send the header, and they have just decoded the same entries.
-    if (response.headers[defaultPolicyHeader.toLowerCase()] !== 'allow') return
-    for (const warning of entries.flatMap(({ json }) => openPathWarnings(decodeEntry(json))))
-      world.complain(`Warning: ${printable(warning)}`)
+    printWarnings(world, response)
   },
 })
 

@@ -6,6 +6,7 @@ import { parseHcl } from '../../../base/syntax/hcl.ts'
 import { withoutTrailingCommas } from '../../../base/syntax/members.ts'
 import { decodeText } from '../../../base/text.ts'
 import { memberOf } from '../../../features/mesh/entries/decode.ts'
+import { describeJsonError } from '../../json-error.ts'
 import { Refusal } from '../../refusal.ts'
 import type { World } from '../../world.ts'
 
@@ -50,11 +51,19 @@ function loading<T>(load: () => T): T {
   }
 }
 
+function parseJson(text: string): unknown {
+  try {
+    return parseExact(text)
+  } catch (error) {
+    throw new SyntaxError(describeJsonError(text, error as Error), { cause: error })
+  }
+}
+
 function entryIn(bytes: Buffer, source: string): EntryFile {
   try {
     const text = decodeText(bytes)
     const json = /^\s*[{[]/.test(text)
-      ? parseExact(withoutTrailingCommas(text))
+      ? parseJson(withoutTrailingCommas(text))
       : parseHcl(text, { refusesRepeats: true })
     const [kind, name] = [memberOf(json, 'kind'), memberOf(json, 'name')]
     if (typeof kind !== 'string') throw new SyntaxError('it must be one entry, with a Kind at the top level')

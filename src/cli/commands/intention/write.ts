@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs'
+import type { ApiResponse } from '../../../api/client/client.ts'
 import { decodeText } from '../../../base/text.ts'
 import { queryName } from '../../../features/mesh/intentions/intention.ts'
 import { decodeTrusted, dictionary, each, list, object, text } from '../../../records/decode.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand, type Call } from '../../command.ts'
 import { Refusal } from '../../refusal.ts'
+import { printWarnings } from '../../warnings.ts'
 import { splitPair } from '../services.ts'
 import { placeOf, root, summaryOf, type IntentionJson } from './text.ts'
 
@@ -34,9 +36,10 @@ export const create = agentCommand({
     if (flags.allow && flags.deny) throw new Refusal('Only one of -allow or -deny may be specified.')
     if (flags.file && args.length === 0) throw new Refusal('Error: -file needs at least one file')
     for (const wanted of flags.file ? args.map(fromFile) : [fromArguments(call)]) {
-      if (flags.replace && (await replace(api, wanted))) continue
-      await api.send('POST', root, { body: JSON.stringify(wanted) })
-      world.print(`Created: ${summaryOf(wanted)}\n`)
+      const replaced = flags.replace ? await replace(api, wanted) : undefined
+      const response = replaced ?? (await api.send('POST', root, { body: JSON.stringify(wanted) }))
+      if (!replaced) world.print(`Created: ${summaryOf(wanted)}\n`)
+      printWarnings(world, response)
     }
   },
 })
@@ -93,15 +96,14 @@ function fromFile(path: string): IntentionJson {
   )
 }
 
-/** False if there is none to replace. One with an ID keeps it. */
-async function replace(api: AgentApi, wanted: IntentionJson): Promise<boolean> {
+/** Undefined if there is none to replace. One with an ID keeps it. */
+async function replace(api: AgentApi, wanted: IntentionJson): Promise<ApiResponse | undefined> {
   const byNames = placeOf([wanted.SourceName, wanted.DestinationName].map(queryName))
   const { status, body } = await api.send('GET', byNames.path, { query: byNames.query, accept: 404 })
-  if (status === 404) return false
+  if (status === 404) return undefined
   const { ID } = api.read<IntentionJson>(body)
   const { path, query } = ID ? placeOf([ID]) : byNames
-  await api.send('PUT', path, { query, body: JSON.stringify(wanted) })
-  return true
+  return api.send('PUT', path, { query, body: JSON.stringify(wanted) })
 }
 
 export const remove = agentCommand({

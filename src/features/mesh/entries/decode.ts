@@ -5,10 +5,10 @@
 import { exactText } from '../../../base/syntax/exact-json.ts'
 import { nearest } from '../../../base/syntax/nearest.ts'
 import { parseFlag } from '../../../base/syntax/parse-flag.ts'
-import { membersOf, onlyDefault, refusing } from '../../../records/decode.ts'
+import { isVoid, membersOf, onlyDefault, refusing } from '../../../records/decode.ts'
 import type { Shape } from '../../../records/types.ts'
 import { entryKinds, isEntryKind, recordOf, type ConfigEntry, type EntryKind } from './entry.ts'
-import { unsupportedKind } from './unsupported.ts'
+import { unsupportedField, unsupportedKind } from './unsupported.ts'
 
 const trouble = 'Request decoding failed'
 const depthMax = 32
@@ -98,17 +98,21 @@ function asObject(value: unknown, fields: Readonly<Record<string, Shape>>, at: s
     if (at === '' && assigned.has(folded)) continue
     const name = names.find((each) => each.toLowerCase() === folded)
     if (name === undefined && scopes.has(folded)) onlyDefault(member, within(at, key))
-    else if (name === undefined) refuseKey(key, names, at)
+    else if (name === undefined) checkOtherKey([key, member], names, at)
     else if (name in result) refuse(`${within(at, name)} is given twice, also as "${key}"; give it once`)
     else result[name] = conform(member, fields[name] as Shape, within(at, name))
   }
   return result
 }
 
-function refuseKey(key: string, names: readonly string[], at: string): never {
+/** Passes only the empty value of a field that Consul has. */
+function checkOtherKey([key, value]: readonly [string, unknown], names: readonly string[], at: string): void {
+  const reason = unsupportedField(within(at, key))
+  if (reason !== undefined && isVoid(value)) return
+  if (reason !== undefined) refuse(`${within(at, key)} is not supported by this version: ${reason}`)
   const similar = nearest(key.slice(0, 100), names)
   const remedy = similar ? `did you mean "${similar}"?` : `the keys here are ${names.join(', ')}`
-  return refuse(`invalid config key ${shown(within(at, key))}; ${remedy}`)
+  refuse(`invalid config key ${shown(within(at, key))}; ${remedy}`)
 }
 
 /** HCL has a list for each block. */

@@ -30,6 +30,7 @@ import { entryQuery, entryTable } from './table.ts'
 import { unsupportedKind } from './unsupported.ts'
 import { patternsBudget } from './validation/patterns.ts'
 import { acceptInSteps } from './validation/validate.ts'
+import { warnedWrite } from './warned-write.ts'
 
 export { listExported } from './exported.ts'
 export { readChanges } from './replication.ts'
@@ -89,7 +90,7 @@ async function readEntry(
   return errorReply(failure('api.not-found', { reason }), reply.headers)
 }
 
-export const putEntry = inPrimary(async (context, call) => {
+export const putEntry = inPrimary<MeshContext>(async (context, call) => {
   const json = decode.decodeBody(call.request.body, raw, trouble)
   const put = await runSteps(accept(call, json, { budget: patternsBudget() }), 1)
   return applyChanges(context, call, [{ put, cas: casOf(call) }])
@@ -115,7 +116,7 @@ function* accept(
   return yield* acceptInSteps(entry, budget)
 }
 
-export const deleteEntry = inPrimary(async (context, call) => {
+export const deleteEntry = inPrimary<MeshContext>(async (context, call) => {
   const { kind, name } = pathOf(call)
   if (name === undefined)
     throw failure('api.not-found', { reason: 'Must provide both a kind and name to delete' })
@@ -143,7 +144,7 @@ function casOf({ query }: Call): number | undefined {
 const readBatch = decode.list(decode.object({ Set: raw, Delete: raw, CAS: decode.optional(decode.count) }))
 
 /** Answers `false`, and changes nothing, if one `CAS` does not match. */
-export const applyBatch = inPrimary(async (context, call) => {
+export const applyBatch = inPrimary<MeshContext>(async (context, call) => {
   const { body } = call.request
   const operations = body.length > batchLimits.bytes ? undefined : decode.decodeBody(body, readBatch, trouble)
   if (!operations || operations.length > batchLimits.changes) {
@@ -192,6 +193,10 @@ async function applyChanges(
     count: context.registry.state.table(entryTable).rows().size + changes.length,
     isUrgent: () => changes.every((change) => !('put' in change) || deniesOnly(change.put)),
   })
-  const reply = await write(context, changeEntries(changes, countMax))
+  const written = changes.flatMap((change) => ('put' in change ? [change.put] : []))
+  const reply = await warnedWrite(context, { rights, written }, () =>
+    write(context, changeEntries(changes, countMax)),
+  )
+  // The commands of release 0.4.0 derive a warning from this header.
   return { ...reply, headers: { ...reply.headers, [defaultPolicyHeader]: context.defaultPolicy } }
 }

@@ -5,10 +5,12 @@ import type { Run } from '../../../api/routing/route.ts'
 
 export interface MeshContext extends RegistryContext {
   readonly primaryDatacenter: string
+  /** Of DNS. */
+  readonly domain: string
 }
 
 /** In other datacenters, forwards the request to the servers of the primary one. */
-export function inPrimary<Context extends MeshContext>(run: Run<Context>): Run<Context> {
+export function inPrimary<Context extends Omit<MeshContext, 'domain'>>(run: Run<Context>): Run<Context> {
   return (context, call) => {
     const { registry, primaryDatacenter } = context
     return primaryDatacenter === registry.datacenter

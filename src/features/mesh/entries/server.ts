@@ -13,17 +13,19 @@ import { replicateEntries } from './replication.ts'
 import { entryRoutes } from './routes.ts'
 import { entrySettings } from './settings.ts'
 import { entryTable } from './table.ts'
+import { UnusableEntries } from './unusable.ts'
 
 export { entryMethods as consulMethods } from './consul/methods.ts'
 
 /** By default, this datacenter is the primary one. `defaultPolicy` is that of intentions, if it differs from access control's. */
 export function entryHandlers(
-  settings: Partial<Pick<MeshContext, 'primaryDatacenter' | 'defaultPolicy'>> = {},
+  settings: Partial<Pick<MeshContext, 'primaryDatacenter' | 'defaultPolicy' | 'domain'>> = {},
 ): Handlers<RegistryContext> {
   return (core) =>
     bindFeatureRoutes(entryRoutes, handlers, {
       ...core,
       primaryDatacenter: core.registry.datacenter,
+      domain: 'consul',
       ...settings,
     })
 }
@@ -49,11 +51,14 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
       remedy,
     }),
   )
+  const unusable = new UnusableEntries(registry.state)
+  server.conditions.add(() => unusable.conditions())
+  const settings = { defaultPolicy: ownDefaultPolicy(config) ?? 'allow', domain: config.dns.domain }
   return {
-    handlers: entryHandlers({
-      primaryDatacenter: primary,
-      defaultPolicy: ownDefaultPolicy(config) ?? 'allow',
-    }),
-    whileLeader: () => (isPrimary ? bootstrapEntries(server, entries) : replicateEntries(server, primary)),
+    handlers: entryHandlers({ primaryDatacenter: primary, ...settings }),
+    whileLeader: () =>
+      isPrimary
+        ? bootstrapEntries({ registry, tools, settings }, entries)
+        : replicateEntries(server, primary),
   }
 }

@@ -25,7 +25,22 @@ const kindReasons: ReadonlyMap<string, string> = new Map([
   ['jwt-provider', 'proxies do not verify JWTs; verify them in the application'],
   ['sameness-group', enterprise],
   ['control-plane-request-limit', enterprise],
+  ['rate-limit', 'limit requests with limits.request_limits in the configuration of servers'],
 ])
+
+const olderCheck = 'use MaxFailures and EnforcingConsecutive5xx, which count all failures'
+
+/** Fields of Consul's newer releases that our records lack. */
+const newerFields: readonly (readonly [path: RegExp, reason: string])[] = [
+  [/^MaxRequestHeadersKB$/i, "Envoy's limit of 60 kB holds; remove it"],
+  [/\.PassiveHealthCheck\.Consecutive5xx$/i, 'use MaxFailures'],
+  [/\.PassiveHealthCheck\.(?:Enforcing)?ConsecutiveGatewayFailure$/i, olderCheck],
+]
+
+/** Why an entry cannot have this field of Consul. Undefined for unknown fields. */
+export function unsupportedField(path: string): string | undefined {
+  return newerFields.find(([pattern]) => pattern.test(path.replaceAll('_', '')))?.[1]
+}
 
 /** Why there are no entries of this kind of Consul. Undefined for our kinds, and for unknown ones. */
 export function unsupportedKind(kind: string): string | undefined {

@@ -1,13 +1,9 @@
 /** An ingress gateway: plain or TLS outside, and a caller with its own name inside the mesh. */
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import { isHttpLike, type Chain } from '../chain/chain.ts'
-import type {
-  GatewayTls,
-  IngressGateway,
-  IngressListener,
-  IngressService,
-} from '../entries/kinds/ingress-gateway.ts'
+import type { IngressGateway, IngressListener, IngressService } from '../entries/kinds/ingress-gateway.ts'
 import type { MeshEntry } from '../entries/kinds/mesh.ts'
+import { listenerTls } from '../entries/validation/tls.ts'
 import type { IngressState, Registration } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from '../xds/resource.ts'
 import { limitFields, outlierFields } from './clusters.ts'
@@ -207,14 +203,8 @@ function outsideTls(
     grpc_services: [{ envoy_grpc: { cluster_name: cluster } }],
   }
   const external = { name, sds_config: { api_config_source: server, resource_api_version: 'V3' } }
-  const own: GatewayTls = port.tls ?? entry.tls
-  const parameters = tlsParameters({
-    tlsMinVersion: own.tlsMinVersion || entry.tls.tlsMinVersion,
-    tlsMaxVersion: own.tlsMaxVersion || entry.tls.tlsMaxVersion,
-    cipherSuites: own.cipherSuites.length > 0 ? own.cipherSuites : entry.tls.cipherSuites,
-  })
   const context = {
-    tls_params: parameters,
+    tls_params: tlsParameters(listenerTls(entry.tls, port.tls)),
     alpn_protocols: alpnProtocols(port.protocol),
     tls_certificate_sds_secret_configs: [name ? external : leafReference(gateway)],
   }

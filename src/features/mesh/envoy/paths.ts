@@ -17,14 +17,16 @@ export const hiddenParent: string = `.*${slash}${dot}${dot}(?:(?:${slash}|;).*)?
 export const ambiguousPath: string = String.raw`.*(?://|\\|%2[Ff]|%5[Cc]|;).*`
 
 export function spellingsOf(path: string, kind: 'exact' | 'prefix'): string {
-  const pattern = path.replace(/%[\dA-F]{2}|./gisu, (part) => {
+  // Many applications take a path with and without a final slash for the same.
+  const stem = kind === 'exact' ? path.replace(/(?<=.)\/$/s, '') : path
+  const pattern = stem.replace(/%[\dA-F]{2}|./gisu, (part) => {
     if (part === '/') return separator
     if (/^[\dA-Za-z]$/.test(part)) return part
     const escapes = part.length === 3 ? [part.slice(1)] : [...Buffer.from(part)].map(hex)
     const plain = part.length === 3 ? decoded(part) : part
     return `(?:${escapeRegex(plain)}|${escapes.map((digits) => `%${anyCase(digits)}`).join('')})`
   })
-  return pattern + (kind === 'prefix' ? '.*' : parameters)
+  return pattern + (kind === 'prefix' ? '.*' : `(?:${separator}${dot}?)?${parameters}`)
 }
 
 const hex = (byte: number): string => byte.toString(16).padStart(2, '0')

@@ -75,16 +75,16 @@ function destinationFields(destination: RouteDestination): EnvoyJson {
 }
 
 export function hashPolicies(balancer: LoadBalancer | undefined): EnvoyJson[] {
-  return (balancer?.hashPolicies ?? []).map(
-    ({ sourceIp, field, fieldValue: name, cookieConfig, terminal }) => {
+  return (balancer?.hashPolicies ?? [])
+    .filter((each) => each.sourceIp || each.fieldValue !== '')
+    .map(({ sourceIp, field, fieldValue: name, cookieConfig, terminal }) => {
       if (sourceIp) return { connection_properties: { source_ip: true }, terminal }
       if (field === 'header') return { header: { header_name: name }, terminal }
       if (field === 'query_parameter') return { query_parameter: { name }, terminal }
       // With a lifetime, Envoy sets the cookie if it is missing. 0 makes it a session cookie.
       const ttl = duration(cookieConfig?.session ? 0 : unlessZero(cookieConfig?.ttlMs))
       return { cookie: { name, path: cookieConfig?.path, ttl }, terminal }
-    },
-  )
+    })
 }
 
 function routeMatch(match: HttpMatch): EnvoyJson {

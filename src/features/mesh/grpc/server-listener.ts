@@ -8,6 +8,7 @@ import { anyHost, everyPath } from '../envoy/routes.ts'
 import type { Intentions } from '../watch/proxy-state.ts'
 import type { Resource } from '../xds/resource.ts'
 import { serverListenerPrefix } from './bootstrap.ts'
+import { isHiddenByGrpc } from './hidden-headers.ts'
 import { connectionManager, portable, tlsFromFiles } from './json.ts'
 
 export const denyAll: Intentions = { list: [], defaultAllow: false }
@@ -40,16 +41,13 @@ export function serverListener(name: string, { host, port }: Address, guard: Gua
   })
 }
 
-/** The libraries hide these from their rules. For some they reject the listener, and would keep the old rules. */
-const isHidden = (header: string): boolean => /^grpc-|^:scheme$|-bin$/i.test(header)
-
 /** A permission that cannot be checked denies all the calls that it might be about. */
 function enforceable(permission: IntentionPermission): IntentionPermission {
   const { http } = permission
-  if (!http?.header.some(({ name }) => isHidden(name))) return permission
+  if (!http?.header.some(({ name }) => isHiddenByGrpc(name))) return permission
   return {
     ...permission,
     action: 'deny',
-    http: { ...http, header: http.header.filter(({ name }) => !isHidden(name)) },
+    http: { ...http, header: http.header.filter(({ name }) => !isHiddenByGrpc(name)) },
   }
 }

@@ -1,11 +1,14 @@
 /** Whether one service may call another. Pure. Every proxy must decide like this. */
-import { compilePattern } from '../../../base/pattern.ts'
+import { compilePattern, wholeMatcher } from '../../../base/pattern.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type {
   HttpPermission,
   IntentionPermission,
   PermissionHeader,
 } from '../entries/kinds/service-intentions.ts'
+import { asBytes } from '../entries/validation/envoy-pattern.ts'
+import { memoized } from '../envoy/memo.ts'
+import { ambiguousPath, hiddenParent, spellingsOf } from '../envoy/paths.ts'
 import { wildcard, type DefaultPolicy, type Intention } from './intention.ts'
 
 export interface Connection {
@@ -68,9 +71,27 @@ export function decideRequest(
   const decision = decideConnection(request, intentions, defaultPolicy)
   const { intention } = decision
   if (!intention?.permissions.length) return decision
-  const permission = intention.permissions.find(({ http }) => !http || matchesRequest(http, request))
+  const hasPath = ({ http }: IntentionPermission): boolean =>
+    Boolean(http?.pathExact || http?.pathPrefix || http?.pathRegex)
+  if (intention.permissions.some(hasPath) && hasHiddenParent(request.path))
+    return { isAllowed: false, intention }
+  const permission = intention.permissions.find((each) => applies(each, request))
   return { isAllowed: (permission?.action ?? defaultPolicy) === 'allow', intention, permission }
 }
+
+const hasHiddenParent = (path: string): boolean => compilePattern(`^(?:${hiddenParent})$`).foundIn(path)
+
+/** An allow matches its path as written. A deny also matches what an application might take for its path. */
+function applies({ action, http }: IntentionPermission, request: HttpRequest): boolean {
+  if (!http || matchesRequest(http, request)) return true
+  const anyPath = { ...http, pathExact: '', pathPrefix: '', pathRegex: '' }
+  return action !== 'allow' && matchesRequest(anyPath, request) && otherSpellings(http)(request.path)
+}
+
+const otherSpellings = memoized(({ pathExact, pathPrefix }: HttpPermission) => {
+  if (pathExact !== '') return wholeMatcher(spellingsOf(pathExact, 'exact'))
+  return wholeMatcher(pathPrefix === '' ? ambiguousPath : spellingsOf(pathPrefix, 'prefix'))
+})
 
 export function matchesRequest(
   match: HttpPermission,
@@ -103,6 +124,7 @@ function matchesHeader(match: PermissionHeader, value: string | undefined): bool
   return isMatch !== match.invert
 }
 
+/** Envoy matches bytes. */
 export function matchesWhole(regex: string, text: string): boolean {
-  return compilePattern(`^(?:${regex})$`).foundIn(text)
+  return compilePattern(`^(?:${asBytes(regex)})$`).foundIn(asBytes(text))
 }

@@ -1,9 +1,9 @@
 /** A request that no permission of an intention matches gets the default policy. That surprises users if it is `allow`. Pure. */
-import type { ConfigEntry } from '../entries/entry.ts'
+import type { EntryData } from '../entries/entry.ts'
 import type { IntentionPermission } from '../entries/kinds/service-intentions.ts'
 
 /** For a mesh whose default policy is `allow`. */
-export function openPathWarnings(entry: ConfigEntry): readonly string[] {
+export function openPathWarnings(entry: EntryData): readonly string[] {
   if (entry.kind !== 'service-intentions') return []
   return entry.sources
     .filter(({ permissions }) => permissions.length > 0 && !permissions.some(matchesAll))

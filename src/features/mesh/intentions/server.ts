@@ -29,12 +29,20 @@ interface IntentionOptions {
   readonly primaryDatacenter?: string
   /** Without it, the default of access control holds for intentions too. */
   readonly defaultPolicy?: DefaultPolicy | undefined
+  /** Of DNS. */
+  readonly domain?: string
 }
 
 export function intentionHandlers(options: IntentionOptions = {}): Handlers<RegistryContext> {
   return (core) => {
     const { primaryDatacenter = core.registry.datacenter, defaultPolicy = core.defaultPolicy } = options
-    return bindFeatureRoutes(intentionRoutes, api, { ...core, primaryDatacenter, defaultPolicy })
+    return bindFeatureRoutes(intentionRoutes, api, {
+      ...core,
+      domain: 'consul',
+      ...options,
+      primaryDatacenter,
+      defaultPolicy,
+    })
   }
 }
 
@@ -42,6 +50,10 @@ const disabled: Handlers<RegistryContext> = () =>
   intentionRoutes.map((route) => [route, () => Promise.reject(refusal(meshDisabled))])
 
 export async function open({ config }: ServerPorts): Promise<FeatureOnServer> {
-  const options = { primaryDatacenter: config.primaryDatacenter, defaultPolicy: ownDefaultPolicy(config) }
+  const options = {
+    primaryDatacenter: config.primaryDatacenter,
+    defaultPolicy: ownDefaultPolicy(config),
+    domain: config.dns.domain,
+  }
   return { handlers: isMeshEnabled(config) ? intentionHandlers(options) : disabled }
 }

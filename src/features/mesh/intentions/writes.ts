@@ -2,7 +2,7 @@
 import type { Call } from '../../../api/call.ts'
 import { countMaxFor } from '../../../api/count-limit.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
-import { write, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { write } from '../../../api/reading/registry-context.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { failure } from '../../../base/failure.ts'
 import { runSteps } from '../../../base/steps.ts'
@@ -13,11 +13,13 @@ import { sameContent } from '../../../state/tables/same-content.ts'
 import { entriesMax } from '../entries/apply.ts'
 import { intentionSource, type IntentionSource } from '../entries/kinds/service-intentions.ts'
 import { normalizeEntry } from '../entries/normalize.ts'
+import type { MeshContext } from '../entries/primary.ts'
 import { requireAllSpellings } from '../entries/rights.ts'
 import { entriesOf, entryTable } from '../entries/table.ts'
 import { patternsBudget } from '../entries/validation/patterns.ts'
 import { metaProblems } from '../entries/validation/rules.ts'
 import { entryBytesMax, findProblem } from '../entries/validation/validate.ts'
+import { warnedWrite } from '../entries/warned-write.ts'
 import { emptyIntentions, noSuchId, type SourceChange } from './change.ts'
 import { intentionFields, type Intention } from './intention.ts'
 import { connectionIn, refusal } from './parameters.ts'
@@ -48,7 +50,7 @@ function readIntention(body: Buffer): Intention {
   )
 }
 
-export async function putByNames(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function putByNames(context: MeshContext, call: Call): Promise<ApiReply> {
   const { source: sourceName, destination } = connectionIn(call.query)
   call.rights.require('intention', 'write', destination)
   const given = { ...readIntention(call.request.body), sourceName, destinationName: destination }
@@ -67,12 +69,12 @@ export async function putByNames(context: RegistryContext, call: Call): Promise<
   return change(context, call, destination, { operation: 'put', source })
 }
 
-export function deleteByNames(context: RegistryContext, call: Call): Promise<ApiReply> {
+export function deleteByNames(context: MeshContext, call: Call): Promise<ApiReply> {
   const { source, destination } = connectionIn(call.query)
   return change(context, call, destination, { operation: 'delete', name: source })
 }
 
-export async function createWithId(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function createWithId(context: MeshContext, call: Call): Promise<ApiReply> {
   const given = readIntention(call.request.body)
   call.rights.require('intention', 'write', given.destinationName)
   if (given.id !== '') throw refusal('ID must be empty when creating a new intention')
@@ -80,7 +82,7 @@ export async function createWithId(context: RegistryContext, call: Call): Promis
   return withId(await change(context, call, given.destinationName, { operation: 'create', source }), source)
 }
 
-export async function updateById(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function updateById(context: MeshContext, call: Call): Promise<ApiReply> {
   const given = readIntention(call.request.body)
   const { entry, source: before } = await storedFor(context, call, 'modify')
   if (given.destinationName !== entry.name) {
@@ -93,17 +95,13 @@ export async function updateById(context: RegistryContext, call: Call): Promise<
   return withId(await change(context, call, entry.name, { operation: 'update', source }), source)
 }
 
-export async function deleteById(context: RegistryContext, call: Call): Promise<ApiReply> {
+export async function deleteById(context: MeshContext, call: Call): Promise<ApiReply> {
   const { entry, source } = await storedFor(context, call, 'delete')
   return change(context, call, entry.name, { operation: 'delete-id', id: source.legacyId })
 }
 
 /** The destination of an ID never changes, so the command need not check the permission again. */
-async function storedFor(
-  { registry }: RegistryContext,
-  call: Call,
-  verb: 'modify' | 'delete',
-): Promise<Stored> {
+async function storedFor({ registry }: MeshContext, call: Call, verb: 'modify' | 'delete'): Promise<Stored> {
   await registry.readBarrier('default')
   const stored = findById(entriesOf(registry.state), call.rest)
   if (!stored) throw refusal(noSuchId(verb, call.rest))
@@ -112,7 +110,7 @@ async function storedFor(
 }
 
 function change(
-  context: RegistryContext,
+  context: MeshContext,
   call: Call,
   destination: string,
   wanted: SourceChange,
@@ -125,11 +123,14 @@ function change(
     isUrgent: () => 'source' in wanted && wanted.source.action === 'deny',
   })
   const limits = { bytesMax: entryBytesMax, countMax }
-  return write(context, { type: 'change-intention', destination, change: wanted, ...limits })
+  const written = 'source' in wanted ? [{ ...emptyIntentions(destination), sources: [wanted.source] }] : []
+  return warnedWrite(context, { rights: call.rights, written }, () =>
+    write(context, { type: 'change-intention', destination, change: wanted, ...limits }),
+  )
 }
 
 function withId(reply: ApiReply, { legacyId }: IntentionSource): ApiReply {
-  return { ...reply, ...jsonReply({ ID: legacyId }) }
+  return { ...reply, body: jsonReply({ ID: legacyId }).body }
 }
 
 /** Checks it as the only source of its entry. */

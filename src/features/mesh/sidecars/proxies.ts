@@ -4,6 +4,7 @@ import type { Completer, Redirect } from '../../../agent/local/service-table.ts'
 import { portsOf } from '../../../agent/local/sidecars.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
+import { proxyWarnings } from '../../../consul-json/proxy-advice.ts'
 import { meshFault, unsupportedSetting } from '../../../consul-json/proxy-rules.ts'
 import { createFollow } from '../../../follow/follow.ts'
 import { isZero, type ServiceProxy } from '../../../records/proxy.ts'
@@ -64,7 +65,7 @@ export class Proxies implements Completer {
     const { shown, warning } = this.#withExposedChecks(service, proxy)
     // The catalog would refuse it. A definition in a file of release 0.3.0 may have a fault of its own.
     const fault = meshFault({ ...others, proxy: shown })
-    this.#warn(id, fault ?? unsupportedSetting(proxy) ?? warning)
+    this.#warn(id, fault ?? unsupportedSetting(proxy) ?? warning ?? proxyWarnings({ ...others, proxy })[0])
     if (fault && !meshFault(service)) return `its defaults are invalid: ${fault}`
     // The catalog has no `proxy` for one without values either.
     return isZero(shown) ? others : { ...others, proxy: shown }
@@ -133,7 +134,7 @@ export class Proxies implements Completer {
     if (reason === this.#warnings.get(id)) return
     if (reason === undefined) return void this.#warnings.delete(id)
     this.#warnings.set(id, reason)
-    this.#parts.log.warn('a setting of this proxy has NO EFFECT', { proxy: id, reason })
+    this.#parts.log.warn('a setting of this proxy has NO EFFECT, or stops its calls', { proxy: id, reason })
   }
 
   forget(id: string): void {

@@ -1,4 +1,6 @@
 /** The parts of the state that only gateways have. */
+import { hostOf, whyNotInLeaf } from '../ca/api/dns-names.ts'
+import { dnsNamesMax } from '../ca/records.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import { required } from './derive.ts'
 import type {
@@ -79,8 +81,8 @@ function dnsNamesOf(
     const suffix = domain.replace(/\.$/, '')
     return [`*.ingress.${suffix}`, `*.ingress.${registration.datacenter}.${suffix}`]
   })
-  const names = hosts.map((host) => host.replace(/:\d+$/, '')).filter((host) => host !== '*')
-  return [...new Set([...own, ...names.toSorted()])]
+  const names = hosts.map(hostOf).filter((name) => whyNotInLeaf(name, dnsDomains[0] ?? '') === undefined)
+  return [...new Set([...own, ...names.toSorted()])].slice(0, dnsNamesMax)
 }
 
 export function readTerminating(

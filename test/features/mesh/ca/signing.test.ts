@@ -2,7 +2,10 @@ import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { ingressGateway } from '../../../../src/features/mesh/entries/kinds/ingress-gateway.ts'
-import { refusalOfNames } from '../../../../src/features/mesh/ca/api/dns-names.ts'
+import { refusalOfNames, whyNotInLeaf } from '../../../../src/features/mesh/ca/api/dns-names.ts'
+import { checkedConfig } from '../../../../src/features/mesh/ca/configuration.ts'
+import { changeEntries } from '../../../../src/features/mesh/entries/apply.ts'
+import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import type { Entries } from '../../../../src/features/mesh/entries/entry.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { ask } from '../../../support/api-world.ts'
@@ -77,6 +80,22 @@ test("beyond the rate, the error has the text that Consul's agents know", async 
   expect((await sign(world, request)).status).toBe(200)
 })
 
+test('a host that no leaf may have is left out, and the gateway gets a leaf for the others', async () => {
+  const world = await CaWorld.founded()
+  const Hosts = ['shop.example.com', '*.service.consul', 'server.dc1.consul']
+  const Listeners = [{ Port: 443, Protocol: 'http', Services: [{ Name: 'shop', Hosts }] }]
+  const put = decodeEntry({ Kind: 'ingress-gateway', Name: 'edge', Listeners })
+  await world.registry.write({ ...changeEntries([{ put }]), isReplicated: true })
+  const { json } = await sign(world, requestFor([`${own}/edge`, ...Hosts].join(',DNS:')))
+  const { subjectAltName = '' } = new X509Certificate((json as { CertPEM: string }).CertPEM)
+  expect(subjectAltName.split(', ').toSorted()).toEqual(['DNS:shop.example.com', `${own}/edge`])
+})
+
+test('a key in the wrong field of the configuration does not come back', () => {
+  const key = '-----BEGIN EC PRIVATE KEY-----\nMHcCsecret\n-----END EC PRIVATE KEY-----'
+  expect(() => checkedConfig({ LeafCertTTL: key })).toThrow(/^(?!.*secret).*LeafCertTTL/s)
+})
+
 test('an ingress gateway gets the hosts of its entry and its own DNS names, and never those of servers', () => {
   const Hosts = ['Shop.example.com:8443', 'server.dc1.consul', '*.dc1.consul']
   const gateway = ingressGateway.fromJson({
@@ -91,7 +110,7 @@ test('an ingress gateway gets the hosts of its entry and its own DNS names, and 
     /"bank.example.com": add it to Hosts/,
   )
   for (const name of ['server.dc1.consul', '*.dc1.consul'])
-    expect(refusal('edge', name)).toMatch(/pose as a server/)
+    expect(whyNotInLeaf(name, 'consul')).toMatch(/pose as a server/)
   expect(refusal('edge', '*.ingress.a/svc/db')).toMatch(/not a host name/)
   expect(refusal('web', '*.ingress.consul')).toMatch(/only ingress gateways/)
 })

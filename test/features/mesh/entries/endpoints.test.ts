@@ -63,7 +63,10 @@ test.each([
   ['db: JWT = {"Providers"', { ...source({ Action: 'allow' }), JWT }],
   ['Sources[0].Permissions[0].JWT = ', permission({ JWT })],
   ['Kind = "http-route" is not supported: there is no API gateway', { Kind: 'http-route', Name: 'a' }],
-  ['PathRegex "(?!a)" is not a regular expression', permission({ HTTP: { PathRegex: '(?!a)' } })],
+  [
+    'PathRegex "(?!a)" cannot be used: it is not a regular expression',
+    permission({ HTTP: { PathRegex: '(?!a)' } }),
+  ],
   [
     'cannot change "Host"',
     { ...router('a', ''), Routes: { Destination: { RequestHeaders: { Set: { Host: 'b' } } } } },

@@ -31,7 +31,12 @@ test('bootstrap waits for the format level, keeps what exists, and warns of each
   ]
   const entries = usableEntries(given, log)
   expect(warnings).toEqual([expect.stringContaining('api-gateway/in'), expect.stringContaining('kind')])
-  onTestFinished(bootstrapEntries({ registry, tools: { clock, log } }, entries))
+  onTestFinished(
+    bootstrapEntries(
+      { registry, tools: { clock, log }, settings: { defaultPolicy: 'deny', domain: 'consul' } },
+      entries,
+    ),
+  )
   clock.advance(60_000)
   expect(labels()).toEqual([])
   registry.apply(changeEntries([{ put: decodeEntry(defaults('db', 'tcp')) }]))

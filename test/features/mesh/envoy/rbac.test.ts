@@ -35,6 +35,7 @@ const name = fc.oneof(
 )
 const paths = ['/', '/a', '/a/', '/ab', '/a/b', '/a.b', '/aXb', '/b', '/a+b', '/a(b']
 const path = fc.constantFrom(...paths)
+const requestedPath = fc.oneof(path, fc.constantFrom('/a/.', '//a', '/a;x', '/a/b/', '/b%2F..%2Fa', '/a%2Fb'))
 const value = fc.constantFrom('x', 'X', 'xy', 'yx', 'x.')
 
 const header = fc
@@ -124,7 +125,7 @@ test('the handshake, the rules and the revocation of connections decide like the
 
 test('the rules for requests decide like the plain intentions, and encode', () => {
   const headers = fc.record({ one: value, two: value }, { requiredKeys: [] })
-  const requests = fc.array(fc.record({ path, method: fc.constantFrom('GET', 'PUT', 'GETS'), headers }), {
+  const requests = fc.array(fc.record({ path: requestedPath, method: fc.constantFrom('GET', 'PUT', 'GETS'), headers }), {
     minLength: 8,
   })
   fc.assert(
@@ -197,6 +198,12 @@ test.each([{ PathPrefix: '/admin/' }, { PathExact: '/admin/x' }, { PathRegex: '/
     ])
   },
 )
+
+test.each(['/secret', '/secret/'])('a deny for exactly %s holds with and without a final slash', (PathExact) => {
+  const tried = ['/secret', '/secret/', '/secret/.', '/secret/%2e', '/secret//', '/secret/;a', '/secret/./']
+  const others = ['/secret/a', '/secrets', '/secret.', '/secret/.a', '/']
+  expect(passing([{ Action: 'deny', HTTP: { PathExact } }], true, [...tried, ...others])).toEqual(others)
+})
 
 test('a deny leaves escaped and double slashes alone on other paths', () => {
   const harmless = ['/queues/%2F/jobs', '/fetch/http://admin', '/a;b', '/a..b/..c']

@@ -8,21 +8,33 @@ import type { Entries } from '../../entries/entry.ts'
 /** A host of an entry may have a port, and a name in DNS a final dot. Certificates have neither. */
 export const hostOf = (name: string): string => name.toLowerCase().replace(/:\d+$/, '').replace(/\.$/, '')
 
-/** Returns the reason for the first name that the service may not have. */
+/** Why no leaf may have this name, although an entry may list it as a host. */
+export function whyNotInLeaf(name: string, domain: string): string | undefined {
+  // That wildcard stands for services, and not for the servers of a datacenter.
+  return whyNotForClients(name.replace(/^\*(?=\.ingress\.)/, 'service'), domain)
+}
+
+interface Rules {
+  readonly entries: Entries
+  readonly domain: string
+}
+
+/** Returns the reason for the first name that is not one of the service. */
 export function refusalOfNames(
   service: string,
   names: readonly string[],
-  { entries, domain }: { readonly entries: Entries; readonly domain: string },
+  { entries, domain }: Rules,
 ): string | undefined {
   const gateway = entries.get('ingress-gateway', service)
   const services = gateway?.listeners.flatMap((listener) => listener.services) ?? []
   const hosts = new Set(services.flatMap(({ hosts }) => hosts.map(hostOf)))
   const whyNot = (name: string): string | undefined => {
     if (!gateway) return 'only ingress gateways have such names; write an ingress-gateway entry for it'
-    if (!hosts.has(name) && !name.startsWith('*.ingress.'))
-      return 'add it to Hosts in its ingress-gateway entry'
-    // That wildcard stands for services, and not for the servers of a datacenter.
-    return whyNotForClients(name.replace(/^\*(?=\.ingress\.)/, 'service'), domain)
+    // A host that `whyNotInLeaf` refuses is left out, so that the gateway keeps a leaf for its other hosts.
+    if (hosts.has(name)) return undefined
+    return name.startsWith('*.ingress.')
+      ? whyNotInLeaf(name, domain)
+      : 'add it to Hosts in its ingress-gateway entry'
   }
   for (const name of names) {
     const why = whyNot(name)

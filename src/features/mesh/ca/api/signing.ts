@@ -21,7 +21,7 @@ import {
 } from '../authority.ts'
 import { settingsIn } from '../configuration.ts'
 import { noAuthority, requireMesh, type CaContext } from './context.ts'
-import { hostOf, refusalOfNames } from './dns-names.ts'
+import { hostOf, refusalOfNames, whyNotInLeaf } from './dns-names.ts'
 import { lacksKey } from '../expiry.ts'
 import { dnsNamesMax, joinPem, leaf, serviceNameProblem } from '../records.ts'
 import { rootTable, type Authority } from '../tables.ts'
@@ -163,7 +163,7 @@ function permittedNames(
     throw badRequest(`a leaf may have ${dnsNamesMax} DNS names, not ${names.length}`)
   const reason = refusalOfNames(service, names, { entries: entriesOf(registry.state), domain: ca.domain })
   if (reason !== undefined) throw badRequest(reason)
-  return names
+  return names.filter((name) => whyNotInLeaf(name, ca.domain) === undefined)
 }
 
 /** Proxies often start together with a new cluster. */

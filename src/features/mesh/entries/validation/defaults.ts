@@ -15,10 +15,10 @@ import {
   quoted,
   required,
   serverNameProblems,
-  tlsProblems,
   within,
   type Problems,
 } from './rules.ts'
+import { meshHandshakeFault, tlsProblems } from './tls.ts'
 
 const gatewayModes = ['none', 'local', 'remote']
 
@@ -123,6 +123,8 @@ export function* meshProblems({ name, tls, http }: MeshEntry): Problems {
   if (name !== 'mesh') yield `Name ${quoted(name)} is invalid: there is only one such entry; remove the name`
   yield* within('TLS.Incoming', tlsProblems(tls?.incoming))
   yield* within('TLS.Outgoing', tlsProblems(tls?.outgoing))
+  const fault = meshHandshakeFault(tls)
+  if (fault !== undefined) yield `TLS would stop all calls between Envoys: ${fault}`
   const normalization = http?.incoming?.requestNormalization
   if (!normalization) return
   yield* within('HTTP.Incoming.RequestNormalization', [

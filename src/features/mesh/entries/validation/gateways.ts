@@ -3,7 +3,7 @@ import { isZero } from '../../../../records/proxy.ts'
 import type { ExportedServices } from '../kinds/exported-services.ts'
 import type { IngressGateway, IngressListener, IngressService } from '../kinds/ingress-gateway.ts'
 import type { TerminatingGateway } from '../kinds/terminating-gateway.ts'
-import { modifierProblems } from './http.ts'
+import { hasLineBreak, modifierProblems } from './http.ts'
 import {
   between,
   distinct,
@@ -15,10 +15,10 @@ import {
   quoted,
   required,
   serverNameProblems,
-  tlsProblems,
   within,
   type Problems,
 } from './rules.ts'
+import { listenerHandshakeFault, listenerTls, tlsProblems } from './tls.ts'
 
 export function* ingressProblems(entry: IngressGateway): Problems {
   const { tls, listeners } = entry
@@ -33,6 +33,27 @@ export function* ingressProblems(entry: IngressGateway): Problems {
   yield* inEach('Listeners', listeners, (listener) => listenerProblems(listener, entry))
 }
 
+type Gateway = Pick<IngressGateway, 'tls'>
+
+const hasOwnCertificate = ({ tls }: IngressService): boolean => Boolean(tls?.sds?.certResource)
+
+/** Whether some callers of the listener get the gateway's certificate from the mesh. */
+export function showsLeaf({ tls, services }: IngressListener, gateway: Gateway): boolean {
+  const sides = [tls, gateway.tls]
+  return (
+    sides.some((side) => side?.enabled) &&
+    !sides.some((side) => side?.sds?.certResource) &&
+    !services.every(hasOwnCertificate)
+  )
+}
+
+function* handshakeProblems(listener: IngressListener, gateway: Gateway): Problems {
+  const hasSds = [gateway, listener, ...listener.services].some(({ tls }) => tls?.sds?.certResource)
+  if (!hasSds && !showsLeaf(listener, gateway)) return
+  const fault = listenerHandshakeFault(listenerTls(gateway.tls, listener.tls), !hasSds)
+  if (fault !== undefined) yield `TLS would stop all calls to port ${listener.port}: ${fault}`
+}
+
 function* listenerProblems(listener: IngressListener, gateway: IngressGateway): Problems {
   const { port, protocol, services, tls } = listener
   yield* between('Port', port, 1, 65_535)
@@ -43,6 +64,7 @@ function* listenerProblems(listener: IngressListener, gateway: IngressGateway): 
   if (cluster && !certificate) yield 'TLS.SDS.CertResource is required if ClusterName is set'
   if (certificate && !cluster) yield 'TLS.SDS.ClusterName is required if CertResource is set'
   if (services.length === 0) yield `Services is empty; name a service for port ${port}`
+  yield* handshakeProblems(listener, gateway)
   if (protocol === 'tcp' && services.length > 1)
     yield `Services has ${services.length} services, and the Protocol "tcp" allows one; use "http", or another listener`
   yield* distinct(
@@ -97,6 +119,10 @@ export function* terminatingProblems({ services }: TerminatingGateway): Problems
   yield* inEach('Services', services, function* ({ name, caFile, certFile, keyFile, sni }) {
     yield* required('Name', name)
     yield* serverNameProblems('SNI', sni)
+    // The value may be a key, so the message leaves it out.
+    for (const [field, path] of Object.entries({ CAFile: caFile, CertFile: certFile, KeyFile: keyFile }))
+      if (hasLineBreak(path) || path.includes('-----BEGIN'))
+        yield `${field} must be the path of a file on the gateway's host, and not its content`
     if ((certFile || keyFile) && !(caFile && certFile && keyFile))
       yield `Name ${quoted(name)} needs all of CAFile, CertFile and KeyFile for a client certificate`
   })

@@ -15,6 +15,8 @@ import {
 } from './rules.ts'
 
 const descriptionBytesMax = 512
+/** Envoy gets a pattern for all spellings of the path, and limits the size of patterns. */
+const deniedPathBytesMax = 4_096
 
 export function* intentionsProblems({ name, sources }: ServiceIntentions): Problems {
   yield* wildcardProblems(name)
@@ -58,4 +60,7 @@ function* permissionProblems({ action, http }: IntentionPermission): Problems {
   if (!http || isZero(http))
     yield 'HTTP is empty; give a path, Header or Methods. PathPrefix = "/" matches every request'
   else yield* within('HTTP', matchProblems(http))
+  if (action !== 'deny' || !http) return
+  yield* atMostBytes('HTTP.PathExact of a deny', http.pathExact, deniedPathBytesMax)
+  yield* atMostBytes('HTTP.PathPrefix of a deny', http.pathPrefix, deniedPathBytesMax)
 }

@@ -1,8 +1,9 @@
 /** The regular expressions of an entry. Compiling them takes far longer than all other rules together. */
 import { Budget, steppedUnitsMax } from '../../../../base/budget.ts'
-import { checkPattern, compileCost } from '../../../../base/pattern.ts'
+import { compileCost } from '../../../../base/pattern.ts'
 import type { Steps } from '../../../../base/steps.ts'
-import type { ConfigEntry } from '../entry.ts'
+import type { EntryData } from '../entry.ts'
+import { asBytes, whyEnvoyRejects } from './envoy-pattern.ts'
 import { quoted } from './rules.ts'
 
 interface Found {
@@ -16,7 +17,7 @@ interface Match {
   readonly queryParam?: readonly { readonly regex: string }[]
 }
 
-export function* patternsIn(entry: ConfigEntry): Generator<Found> {
+export function* patternsIn(entry: EntryData): Generator<Found> {
   if (entry.kind === 'service-router')
     for (const [at, { match }] of entry.routes.entries())
       yield* inMatch(`Routes[${at}].Match.HTTP`, match?.http)
@@ -44,7 +45,8 @@ export const patternsBudget = (): Budget =>
 /** Throws `limits.too-costly` before any of them is compiled. */
 export function* chargePatterns(patterns: readonly Found[], budget: Budget): Steps<void> {
   for (const { field, regex } of patterns) {
-    const cost = compileCost(regex)
+    const bytes = asBytes(regex)
+    const cost = compileCost(regex) + (bytes === regex ? 0 : compileCost(bytes))
     new Budget(`${field} ${quoted(regex)} takes too long to compile; simplify it`).spend(cost)
     budget.spend(cost)
     yield
@@ -52,10 +54,6 @@ export function* chargePatterns(patterns: readonly Found[], budget: Budget): Ste
 }
 
 export function patternProblem({ field, regex }: Found): string | undefined {
-  try {
-    checkPattern(regex)
-    return undefined
-  } catch (error) {
-    return `${field} ${quoted(regex)} is not a regular expression in the syntax of RE2: ${(error as Error).message}`
-  }
+  const why = whyEnvoyRejects(regex)
+  return why && `${field} ${quoted(regex)} cannot be used: ${why}`
 }

@@ -1,5 +1,4 @@
 /** Rules for routers, splitters and resolvers, each by itself. */
-import { parse, SyntaxFault } from '../../../../api/filter/parse.ts'
 import type {
   Failover,
   FailoverTarget,
@@ -56,10 +55,9 @@ export function* splitterProblems({ name, splits }: ServiceSplitter): Problems {
 const subsetName = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/
 
 export function* resolverProblems(entry: ServiceResolver): Problems {
-  for (const [name, { filter }] of Object.entries(entry.subsets)) {
+  for (const name of Object.keys(entry.subsets)) {
     if (!subsetName.test(name))
       yield `Subsets has the invalid name ${quoted(name)}; use at most 63 lower-case letters, digits and inner dashes`
-    yield* within(`Subsets[${quoted(name)}]`, filterProblems(filter))
   }
   yield* ownSubset('DefaultSubset', entry.defaultSubset, entry)
   yield* redirectProblems(entry)
@@ -69,15 +67,6 @@ export function* resolverProblems(entry: ServiceResolver): Problems {
   }
   yield* durations({ ConnectTimeout: entry.connectTimeoutMs, RequestTimeout: entry.requestTimeoutMs })
   if (entry.loadBalancer) yield* within('LoadBalancer', balancerProblems(entry.loadBalancer))
-}
-
-function* filterProblems(filter: string): Problems {
-  try {
-    if (filter !== '') parse(filter)
-  } catch (error) {
-    if (!(error instanceof SyntaxFault)) throw error
-    yield `Filter ${quoted(filter)} is not a valid expression: ${error.message}`
-  }
 }
 
 function* ownSubset(field: string, subset: string, { subsets }: ServiceResolver): Problems {
@@ -148,6 +137,8 @@ function* hashProblems({ field, fieldValue, sourceIp, cookieConfig }: HashPolicy
   yield* oneOf('Field', field, ['header', 'cookie', 'query_parameter'])
   if (sourceIp && (field || fieldValue))
     yield `SourceIP cannot be set with the field ${quoted(field || fieldValue)}; use two hash policies`
+  if (!sourceIp && field === '' && fieldValue === '')
+    yield 'Field is empty; give Field and FieldValue, or SourceIP, or remove this policy'
   if (field !== '' && fieldValue === '') yield `Field ${quoted(field)} needs a FieldValue`
   if (field === '' && fieldValue !== '') yield `FieldValue ${quoted(fieldValue)} needs a Field`
   if (hasLineBreak(fieldValue)) yield `FieldValue ${quoted(fieldValue)} has a line break; remove it`

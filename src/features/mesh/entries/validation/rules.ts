@@ -1,6 +1,5 @@
 /** Rules that several kinds of entries share. Each yields its problems, which name the field, the value and the remedy. */
 import { formatDurationMs } from '../../../../base/duration.ts'
-import type { MeshTls } from '../kinds/mesh.ts'
 import type { PassiveHealthCheck } from '../kinds/shared.ts'
 
 export type Problems = Iterable<string>
@@ -86,26 +85,4 @@ export function* passiveCheckProblems(check: PassiveHealthCheck | undefined): Pr
   })
   yield* between('PassiveHealthCheck.EnforcingConsecutive5xx', check.enforcingConsecutive5xx, 0, 100)
   yield* between('PassiveHealthCheck.MaxEjectionPercent', check.maxEjectionPercent, 0, 100)
-}
-
-const tlsVersions = ['TLSv1_0', 'TLSv1_1', 'TLSv1_2', 'TLSv1_3']
-
-const ciphers = ['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384', 'AES_128_CBC_SHA', 'AES_256_CBC_SHA']
-const cipherSuites = [
-  ...['ECDSA', 'RSA'].flatMap((key) =>
-    [...ciphers, 'CHACHA20_POLY1305_SHA256'].map((cipher) => `TLS_ECDHE_${key}_WITH_${cipher}`),
-  ),
-  ...ciphers.map((cipher) => `TLS_RSA_WITH_${cipher}`),
-]
-
-export function* tlsProblems(tls: MeshTls | undefined): Problems {
-  if (!tls) return
-  const { tlsMinVersion: min, tlsMaxVersion: max } = tls
-  yield* oneOf('TLSMinVersion', min, ['TLS_AUTO', ...tlsVersions])
-  yield* oneOf('TLSMaxVersion', max, ['TLS_AUTO', ...tlsVersions])
-  if (tlsVersions.includes(max) && tlsVersions.indexOf(max) < tlsVersions.indexOf(min))
-    yield `TLSMaxVersion "${max}" is below TLSMinVersion "${min}"; raise it`
-  if (min === 'TLSv1_3' && tls.cipherSuites.length > 0)
-    yield 'CipherSuites only apply to TLS 1.2 and older, and TLSMinVersion is "TLSv1_3"; remove them'
-  for (const suite of tls.cipherSuites) yield* oneOf('CipherSuites', suite || ' ', cipherSuites)
 }

@@ -1,11 +1,12 @@
 /** Checks one normalized entry by itself. `chain/check.ts` checks entries against each other. Pure. */
-import type { Budget } from '../../../../base/budget.ts'
-import { failure } from '../../../../base/failure.ts'
+import { unlimited, type Budget } from '../../../../base/budget.ts'
+import { failure, isFailure } from '../../../../base/failure.ts'
 import type { Steps } from '../../../../base/steps.ts'
 import { entryJson, entryLabel, type ConfigEntry } from '../entry.ts'
 import { normalizeEntry, withoutLegacyId } from '../normalize.ts'
 import { unsupportedIn } from '../unsupported.ts'
 import { meshProblems, proxyDefaultsProblems, serviceDefaultsProblems } from './defaults.ts'
+import { filterProblems } from './filters.ts'
 import { exportedProblems, ingressProblems, terminatingProblems } from './gateways.ts'
 import { intentionsProblems } from './intentions.ts'
 import { chargePatterns, patternProblem, patternsIn } from './patterns.ts'
@@ -28,11 +29,20 @@ export function* acceptInSteps(given: ConfigEntry, budget: Budget): Steps<Config
   return unlessRefused(entry, yield* findProblem(entry, budget))
 }
 
-/** The first reason to refuse a normalized entry. Regular expressions come last, and take one step each. */
+/** The first reason to refuse a normalized entry. */
 export function* findProblem(entry: ConfigEntry, budget: Budget): Steps<string | undefined> {
   yield
-  const [problem = problemsIn(entry).next().value] = unsupportedIn(entry)
+  return unsupportedIn(entry)[0] ?? (yield* findInvalid(entry, budget))
+}
+
+/** The same without unsupported fields. Filters and regular expressions come last, and take one step each. */
+export function* findInvalid(entry: ConfigEntry, budget: Budget): Steps<string | undefined> {
+  const problem = problemsIn(entry).next().value
   if (problem !== undefined) return problem
+  for (const found of filterProblems(entry, budget)) {
+    if (found !== undefined) return found
+    yield
+  }
   const patterns = [...patternsIn(entry)]
   yield* chargePatterns(patterns, budget)
   for (const pattern of patterns) {
@@ -56,7 +66,16 @@ function unlessRefused(entry: ConfigEntry, problem: string | undefined): ConfigE
 
 /** The first problem, with its field and value. */
 export function problemIn(entry: ConfigEntry): string | undefined {
-  return problemsIn(entry).next().value ?? Array.from(patternsIn(entry), patternProblem).find(Boolean)
+  try {
+    return (
+      problemsIn(entry).next().value ??
+      [...filterProblems(entry, unlimited)].find(Boolean) ??
+      Array.from(patternsIn(entry), patternProblem).find(Boolean)
+    )
+  } catch (error) {
+    if (isFailure(error, 'limits.too-costly')) return error.message
+    throw error
+  }
 }
 
 function* problemsIn(entry: ConfigEntry): Generator<string, undefined> {

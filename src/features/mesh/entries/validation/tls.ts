@@ -1,0 +1,93 @@
+/** Rules for versions of TLS and cipher suites. Envoy accepts settings with which no handshake can succeed. */
+import type { GatewayTls } from '../kinds/ingress-gateway.ts'
+import type { MeshEntry, MeshTls } from '../kinds/mesh.ts'
+import { oneOf, type Problems } from './rules.ts'
+
+const versions = ['TLSv1_0', 'TLSv1_1', 'TLSv1_2', 'TLSv1_3']
+const [tls12, tls13] = [2, 3]
+
+const ciphers = ['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384', 'AES_128_CBC_SHA', 'AES_256_CBC_SHA']
+const cipherSuites = [
+  ...['ECDSA', 'RSA'].flatMap((key) =>
+    [...ciphers, 'CHACHA20_POLY1305_SHA256'].map((cipher) => `TLS_ECDHE_${key}_WITH_${cipher}`),
+  ),
+  ...ciphers.map((cipher) => `TLS_RSA_WITH_${cipher}`),
+]
+
+const isCbc = (suite: string): boolean => suite.includes('_CBC_')
+/** The keys of leaves are always ECDSA. */
+export const fitsLeaves = (suite: string): boolean => suite.includes('_ECDSA_')
+const envoySuites = cipherSuites.filter((suite) => suite.includes('_ECDHE_') && !isCbc(suite))
+
+export function* tlsProblems(tls: MeshTls | undefined): Problems {
+  if (!tls) return
+  const { tlsMinVersion: min, tlsMaxVersion: max } = tls
+  yield* oneOf('TLSMinVersion', min, ['TLS_AUTO', ...versions])
+  yield* oneOf('TLSMaxVersion', max, ['TLS_AUTO', ...versions])
+  if (versions.includes(max) && versions.indexOf(max) < versions.indexOf(min))
+    yield `TLSMaxVersion "${max}" is below TLSMinVersion "${min}"; raise it`
+  if (min === 'TLSv1_3' && tls.cipherSuites.length > 0)
+    yield 'CipherSuites only apply to TLS 1.2 and older, and TLSMinVersion is "TLSv1_3"; remove them'
+  for (const suite of tls.cipherSuites) yield* oneOf('CipherSuites', suite || ' ', cipherSuites)
+}
+
+/** What one end of a connection offers, with Envoy's defaults. Versions are positions in their list. */
+interface Offer {
+  readonly min: number
+  readonly max: number
+  readonly suites: readonly string[]
+}
+
+function offerOf(tls: MeshTls | undefined, defaultMax = tls13): Offer {
+  const version = (name = '', fallback = 0): number =>
+    versions.includes(name) ? versions.indexOf(name) : fallback
+  return {
+    min: version(tls?.tlsMinVersion, tls12),
+    max: version(tls?.tlsMaxVersion, defaultMax),
+    suites: tls?.cipherSuites.length ? tls.cipherSuites : envoySuites,
+  }
+}
+
+const rangeOf = ({ min, max }: Offer): string => `from ${versions[min]} to ${versions[max]}`
+
+/** The ends take their highest common version. Only below TLS 1.3 do the suites count. */
+function suiteFault(version: number, suites: readonly string[], hasLeaf: boolean): string | undefined {
+  if (version === tls13) return undefined
+  const isUsable = (suite: string): boolean =>
+    (!hasLeaf || fitsLeaves(suite)) && (version === tls12 || isCbc(suite))
+  if (suites.some(isUsable)) return undefined
+  const example = `TLS_ECDHE_ECDSA_WITH_AES_128_${version === tls12 ? 'GCM_SHA256' : 'CBC_SHA'}`
+  return `CipherSuites leave no suite for ${versions[version]}${hasLeaf ? ' and the ECDSA keys of the mesh' : ''}; add ${example}`
+}
+
+/** Why no Envoy could call another. The versions are those of `meshClientTls`. */
+export function meshHandshakeFault(tls: MeshEntry['tls']): string | undefined {
+  const sides = [tls?.incoming, tls?.outgoing]
+  const staysBelow13 =
+    sides.some((side) => side?.cipherSuites.length) &&
+    !sides.some((side) => side?.tlsMinVersion === 'TLSv1_3')
+  const [server, client] = [offerOf(tls?.incoming), offerOf(tls?.outgoing, staysBelow13 ? tls12 : tls13)]
+  const version = Math.min(server.max, client.max)
+  if (version < Math.max(server.min, client.min))
+    return `Incoming allows versions ${rangeOf(server)}, and Outgoing ${rangeOf(client)}; set TLSMinVersion and TLSMaxVersion so that they share one`
+  const shared = server.suites.filter((suite) => client.suites.includes(suite))
+  const fault = suiteFault(version, shared, true)
+  return fault && `${fault} to Incoming and Outgoing`
+}
+
+/** Each setting of a listener replaces that of its gateway. */
+export function listenerTls(gateway: GatewayTls, own: GatewayTls = gateway): MeshTls {
+  return {
+    tlsMinVersion: own.tlsMinVersion || gateway.tlsMinVersion,
+    tlsMaxVersion: own.tlsMaxVersion || gateway.tlsMaxVersion,
+    cipherSuites: own.cipherSuites.length > 0 ? own.cipherSuites : gateway.cipherSuites,
+  }
+}
+
+/** Why no caller could connect to a listener. `hasLeaf`: it shows only its certificate from the mesh. */
+export function listenerHandshakeFault(tls: MeshTls, hasLeaf: boolean): string | undefined {
+  const offer = offerOf(tls)
+  if (offer.max < offer.min)
+    return `it allows versions ${rangeOf(offer)}; lower TLSMinVersion, or raise TLSMaxVersion`
+  return suiteFault(offer.max, offer.suites, hasLeaf)
+}

@@ -1,0 +1,193 @@
+/** What a valid entry may not do as its author expects: it fails on some proxies, or depends on what is absent. Pure. */
+import { configWarnings } from '../../../../consul-json/proxy-advice.ts'
+import type { StateReader } from '../../../../state/reader.ts'
+import { hostOf, whyNotInLeaf } from '../../ca/api/dns-names.ts'
+import { dnsNamesMax } from '../../ca/records.ts'
+import { behindGateway } from '../../chain/references.ts'
+import { protocolOf } from '../../chain/resolve-defaults.ts'
+import { isHiddenByGrpc } from '../../grpc/hidden-headers.ts'
+import type { DefaultPolicy } from '../../intentions/intention.ts'
+import { openPathWarnings } from '../../intentions/open-paths.ts'
+import { entryLabel, type EntryData } from '../entry.ts'
+import type { UpstreamConfig } from '../kinds/service-defaults.ts'
+import { entriesOf } from '../table.ts'
+import { whyEnvoyMisreads } from './envoy-pattern.ts'
+import { showsLeaf } from './gateways.ts'
+import { patternsIn } from './patterns.ts'
+import { inEach, quoted, within, type Problems } from './rules.ts'
+import { fitsLeaves, listenerTls } from './tls.ts'
+
+/** The cluster after the write. */
+export interface Surroundings {
+  readonly state: StateReader
+  readonly datacenters: readonly string[]
+  /** Of DNS. */
+  readonly domain: string
+  readonly defaultPolicy: DefaultPolicy
+  /** A warning tells nothing about a service that the author may not read. */
+  readonly mayRead: (service: string) => boolean
+}
+
+/** Yields undefined between the warnings of a long entry, so that the caller can pause. */
+export function* warningsAbout(entry: EntryData, around: Surroundings): Generator<string | undefined> {
+  const label = entryLabel(entry).slice(0, 100)
+  for (const warning of ofKind(entry, around)) yield warning && `${label}: ${warning}`
+  for (const { field, regex } of patternsIn(entry)) {
+    const why = whyEnvoyMisreads(regex)
+    yield why && `${label}: ${field} ${quoted(regex)}: ${why}`
+  }
+  if (around.defaultPolicy === 'allow') yield* openPathWarnings(entry)
+}
+
+function ofKind(entry: EntryData, around: Surroundings): Iterable<string | undefined> {
+  switch (entry.kind) {
+    case 'service-defaults':
+      return [
+        ...within('UpstreamConfig.Defaults', limitWarnings(entry.upstreamConfig?.defaults)),
+        ...inEach('UpstreamConfig.Overrides', entry.upstreamConfig?.overrides ?? [], limitWarnings),
+      ]
+    case 'proxy-defaults':
+      return within('Config', configWarnings(entry.config))
+    case 'service-resolver':
+      return resolverWarnings(entry, around)
+    case 'service-router':
+      return grpcWarnings(
+        entry.name,
+        around,
+        entry.routes.map(({ destination }) => destination),
+      )
+    case 'service-splitter':
+      return grpcWarnings(entry.name, around, entry.splits)
+    case 'service-intentions':
+      return intentionWarnings(entry, around)
+    case 'ingress-gateway':
+      return ingressWarnings(entry, around)
+    case 'terminating-gateway':
+      return terminatingWarnings(entry, around)
+    case 'mesh':
+    case 'exported-services':
+      return []
+  }
+}
+
+/** Not refused, because Terraform sends 0 for a limit that its file leaves out, and other proxies ignore limits. */
+function* limitWarnings(upstream: UpstreamConfig | undefined): Problems {
+  const { maxConnections, maxPendingRequests, maxConcurrentRequests } = upstream?.limits ?? {}
+  const limits = {
+    MaxConnections: maxConnections,
+    MaxPendingRequests: maxPendingRequests,
+    MaxConcurrentRequests: maxConcurrentRequests,
+  }
+  const zeros = Object.entries(limits).flatMap(([name, limit]) => (limit === 0 ? name : []))
+  if (zeros.length > 0)
+    yield `Limits has 0 for ${zeros.join(', ')}, so Envoy can refuse every call; for its default of 1024, leave the field out`
+}
+
+function* resolverWarnings(entry: EntryData<'service-resolver'>, around: Surroundings): Problems {
+  const isUnknown = (name: string): boolean => name !== '' && !around.datacenters.includes(name)
+  const target = entry.redirect?.datacenter ?? ''
+  if (isUnknown(target))
+    yield `Redirect.Datacenter ${quoted(target)} is not a known datacenter. Until it joins, running proxies KEEP CALLING the former instances, and new ones reach none`
+  const failovers = Object.values(entry.failover)
+  const named = failovers.flatMap((each) => [...each.datacenters, ...each.targets.map((to) => to.datacenter)])
+  for (const name of new Set(named.filter(isUnknown)))
+    yield `Failover names ${quoted(name)}, which is not a known datacenter; no call goes there until it joins`
+  if (failovers.length > 0 && isBehindGateway(entry.name, around)) yield noFailover(entry.name)
+}
+
+function isBehindGateway(service: string, { state }: Surroundings): boolean {
+  const lists = (name: string): boolean =>
+    entriesOf(state).referring(behindGateway('terminating-gateway', name)).length > 0
+  return lists(service) || lists('*')
+}
+
+const noFailover = (service: string): string =>
+  `callers see the health of the terminating gateway, so ${quoted(service)} fails over when the gateway fails, and not when its own instances do`
+
+interface Changes {
+  readonly prefixRewrite?: string
+  readonly requestHeaders?: object
+  readonly responseHeaders?: object
+}
+
+const speaksGrpc = (service: string, { state }: Surroundings): boolean =>
+  protocolOf(entriesOf(state), service) === 'grpc'
+
+function* grpcWarnings(
+  service: string,
+  around: Surroundings,
+  all: readonly (Changes | undefined)[],
+): Problems {
+  const changes = (value: object = {}): boolean =>
+    Object.values(value).some((each: object) => Object.keys(each).length > 0)
+  const isChanging = all.some(
+    (each) => each?.prefixRewrite || changes(each?.requestHeaders) || changes(each?.responseHeaders),
+  )
+  if (isChanging && speaksGrpc(service, around))
+    yield 'only Envoy applies PrefixRewrite, RequestHeaders and ResponseHeaders; gRPC without a proxy ignores them'
+}
+
+function* intentionWarnings(
+  { name: destination, sources }: EntryData<'service-intentions'>,
+  around: Surroundings,
+): Generator<string | undefined> {
+  const isGrpc = speaksGrpc(destination, around)
+  for (const { name, permissions } of sources) {
+    const other = otherSpelling(name, around)
+    yield (
+      other &&
+      `the source ${quoted(name)} has NO EFFECT on the registered service ${quoted(other)}; a source must have the same case`
+    )
+    const headers = isGrpc ? permissions.flatMap(({ http }) => http?.header ?? []) : []
+    const hidden = headers.find((header) => isHiddenByGrpc(header.name))
+    if (hidden)
+      yield `gRPC servers without a proxy cannot see the header ${quoted(hidden.name)}, so they deny all calls of ${quoted(name)} that its permission might be about`
+  }
+}
+
+/** Undefined if the name is registered as it is written, or not at all. */
+function otherSpelling(name: string, { state, mayRead }: Surroundings): string | undefined {
+  const registered = [
+    ...state
+      .instances(name)
+      .run()
+      .value.map(({ service }) => service.name),
+    ...state
+      .connectInstances(name)
+      .run()
+      .value.map(({ service }) => service.proxy?.destinationServiceName || service.name),
+  ]
+  return registered.includes(name) ? undefined : [...new Set(registered)].find(mayRead)
+}
+
+function* ingressWarnings(entry: EntryData<'ingress-gateway'>, { domain }: Surroundings): Problems {
+  const listeners = entry.listeners.filter((listener) => showsLeaf(listener, entry))
+  const hostsOf = (some: typeof entry.listeners): Set<string> =>
+    new Set(some.flatMap(({ services }) => services.flatMap(({ hosts }) => hosts)))
+  for (const host of hostsOf(listeners)) {
+    const why = whyNotInLeaf(hostOf(host), domain)
+    if (why !== undefined)
+      yield `the host ${quoted(host)} is left out of the gateway's certificate, because ${why}; callers that verify the name fail. Use another name, or TLS.SDS`
+  }
+  // The leaf also has up to four names of its own, and the hosts of listeners without TLS.
+  const count = hostsOf(entry.listeners).size
+  if (listeners.length > 0 && count > dnsNamesMax - 4)
+    yield `the gateway has ${count} hosts, and its certificate at most ${dnsNamesMax} names; use wildcards, or TLS.SDS`
+  for (const { port, tls } of listeners) {
+    const { cipherSuites } = listenerTls(entry.tls, tls)
+    if (cipherSuites.length > 0 && !cipherSuites.some(fitsLeaves))
+      yield `port ${port} takes only TLS 1.3, because its certificate has an ECDSA key, and CipherSuites has no suite for that`
+  }
+}
+
+function* terminatingWarnings(
+  { services }: EntryData<'terminating-gateway'>,
+  around: Surroundings,
+): Problems {
+  for (const { name } of services) {
+    if (name === '*')
+      yield '"*" also links the services that have a sidecar. Some of their calls then pass the gateway, and go on to the port of the service itself, in PLAIN TEXT unless CAFile is set; name the services instead'
+    const resolver = entriesOf(around.state).get('service-resolver', name)
+    if (Object.keys(resolver?.failover ?? {}).length > 0 && around.mayRead(name)) yield noFailover(name)
+  }
+}

@@ -1,0 +1,49 @@
+/** Gives a successful write of entries its warnings: in a header, and in the log for the clients that ignore it. */
+import type { Rights } from '../../../api/rights.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { runSteps, type Steps } from '../../../base/steps.ts'
+import { warningsHeaders } from '../../../base/warnings-header.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import type { EntryData } from './entry.ts'
+import type { MeshContext } from './primary.ts'
+import { entriesOf } from './table.ts'
+import { warningsAbout, type Surroundings } from './validation/warnings.ts'
+
+/** For one write. */
+const loggedMax = 10
+
+export function* findWarnings(entries: readonly EntryData[], around: Surroundings): Steps<string[]> {
+  const found: string[] = []
+  for (const entry of entries) {
+    for (const warning of warningsAbout(entry, around)) {
+      if (warning !== undefined) found.push(warning)
+      yield
+    }
+  }
+  return found
+}
+
+export function logWarnings(log: Logger, warnings: readonly string[]): void {
+  for (const warning of warnings.slice(0, loggedMax))
+    log.warn('a config entry was written, but may not do what was intended', { warning })
+}
+
+/** `written` are the entries, or the parts of them, that `write` stores. */
+export async function warnedWrite(
+  { registry, log, domain, defaultPolicy }: MeshContext,
+  { rights, written }: { readonly rights: Rights; readonly written: readonly EntryData[] },
+  write: () => Promise<ApiReply>,
+): Promise<ApiReply> {
+  const { state } = registry
+  const stored = (): unknown[] => written.map(({ kind, name }) => entriesOf(state).get(kind, name))
+  const before = stored()
+  const reply = await write()
+  if (reply.body.toString() === 'false') return reply
+  const hasChanged = stored().some((entry, at) => entry !== before[at])
+  const mayRead = (service: string): boolean => rights.allows('service', 'read', service)
+  const around = { state, datacenters: registry.datacenters(), domain, defaultPolicy, mayRead }
+  const warnings = await runSteps(findWarnings(written, around), 1)
+  // Controllers write the same entries again and again.
+  if (hasChanged) logWarnings(log, warnings)
+  return { ...reply, headers: { ...reply.headers, ...warningsHeaders(warnings) } }
+}
