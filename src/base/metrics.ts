@@ -98,6 +98,10 @@ export const metricTable = {
     kind: 'counter',
     help: 'Attempts to deliver a notification that failed, by `watch`',
   },
+  'notifications.skipped': {
+    kind: 'counter',
+    help: 'Notifications that the receiver refused although it accepted a later one, by `watch`',
+  },
   'notifications.queued': {
     kind: 'gauge',
     help: 'Notifications that wait for their receiver; on the leader',

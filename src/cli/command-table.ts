@@ -115,6 +115,14 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Change weights, tags or metadata of instances on any host',
     load: async () => (await import('./commands/override.ts')).servicesOverride,
   },
+  'notifications list': {
+    purpose: 'List the watches that send notifications, with their problems',
+    load: async () => (await import('./commands/notifications.ts')).notificationsList,
+  },
+  'notifications test': {
+    purpose: 'Send a trial message, and print the answer of the receiver',
+    load: async () => (await import('./commands/notifications.ts')).notificationsTest,
+  },
   'notifications silence': {
     purpose: 'Hold back notifications about a service or node, or list the silences',
     load: async () => (await import('./commands/silences.ts')).notificationsSilence,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFailed, test } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
-import type { AgentProcess } from '../support/agent-process.ts'
+import { run, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { Receiver } from '../support/receiver.ts'
@@ -13,6 +13,7 @@ import { TestCluster } from '../support/test-cluster.ts'
 interface Body {
   readonly ID: string
   readonly Event: string
+  readonly Title: string
   readonly Checks: readonly { readonly ServiceID: string; readonly Reason: string }[]
 }
 
@@ -43,6 +44,8 @@ afterAll(async () => {
   receiver.stop()
   rmSync(folder, { recursive: true })
 })
+
+let survivors: AgentProcess[] = []
 
 const report = (server: AgentProcess, id: string, Status: string): Promise<string> =>
   server.put('/v1/catalog/register', {
@@ -88,6 +91,7 @@ test('the receiver gets each failure and its recovery', async () => {
   ).toBe(403)
 
   await leader.kill()
+  survivors = others
   receiver.answer = () => [200, 'ok']
   const next = await cluster.leader(others)
   const settled = (count: number): Promise<unknown> =>
@@ -113,4 +117,40 @@ test('the receiver gets each failure and its recovery', async () => {
   ])
   expect(leader.output).toContain('could not deliver a notification')
   expect(cluster.output()).not.toContain('webhook-secret')
+})
+
+test('the commands try the receiver, list the watch, and silence a service until they end that', async () => {
+  onTestFailed(() => console.log(cluster.output(), messages()))
+  const leader = await cluster.leader(survivors)
+  const address = `-http-addr=${survivors.find((server) => server !== leader)?.host}:8500`
+  const command = (name: string, ...args: readonly string[]) => run(['notifications', name, address, ...args])
+  expect(await command('test')).toMatchObject({
+    code: 0,
+    stdout: `ops: accepted by ${receiver.origin}: ok\n`,
+  })
+  expect(await command('test', 'other')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('it has ops'),
+  })
+  receiver.answer = () => [403, 'revoked']
+  expect(await command('test', 'ops')).toMatchObject({
+    code: 2,
+    stdout: expect.stringContaining('status 403: revoked'),
+  })
+  receiver.answer = () => [200, 'ok']
+  expect((await command('list')).stdout).toMatch(/^ops +json .* Node == outside$/m)
+
+  await command('silence', '-service=shop', '-ttl=1h', '-reason=migration')
+  expect((await command('silence')).stdout).toMatch(/^shop .* migration$/m)
+  receiver.requests.length = 0
+  for (const id of ['shop', 'db']) {
+    await report(leader, id, 'critical')
+    await leader.put('/v1/catalog/deregister?cause=crashed', { Node: 'outside', ServiceID: id })
+  }
+  const gone = (): string[] =>
+    receiver.bodies<Body>().flatMap(({ Event, Title }) => (Event === 'gone' ? [Title] : []))
+  await eventually('the other service is announced', () => gone().length > 0)
+  expect(gone()).toEqual(['[GONE] dc1: db has no instance'])
+  expect((await command('silence', '-service=shop', '-remove')).stdout).toBe('Removed\n')
+  await eventually('the silenced one follows', () => gone().includes('[GONE] dc1: shop has no instance'))
 })

@@ -87,6 +87,7 @@ test('an alert fires, returns after a restart of Alertmanager, changes its sever
   expect(alert?.annotations).toEqual({
     summary: 'shop-1 on host-1: check "HTTP" is warning',
     description: Output,
+    health: 'degraded, 1 of 1 healthy',
   })
   await paged('firing', 'warning')
 

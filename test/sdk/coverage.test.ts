@@ -163,6 +163,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     removePeer: [{ id: 'a' }],
     transferLeader: [],
     notifications: [],
+    testNotifications: [],
     autopilotConfiguration: [],
     setAutopilotConfiguration: [{}],
     autopilotHealth: [],

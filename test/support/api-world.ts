@@ -106,7 +106,7 @@ export function registryWorld(
       queryHandlers,
       overrideHandlers,
       historyHandlers,
-      notificationHandlers(() => []),
+      notificationHandlers(() => undefined),
       webUiHandlers,
       caHandlers(
         { isEnabled: true, primaryDatacenter: 'dc1', domain: 'consul', problem: () => undefined },

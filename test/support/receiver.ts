@@ -1,6 +1,6 @@
 /** A web server on loopback that stands in for the receiver of a webhook. */
 import { once } from 'node:events'
-import { createServer, type IncomingHttpHeaders } from 'node:http'
+import { createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 
@@ -13,13 +13,15 @@ export interface Received {
 export class Receiver {
   readonly requests: Received[] = []
   /** Undefined leaves the request without an answer. */
-  answer: (request: Received) => readonly [status: number, body: string] | undefined = () => [200, 'ok']
+  answer: (
+    request: Received,
+  ) => readonly [status: number, body: string, headers?: OutgoingHttpHeaders] | undefined = () => [200, 'ok']
   readonly #server = createServer((request, response) => {
     const take = (body: string): void => {
       const received = { url: new URL(request.url ?? '', this.origin), headers: request.headers, body }
       this.requests.push(received)
       const answer = this.answer(received)
-      if (answer) response.writeHead(answer[0]).end(answer[1])
+      if (answer) response.writeHead(answer[0], answer[2]).end(answer[1])
     }
     text(request).then(take, () => response.destroy())
   })

@@ -5,6 +5,7 @@ import type {
   AutopilotState,
   KeyringState,
   NotificationStatus,
+  NotificationTrial,
   RaftConfiguration,
 } from '../records/cluster.ts'
 import { path } from '../transport/query.ts'
@@ -47,6 +48,13 @@ export class Operator extends Endpoints {
   /** The watches of the type `health_changes` that the leader runs. Only in Proconsul. */
   notifications(options?: ReadOptions): Read<readonly NotificationStatus[]> {
     return this.read(path`/v1/operator/notifications`, options)
+  }
+
+  /** Sends a trial message to the receiver of one watch, or of all. Only in Proconsul. */
+  testNotifications({ name, ...options }: RequestOptions & { readonly name?: string } = {}): Promise<
+    readonly NotificationTrial[]
+  > {
+    return this.write('POST', path`/v1/operator/notifications/test`, { options, query: { name } })
   }
 
   autopilotConfiguration(options?: ReadOptions): Read<AutopilotConfiguration> {

@@ -125,6 +125,19 @@ export interface NotificationStatus {
   readonly Error: string
   /** Why the watch holds notifications back; empty if it does not. */
   readonly Blocked: string
+  /** A leader of release 0.4.0 lacks these four. */
+  readonly Filter?: string
+  /** Why the watch may miss failures. */
+  readonly Warnings?: readonly string[]
+  /** How many refused messages this leader has skipped, and the last of them. */
+  readonly Skipped?: number
+  readonly LastSkipped?: string
+}
+
+export interface NotificationTrial extends Pick<NotificationStatus, 'Name' | 'Receiver'> {
+  readonly Accepted: boolean
+  /** What the receiver said, or why it was not reached. */
+  readonly Answer: string
 }
 
 export type NewSilence = ({ readonly Service: string } | { readonly Node: string }) & {

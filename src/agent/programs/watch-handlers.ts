@@ -19,6 +19,20 @@ interface RunOptions {
   readonly environment?: Readonly<Record<string, string>>
 }
 
+/** The handler has answered: with an HTTP status that is no success, or with an exit status other than 0. */
+export class HandlerRefusal extends Error {
+  /** Undefined for a program. */
+  readonly status: number | undefined
+  /** The header `Retry-After`, or empty. */
+  readonly retryAfter: string
+
+  constructor(message: string, response?: http.IncomingMessage) {
+    super(message)
+    this.status = response?.statusCode
+    this.retryAfter = response?.headers['retry-after'] ?? ''
+  }
+}
+
 /** Resolves with the output; rejects with an error message if the handler failed. */
 export function runHandler(
   handler: WatchHandler,
@@ -38,7 +52,8 @@ export function runHandler(
       const output = program.output()
       if (code === 0) return resolve(output)
       const how = code === undefined ? 'it was killed' : `exit status ${code}`
-      reject(new Error(problem ?? (output === '' ? how : `${how}: ${output}`)))
+      const text = problem ?? (output === '' ? how : `${how}: ${output}`)
+      reject(code === undefined || problem !== undefined ? new Error(text) : new HandlerRefusal(text))
     })
     signal?.addEventListener('abort', program.kill)
   })
@@ -74,7 +89,13 @@ function post(
       response.on('error', reject)
       response.on('end', () => {
         if (statusCode >= 200 && statusCode < 300) resolve(output)
-        else reject(new Error(`${target.origin} returned status ${statusCode}${output ? `: ${output}` : ''}`))
+        else
+          reject(
+            new HandlerRefusal(
+              `${target.origin} returned status ${statusCode}${output ? `: ${output}` : ''}`,
+              response,
+            ),
+          )
       })
     }
     const agent = agentThrough(proxyOf(target, process.env), target.protocol, trusting(undefined))

@@ -20,7 +20,7 @@ const emptiness: readonly Operator[] = ['Is Empty', 'Is Not Empty']
 
 const fitting: Readonly<Record<Field['kind'], readonly Operator[]>> = {
   text: [...equality, ...membership, 'Matches', 'Not Matches'],
-  number: equality,
+  number: [...equality, 'Less', 'At Most', 'Greater', 'At Least'],
   flag: equality,
   texts: [...membership, ...emptiness],
   dictionary: [...membership, ...emptiness],
@@ -114,6 +114,14 @@ function positive({ selector, operator, value = '' }: Comparison, field: Field, 
       const zero = typeof wanted === 'string' ? '' : typeof wanted === 'number' ? 0 : false
       return (found) => (found ?? zero) === wanted
     }
+    case 'Less':
+      return (found) => Number(found ?? 0) < Number(wanted)
+    case 'At Most':
+      return (found) => Number(found ?? 0) <= Number(wanted)
+    case 'Greater':
+      return (found) => Number(found ?? 0) > Number(wanted)
+    case 'At Least':
+      return (found) => Number(found ?? 0) >= Number(wanted)
     case 'Matches':
     case 'Not Matches': {
       const pattern = patternOf(value, compiling)

@@ -10,6 +10,10 @@ export type Operator =
   | 'Is Not Empty'
   | 'Matches'
   | 'Not Matches'
+  | Ordering
+
+/** Consul lacks these, so only the filters of notifications have them. */
+export type Ordering = 'Less' | 'At Most' | 'Greater' | 'At Least'
 
 export interface Comparison {
   readonly kind: 'comparison'

@@ -12,6 +12,12 @@ const symbols: readonly Spelling[] = [
   ['Equal', '=='],
   ['Not Equal', '!='],
 ]
+const orderings: readonly Spelling[] = [
+  ['At Most', '<='],
+  ['At Least', '>='],
+  ['Less', '<'],
+  ['Greater', '>'],
+]
 const words: readonly Spelling[] = [
   ['In', 'contains'],
   ['Not In', 'not', 'contains'],
@@ -30,9 +36,9 @@ const reversed: readonly Spelling[] = [
 export class SyntaxFault extends Error {}
 
 /** Throws a `SyntaxFault` with the position of the error, or `limits.too-costly`. */
-export function parse(text: string, budget: Budget = unlimited): Expression {
+export function parse(text: string, budget: Budget = unlimited, { canOrder = false } = {}): Expression {
   const scanner = new Scanner(text, budget)
-  const found = new Parser(scanner).whole()
+  const found = new Parser(scanner, canOrder ? [...symbols, ...orderings] : symbols).whole()
   if (!found || scanner.faulty) throw new SyntaxFault(scanner.complaint())
   return found
 }
@@ -43,9 +49,11 @@ export function parse(text: string, budget: Budget = unlimited): Expression {
  */
 class Parser {
   readonly #scanner: Scanner
+  readonly #symbols: readonly Spelling[]
   #depth = 0
 
-  constructor(scanner: Scanner) {
+  constructor(scanner: Scanner, known: readonly Spelling[]) {
+    this.#symbols = known
     this.#scanner = scanner
   }
 
@@ -131,7 +139,7 @@ class Parser {
 
   #symbol(): Operator | undefined {
     const scanner = this.#scanner
-    for (const [operator, symbol = ''] of symbols) {
+    for (const [operator, symbol = ''] of this.#symbols) {
       const found = this.#attempt(() => {
         scanner.space()
         return scanner.word(symbol) || undefined

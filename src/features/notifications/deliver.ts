@@ -1,14 +1,14 @@
 /** Sends one message to the receiver of a watch. */
 import { createHmac } from 'node:crypto'
-import { runHandler } from '../../agent/programs/watch-handlers.ts'
+import { HandlerRefusal, runHandler } from '../../agent/programs/watch-handlers.ts'
 import { formatDurationMs } from '../../base/duration.ts'
-import { isObject } from '../../config/values.ts'
 import type { WatchHandler } from '../../config/watches.ts'
-import { formats, type Format } from './formats.ts'
-import type { Message } from './records.ts'
+import { formats, isRefusal, type Format } from './formats.ts'
+import type { Outgoing } from './records.ts'
 import type { HealthWatch } from './settings.ts'
 import { render } from './template.ts'
-import { oneLine, viewOf } from './view.ts'
+import { oneLine } from './text.ts'
+import { viewOf } from './view.ts'
 
 export interface Attempt {
   readonly datacenter: string
@@ -16,51 +16,105 @@ export interface Attempt {
   readonly nowMs: number
   /** The log index that queued the message. */
   readonly index: number
+  /** Sends the message without the text of checks. */
+  readonly isShort: boolean
   readonly signal: AbortSignal
 }
 
-/** Rejects with a message that contains no secret of the watch. */
-export type Deliver = (watch: HealthWatch, message: Message, attempt: Attempt) => Promise<void>
+/** Resolves with the receiver's answer, or rejects with an `Undelivered`. Neither contains a secret of the watch. */
+export type Deliver = (watch: HealthWatch, message: Outgoing, attempt: Attempt) => Promise<string>
+
+export class Undelivered extends Error {
+  /** The receiver has answered, and may accept other messages. */
+  readonly isRefusal: boolean
+  readonly retryAfterMs: number
+
+  constructor(reason: string, { isRefusal = false, retryAfterMs = 0 } = {}) {
+    super(reason)
+    this.isRefusal = isRefusal
+    this.retryAfterMs = retryAfterMs
+  }
+}
 
 const programTimeoutMs = 60_000
 /** A failure stays valid long enough for Alertmanager to keep it through an election or a restart of the cluster. */
 const validMsMin = 900_000
+const retryAfterMsMax = 3_600_000
 
-export const deliver: Deliver = async (watch, message, { datacenter, nowMs, index, signal }) => {
-  const format: Format = formats[watch.format]
+export const deliver: Deliver = async (watch, message, attempt) => {
+  const { isBySubject }: Format = formats[watch.format]
+  if (!isBySubject || message.event !== 'recovery') return send(watch, message, attempt)
+  // Each severity has its own alert, because a receiver wakes nobody again for an alert that is open.
+  const as = (status: 'warning' | 'critical'): Outgoing => ({
+    ...message,
+    changes: message.changes.map((change) => ({ ...change, status })),
+  })
+  await send(watch, as('critical'), attempt)
+  return send(watch, as('warning'), attempt)
+}
+
+function bodyOf(watch: HealthWatch, message: Outgoing, { datacenter, nowMs, isShort }: Attempt): string {
+  const { escape }: Format = formats[watch.format]
   const validUntil = Math.ceil((nowMs + Math.max(validMsMin, 4 * watch.repeatMs)) / 1_000)
-  const view = viewOf(message, { datacenter, validUntil })
-  const body = watch.template ? render(watch.template, view, format.escape) : JSON.stringify(view)
+  const room = {
+    bytesMax: watch.textBytesMax,
+    bytesOf: (text: string): number => Buffer.byteLength(escape(text)),
+  }
+  const view = viewOf(message, { datacenter, validUntil, uiUrl: watch.uiUrl, room, isShort })
+  return watch.template ? render(watch.template, view, escape) : JSON.stringify(view)
+}
+
+async function send(watch: HealthWatch, message: Outgoing, attempt: Attempt): Promise<string> {
+  const { nowMs, index, signal } = attempt
+  const { errorIn }: Format = formats[watch.format]
   const timeoutMs = watch.handler.kind === 'http' ? watch.handler.timeoutMs : programTimeoutMs
   const timeout = AbortSignal.timeout(timeoutMs)
+  const shown = (text: string): string => oneLine(redact(text, watch))
+  let answer: string
   try {
-    const { handler, payload } = signed(watch, body, nowMs)
-    const answer = await runHandler(
+    const { handler, payload } = signed(watch, bodyOf(watch, message, attempt), nowMs)
+    answer = await runHandler(
       handler.kind === 'http'
         ? { ...handler, headers: { ...handler.headers, [idHeader]: [message.id] } }
         : handler,
       { index: String(index), payload },
       { signal: AbortSignal.any([signal, timeout]), environment: { PROCONSUL_MESSAGE_ID: message.id } },
     )
-    if (handler.kind === 'http' && format.codeFields) requireSuccess(answer, format.codeFields)
   } catch (error) {
     // A failed connection to a name with several addresses has only a code.
     const { message: text, code = 'failed' } = error as NodeJS.ErrnoException
-    const reason = timeout.aborted ? `no answer within ${formatDurationMs(timeoutMs)}` : text || code
-    // oxlint-disable-next-line preserve-caught-error -- The cause contains the secret URL.
-    throw new Error(oneLine(redact(reason, watch)))
+    const reason = shown(timeout.aborted ? `no answer within ${formatDurationMs(timeoutMs)}` : text || code)
+    throw new Undelivered(reason, verdictOn(error, nowMs))
   }
+  const problem = watch.handler.kind === 'http' ? errorIn?.(answer) : undefined
+  if (!problem) return shown(answer)
+  const reason = shown(`the receiver did not accept the message: ${answer || 'its answer is empty'}`)
+  throw new Undelivered(reason, { isRefusal: problem === 'refused' })
+}
+
+function verdictOn(error: unknown, nowMs: number): Partial<Pick<Undelivered, 'isRefusal' | 'retryAfterMs'>> {
+  // A template that yields no JSON for this message may do so for the next.
+  if (error instanceof SyntaxError) return { isRefusal: true }
+  if (!(error instanceof HandlerRefusal)) return {}
+  const { status, retryAfter } = error
+  const delayMs = /^\d+(\.\d+)?$/.test(retryAfter)
+    ? Number(retryAfter) * 1_000
+    : Date.parse(retryAfter) - nowMs
+  if (delayMs > 0) return { retryAfterMs: Math.min(delayMs, retryAfterMsMax) }
+  return { isRefusal: status === undefined || isRefusal(status) }
 }
 
 const idHeader = 'X-Proconsul-Message-Id'
 
-/** DingTalk takes the signature in the URL, and Feishu in the body. Each attempt needs a new one. */
+/** DingTalk takes the signature in the URL, and Feishu in the body. Each attempt needs a new one. PagerDuty takes the key itself. */
 function signed(
   { handler, format, secret }: HealthWatch,
   payload: string,
   nowMs: number,
 ): { readonly handler: WatchHandler; readonly payload: string } {
   if (secret === undefined || handler.kind !== 'http') return { handler, payload }
+  if (format === 'pagerduty')
+    return { handler, payload: JSON.stringify({ routing_key: secret, ...(JSON.parse(payload) as object) }) }
   if (format === 'feishu') {
     const timestamp = String(Math.floor(nowMs / 1_000))
     const sign = createHmac('sha256', `${timestamp}\n${secret}`).digest('base64')
@@ -74,20 +128,6 @@ function signed(
     createHmac('sha256', secret).update(`${timestamp}\n${secret}`).digest('base64'),
   )
   return { handler: { ...handler, url: url.href }, payload }
-}
-
-function requireSuccess(answer: string, codeFields: readonly string[]): void {
-  let json: unknown
-  try {
-    json = JSON.parse(answer)
-  } catch {
-    json = undefined
-  }
-  const code = codeFields
-    .map((name) => (isObject(json) ? json[name] : undefined))
-    .find((each) => each !== undefined)
-  if (code !== 0)
-    throw new Error(`the receiver did not accept the message: ${answer || 'its answer is empty'}`)
 }
 
 /** Names the receiver. The rest of a webhook's URL, and the arguments of a program, are secrets. */

@@ -1,73 +1,83 @@
-/** Reads from the timelines of the history what fails now, and why a failure has ended. */
+/** Reads from the timelines of the history what fails now, and whether and why a failure has ended. */
 import type { Steps } from '../../base/steps.ts'
 import type { StateReader } from '../../state/index.ts'
-import type { CheckState, Timeline } from '../history/records.ts'
+import { foldCase } from '../../state/topics.ts'
+import type { Timeline } from '../history/records.ts'
+import { isFlapping, isHealthy, isStarting } from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
+import { timelineOf } from './evidence.ts'
 import type { Ending } from './planner.ts'
-import type { Failure } from './records.ts'
+import { serviceOf, wholeChecks, type Failure } from './records.ts'
 
-/** In characters. */
-const outputLengthMax = 256
+/** What all watches start from. */
+export interface Troubles {
+  /** The instances and nodes that may have a failing check, or flap. None is in maintenance. */
+  readonly members: readonly Timeline[]
+  /** The services that flap, or have no healthy instance. */
+  readonly services: readonly Timeline[]
+  /** Any instance of each service, by its name with folded case. */
+  readonly samples: ReadonlyMap<string, Timeline>
+}
 
-/** The instances and nodes that fail, without those in maintenance. */
-export function* failingTimelines(state: StateReader): Steps<readonly Timeline[]> {
+export const isFailing = ({ status }: Pick<Timeline, 'status'>): boolean =>
+  status === 'warning' || status === 'critical'
+
+export function* troublesOf(state: StateReader): Steps<Troubles> {
   const timelines = state.store(historyTimelines).current()
-  const failing: Timeline[] = []
+  const members: Timeline[] = []
+  const byName = new Map<string, Timeline>()
   for (const { node } of timelines.nodes()) {
-    for (const each of timelines.on(node)?.values() ?? []) if (isFailing(each)) failing.push(each)
+    for (const each of timelines.on(node)?.values() ?? []) {
+      if (each.serviceId !== '') byName.set(each.serviceName, each)
+      if (each.status !== 'maintenance' && (each.status !== 'passing' || isFlapping(each))) members.push(each)
+    }
     yield
   }
-  return failing
+  const services = [...timelines.services(), ...timelines.goneServices()].filter(isUnsettled)
+  const samples = new Map([...byName].map(([name, each]) => [foldCase(name), each]))
+  return { members, services, samples }
 }
 
-const isFailing = <T extends Pick<CheckState, 'status'>>(each: T): each is T & Pick<Failure, 'status'> =>
-  each.status === 'warning' || each.status === 'critical'
+/** A start is no failure, but no recovery either. */
+const isUnsettled = (service: Timeline): boolean =>
+  service.status !== 'maintenance' && (!isHealthy(service) || isFlapping(service))
 
-/** An instance fails with its own checks, and with those of its node. */
-export function failuresOf(state: StateReader, timeline: Timeline): readonly Failure[] {
-  const { node, serviceId, serviceName } = timeline
-  const ofNode = serviceId === '' ? undefined : state.store(historyTimelines).current().on(node)?.get('')
-  const failing = (checks: readonly CheckState[], isInherited: boolean): Failure[] =>
-    checks.filter(isFailing).map(({ id: checkId, name: checkName, status, since }) => {
-      const output = state.catalog.check(node, checkId)?.output ?? ''
-      return { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output }
-    })
-  return [...failing(ofNode?.checks ?? [], true), ...failing(timeline.checks, false)]
+/** A sidecar fails when its service stops, so it may leave as failing although everything ends in order. */
+export function isLeftOver(state: StateReader, { status, loss }: Timeline, service: string): boolean {
+  return status === '' && loss?.cause === 'failing' && !timelineOf(state, service)
 }
 
-/** Filters see the whole output, and messages have its beginning. The copy frees the rest. */
-export function withShortOutput(failure: Failure): Failure {
-  if (failure.output.length <= outputLengthMax) return failure
-  return { ...failure, output: Buffer.from(`${failure.output.slice(0, outputLengthMax - 1)}…`).toString() }
-}
-
-export function filterRow({ catalog }: StateReader, failure: Failure): object {
-  const service = catalog.service(failure.node, failure.serviceId)
-  return {
-    Node: failure.node,
-    NodeMeta: catalog.nodeRecord(failure.node)?.meta ?? {},
-    ServiceID: failure.serviceId,
-    ServiceName: failure.serviceName,
-    ServiceTags: service?.tags ?? [],
-    ServiceMeta: service?.meta ?? {},
-    CheckID: failure.checkId,
-    CheckName: failure.checkName,
-    Inherited: failure.isInherited,
-    Status: failure.status,
-    Output: failure.output,
+/** Whether the failure must stay as it was announced, whatever has become of its check. */
+export function isHeld(state: StateReader, failure: Failure): boolean {
+  if (failure.serviceName === '') {
+    const node = state.store(historyTimelines).current().on(failure.node)?.get('')
+    return node !== undefined && node.status !== 'maintenance' && isFlapping(node)
   }
+  const service = serviceOf(failure)
+  return [failure.serviceName, service].some((name) => {
+    const timeline = timelineOf(state, name)
+    return timeline !== undefined && isUnsettled(timeline) && !isLeftOver(state, timeline, service)
+  })
 }
 
-/** Explains why an announced failure is not among the current ones. */
-export function endingOf(state: StateReader, failure: Failure): Ending {
-  const onNode = state.store(historyTimelines).current().on(failure.node)
-  const subject = onNode?.get(failure.serviceId)
-  if (subject?.serviceName !== failure.serviceName) return { reason: 'deregistered', since: 0 }
+/** Explains why an announced failure is not among the current ones. Undefined if that is no ending yet. */
+export function endingOf(state: StateReader, failure: Failure): Ending | undefined {
+  if (isHeld(state, failure)) return undefined
+  const { node, serviceId, serviceName, checkId } = failure
+  const timelines = state.store(historyTimelines).current()
+  const service = timelines.service(serviceName)
+  const subject = node === '' ? service : timelines.on(node)?.get(serviceId)
+  if (!subject || (node !== '' && subject.serviceName !== serviceName))
+    return { reason: 'deregistered', since: 0 }
   if (subject.status === 'maintenance') return { reason: 'maintenance', since: subject.since }
-  const owner = failure.isInherited ? onNode?.get('') : subject
-  const check = owner?.checks.find(({ id }) => id === failure.checkId)
+  if (node === '' || (serviceId === '' && checkId === wholeChecks.flapping.id))
+    return { reason: 'passing', since: 0 }
+  const owner = failure.isInherited ? timelines.on(node)?.get('') : subject
+  const check = owner?.checks.find(({ id }) => id === checkId)
   if (!check) return { reason: 'deregistered', since: 0 }
+  if (isStarting(check)) return undefined
+  const upSince = service?.failures?.at(-1)?.until ?? 0
   return check.status === 'passing'
-    ? { reason: 'passing', since: check.since }
+    ? { reason: 'passing', since: Math.max(check.since, upSince) }
     : { reason: 'excluded', since: 0 }
 }

@@ -9,9 +9,36 @@ export interface Format {
   readonly pauseMs: number
   /** How often the receiver wants to hear again what still fails. 0 means never. */
   readonly repeatMs: number
-  /** The fields of an answer with status 200 that report an error unless they are 0. */
-  readonly codeFields?: readonly string[]
+  /** For the title and the text together, unless the watch has `max_length`. */
+  readonly textBytesMax: number
+  /** Finds the error in an answer whose status reports success. */
+  readonly errorIn?: (answer: string) => 'refused' | 'busy' | undefined
+  /** The receiver keeps one alert for each service or node, and takes one of them in each request. */
+  readonly isBySubject?: true
 }
+
+/** For answers whose first field among `fields` must be 0. `busyCodes` say nothing about the message. */
+const codeIn =
+  (fields: readonly string[], busyCodes: readonly unknown[]): NonNullable<Format['errorIn']> =>
+  (answer) => {
+    let json: Readonly<Record<string, unknown>> | null = null
+    try {
+      json = JSON.parse(answer) as typeof json
+    } catch {
+      return 'refused'
+    }
+    const code = fields.map((name) => json?.[name]).find((each) => each !== undefined)
+    return code === 0 ? undefined : busyCodes.includes(code) ? 'busy' : 'refused'
+  }
+
+/** Workflows answer 202 without a body. The older connectors put the status of a failed delivery into a text. */
+const teamsError: Format['errorIn'] = (answer) => {
+  const status = /returned HTTP error (\d+)/.exec(answer)?.[1]
+  return status === undefined ? undefined : isRefusal(Number(status)) ? 'refused' : 'busy'
+}
+
+/** Whether the status may be due to the message, and not to the load or the way to the receiver. */
+export const isRefusal = (status: number): boolean => ![408, 425, 429, 502, 503, 504].includes(status)
 
 const zeroWidthSpace = '\u200b'
 
@@ -24,19 +51,47 @@ const escapeSlack = (text: string): string =>
 /** These receivers have no entities in plain text, so tags get brackets that only look the same. */
 const escapeTags = (text: string): string => breakMarkup(text).replaceAll('<', '＜').replaceAll('>', '＞')
 
+/** Cards replace `{{DATE(…)}}` and `{{TIME(…)}}` in any text. */
+const escapeCard = (text: string): string => escapeTags(text).replaceAll(/\{(?=\{)/g, `{${zeroWidthSpace}`)
+
 const alertLabels = (severity: string): string => `"labels": {
     "alertname": "HealthCheckFailing", "severity": "{{${severity}}}", "datacenter": "{{Datacenter}}", "watch": "{{Watch}}",
-    "node": "{{Node}}", "service": "{{ServiceName}}", "service_id": "{{ServiceID}}", "check": "{{CheckID}}" }`
+    "node": "{{Node}}", "service": "{{ServiceName}}", "service_id": "{{ServiceID}}", "check": "{{CheckID}}",
+    "team": "{{ServiceMeta.team}}{{^ServiceMeta.team}}{{NodeMeta.team}}{{/ServiceMeta.team}}" }`
 
 const alerts = `[{{#Checks}}
   {{#Previous}}{ ${alertLabels('Previous')},
     "startsAt": "{{Since}}", "endsAt": "{{Time}}" },{{/Previous}}
   { ${alertLabels('Status')},
-    "annotations": { "summary": "{{Summary}}", "description": "{{Output}}" },
+    "annotations": { "summary": "{{Summary}}", "description": "{{Output}}"{{#Notes}}, "notes": "{{Notes}}"{{/Notes}}
+      {{#ServiceState}}, "health": "{{ServiceState}}, {{Healthy}} of {{Instances}} healthy"{{/ServiceState}} },
+    {{#Link}}"generatorURL": "{{Link}}",{{/Link}}
     "startsAt": "{{Since}}", "endsAt": "{{EndsAt}}" }{{^Last}},{{/Last}}
 {{/Checks}}]`
 
-const plain = { template: undefined, escape: (text: string): string => text, pauseMs: 0, repeatMs: 0 }
+/** A `TextRun` shows no Markdown, unlike a `TextBlock`. */
+const card = `{ "type": "message", "attachments": [{
+  "contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": null,
+  "content": { "type": "AdaptiveCard", "version": "1.2", "msteams": { "width": "Full" },
+    {{#Link}}"actions": [{ "type": "Action.OpenUrl", "title": "Open in Proconsul", "url": "{{Link}}" }],{{/Link}}
+    "body": [{ "type": "RichTextBlock", "inlines": [{ "type": "TextRun", "weight": "Bolder", "text": "{{Title}}" }] }
+      {{#Lines}}, { "type": "RichTextBlock", "inlines": [{ "type": "TextRun", "text": "{{Line}}" }] }{{/Lines}}] } }] }`
+
+const pagerEvent = `{ "dedup_key": "{{DedupKey}}",
+  "event_action": "{{#IsRecovery}}resolve{{/IsRecovery}}{{^IsRecovery}}trigger{{/IsRecovery}}",
+  "client": "Proconsul", {{#Link}}"client_url": "{{Link}}",{{/Link}}
+  "payload": { "summary": "{{Title}}", "source": "{{Datacenter}}", "severity": "{{Status}}", "timestamp": "{{Time}}",
+    "class": "{{Event}}", "custom_details": { "text": "{{Text}}", "watch": "{{Watch}}" } } }`
+
+const chatText = '{ "msgtype": "text", "text": { "content": "{{Title}}\\n{{Text}}" } }'
+
+const plain = {
+  template: undefined,
+  escape: (text: string): string => text,
+  pauseMs: 0,
+  repeatMs: 0,
+  textBytesMax: 4_000,
+}
 
 export const formats = {
   json: plain,
@@ -49,18 +104,28 @@ export const formats = {
   },
   dingtalk: {
     ...plain,
-    template: '{ "msgtype": "text", "text": { "content": "{{Title}}\\n{{Text}}" } }',
+    template: chatText,
     escape: escapeTags,
     pauseMs: 3_100,
-    codeFields: ['errcode'],
+    errorIn: codeIn(['errcode'], [-1, 130_101, 410_100]),
   },
   feishu: {
     ...plain,
     template: '{ "msg_type": "text", "content": { "text": "{{Title}}\\n{{Text}}" } }',
     escape: escapeTags,
     pauseMs: 700,
-    codeFields: ['code', 'StatusCode'],
+    errorIn: codeIn(['code', 'StatusCode'], [11_232]),
   },
+  wecom: {
+    ...plain,
+    template: chatText,
+    escape: escapeTags,
+    pauseMs: 3_100,
+    textBytesMax: 2_048,
+    errorIn: codeIn(['errcode'], [-1, 45_009]),
+  },
+  teams: { ...plain, template: card, escape: escapeCard, pauseMs: 1_000, errorIn: teamsError },
+  pagerduty: { ...plain, template: pagerEvent, pauseMs: 1_000, isBySubject: true },
   alertmanager: { ...plain, template: alerts, repeatMs: 60_000 },
 } as const satisfies Readonly<Record<string, Format>>
 

@@ -5,11 +5,11 @@ import type { Condition } from '../../base/condition.ts'
 import { pause } from '../../base/pause.ts'
 import { runSteps } from '../../base/steps.ts'
 import { leaderMoved } from '../../server/registry.ts'
-import type { Timeline } from '../history/records.ts'
 import { historyLimit, historyTimelines, limitKey } from '../history/tables.ts'
 import { deliver, receiverOf } from './deliver.ts'
-import { failingTimelines } from './failures.ts'
+import { troublesOf, type Troubles } from './failures.ts'
 import { ledgerOf, reinstatementOf, removalOf, type Ledger } from './ledger.ts'
+import { noticeOf } from './records.ts'
 import { RunningWatch, type WatchParts } from './running-watch.ts'
 import type { HealthWatch } from './settings.ts'
 import { level } from './tables.ts'
@@ -26,11 +26,22 @@ export interface WatchStatus {
   readonly FailedAttempts: number
   readonly Error: string
   readonly Blocked: string
+  readonly Filter: string
+  readonly Warnings: readonly string[]
+  readonly Skipped: number
+  readonly LastSkipped: string
+}
+
+export interface Trial extends Pick<WatchStatus, 'Name' | 'Receiver'> {
+  readonly Accepted: boolean
+  readonly Answer: string
 }
 
 const passMs = 1_000
 /** A new cluster needs a moment to raise its format level and to begin its history. */
 const startMs = 10_000
+/** How long a skipped message remains a condition. */
+const skippedMs = 3_600_000
 /** Another server may still have a watch that this one lacks, so its records stay for this long. */
 export const orphanMs = 3_600_000
 
@@ -41,7 +52,7 @@ export class Notifier {
   readonly #startedMs: number
   #watches: readonly HealthWatch[] = []
   #ledger: Ledger
-  #failing: { readonly index: number; readonly timelines: readonly Timeline[] } | undefined
+  #failing: { readonly index: number; readonly troubles: Troubles } | undefined
   #removeOrphansAtMs = Infinity
 
   constructor(watches: readonly HealthWatch[], parts: NotifierParts) {
@@ -67,7 +78,7 @@ export class Notifier {
   }
 
   status(): readonly WatchStatus[] {
-    return [...this.#running.values()].map(({ watch, sender, obstacle }) => ({
+    return [...this.#running.values()].map(({ watch, sender, obstacle, warnings }) => ({
       Name: watch.name,
       Format: watch.format,
       Receiver: receiverOf(watch.handler),
@@ -77,7 +88,42 @@ export class Notifier {
       FailedAttempts: sender.error?.attempts ?? 0,
       Error: sender.error?.reason ?? '',
       Blocked: this.#obstacle() ?? obstacle ?? '',
+      Filter: watch.filter ?? '',
+      Warnings: warnings,
+      Skipped: sender.skipped?.count ?? 0,
+      LastSkipped: sender.skipped?.last ?? '',
     }))
+  }
+
+  /** Sends one message past the queue, once. The empty name means all watches. */
+  test(name: string): Promise<readonly Trial[]> {
+    const { registry, deliver: send = deliver } = this.#parts
+    const tried = async (watch: HealthWatch): Promise<Trial> => {
+      const nowMs = registry.nowMs()
+      const text = `The watch ${watch.name} reaches this receiver. Nothing has failed.`
+      const message = noticeOf('test', { watch: watch.name, id: registry.newId(), nowMs, text })
+      const attempt = {
+        datacenter: registry.datacenter,
+        nowMs,
+        index: registry.state.applied,
+        isShort: false,
+      }
+      const about = { Name: watch.name, Receiver: receiverOf(watch.handler) }
+      const aborting = new AbortController()
+      const forget = this.#cancellation.onCancel(() => aborting.abort())
+      try {
+        return {
+          ...about,
+          Accepted: true,
+          Answer: await send(watch, message, { ...attempt, signal: aborting.signal }),
+        }
+      } catch (error) {
+        return { ...about, Accepted: false, Answer: (error as Error).message }
+      } finally {
+        forget()
+      }
+    }
+    return Promise.all(this.#watches.filter((watch) => name === '' || watch.name === name).map(tried))
   }
 
   conditions(): readonly Condition[] {
@@ -92,7 +138,15 @@ export class Notifier {
     const blocked = all
       .filter((each) => each.Blocked !== '' && !isStarting)
       .map(({ Name, Blocked }) => `the watch ${Name} holds notifications back: ${Blocked}`)
+    const limited = all.flatMap(({ Name, Warnings }) => Warnings.map((each) => `the watch ${Name}: ${each}`))
+    const skipped = [...this.#running.values()].flatMap(({ watch, sender: { skipped } }) =>
+      skipped && this.#parts.clock.nowMs() < skipped.atMs + skippedMs
+        ? [`the watch ${watch.name} has skipped ${skipped.last}`]
+        : [],
+    )
     return [
+      { code: 'notifications-limited', message: limited.join('; ') },
+      { code: 'notifications-skipped', message: skipped.join('; ') },
       { code: 'notifications-failing', message: failing.join('; ') },
       { code: 'notifications-blocked', message: blocked.join('; ') },
     ].filter(({ message }) => message !== '')
@@ -138,19 +192,19 @@ export class Notifier {
     if (!this.#ledger.isCurrent()) await this.#reinstate()
     if (this.#parts.clock.nowMs() >= this.#removeOrphansAtMs) await this.#removeOrphans()
     if (this.#running.size === 0 || this.#obstacle() !== undefined) return
-    for (const running of this.#running.values()) await running.update(await this.#failingTimelines())
+    for (const running of this.#running.values()) await running.update(await this.#troubles())
   }
 
   /** Reads all timelines only after one of them has changed. */
-  async #failingTimelines(): Promise<readonly Timeline[]> {
+  async #troubles(): Promise<Troubles> {
     const { state } = this.#parts.registry
     const { index } = state
       .store(historyTimelines)
       .query(() => 0)
       .run()
     if (this.#failing?.index !== index)
-      this.#failing = { index, timelines: await runSteps(failingTimelines(state), 0) }
-    return this.#failing.timelines
+      this.#failing = { index, troubles: await runSteps(troublesOf(state), 0) }
+    return this.#failing.troubles
   }
 
   async #reinstate(): Promise<void> {

@@ -1,6 +1,17 @@
 /** Compares what fails with what a watch has announced, and decides which messages are due. Pure. */
 import type { Steps } from '../../base/steps.ts'
-import { causeOf, changeOf, failureKey, type Change, type Failure, type Message } from './records.ts'
+import { formats, type Format } from './formats.ts'
+import {
+  causeOf,
+  changeOf,
+  failureKey,
+  ownerKey,
+  subjectKey,
+  wholeChecks,
+  type Change,
+  type Failure,
+  type Message,
+} from './records.ts'
 import type { HealthWatch } from './settings.ts'
 
 export type Draft = Pick<Message, 'event' | 'changes'>
@@ -15,8 +26,14 @@ export interface Situation {
   /** By the wall clock. */
   readonly nowMs: number
   readonly failing: readonly Failure[]
+  /** Unannounced rows about a whole service or node. Each is left out if a failing check tells the same in time. */
+  readonly fallbacks: readonly Failure[]
   readonly announced: readonly Failure[]
-  endingOf(failure: Failure): Ending
+  /** `for` counts from when the filter began to select a check, and not from when it began to fail. */
+  readonly isTimedByMatch: boolean
+  /** Undefined while the failure must stay announced. */
+  endingOf(failure: Failure): Ending | undefined
+  refreshed(failure: Failure): Failure
   isSilenced(failure: Failure): boolean
 }
 
@@ -25,8 +42,17 @@ interface Candidate {
   readonly dueMs: number
 }
 
+interface Pending {
+  readonly last: Failure
+  /** Since when it has not passed. */
+  readonly since: number
+  readonly noticedMs: number
+}
+
 /** How long a due change waits for others with the same cause. Checks usually run every 10 s. */
 const groupWaitMsMax = 10_000
+/** How long a fallback waits for a check. Their times are rounded in different ways. */
+const fallbackWaitMs = 3_000
 /** More causes than this at one time share a message. */
 const causesMax = 5
 export const changesMax = 1_000
@@ -36,74 +62,107 @@ const messageLengthMax = 1_000_000
 /** The history rounds times down to seconds, and no message may come early. */
 const latestMs = (seconds: number): number => (seconds + 1) * 1_000
 
-type Timing = Pick<HealthWatch, 'forMs' | 'recoveryForMs'>
+type Timing = Pick<HealthWatch, 'forMs' | 'recoveryForMs' | 'format'>
+
+function eventOf({ change: { serviceId, checkId } }: Candidate): Draft['event'] {
+  if (serviceId !== '') return 'failure'
+  return checkId === wholeChecks.gone.id
+    ? 'gone'
+    : checkId === wholeChecks.flapping.id
+      ? 'flapping'
+      : 'failure'
+}
 
 /** It only remembers when it first saw a change. A new leader that lacks this sends a message later, never wrongly. */
 export class Planner {
-  /** For each unannounced failure: its last state, and since when it has not passed. */
-  #pending = new Map<string, { readonly last: Failure; readonly since: number }>()
-  /** For each announced failure that has ended: when the planner noticed that. */
-  #endedMs = new Map<string, number>();
+  /** The unannounced failures. */
+  #pending = new Map<string, Pending>()
+  /** For each announced failure that is absent: when the planner noticed its end, and when it last had to stay. */
+  #ended = new Map<string, { readonly noticedMs: number; readonly heldMs: number }>();
 
   /** Failures come first, so that a receiver never sees a gap between two problems. */
-  public *plan(situation: Situation, { forMs, recoveryForMs }: Timing): Steps<readonly Draft[]> {
+  public *plan(situation: Situation, { forMs, recoveryForMs, format }: Timing): Steps<readonly Draft[]> {
     const unmatched = new Map<string, Failure>()
     for (const each of situation.announced) yield unmatched.set(failureKey(each), each)
-    const failures = yield* this.#failures(situation.failing, unmatched, forMs)
+    const failures = Map.groupBy(yield* this.#failures(situation, unmatched, forMs), eventOf)
     const recoveries = yield* this.#recoveries(unmatched, situation, recoveryForMs)
     const drafts = (event: Draft['event'], candidates: readonly Candidate[], holdMs: number): Draft[] =>
       dueGroups(candidates, situation.nowMs, Math.min(holdMs, groupWaitMsMax))
-        .flatMap(inPortions)
+        .flatMap((changes) => inMessages(changes, formats[format]))
         .map((changes) => ({ event, changes }))
     return [
-      ...drafts(
-        'failure',
-        failures.filter(({ change }) => !situation.isSilenced(change)),
-        forMs,
+      ...(['gone', 'failure', 'flapping'] as const).flatMap((event) =>
+        drafts(event, failures.get(event) ?? [], forMs),
       ),
       ...drafts('recovery', recoveries, recoveryForMs),
     ]
   }
 
   /** Removes from `unmatched` what still fails. */
-  *#failures(
-    failing: readonly Failure[],
-    unmatched: Map<string, Failure>,
-    forMs: number,
-  ): Steps<Candidate[]> {
+  *#failures(situation: Situation, unmatched: Map<string, Failure>, forMs: number): Steps<Candidate[]> {
+    const { failing, fallbacks, nowMs, isTimedByMatch } = situation
     const before = this.#pending
     this.#pending = new Map()
     const candidates: Candidate[] = []
+    /** By `ownerKey`, when the first critical check is due. */
+    const firstDueMs = new Map<string, number>()
+    const candidateOf = (failure: Failure, previous: Change['previous']): Candidate => {
+      const key = failureKey(failure)
+      const seen = previous === '' ? before.get(key) : undefined
+      const isTooFew = failure.node === '' && failure.checkId === wholeChecks.tooFew.id
+      // A change between warning and critical continues a failure. The same status with a new time has been interrupted.
+      const continues =
+        seen && (seen.last.status !== failure.status || seen.last.since === failure.since || isTooFew)
+      const { since, noticedMs } = continues ? seen : { since: failure.since, noticedMs: nowMs }
+      if (previous === '') this.#pending.set(key, { last: failure, since, noticedMs })
+      const matchedMs = isTimedByMatch && previous === '' && failure.serviceId !== '' ? noticedMs : 0
+      const dueMs = Math.max(latestMs(since), matchedMs) + forMs
+      return { change: changeOf({ ...failure, since }, { previous }), dueMs }
+    }
     for (const failure of failing) {
       yield
       const key = failureKey(failure)
       const previous = unmatched.get(key)?.status ?? ''
       unmatched.delete(key)
       if (previous === failure.status) continue
-      const seen = previous === '' ? before.get(key) : undefined
-      // A change between warning and critical continues a failure. The same status with a new time has been interrupted.
-      const continues = seen && (seen.last.status !== failure.status || seen.last.since === failure.since)
-      const since = continues ? seen.since : failure.since
-      if (previous === '') this.#pending.set(key, { last: failure, since })
-      candidates.push({
-        change: changeOf({ ...failure, since }, { previous }),
-        dueMs: latestMs(since) + forMs,
-      })
+      const candidate = candidateOf(failure, previous)
+      if (situation.isSilenced(failure)) continue
+      candidates.push(candidate)
+      const owner = ownerKey(failure)
+      if (failure.status === 'critical')
+        firstDueMs.set(owner, Math.min(candidate.dueMs, firstDueMs.get(owner) ?? Infinity))
+    }
+    for (const failure of fallbacks) {
+      yield
+      const candidate = candidateOf(failure, '')
+      const isCovered = (firstDueMs.get(ownerKey(failure)) ?? Infinity) <= candidate.dueMs + fallbackWaitMs
+      if (!isCovered && !situation.isSilenced(failure)) candidates.push(candidate)
     }
     return candidates
   }
 
-  *#recoveries(ended: ReadonlyMap<string, Failure>, situation: Situation, forMs: number): Steps<Candidate[]> {
-    const before = this.#endedMs
-    this.#endedMs = new Map()
+  *#recoveries(
+    absent: ReadonlyMap<string, Failure>,
+    situation: Situation,
+    forMs: number,
+  ): Steps<Candidate[]> {
+    const { nowMs } = situation
+    const before = this.#ended
+    this.#ended = new Map()
     const candidates: Candidate[] = []
-    for (const [key, failure] of ended) {
+    for (const [key, failure] of absent) {
       yield
-      const { reason, since } = situation.endingOf(failure)
-      const noticedMs = before.get(key) ?? situation.nowMs
-      this.#endedMs.set(key, noticedMs)
-      const dueMs = (since > 0 ? latestMs(since) : noticedMs) + forMs
-      candidates.push({ change: changeOf({ ...failure, output: '' }, { reason }), dueMs })
+      const ending = situation.endingOf(failure)
+      const { noticedMs = Infinity, heldMs = 0 } = before.get(key) ?? {}
+      const times = ending
+        ? { noticedMs: Math.min(noticedMs, nowMs), heldMs }
+        : { noticedMs: Infinity, heldMs: nowMs }
+      this.#ended.set(key, times)
+      if (!ending) continue
+      const { reason, since } = ending
+      const endedMs = since > 0 && heldMs <= latestMs(since) ? latestMs(since) : times.noticedMs
+      const change = changeOf({ ...situation.refreshed(failure), output: '' }, { reason })
+      candidates.push({ change, dueMs: endedMs + forMs })
     }
     return candidates
   }
@@ -119,16 +178,17 @@ function dueGroups(candidates: readonly Candidate[], nowMs: number, waitMs: numb
   return groups.length > causesMax ? [groups.flat()] : groups
 }
 
+/** Some receivers take only one service or node at a time. */
+export function inMessages(changes: readonly Change[], { isBySubject }: Format): readonly Change[][] {
+  return (isBySubject ? [...Map.groupBy(changes, subjectKey).values()] : [changes]).flatMap(inPortions)
+}
+
 /** Splits changes into as many messages as they need. */
 export function inPortions<Item extends Failure>(items: readonly Item[]): readonly Item[][] {
   const portions: Item[][] = []
   let length = 0
   for (const item of items) {
-    const { node, serviceId, serviceName, checkId, checkName, output } = item
-    const own = [node, serviceId, serviceName, checkId, checkName, output].reduce(
-      (sum, each) => sum + each.length,
-      0,
-    )
+    const own = JSON.stringify(item).length
     const last = portions.at(-1)
     const fits = last !== undefined && last.length < changesMax && length + own <= messageLengthMax
     if (fits) last.push(item)

@@ -1,9 +1,51 @@
 /** The replicated records of notifications. Times are the leader's, in seconds since 1970. */
-import { field, record, stamps } from '../../records/record.ts'
-import { choice, count, flag, list, text, type TypeOf } from '../../records/types.ts'
+import { field, optional, record, stamps } from '../../records/record.ts'
+import {
+  choice,
+  count,
+  dictionary,
+  flag,
+  list,
+  orNil,
+  text,
+  texts,
+  type TypeOf,
+} from '../../records/types.ts'
 import type { Unstamped } from '../../state/schema/table.ts'
+import { foldCase } from '../../state/topics.ts'
+
+/** From this format level, records have `facts`, and may concern a whole service. */
+export const factsLevel = 5
+
+const facts = record({
+  /** The service itself, or that of a sidecar. Empty for a node, like the state. */
+  service: field('Service', text),
+  /** The health of `serviceName` when the message was queued. */
+  state: field('ServiceState', text),
+  healthy: field('Healthy', count),
+  instances: field('Instances', count),
+  notes: field('Notes', text),
+  tags: field('ServiceTags', texts),
+  meta: field('ServiceMeta', dictionary(text)),
+  nodeMeta: field('NodeMeta', dictionary(text)),
+})
+export type Facts = TypeOf<typeof facts>
+
+/** What can be wrong with a service as a whole. Its row has such a check, and no node. A node can flap too. */
+export const wholeChecks = {
+  gone: { id: '_gone', name: 'Gone', begins: 'has lost its last instance', ends: 'is back' },
+  down: { id: '_down', name: 'Down', begins: 'has no healthy instance', ends: 'is back' },
+  flapping: { id: '_flapping', name: 'Flapping', begins: 'keeps failing', ends: 'no longer flaps' },
+  tooFew: {
+    id: '_too_few',
+    name: 'Too few',
+    begins: 'has too few healthy instances',
+    ends: 'has enough instances again',
+  },
+} as const
 
 const failureFields = {
+  /** Empty if the failure concerns a whole service. */
   node: field('Node', text),
   /** Empty if the failure concerns the node itself. */
   serviceId: field('ServiceID', text),
@@ -15,6 +57,7 @@ const failureFields = {
   status: field('Status', choice('warning', 'critical')),
   since: field('Since', count),
   output: field('Output', text),
+  facts: optional(field('Facts', orNil(facts))),
 }
 const failure = record(failureFields)
 /** One failing check, as it affects one instance or node. */
@@ -39,13 +82,16 @@ export const queued = record({
   /** Orders the queue of the watch. */
   sequence: field('Sequence', count),
   id: field('ID', text),
-  event: field('Event', choice('failure', 'recovery', 'reminder')),
+  event: field('Event', choice('failure', 'recovery', 'reminder', 'gone', 'flapping')),
   time: field('Time', count),
   changes: field('Changes', list(change)),
   ...stamps,
 })
 export type Queued = TypeOf<typeof queued>
 export type Message = Unstamped<Queued>
+
+/** What a receiver gets. Trials and reports about skipped messages are never in the log. */
+export type Outgoing = Omit<Message, 'event'> & { readonly event: Message['event'] | 'test' | 'skipped' }
 
 export const failureKey = ({ node, serviceId, serviceName, checkId }: Failure): string =>
   JSON.stringify([node, serviceId, serviceName, checkId])
@@ -55,16 +101,34 @@ export const announcedKey = (row: Unstamped<Announced>): string => `${row.watch}
 export const messageKey = ({ watch, sequence, id }: Message): string =>
   `${watch} ${String(sequence).padStart(16, '0')} ${id}`
 
-export const isOfNode = ({ serviceId, isInherited }: Failure): boolean => serviceId === '' || isInherited
+export const isOfNode = ({ node, serviceId, isInherited }: Failure): boolean =>
+  node !== '' && (serviceId === '' || isInherited)
 
-/** Failures share a cause if the same check fails on several nodes, or on several instances of a service. */
-export const causeOf = (each: Failure): string =>
-  JSON.stringify(isOfNode(each) ? [each.checkId] : [each.serviceName, each.checkName])
+/** Sidecars count as their service. */
+export const serviceOf = ({ facts, serviceName }: Failure): string => facts?.service ?? serviceName
+
+/** Failures share a cause if the same check fails on several nodes, or if they concern one service. */
+export function causeOf(each: Failure): string {
+  if (each.serviceId === '' && each.checkId === wholeChecks.flapping.id) return each.checkId
+  return isOfNode(each) ? `check ${each.checkId}` : `service ${serviceOf(each)}`
+}
+
+/** The service, or the node for its own checks. */
+export const ownerKey = ({ node, serviceName }: Pick<Failure, 'node' | 'serviceName'>): string =>
+  foldCase(serviceName === '' ? `node ${node}` : `service ${serviceName}`)
+
+/** The node or service that somebody has to look at. */
+export function subjectKey(each: Failure): string {
+  if (isOfNode(each)) return `node ${each.node}`
+  return each.serviceName === '' ? each.checkId : `service ${serviceOf(each)}`
+}
 
 /** Drops all further fields. */
 export function failureOf(source: Failure): Failure {
-  const { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output } = source
-  return { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output }
+  const { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output, facts } =
+    source
+  const failure = { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output }
+  return facts ? { ...failure, facts } : failure
 }
 
 export const changeOf = (source: Failure, { previous = '', reason = '' }: Partial<Change> = {}): Change => ({
@@ -72,3 +136,17 @@ export const changeOf = (source: Failure, { previous = '', reason = '' }: Partia
   previous,
   reason,
 })
+
+interface Notice extends Pick<Message, 'watch' | 'id'> {
+  readonly nowMs: number
+  readonly text: string
+}
+
+/** It has one row, so that templates for checks show it too. */
+export function noticeOf(event: 'test' | 'skipped', { watch, id, nowMs, text }: Notice): Outgoing {
+  const time = Math.floor(nowMs / 1_000)
+  const nowhere = { node: '', serviceId: '', serviceName: '', isInherited: false }
+  const check = { checkId: `_${event}`, checkName: event === 'test' ? 'Trial message' : 'Skipped message' }
+  const change = changeOf({ ...nowhere, ...check, status: 'warning', since: time, output: text })
+  return { watch, sequence: 0, id, event, time, changes: [change] }
+}

@@ -2,15 +2,19 @@ import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { featureRoutes, sharing, type FeatureRoute, type Run } from '../../api/routing/route.ts'
 import type * as silences from './silences/handlers.ts'
 
-type NotificationApi = typeof silences & Readonly<Record<'readStatus', Run<RegistryContext>>>
+type NotificationApi = typeof silences & Readonly<Record<'readStatus' | 'test', Run<RegistryContext>>>
 
-const { get, put, del } = featureRoutes<NotificationApi, RegistryContext>()
+const { get, put, post, del } = featureRoutes<NotificationApi, RegistryContext>()
 
 export const notificationRoutes: readonly FeatureRoute<NotificationApi, RegistryContext>[] = [
   get('/v1/operator/notifications', (api) => api.readStatus, {
     answeredBy: 'leader',
     permission: { resource: 'operator', access: 'read' },
     exposes: ['/v1/operator/autopilot/state'],
+  }),
+  post('/v1/operator/notifications/test', (api) => api.test, {
+    permission: { resource: 'operator', access: 'write' },
+    exposes: ['/v1/operator/autopilot/configuration'],
   }),
   get('/v1/health/silences', (api) => api.listSilences, {
     permission: 'by-record',

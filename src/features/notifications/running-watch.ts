@@ -1,15 +1,18 @@
 /** One watch on the leader: selects its failures, queues the messages that are due, and has them delivered. */
-import { seesNode, seesService } from '../../api/reading/visibility.ts'
+import { denied } from '../../access/authorizers.ts'
+import { seesNode } from '../../api/reading/visibility.ts'
 import { runSteps, type Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
-import type { Timeline } from '../history/records.ts'
 import { historyTimelines } from '../history/tables.ts'
-import { endingOf, failuresOf, filterRow, withShortOutput } from './failures.ts'
+import type { Troubles } from './failures.ts'
+import { compileFilter, type WatchFilter } from './filter.ts'
+import { formats } from './formats.ts'
 import { Planner, type Draft } from './planner.ts'
 import type { Failure } from './records.ts'
+import { isUnderSilence, refreshed, Selection } from './selection.ts'
 import { Sender, type SenderParts } from './sender.ts'
-import { compileFilter, type HealthWatch } from './settings.ts'
-import { isSilenced } from './silences/table.ts'
+import type { HealthWatch } from './settings.ts'
+import { blindSpots } from './sight.ts'
 
 export interface WatchParts extends SenderParts {
   /** Undefined selects the agent's default token. Resolves with undefined if access control is disabled. */
@@ -19,21 +22,30 @@ export interface WatchParts extends SenderParts {
 /** For each watch. */
 export const limits = { announced: 20_000, queuedMessages: 200, queuedChanges: 20_000 }
 
+const sightMs = 5_000
+
 export class RunningWatch {
   readonly watch: HealthWatch
   readonly sender: Sender
   /** Why the watch does not announce everything that it should. */
   obstacle: string | undefined
   readonly #parts: WatchParts
-  readonly #matches: ((row: object) => boolean) | undefined
+  readonly #filter: WatchFilter
   readonly #planner = new Planner()
+  #sight = { warnings: [] as readonly string[], untilMs: 0 }
+  #viewer: Authorizer | undefined = denied
   #isStopped = false
 
   constructor(watch: HealthWatch, parts: WatchParts) {
     this.watch = watch
     this.#parts = parts
-    this.#matches = watch.filter === undefined ? undefined : compileFilter(watch.filter)
-    this.sender = new Sender(watch, parts)
+    this.#filter = compileFilter(watch.filter)
+    this.sender = new Sender(watch, parts, () => this.#reminders())
+  }
+
+  /** Why the watch may miss failures. */
+  get warnings(): readonly string[] {
+    return [...this.#filter.mistakes, ...this.#sight.warnings]
   }
 
   stop(): void {
@@ -42,11 +54,25 @@ export class RunningWatch {
   }
 
   /** Rejects if a write fails. */
-  async update(failing: readonly Timeline[]): Promise<void> {
+  async update(troubles: Troubles): Promise<void> {
     const rights = await this.#rights()
     // Without rights, everything would seem to have recovered.
-    if ('obstacle' in rights) this.obstacle = rights.obstacle
-    else this.obstacle = await this.#queue(await runSteps(this.#plan(failing, rights.viewer), 0))
+    if ('obstacle' in rights) {
+      this.#viewer = denied
+      this.#sight = { warnings: [], untilMs: 0 }
+      this.obstacle = rights.obstacle
+      return
+    }
+    this.#viewer = rights.viewer
+    this.#checkSight(rights.viewer)
+    this.obstacle = await this.#queue(await runSteps(this.#plan(troubles), 0))
+  }
+
+  #checkSight(viewer: Authorizer | undefined): void {
+    const { clock, registry } = this.#parts
+    if (clock.nowMs() < this.#sight.untilMs) return
+    const warnings = viewer ? blindSpots(registry.state, viewer, this.watch) : []
+    this.#sight = { warnings, untilMs: clock.nowMs() + sightMs }
   }
 
   async #rights(): Promise<{ readonly viewer: Authorizer | undefined } | { readonly obstacle: string }> {
@@ -63,30 +89,29 @@ export class RunningWatch {
     }
   }
 
-  *#plan(timelines: readonly Timeline[], viewer: Authorizer | undefined): Steps<readonly Draft[]> {
+  *#plan(troubles: Troubles): Steps<readonly Draft[]> {
+    const { registry, ledger } = this.#parts
+    const announced = ledger.announced.where('watch', this.watch.name)
+    const standpoint = {
+      state: registry.state,
+      nowMs: registry.nowMs(),
+      filter: this.#filter,
+      viewer: this.#viewer,
+      announced,
+    }
+    const situation = yield* new Selection(standpoint).situation(troubles)
+    return yield* this.#planner.plan(situation, this.watch)
+  }
+
+  /** A receiver that forgets failures would resolve those that a silence leaves out. */
+  #reminders(): readonly Failure[] {
     const { registry, ledger } = this.#parts
     const { state } = registry
-    const nowMs = registry.nowMs()
-    const isVisible = ({ node, serviceName }: Timeline | Failure): boolean =>
-      !viewer || (seesNode(viewer, node) && seesService(viewer, serviceName))
-    const failing: Failure[] = []
-    for (const timeline of timelines) {
-      for (const failure of isVisible(timeline) ? failuresOf(state, timeline) : [])
-        if (this.#matches?.(filterRow(state, failure)) ?? true) failing.push(withShortOutput(failure))
-      yield
-    }
-    return yield* this.#planner.plan(
-      {
-        nowMs,
-        failing,
-        isSilenced: ({ node, serviceName: service }) =>
-          isSilenced(state, { node, service: '' }, nowMs) || isSilenced(state, { node: '', service }, nowMs),
-        announced: ledger.announced.where('watch', this.watch.name),
-        endingOf: (failure) =>
-          isVisible(failure) ? endingOf(state, failure) : { reason: 'excluded', since: 0 },
-      },
-      this.watch,
-    )
+    const forgets = formats[this.watch.format].repeatMs > 0
+    return ledger.announced
+      .where('watch', this.watch.name)
+      .filter((row) => forgets || !isUnderSilence(state, row, registry.nowMs()))
+      .map((row) => refreshed({ state, viewer: this.#viewer }, row))
   }
 
   /** Resolves with the limit that holds messages back, if any. Later passes find their changes again. */
@@ -97,7 +122,7 @@ export class RunningWatch {
     for (const { event, changes } of drafts) {
       if (this.#isStopped || !ledger.isCurrent()) break
       if (this.#isQueueFull()) break
-      const added = event === 'failure' ? changes.filter(({ previous }) => previous === '').length : 0
+      const added = event === 'recovery' ? 0 : changes.filter(({ previous }) => previous === '').length
       if (added > 0 && ledger.announced.where('watch', watch).length + added > limits.announced) {
         obstacle = `it can announce ${limits.announced} failures at a time; narrow its filter`
         continue

@@ -1,14 +1,17 @@
-/** Delivers the queue of one watch in order, and repeats each message until the receiver accepts it. */
+/** Delivers the queue of one watch in order. A message that the receiver keeps refusing does not hold up the next. */
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Meter } from '../../base/metrics.ts'
 import { pause } from '../../base/pause.ts'
+import { timeOfSeconds } from '../../consul-json/kv.ts'
 import type { Tools } from '../../ports/tools.ts'
-import type { Deliver } from './deliver.ts'
-import { formats } from './formats.ts'
+import { Undelivered, type Deliver } from './deliver.ts'
+import { formats, type Format } from './formats.ts'
 import type { LeaderRegistry, Ledger } from './ledger.ts'
-import { inPortions } from './planner.ts'
-import { changeOf, messageKey, type Message } from './records.ts'
+import { inMessages } from './planner.ts'
+import { changeOf, failureKey, messageKey, noticeOf, subjectKey } from './records.ts'
+import type { Failure, Outgoing, Queued } from './records.ts'
 import type { HealthWatch } from './settings.ts'
+import { titleOf } from './text.ts'
 
 export interface SenderParts extends Pick<Tools, 'clock' | 'log' | 'metrics'> {
   readonly registry: LeaderRegistry
@@ -16,30 +19,50 @@ export interface SenderParts extends Pick<Tools, 'clock' | 'log' | 'metrics'> {
   readonly deliver: Deliver
 }
 
+/** `unavailable` says nothing about the message. */
+type Outcome = 'accepted' | 'refused' | 'unavailable'
+
 const idleMs = 250
 const retryMs = { min: 1_000, max: 30_000 }
+/** After so many refusals, a message is shortened, and then the later ones are tried. */
+const refusalsMax = 3
 
 export class Sender {
   /** Why the last attempt failed, and how many have failed in a row. */
   error: { readonly reason: string; readonly attempts: number } | undefined
   /** By the wall clock. */
   deliveredAtMs: number | undefined
+  /** How many messages were skipped, and the last of them. */
+  skipped: { readonly count: number; readonly last: string; readonly atMs: number } | undefined
   readonly #watch: HealthWatch
+  readonly #format: Format
   readonly #parts: SenderParts
-  readonly #delivered: Meter
-  readonly #failed: Meter
+  readonly #remindersOf: () => readonly Failure[]
+  readonly #meters: Readonly<Record<'delivered' | 'failed' | 'skipped', Meter>>
   readonly #cancellation = new Cancellation()
-  /** The message that the receiver has accepted, while its removal from the queue is not committed. */
-  #acceptedId: string | undefined
+  /** By ID, the messages that are done with, while their removal from the queue is not committed. */
+  readonly #done = new Set<string>()
+  /** By ID, how often the receiver has refused a queued message. */
+  readonly #refusals = new Map<string, number>()
   #remindAtMs: number
+  #reminderRefusals = 0
+  #failedRounds = 0
+  #notBeforeMs = 0
 
-  constructor(watch: HealthWatch, parts: SenderParts) {
+  /** `remindersOf` returns the announced failures that a reminder lists. */
+  constructor(watch: HealthWatch, parts: SenderParts, remindersOf: () => readonly Failure[]) {
     this.#watch = watch
+    this.#format = formats[watch.format]
     this.#parts = parts
-    this.#delivered = parts.metrics.meter('notifications.delivered', { watch: watch.name })
-    this.#failed = parts.metrics.meter('notifications.failed', { watch: watch.name })
+    this.#remindersOf = remindersOf
+    const labels = { watch: watch.name }
+    this.#meters = {
+      delivered: parts.metrics.meter('notifications.delivered', labels),
+      failed: parts.metrics.meter('notifications.failed', labels),
+      skipped: parts.metrics.meter('notifications.skipped', labels),
+    }
     // A receiver that forgets failures must not wait another interval after each election.
-    this.#remindAtMs = parts.clock.nowMs() + (formats[watch.format].repeatMs > 0 ? 0 : watch.repeatMs)
+    this.#remindAtMs = parts.clock.nowMs() + (this.#format.repeatMs > 0 ? 0 : watch.repeatMs)
     void this.#run()
   }
 
@@ -51,78 +74,178 @@ export class Sender {
     return !this.#cancellation.cancelled && this.#parts.ledger.isCurrent()
   }
 
+  get #queue(): readonly Queued[] {
+    return this.#parts.ledger.queue.where('watch', this.#watch.name)
+  }
+
+  get #isReminderDue(): boolean {
+    return this.#watch.repeatMs > 0 && this.#parts.clock.nowMs() >= this.#remindAtMs
+  }
+
   async #run(): Promise<void> {
-    const { ledger, clock } = this.#parts
+    // The owner of `remindersOf` is still being constructed.
+    await Promise.resolve()
     while (this.#isActive) {
-      const [next] = ledger.queue.where('watch', this.#watch.name)
-      if (next) await this.#sendQueued(next, next.createIndex)
-      else if (this.#watch.repeatMs > 0 && clock.nowMs() >= this.#remindAtMs) await this.#remind()
+      const queue = this.#queue
+      const done = queue.filter(({ id }) => this.#done.has(id))
+      if (done.length > 0) await this.#dequeue(done)
+      else if (queue[0]) await this.#sendFirst(queue[0])
+      else if (this.#isReminderDue) await this.#remind(0)
       else await this.#pause(idleMs)
     }
   }
 
-  async #sendQueued(message: Message, index: number): Promise<void> {
-    if (this.#acceptedId !== message.id && !(await this.#attempt(message, index))) return this.#backOff()
-    this.#acceptedId = message.id
+  async #dequeue(messages: readonly Queued[]): Promise<void> {
     try {
-      await this.#parts.registry.write({ type: 'edit-notifications', dequeue: [messageKey(message)] })
-      await this.#pause(formats[this.#watch.format].pauseMs)
+      await this.#parts.registry.write({ type: 'edit-notifications', dequeue: messages.map(messageKey) })
+      for (const { id } of messages) for (const known of [this.#done, this.#refusals]) known.delete(id)
     } catch (error) {
       this.#parts.log.debug('could not record a delivery; retrying', { error: String(error) })
       await this.#pause(retryMs.min)
     }
   }
 
-  /** Runs while the queue is empty, so the receiver has seen exactly these failures, and gets each recovery afterwards. */
-  async #remind(): Promise<void> {
-    const { ledger, registry, clock } = this.#parts
-    const { name: watch, format, repeatMs } = this.#watch
-    const time = Math.floor(registry.nowMs() / 1_000)
-    const portions = inPortions(ledger.announced.where('watch', watch))
-    if (portions.length === 0) this.error = undefined
-    for (const rows of portions) {
-      const changes = rows.map((row) => changeOf(row))
-      const message = { watch, sequence: 0, id: registry.newId(), event: 'reminder', time, changes } as const
-      if (!(await this.#attempt(message, registry.state.applied))) return this.#backOff()
-      await this.#pause(formats[format].pauseMs)
-    }
-    this.#remindAtMs = clock.nowMs() + repeatMs
+  async #sendFirst(first: Queued): Promise<void> {
+    if (this.#isNeedless(first)) return void this.#done.add(first.id)
+    const isStuck = this.#countOf(first) + 1 >= refusalsMax
+    const outcome = await this.#offer(first, isStuck)
+    if (outcome === 'accepted') return void this.#done.add(first.id)
+    if (outcome === 'unavailable' || !isStuck) return this.#backOff()
+    const [later, ...others] = this.#queue
+      .filter((each) => each.id !== first.id && !this.#isNeedless(each))
+      .toSorted((a, b) => this.#countOf(a) - this.#countOf(b))
+    const probed = later && (await this.#offer(later, true))
+    if (later && probed === 'accepted') return this.#settleBefore(later)
+    // Without reminders, Alertmanager would resolve everything. An accepted one counts as a later message.
+    const end = (this.#queue.at(-1)?.sequence ?? 0) + 1
+    if (this.#isReminderDue && (await this.#remind(end)))
+      return this.#settleBefore({ id: '', sequence: end, changes: [] })
+    // A new message must not wait for a long pause behind each refused one.
+    const hasUntried = probed === 'refused' && others.some((each) => this.#countOf(each) === 0)
+    return hasUntried ? this.#pause(retryMs.min) : this.#backOff()
   }
 
-  /** Resolves with whether the receiver has accepted the message. */
-  async #attempt(message: Message, index: number): Promise<boolean> {
-    if (!this.#isActive) return false
-    const { registry, deliver, log } = this.#parts
+  /** The receiver may just have been repaired, so each earlier message gets a last attempt before it is skipped. */
+  async #settleBefore(accepted: Pick<Queued, 'id' | 'sequence' | 'changes'>): Promise<void> {
+    const keyOf = this.#format.isBySubject ? subjectKey : failureKey
+    const keys = new Set(accepted.changes.map(keyOf))
+    let isOutdated = false
+    for (const earlier of this.#queue.filter(({ sequence }) => sequence < accepted.sequence)) {
+      if (this.#isNeedless(earlier)) this.#done.add(earlier.id)
+      else {
+        const outcome = await this.#offer(earlier, true)
+        if (outcome === 'unavailable' || (outcome === 'refused' && !(await this.#skip(earlier))))
+          return this.#backOff()
+        this.#done.add(earlier.id)
+        isOutdated ||= outcome === 'accepted' && earlier.changes.some((each) => keys.has(keyOf(each)))
+      }
+    }
+    // Otherwise it comes again, so that the receiver's last word about each failure is the newest.
+    if (!isOutdated && accepted.id !== '') this.#done.add(accepted.id)
+  }
+
+  /** Resolves with false if the message must stay, because the receiver cannot be told. */
+  async #skip(message: Queued): Promise<boolean> {
+    const { registry, clock, log } = this.#parts
+    const { watch, id, time } = message
+    const reason = this.error?.reason ?? ''
+    const what = `"${titleOf(message, registry.datacenter)}" of ${timeOfSeconds(time)}`
+    const text = `The watch ${watch} has skipped ${what}. The web UI shows what fails now.`
+    const notice = noticeOf('skipped', { watch, id: `${id}-skipped`, nowMs: registry.nowMs(), text })
+    if ((await this.#attemptBoth(notice, true)) === 'unavailable') return false
+    this.skipped = { count: (this.skipped?.count ?? 0) + 1, last: `${what}: ${reason}`, atMs: clock.nowMs() }
+    this.#meters.skipped.add(1)
+    log.error('skipped a notification that the receiver refuses', { watch, id, message: what, reason })
+    return true
+  }
+
+  /** A receiver with one alert for each service or node learns only of the last recovery there. */
+  #isNeedless({ event, changes: [change], sequence }: Queued): boolean {
+    if (!this.#format.isBySubject || event !== 'recovery' || !change) return false
+    const subject = subjectKey(change)
+    const isSame = (each: Failure): boolean => subjectKey(each) === subject
+    return (
+      this.#parts.ledger.announced.where('watch', this.#watch.name).some(isSame) ||
+      this.#queue.some((later) => later.sequence > sequence && later.changes.some(isSame))
+    )
+  }
+
+  #countOf({ id }: Queued): number {
+    return this.#refusals.get(id) ?? 0
+  }
+
+  async #offer(message: Queued, mayShorten: boolean): Promise<Outcome> {
+    const outcome = await this.#attemptBoth(message, mayShorten)
+    if (outcome === 'refused') this.#refusals.set(message.id, this.#countOf(message) + 1)
+    return outcome
+  }
+
+  /**
+   * Resolves with whether the receiver has accepted a reminder. It yields to queued messages from the sequence `end` on, so
+   * the receiver gets each recovery after the last reminder of its failure.
+   */
+  async #remind(end: number): Promise<boolean> {
+    const { registry, clock } = this.#parts
+    const { name: watch, repeatMs } = this.#watch
+    const time = Math.floor(registry.nowMs() / 1_000)
+    const all = this.#remindersOf().map((row) => changeOf(row))
+    const isStuck = end > 0 || this.#reminderRefusals + 1 >= refusalsMax
+    let isAccepted = false
+    if (all.length === 0 && end === 0) this.error = undefined
+    for (const changes of inMessages(all, this.#format)) {
+      if (this.#queue.some(({ sequence }) => sequence >= end)) return isAccepted
+      const message = { watch, sequence: 0, id: registry.newId(), event: 'reminder', time, changes } as const
+      const outcome = await this.#attemptBoth(message, isStuck)
+      isAccepted ||= outcome === 'accepted'
+      if (outcome === 'refused') this.#reminderRefusals++
+      if (outcome === 'unavailable' || (outcome === 'refused' && !isStuck))
+        return this.#backOff().then(() => false)
+    }
+    this.#reminderRefusals = 0
+    this.#remindAtMs = clock.nowMs() + repeatMs
+    return isAccepted
+  }
+
+  async #attemptBoth(message: Outgoing | Queued, mayShorten: boolean): Promise<Outcome> {
+    const outcome = await this.#attempt(message, false)
+    return outcome === 'refused' && mayShorten ? this.#attempt(message, true) : outcome
+  }
+
+  /** Begins with the pause that the receiver needs. */
+  async #attempt(message: Outgoing | Queued, isShort: boolean): Promise<Outcome> {
+    const { registry, deliver, log, clock } = this.#parts
+    if (this.#notBeforeMs > clock.nowMs()) await this.#pause(this.#notBeforeMs - clock.nowMs())
+    if (!this.#isActive) return 'unavailable'
     const { watch, id, event } = message
     const aborting = new AbortController()
     const forget = this.#cancellation.onCancel(() => aborting.abort())
+    const index = 'createIndex' in message ? message.createIndex : registry.state.applied
     try {
-      const attempt = {
-        datacenter: registry.datacenter,
-        nowMs: registry.nowMs(),
-        index,
-        signal: aborting.signal,
-      }
-      await deliver(this.#watch, message, attempt)
-      this.#delivered.add(1)
-      const facts = { watch, id, event, checks: message.changes.length }
+      const attempt = { datacenter: registry.datacenter, nowMs: registry.nowMs(), index, isShort }
+      await deliver(this.#watch, message, { ...attempt, signal: aborting.signal })
+      this.#meters.delivered.add(1)
+      const facts = { watch, id, event, checks: message.changes.length, ...(isShort && { shortened: true }) }
       log[event === 'reminder' ? 'debug' : 'info']('delivered a notification', facts)
       this.error = undefined
+      this.#failedRounds = 0
       this.deliveredAtMs = registry.nowMs()
-      return true
+      return 'accepted'
     } catch (error) {
-      if (this.#cancellation.cancelled) return false
+      if (this.#cancellation.cancelled) return 'unavailable'
       this.error = { reason: (error as Error).message, attempts: (this.error?.attempts ?? 0) + 1 }
-      this.#failed.add(1)
+      this.#meters.failed.add(1)
       log.warn('could not deliver a notification; retrying', { watch, id, ...this.error })
-      return false
+      if (!(error instanceof Undelivered)) return 'unavailable'
+      this.#notBeforeMs = clock.nowMs() + error.retryAfterMs
+      return error.isRefusal ? 'refused' : 'unavailable'
     } finally {
+      this.#notBeforeMs = Math.max(this.#notBeforeMs, clock.nowMs() + this.#format.pauseMs)
       forget()
     }
   }
 
   #backOff(): Promise<void> {
-    return this.#pause(Math.min(retryMs.max, retryMs.min * 2 ** ((this.error?.attempts ?? 1) - 1)))
+    return this.#pause(Math.min(retryMs.max, retryMs.min * 2 ** this.#failedRounds++))
   }
 
   #pause(delayMs: number): Promise<void> {

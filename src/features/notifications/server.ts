@@ -1,9 +1,12 @@
 /** What servers do for notifications. The leader loads the notifier only if it has a watch, or the records of one. */
+import type { Call } from '../../api/call.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { jsonReply } from '../../api/replies.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
+import { failure } from '../../base/failure.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { GossipPool } from '../../gossip/index.ts'
+import type { ApiReply } from '../../ports/request.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { differences, publishWatches } from './agreement.ts'
 import type { Notifier, NotifierParts, WatchStatus } from './notifier.ts'
@@ -13,10 +16,26 @@ import { expireSilences } from './silences/expiry.ts'
 import * as silences from './silences/handlers.ts'
 import { announcedTable, queueTable } from './tables.ts'
 
-export const notificationHandlers =
-  (status: () => readonly WatchStatus[]): Handlers<RegistryContext> =>
-  (core) =>
-    bindFeatureRoutes(notificationRoutes, { ...silences, readStatus: () => jsonReply(status()) }, core)
+/** `running` returns undefined while this server has no watch. */
+export function notificationHandlers(
+  running: () => Pick<Notifier, 'status' | 'test'> | undefined,
+): Handlers<RegistryContext> {
+  const status = (): readonly WatchStatus[] => running()?.status() ?? []
+  async function test(_context: RegistryContext, { query }: Call): Promise<ApiReply> {
+    const name = query.first('name') ?? ''
+    const trials = (await running()?.test(name)) ?? []
+    if (trials.length > 0) return jsonReply(trials)
+    const names = status().map(({ Name }) => Name)
+    throw failure('api.not-found', {
+      reason:
+        names.length > 0
+          ? `the leader has no watch ${JSON.stringify(name)}; it has ${names.join(', ')}`
+          : 'the leader has no watch of the type health_changes; add one on all servers, and reload each of them',
+    })
+  }
+  const api = { ...silences, readStatus: (): ApiReply => jsonReply(status()), test }
+  return (core) => bindFeatureRoutes(notificationRoutes, api, core)
+}
 
 export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   const { registry, tools, conditions } = server
@@ -37,7 +56,7 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   tools.metrics.gauge('notifications.queued', () => notifier && queued())
   conditions.add(() => [...(notifier?.conditions() ?? []), ...(pool ? differences(pool) : [])])
   return {
-    handlers: notificationHandlers(() => notifier?.status() ?? []),
+    handlers: notificationHandlers(() => notifier),
     whileServer(cluster) {
       pool = cluster.pool
       publishWatches(pool, watches)

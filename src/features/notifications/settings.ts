@@ -1,15 +1,12 @@
 /** Reads the watches of the type `health_changes`. */
-import { compile, Unfit } from '../../api/filter/compile.ts'
-import type { Field, Fields } from '../../api/filter/fields.ts'
-import { unlimited } from '../../base/budget.ts'
-import { parse } from '../../api/filter/parse.ts'
 import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
 import { featureSettings } from '../../config/feature-settings.ts'
 import { server } from '../../config/node.ts'
 import type { Resolver } from '../../config/resolver.ts'
-import { rule } from '../../config/setting.ts'
+import { rule, setting } from '../../config/setting.ts'
 import { isObject, type Block } from '../../config/values.ts'
 import { handlerOf, refuseUnknownFields, text, watches, type WatchHandler } from '../../config/watches.ts'
+import { compileFilter } from './filter.ts'
 import { formats, type FormatName } from './formats.ts'
 import { checkJson, parseTemplate, type Template } from './template.ts'
 import { exampleViews } from './view.ts'
@@ -25,7 +22,11 @@ export interface HealthWatch {
   readonly repeatMs: number
   readonly format: FormatName
   readonly template: Template | undefined
-  /** The key for the signatures of DingTalk and Feishu. */
+  /** For the title and the text together. */
+  readonly textBytesMax: number
+  /** Of the web UI, with a slash at the end; or empty. */
+  readonly uiUrl: string
+  /** The key for the signatures of DingTalk and Feishu, or the integration key of PagerDuty. */
   readonly secret: string | undefined
   readonly token: string | undefined
   readonly handler: WatchHandler
@@ -34,33 +35,23 @@ export interface HealthWatch {
 const type = 'health_changes'
 const watchesMax = 16
 const dayMs = 86_400_000
+const textBytes = { min: 200, max: 100_000 }
 
-const ownFields = ['name', 'filter', 'for', 'recovery_for', 'repeat', 'format', 'template', 'secret']
+const ownFields = [
+  'name',
+  'filter',
+  'for',
+  'recovery_for',
+  'repeat',
+  'format',
+  'template',
+  'secret',
+  'max_length',
+]
 const commonFields = ['type', 'token', 'args', 'handler', 'handler_type', 'http_handler_config']
 
-const word: Field = { kind: 'text' }
-const labels: Field = { kind: 'dictionary', each: word }
-const filterFields: Fields = {
-  Node: word,
-  NodeMeta: labels,
-  ServiceID: word,
-  ServiceName: word,
-  ServiceTags: { kind: 'texts' },
-  ServiceMeta: labels,
-  CheckID: word,
-  CheckName: word,
-  Inherited: { kind: 'flag' },
-  Status: word,
-  Output: word,
-}
-
-export const compileFilter = (filter: string): ((row: object) => boolean) => {
-  const test = compile(parse(filter), filterFields)
-  return (row) => test(row, unlimited)
-}
-
 /** Throws an error with a message if the watch is invalid. */
-export function readHealthWatch(json: Block): HealthWatch {
+export function readHealthWatch(json: Block, uiUrl = ''): HealthWatch {
   refuseUnknownFields(json, [...ownFields, ...commonFields])
   const name = text(json, 'name') ?? 'default'
   if (!/^[\w.-]{1,64}$/.test(name))
@@ -69,13 +60,9 @@ export function readHealthWatch(json: Block): HealthWatch {
     )
   const format = formatOf(json)
   const handler = handlerOf(json)
-  const secret = text(json, 'secret')
-  if (secret !== undefined && (handler.kind !== 'http' || !['dingtalk', 'feishu'].includes(format)))
-    throw new Error(
-      'secret: only HTTP handlers with the format dingtalk or feishu sign their messages; remove it',
-    )
+  const secret = secretOf(json, format, handler)
   const filter = text(json, 'filter')
-  if (filter !== undefined) inField('filter', () => checkFilter(filter))
+  if (filter !== undefined) inField('filter', () => compileFilter(filter))
   const source = text(json, 'template') ?? formats[format].template
   const forMs = durationOf(json, 'for') ?? 30_000
   return {
@@ -86,21 +73,33 @@ export function readHealthWatch(json: Block): HealthWatch {
     repeatMs: repeatOf(json, format),
     format,
     template: source === undefined ? undefined : inField('template', () => templateOf(source, format)),
+    textBytesMax: lengthOf(json, format),
+    uiUrl,
     secret,
     token: text(json, 'token'),
     handler,
   }
 }
 
-function checkFilter(filter: string): void {
-  try {
-    compileFilter(filter)
-  } catch (error) {
-    if (!(error instanceof Unfit)) throw error
-    throw new Error(`${error.message}; the selectors are ${Object.keys(filterFields).join(', ')}`, {
-      cause: error,
-    })
-  }
+function secretOf(json: Block, format: FormatName, handler: WatchHandler): string | undefined {
+  const secret = text(json, 'secret')
+  const isHttp = handler.kind === 'http'
+  if (secret !== undefined && (!isHttp || !['dingtalk', 'feishu', 'pagerduty'].includes(format)))
+    throw new Error(
+      'secret: only HTTP handlers with the format dingtalk, feishu or pagerduty use one; remove it',
+    )
+  if (secret === undefined && isHttp && format === 'pagerduty')
+    throw new Error('secret: the format pagerduty needs the integration key of an Events API v2 integration')
+  return secret
+}
+
+function lengthOf(json: Block, format: FormatName): number {
+  const given = json['max_length'] ?? formats[format].textBytesMax
+  const { min, max } = textBytes
+  if (typeof given === 'number' && Number.isInteger(given) && given >= min && given <= max) return given
+  throw new Error(
+    `max_length: expected a number of bytes from ${min} to ${max}, got ${JSON.stringify(given)}`,
+  )
 }
 
 function formatOf(json: Block): FormatName {
@@ -130,6 +129,8 @@ function templateOf(source: string, format: FormatName): Template {
   const bodies = views.map((view) => checkJson(template, view))
   if (format === 'feishu' && !bodies.every(isObject))
     throw new Error('Feishu expects an object, as { "msg_type": … }')
+  if (format === 'pagerduty' && !bodies.every(isObject))
+    throw new Error('PagerDuty expects an object, as { "event_action": … }')
   return template
 }
 
@@ -141,16 +142,35 @@ function inField<T>(name: string, read: () => T): T {
   }
 }
 
+const uiUrl = setting('ui_config.external_url', {
+  kind: 'text',
+  help: 'Where people open the web UI, for the links in notifications',
+  example: '"https://registry.example.com/ui/"',
+  reloads: true,
+  convert(given, { problems }) {
+    if (!given) return ''
+    const url = URL.parse(given)
+    if (url && /^https?:$/.test(url.protocol) && !url.search && !url.hash && !url.username && !url.password)
+      return url.origin + (url.pathname === '/' ? '/ui/' : url.pathname.replace(/\/?$/, '/'))
+    problems.push(
+      'ui_config.external_url: expected an http or https URL without login, query and fragment, such as "https://registry.example.com/ui/"',
+    )
+    return ''
+  },
+})
+
 function readHealthWatches(resolver: Resolver): readonly HealthWatch[] {
   const { problems, warnings } = resolver
   const blocks = resolver.given(watches)?.filter((block) => block['type'] === type) ?? []
   const byName = new Map<string, HealthWatch>()
   for (const block of blocks) {
     try {
-      const watch = readHealthWatch(block)
+      const watch = readHealthWatch(block, resolver.get(uiUrl))
       if (byName.has(watch.name))
         throw new Error(`two watches have the name ${watch.name}; give each its own name`)
       byName.set(watch.name, watch)
+      for (const mistake of compileFilter(watch.filter).mistakes)
+        warnings.push(`the watch ${watch.name}: ${mistake}`)
     } catch (error) {
       const label = JSON.stringify({ type, name: block['name'] })
       problems.push(`Failed to parse watch (${label}): ${(error as Error).message}`)
@@ -169,5 +189,5 @@ export const notificationSettings = featureSettings({
   name: 'notifications',
   title: 'Notifications',
   watchTypes: [type],
-  fields: { watches: rule({}, (_, resolver) => readHealthWatches(resolver), { reloads: true }) },
+  fields: { uiUrl, watches: rule({}, (_, resolver) => readHealthWatches(resolver), { reloads: true }) },
 })

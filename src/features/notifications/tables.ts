@@ -1,6 +1,21 @@
 /** What each watch has announced, and what it must still deliver. Pure. */
-import { table, type CommandDeclaration, type Table, type Unstamped } from '../../state/schema/table.ts'
-import { announced, announcedKey, failureOf, messageKey, queued } from './records.ts'
+import {
+  table,
+  type CommandDeclaration,
+  type StateWriter,
+  type Table,
+  type Unstamped,
+} from '../../state/schema/table.ts'
+import {
+  announced,
+  announcedKey,
+  factsLevel,
+  failureOf,
+  messageKey,
+  ownerKey,
+  queued,
+  wholeChecks,
+} from './records.ts'
 import type { Announced, Message, Queued } from './records.ts'
 import { silenceTable } from './silences/table.ts'
 
@@ -49,9 +64,22 @@ const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
       if (isRecovery) rows.delete(announcedKey(failure), index)
       else rows.put(failure, index)
     }
+    if (isRecovery) noteHealth(message, state, index)
     state.rows(queueTable).put(message, index)
     return { done: true }
   },
+}
+
+/** The failures that remain after a recovery no longer stand for an outage, so the next outage is news again. */
+function noteHealth({ watch, changes }: Message, state: StateWriter, index: number): void {
+  const told = new Map(changes.flatMap((each) => (each.facts?.healthy ? [[ownerKey(each), each.facts]] : [])))
+  const rows = state.rows(announcedTable)
+  for (const row of told.size > 0 ? rows.where('watch', watch) : []) {
+    const now = told.get(ownerKey(row))
+    if (!now || row.facts?.healthy !== 0) continue
+    const facts = { ...row.facts, state: now.state, healthy: now.healthy, instances: now.instances }
+    rows.put({ watch, ...failureOf(row), facts }, index)
+  }
 }
 
 const editNotifications: CommandDeclaration<EditNotificationsCommand> = {
@@ -83,6 +111,8 @@ export const announcedTable: Table<Announced, never, 'watch'> = table<Announced,
   record: announced,
   key: announcedKey,
   snapshotKind: 90,
+  levelOf: ({ node, checkId }) => (node === '' || checkId === wholeChecks.flapping.id ? factsLevel : level),
+  dispensable: { facts: factsLevel },
   decodedAs: 'AnnouncedFailure',
 })
 
@@ -92,6 +122,7 @@ export const queueTable: Table<Queued, never, 'watch'> = table<Queued, never, 'w
   record: queued,
   key: messageKey,
   snapshotKind: 91,
+  levelOf: ({ changes }) => (changes.some(({ facts }) => facts) ? factsLevel : level),
   decodedAs: 'QueuedNotification',
 })
 

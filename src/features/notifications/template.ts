@@ -4,7 +4,22 @@ import { parseJson, placeAt } from '../../base/text.ts'
 
 /** The variables of a template. The rows of a list also see the variables around it. */
 export interface View {
-  readonly [name: string]: string | number | boolean | readonly View[]
+  readonly [name: string]: string | number | boolean | readonly View[] | readonly string[] | Labels
+}
+
+type Labels = Readonly<Record<string, string>>
+
+const isList = (value: View[string] | undefined): value is readonly View[] | readonly string[] =>
+  Array.isArray(value)
+
+/** Texts in a list become one text, and `ServiceMeta.team` is one of the labels. Undefined for an unknown variable. */
+function valueIn(view: View, name: string): View[string] | undefined {
+  const [variable = '', key] = name.split(/\.(.+)/s)
+  const value = Object.hasOwn(view, variable) ? view[variable] : undefined
+  if (key === undefined)
+    return isList(value) && typeof value[0] === 'string' ? (value as string[]).join() : value
+  if (typeof value !== 'object' || isList(value)) return undefined
+  return Object.hasOwn(value, key) ? value[key] : ''
 }
 
 type Part =
@@ -70,16 +85,17 @@ function takeTag(tag: string, { open, section, at, isInString, fail }: Position)
     return void open.pop()
   }
   const { scope } = section
-  if (!Object.hasOwn(scope, name)) {
+  const value = valueIn(scope, name)
+  if (value === undefined) {
     const meant = nearest(name, Object.keys(scope))
     fail(
       `unknown variable ${tag}; ${meant ? `did you mean ${meant}?` : `known here are ${Object.keys(scope).join(', ')}`}`,
     )
   }
-  const value = scope[name]
+  if (typeof value === 'object' && !isList(value)) fail(`${name} has keys; write one as {{${name}.team}}`)
   if (kind === '#' || kind === '^') {
     if (open.length > depthMax) fail(`sections can be nested ${depthMax} deep`)
-    const row = kind === '#' && typeof value === 'object' ? value[0] : undefined
+    const row = kind === '#' && isList(value) ? (value[0] as View) : undefined
     // The size of the body would grow with a power of the number of rows.
     if (row && open.some((outer) => outer.name === name)) fail(`${tag} cannot stand inside itself`)
     const parts: Part[] = []
@@ -95,12 +111,13 @@ function takeTag(tag: string, { open, section, at, isInString, fail }: Position)
 export function render(template: Template, view: View, escape: (text: string) => string): string {
   const renderPart = (part: Part): string => {
     if (typeof part === 'string') return part
-    const value = view[part.name]
+    const found = valueIn(view, part.name)
+    const value = isList(found) && found.length === 0 ? '' : found
     if (part.kind === 'value')
       return typeof value === 'string'
         ? JSON.stringify(escape(value.toWellFormed())).slice(1, -1)
         : JSON.stringify(value)
-    const rows = typeof value === 'object' ? value : value ? [{}] : []
+    const rows = isList(value) ? (value as readonly View[]) : value ? [{}] : []
     if (part.kind === '^') return rows.length === 0 ? render(part.parts, view, escape) : ''
     return rows.map((row) => render(part.parts, { ...view, ...row }, escape)).join('')
   }

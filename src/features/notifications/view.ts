@@ -1,114 +1,121 @@
-/** A message as receivers and templates see it. Pure. */
-import { printable } from '../../base/syntax/printable.ts'
+/** A message as receivers and templates see it. */
+import { hash } from 'node:crypto'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
-import { causeOf, changeOf, isOfNode, type Change, type Failure, type Message } from './records.ts'
+import { changeOf, isOfNode, serviceOf, subjectKey } from './records.ts'
+import type { Change, Facts, Failure, Message, Outgoing } from './records.ts'
 import type { View } from './template.ts'
+import { byService, fitted, summaryOf, textOf, titleOf, worstOf, type Room } from './text.ts'
 
 export interface Delivery {
   readonly datacenter: string
   /** In seconds since 1970. A receiver such as Alertmanager may drop a failure that it has not heard of again by then. */
   readonly validUntil: number
+  /** Of the web UI, with a slash at the end; or empty. */
+  readonly uiUrl: string
+  /** For the title, a line break and the text. */
+  readonly room: Room
+  /** Leaves out what checks and registrations say, because the receiver has refused that. */
+  readonly isShort: boolean
 }
 
-const linesMax = 12
-const namesMax = 8
-const lineLengthMax = 400
+const shortBytesMax = 500
 
-export function viewOf(message: Message, { datacenter, validUntil }: Delivery): View {
+export function viewOf(whole: Outgoing, delivery: Delivery): View {
+  const { datacenter, isShort } = delivery
+  const message = isShort ? { ...whole, changes: whole.changes.map(withoutDetails) } : whole
   const { id, watch, event, time, changes } = message
-  const isRecovery = event === 'recovery'
-  const status = changes.some((each) => each.status === 'critical') ? 'critical' : 'warning'
-  const label = { failure: status, reminder: `still ${status}`, recovery: 'resolved' }[event].toUpperCase()
+  const links = new Set(changes.map((change) => linkOf(change, delivery)))
+  const link = links.size === 1 ? [...links].join() : pageLink('', delivery)
+  const status = worstOf(changes)
+  const subject = changes[0] ? subjectKey(changes[0]) : ''
   return {
     ID: id,
     Watch: watch,
     Datacenter: datacenter,
     Event: event,
-    IsRecovery: isRecovery,
+    IsRecovery: event === 'recovery',
     Time: timeOfSeconds(time),
     Status: status,
-    Title: oneLine(`[${label}] ${datacenter}: ${subjectOf(changes)}`),
-    Text: textOf(changes),
+    ...wordsOf(message, link, delivery),
+    Link: link,
+    Shortened: isShort,
+    DedupKey: hash('sha256', JSON.stringify([datacenter, watch, subject, status])).slice(0, 32),
     Count: changes.length,
+    Services: byService(changes).map(({ name, facts }, at, all) => ({
+      Name: name,
+      State: facts?.state ?? '',
+      Healthy: facts?.healthy ?? 0,
+      Instances: facts?.instances ?? 0,
+      Link: pageLink(`services/${segment(name)}`, delivery),
+      Last: at === all.length - 1,
+    })),
     Checks: changes.map((change, at) => ({
-      Node: change.node,
-      ServiceID: change.serviceId,
-      ServiceName: change.serviceName,
-      CheckID: change.checkId,
-      CheckName: change.checkName,
-      Inherited: change.isInherited,
-      Status: change.status,
-      Previous: change.previous,
-      Reason: change.reason,
-      Output: change.output,
-      Summary: oneLine(summaryOf(change)),
+      ...rowOf(change),
+      Link: linkOf(change, delivery),
       // The clock of an earlier leader may have been ahead.
       Since: timeOfSeconds(Math.min(change.since, time)),
-      EndsAt: timeOfSeconds(isRecovery ? time : validUntil),
+      EndsAt: timeOfSeconds(event === 'recovery' ? time : delivery.validUntil),
       Last: at === changes.length - 1,
     })),
   }
 }
 
-const distinct = (names: readonly string[]): string[] => [...new Set(names)].filter((name) => name !== '')
-
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
-
-function subjectOf(changes: readonly Change[]): string {
-  const [first] = changes
-  const nodes = distinct(changes.map(({ node }) => node))
-  const services = distinct(changes.map(({ serviceName }) => serviceName))
-  const where = nodes.length === 1 ? `node ${nodes[0]}` : `${nodes.length} nodes`
-  const affected = services.length > 0 ? `, with ${counted(services.length, 'service')}` : ''
-  if (!first || new Set(changes.map(causeOf)).size > 1) return `several checks on ${where}${affected}`
-  if (!isOfNode(first))
-    return `check "${first.checkName}" of ${first.serviceName} on ${counted(changes.length, 'instance')}`
-  return first.checkId === 'serfHealth'
-    ? where + affected
-    : `check "${first.checkName}" on ${where}${affected}`
+/** Metadata stays, because receivers route by it. */
+function withoutDetails(change: Change): Change {
+  const { facts } = change
+  return { ...change, output: '', ...(facts && { facts: { ...facts, notes: '' } }) }
 }
 
-const endings = {
-  passing: 'passes again',
-  deregistered: 'was deregistered',
-  maintenance: 'is in maintenance',
-  excluded: 'no longer matches this watch',
-} as const
-
-function summaryOf({ node, serviceId, checkName, status, reason }: Change): string {
-  const subject = serviceId === '' ? node : `${serviceId} on ${node}`
-  return `${subject}: check "${checkName}" ${reason === '' ? `is ${status}` : endings[reason]}`
+function wordsOf(message: Outgoing, link: string, { datacenter, room, isShort }: Delivery): View {
+  const { bytesOf } = room
+  const bytesMax = isShort ? Math.min(room.bytesMax, shortBytesMax) : room.bytesMax
+  const title = fitted(titleOf(message, datacenter), { bytesOf, bytesMax: bytesMax / 2 })
+  const lastLines = [isShort ? '(shortened)' : '', bytesOf(link) < bytesMax / 3 ? link : '']
+  const end = lastLines.map((line) => (line === '' ? '' : `\n${line}`)).join('')
+  const text = textOf(message, { bytesOf, bytesMax: bytesMax - bytesOf(`${title}\n${end}`) })
+  return { Title: title, Text: text + end, Lines: text.split('\n').map((line) => ({ Line: line })) }
 }
 
-/** One line for each check. The check of a node names the services that it affects. */
-function textOf(changes: readonly Change[]): string {
-  const groups = [
-    ...Map.groupBy(changes, (each) =>
-      isOfNode(each) ? JSON.stringify([each.node, each.checkId, each.reason]) : each,
-    ).values(),
-  ]
-  const lines = groups.slice(0, linesMax).map((group) => {
-    const first = group[0] as Change
-    const services = isOfNode(first) ? distinct(group.map(({ serviceName }) => serviceName)) : []
-    const more = services.length > namesMax ? ` and ${services.length - namesMax} more` : ''
-    const affected =
-      services.length > 0 ? ` (services: ${services.slice(0, namesMax).join(', ')}${more})` : ''
-    const summary = summaryOf(isOfNode(first) ? { ...first, serviceId: '' } : first) + affected
-    return oneLine(first.output === '' ? summary : `${summary}: ${first.output}`)
-  })
-  if (groups.length > linesMax) lines.push(`… and ${groups.length - linesMax} more`)
-  return lines.join('\n')
+function rowOf(change: Change): View {
+  const { facts } = change
+  return {
+    Node: change.node,
+    ServiceID: change.serviceId,
+    ServiceName: change.serviceName,
+    CheckID: change.checkId,
+    CheckName: change.checkName,
+    Inherited: change.isInherited,
+    Status: change.status,
+    Previous: change.previous,
+    Reason: change.reason,
+    Output: change.output,
+    Summary: summaryOf(change),
+    Service: serviceOf(change),
+    ServiceState: facts?.state ?? '',
+    Healthy: facts?.healthy ?? 0,
+    Instances: facts?.instances ?? 0,
+    Notes: facts?.notes ?? '',
+    ServiceTags: facts?.tags ?? [],
+    ServiceMeta: facts?.meta ?? {},
+    NodeMeta: facts?.nodeMeta ?? {},
+  }
 }
 
-/** Keeps the output of a check from posing as further lines of the message. */
-export function oneLine(text: string): string {
-  const line = printable(text.replaceAll(/\s+/g, ' ').trim())
-  return line.length > lineLengthMax ? `${line.slice(0, lineLengthMax - 1)}…` : line
+const segment = (name: string): string => encodeURIComponent(name.toWellFormed())
+
+const pageLink = (path: string, { uiUrl, datacenter }: Delivery): string =>
+  uiUrl === '' ? '' : `${uiUrl}${path}?dc=${segment(datacenter)}`
+
+function linkOf(change: Change, delivery: Delivery): string {
+  if (isOfNode(change)) return pageLink(`nodes/${segment(change.node)}`, delivery)
+  return pageLink(change.serviceName === '' ? '' : `services/${segment(serviceOf(change))}`, delivery)
 }
 
 /** One view for each shape that a message can have. The settings try templates with them. */
 export function exampleViews(): readonly [View, ...View[]] {
-  const failure: Failure = {
+  const health = { service: 'shop', state: 'degraded', healthy: 1, instances: 2 }
+  const facts: Facts = { ...health, notes: 'runbook', tags: ['v1'], meta: {}, nodeMeta: {} }
+  const bare: Failure = {
     node: 'host-1',
     serviceId: 'shop-1',
     serviceName: 'shop',
@@ -119,16 +126,20 @@ export function exampleViews(): readonly [View, ...View[]] {
     since: 0,
     output: 'timeout',
   }
-  const ofNode = { ...failure, serviceId: '', serviceName: '', output: '' }
-  const several = [changeOf(ofNode), changeOf({ ...failure, isInherited: true }, { previous: 'warning' })]
-  const view = (event: Message['event'], changes: readonly Change[]): View =>
+  const failure = { ...bare, facts }
+  const ofNode = { ...bare, serviceId: '', serviceName: '', output: '' }
+  const inherited = { ...bare, serviceName: 'cart', isInherited: true }
+  const several = [changeOf(ofNode), changeOf(inherited, { previous: 'warning' })]
+  const room = { bytesMax: 1_000, bytesOf: (text: string): number => text.length }
+  const view = (event: Message['event'], changes: readonly Change[], uiUrl = ''): View =>
     viewOf(
       { watch: 'default', sequence: 1, id: 'id', event, time: 0, changes },
-      { datacenter: 'dc1', validUntil: 0 },
+      { datacenter: 'dc1', validUntil: 0, uiUrl, room, isShort: false },
     )
   return [
-    view('failure', [changeOf(failure)]),
+    view('failure', [changeOf(failure)], 'http://localhost/ui/'),
     view('failure', several),
+    view('failure', [changeOf(failure), ...several]),
     view('recovery', [changeOf(failure, { reason: 'passing' })]),
     view(
       'recovery',

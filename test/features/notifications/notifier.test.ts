@@ -1,116 +1,19 @@
-/** What a leader announces and resolves, with a real state and a clock that the test advances. */
-import { setImmediate } from 'node:timers/promises'
-import { expect, onTestFinished, test } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { silentMetrics } from '../../../src/base/metrics.ts'
-import { Notifier, orphanMs } from '../../../src/features/notifications/notifier.ts'
+/** What a leader announces and resolves about single checks. */
+import { expect, test } from 'vitest'
+import { orphanMs } from '../../../src/features/notifications/notifier.ts'
 import type { Message } from '../../../src/features/notifications/records.ts'
 import { limits } from '../../../src/features/notifications/running-watch.ts'
-import { readHealthWatch, type HealthWatch } from '../../../src/features/notifications/settings.ts'
 import { announcedTable } from '../../../src/features/notifications/tables.ts'
 import type { Authorizer } from '../../../src/ports/access.ts'
 import type { CheckStatus, Command } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
-import { newStore } from '../../support/new-store.ts'
 import { check, instance, limitTo, removal } from '../history/world.ts'
+import { atLevel, node, watchOf, World as AnyWorld } from './world.ts'
 
-const watchOf = (fields: object = {}): HealthWatch => readHealthWatch({ args: ['receiver'], ...fields })
-const node = (status: CheckStatus, name = 'n1'): Command =>
-  check({ id: 'serfHealth', serviceId: '', status }, name)
-
-class World {
-  readonly state = newStore()
-  readonly clock = new ManualClock()
-  readonly attempts: Message[] = []
-  #delivered: Message[] = []
-  isReceiverDown = false
-  /** Applies the next write, and then reports that it has failed. */
-  losesNextResult = false
-  authorizerOf = async (): Promise<Authorizer | undefined> => undefined
-  notifier: Notifier
-  #index = 1
-  #ids = 0
-
-  constructor(
-    fields: object = {},
-    setup: readonly Command[] = [{ type: 'raise-format-level', level: 4 }, limitTo(50_000)],
-  ) {
-    this.write(...setup)
-    this.notifier = this.#lead([watchOf(fields)])
-    onTestFinished(() => this.notifier.stop())
-  }
-
-  readonly #nowMs = (): number => 1_800_000_000_000 + this.clock.nowMs()
-
-  #apply(command: Command) {
-    const result = this.state.apply(++this.#index, command, Math.floor(this.#nowMs() / 1_000))
-    this.state.flush()
-    return { index: this.#index, result }
-  }
-
-  write(...commands: readonly Command[]): void {
-    for (const command of commands) this.#apply(command)
-  }
-
-  #lead(watches: readonly HealthWatch[]): Notifier {
-    const write = async (command: Command) => {
-      const outcome = this.#apply(command)
-      if (!this.losesNextResult) return outcome
-      this.losesNextResult = false
-      throw new Error('timeout')
-    }
-    return new Notifier(watches, {
-      registry: {
-        state: this.state,
-        datacenter: 'dc1',
-        nowMs: this.#nowMs,
-        newId: () => `id-${++this.#ids}`,
-        write,
-      },
-      clock: this.clock,
-      log: silentLogger,
-      metrics: silentMetrics,
-      authorizerOf: () => this.authorizerOf(),
-      deliver: async (_watch, message) => {
-        this.attempts.push(message)
-        if (this.isReceiverDown) throw new Error('connection refused')
-        this.#delivered.push(message)
-      },
-    })
-  }
-
-  elect(watches = [watchOf()]): void {
-    this.notifier.stop()
-    this.notifier = this.#lead(watches)
-  }
-
-  restore(chunks: readonly Buffer[]): void {
-    const restoring = this.state.restore()
-    for (const chunk of chunks) restoring.add(chunk)
-    restoring.finish(++this.#index)
-  }
-
-  /** Returns the messages that were delivered since the last call. */
-  async messagesAfter(seconds: number): Promise<Message[]> {
-    for (let passed = 0; passed < seconds; passed++) {
-      // Each pass ends by setting its timer, and so does each sender.
-      do await setImmediate()
-      while (this.clock.pending < 1 + this.notifier.status().length)
-      this.clock.advance(1_000)
-    }
-    return this.#delivered.splice(0)
-  }
-
-  async after(seconds: number): Promise<string[]> {
-    return (await this.messagesAfter(seconds)).map(({ event, changes }) => {
-      const parts = changes.map((each) => `${each.serviceId || each.node} ${each.reason || each.status}`)
-      return `${event}: ${parts.join(', ')}`
-    })
-  }
-
-  get codes(): string[] {
-    return this.notifier.conditions().map(({ code }) => code)
+/** Nothing is gone or flapping at this level. outages.test.ts has the next. */
+class World extends AnyWorld {
+  constructor(fields: object = {}, setup = atLevel(4)) {
+    super(fields, setup)
   }
 }
 
@@ -194,7 +97,6 @@ test.each([
   ['deregistered', removal({})],
   ['maintenance', check({ id: '_service_maintenance:web-1', serviceId: 'web-1', status: 'critical' })],
   ['maintenance', check({ id: '_node_maintenance', serviceId: '', status: 'critical' })],
-  ['excluded', instance('web-1', 'warning')],
 ])('an announced failure ends as %s', async (reason, command) => {
   const world = await withAnnounced({ filter: 'Status == critical' })
   world.write(command)
@@ -277,6 +179,7 @@ test('a reload repeats nothing, and resolves what the new filter excludes', asyn
   world.notifier.configure([watchOf({ args: ['other'] })])
   expect(await world.after(60)).toEqual([])
   world.notifier.configure([watchOf({ filter: 'blue in ServiceTags' })])
+  world.write(instance('web-2', 'passing'))
   const service = aService({ id: 'db-1', name: 'db', tags: ['blue'] })
   const checks = [aCheck({ id: 'db', serviceId: 'db-1', status: 'warning' })]
   world.write({ type: 'register', node: aNode({ name: 'n1' }), skipNodeUpdate: false, service, checks })

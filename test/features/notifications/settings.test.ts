@@ -31,7 +31,18 @@ test.each([
   [{ template: '[]', format: 'feishu' }, 'Feishu expects an object'],
   [{ filter: 'Servce == web' }, 'filter: Selector "Servce" is not valid; the selectors are Node, '],
   [{ for: '30' }, 'for: expected a duration of up to 24h, such as "30s", got "30"'],
-  [{ format: 'teams' }, 'format: expected one of json, slack, dingtalk, feishu, alertmanager'],
+  [
+    { format: 'mail' },
+    'format: expected one of json, slack, dingtalk, feishu, wecom, teams, pagerduty, alertmanager',
+  ],
+  [{ max_length: 10 }, 'max_length: expected a number of bytes from 200'],
+  [{ template: '"{{#Checks}}{{ServiceMeta}}{{/Checks}}"' }, 'write one as {{ServiceMeta.team}}'],
+  [{ template: '"{{Title.a}}"' }, 'unknown variable {{Title.a}}'],
+  [{ filter: 'Node < 3' }, 'Invalid match operator "Less"'],
+  [
+    { format: 'pagerduty', args: undefined, http_handler_config: { path: 'http://127.0.0.1' } },
+    'needs the integration key',
+  ],
   [{ format: 'alertmanager', repeat: '0s' }, 'repeat: the format alertmanager needs at least 1s'],
   [{ secret: 's' }, 'secret: only HTTP handlers'],
   [{ name: 'a b' }, 'name: expected up to 64 letters'],
@@ -39,6 +50,24 @@ test.each([
   [{ type: 'health_change' }, 'checks, event, health_changes'],
 ])('%j is refused', (fields, problem) => {
   expect(loaded([watch(fields)]).problems).toEqual([expect.stringContaining(problem)])
+})
+
+test.each([
+  ['Status == Critical', 1],
+  ['Status != Warning and ServiceState == "Down"', 2],
+  ['Status matches "^fail"', 1],
+  ['Status != passing and Status matches "crit" and Healthy <= 1', 0],
+])('the filter %s loads, with %i warnings', (filter, count) => {
+  const { problems, warnings } = loaded([watch({ filter })])
+  expect([problems, warnings.filter((each) => each.includes('never matches')).length]).toEqual([[], count])
+})
+
+test('the URL of the web UI must be one that can go into a message', () => {
+  const problemsOf = (external_url: string) =>
+    load(`-dev -config-file=${write('ui.json', { ui_config: { external_url } })}`).problems
+  expect(problemsOf('https://registry.example.com')).toEqual([])
+  for (const url of ['registry', 'https://a:b@registry', 'https://registry/?a'])
+    expect(problemsOf(url)).toEqual([expect.stringContaining('ui_config.external_url: expected')])
 })
 
 test('each watch needs its own name', () => {
@@ -63,5 +92,5 @@ test('the manual has the template of each format, and its examples are valid', (
   const examples = [...manual.matchAll(/```hcl\n(.*?)```/gs)]
   expect(
     examples.map(([, text]) => load(`-dev -config-file=${write('example.hcl', text)}`).problems),
-  ).toEqual([[], []])
+  ).toEqual(examples.map(() => []))
 })

@@ -1,0 +1,90 @@
+import { printable } from '../../base/syntax/printable.ts'
+import { clusterFlags } from '../agent-api.ts'
+import { columns } from '../columns.ts'
+import { agentCommand } from '../command.ts'
+import { Refusal } from '../refusal.ts'
+
+const path = '/v1/operator/notifications'
+
+interface Watch {
+  readonly Name: string
+  readonly Format: string
+  readonly Receiver: string
+  readonly Announced: number
+  readonly Queued: number
+  readonly LastDelivery: string | null
+  readonly Error: string
+  readonly Blocked: string
+  /** A leader of release 0.4.0 lacks these. */
+  readonly Filter?: string
+  readonly Warnings?: readonly string[]
+  readonly LastSkipped?: string
+}
+
+interface Trial extends Pick<Watch, 'Name' | 'Receiver'> {
+  readonly Accepted: boolean
+  readonly Answer: string
+}
+
+function problemsOf({ Name, Error, Blocked, Warnings = [], LastSkipped }: Watch): string {
+  const problems = [
+    Error && `it cannot deliver: ${Error}`,
+    Blocked && `it holds notifications back: ${Blocked}`,
+    LastSkipped && `it has skipped ${LastSkipped}`,
+    ...Warnings,
+  ]
+  return problems.map((each) => (each ? `${Name}: ${printable(each)}\n` : '')).join('')
+}
+
+export const notificationsList = agentCommand({
+  purpose: 'Lists the watches of the type health_changes that the leader runs, and their problems.',
+  usage: '[flags]',
+  examples: [['Check that alarms get through', '']],
+  flags: { datacenter: clusterFlags.datacenter },
+  trouble: 'Error listing the watches',
+  async run({ args, api, world }) {
+    if (args.length > 0) throw new Refusal(`Unexpected argument "${args[0]}"`)
+    const watches = await api.get<readonly Watch[]>(path)
+    if (watches.length === 0) return world.print('The leader has no watch of the type health_changes\n')
+    const rows = watches.map((each) => [
+      each.Name,
+      each.Format,
+      each.Receiver,
+      each.Announced,
+      each.Queued,
+      each.LastDelivery?.replace(/\.\d+Z$/, 'Z') ?? '-',
+      each.Filter || '-',
+    ])
+    const problems = watches.map(problemsOf).join('')
+    world.print(
+      columns([['Name', 'Format', 'Receiver', 'Announced', 'Queued', 'Last delivery', 'Filter'], ...rows]),
+    )
+    if (problems !== '') world.print(`\n${problems}`)
+  },
+})
+
+export const notificationsTest = agentCommand({
+  purpose:
+    'Has the leader send a trial message, and prints the answer. Exits with 2 if a receiver does not accept it.',
+  usage: '[flags] [WATCH]',
+  examples: [
+    ['Try the receivers of all watches', ''],
+    ['Try one', 'on-call'],
+  ],
+  flags: { datacenter: clusterFlags.datacenter },
+  trouble: 'Error sending a trial message',
+  async run({ args, api, world }) {
+    if (args.length > 1) throw new Refusal(`Expected at most one name of a watch, got ${args.length}`)
+    const { body } = await api.send('POST', `${path}/test`, { query: { name: args[0] } })
+    const trials = api.read<readonly Trial[]>(body)
+    for (const { Name, Receiver, Accepted, Answer } of trials) {
+      const outcome = Accepted ? `accepted by ${Receiver}` : 'not delivered'
+      world.print(`${Name}: ${outcome}${Answer && `: ${printable(Answer)}`}\n`)
+    }
+    // A receiver that works is no proof that the watch will see a failure.
+    const watches = await api.get<readonly Watch[]>(path)
+    const tried = watches.filter(({ Name }) => trials.some((trial) => trial.Name === Name))
+    world.print(tried.map(problemsOf).join(''))
+    return trials.every(({ Accepted }) => Accepted) ? 0 : 2
+  },
+})

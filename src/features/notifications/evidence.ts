@@ -1,0 +1,137 @@
+/** A failing check with all that filters may ask about it, and the bounded part of that which a record keeps. Pure. */
+import type { StateReader } from '../../state/index.ts'
+import type { CheckState, Loss, Timeline } from '../history/records.ts'
+import { momentaryState } from '../history/states.ts'
+import { historyTimelines } from '../history/tables.ts'
+import type { Facts, Failure } from './records.ts'
+
+export type Evidence = Omit<Failure, 'facts'> & Facts
+export type Health = Pick<Facts, 'state' | 'healthy' | 'instances'>
+
+/** In characters: of an output, of notes, and of the tags or one kind of metadata together. */
+const outputLengthMax = 256
+const labelsLengthMax = 1_024
+
+export const noLabels = { tags: [], meta: {}, nodeMeta: {} } as const
+export const noCheck = {
+  checkId: '',
+  checkName: '',
+  isInherited: false,
+  status: 'critical',
+  since: 0,
+  output: '',
+  notes: '',
+} as const
+
+/** Undefined if the service has ended in order, or never existed. */
+export function timelineOf(state: StateReader, service: string): Timeline | undefined {
+  const timelines = state.store(historyTimelines).current()
+  return timelines.service(service) ?? timelines.gone(service)
+}
+
+export function healthOf(state: StateReader, service: string): Health {
+  const timeline = timelineOf(state, service)
+  const { healthy, total } = state.store(historyTimelines).current().counts(service)
+  return { state: timeline ? momentaryState(timeline) : '', healthy, instances: total }
+}
+
+/** For sidecars that were registered without saying so. */
+const withoutSidecar = (name: string): string => name.replace(/(?<=.)-sidecar-proxy$/, '')
+
+/** An instance or a node, without a check. */
+export function memberEvidence(state: StateReader, { node, serviceId, serviceName }: Timeline): Evidence {
+  const record = state.catalog.service(node, serviceId)
+  const service = record?.proxy?.destinationServiceName || withoutSidecar(serviceName)
+  const labels = {
+    tags: record?.tags ?? [],
+    meta: record?.meta ?? {},
+    nodeMeta: state.catalog.nodeRecord(node)?.meta ?? {},
+  }
+  return { node, serviceId, serviceName, service, ...noCheck, ...labels, ...healthOf(state, serviceName) }
+}
+
+/** One for each of its checks that `isWanted` selects. An instance also has the checks of its node. */
+export function checkEvidence(
+  state: StateReader,
+  timeline: Timeline,
+  isWanted: (check: CheckState) => boolean,
+): readonly Evidence[] {
+  const { node, serviceId } = timeline
+  const ofNode = serviceId === '' ? undefined : state.store(historyTimelines).current().on(node)?.get('')
+  const member = memberEvidence(state, timeline)
+  const among = (checks: readonly CheckState[], isInherited: boolean): Evidence[] =>
+    checks.filter(isWanted).map(({ id: checkId, name: checkName, status, since }) => {
+      const { output = '', notes = '' } = state.catalog.check(node, checkId) ?? {}
+      const check = { checkId, checkName, isInherited, since, output, notes }
+      return { ...member, ...check, status: status === 'warning' ? status : 'critical' }
+    })
+  return [...among(ofNode?.checks ?? [], true), ...among(timeline.checks, false)]
+}
+
+const causes: Readonly<Record<Loss['cause'], string>> = {
+  crashed: 'crashed',
+  failing: 'left while it failed',
+  'node-failed': 'left with its failed node',
+  stopped: 'was stopped',
+}
+
+export function lossEvidence(state: StateReader, serviceName: string, loss: Loss): Evidence {
+  const { node, serviceId, checkId, checkName, notes, tags, meta, nodeMeta, cause, exitCode } = loss
+  const code =
+    exitCode === undefined || loss.output.includes(`exit code ${exitCode}`)
+      ? ''
+      : ` with exit code ${exitCode}`
+  const output = [causes[cause] + code, loss.output].filter(Boolean).join(': ')
+  const check = { ...noCheck, checkId, checkName, isInherited: cause === 'node-failed', output, notes }
+  const names = { node, serviceId, serviceName, service: loss.sidecarOf || withoutSidecar(serviceName) }
+  return { ...names, ...check, tags, meta, nodeMeta, ...healthOf(state, serviceName) }
+}
+
+export function filterRow(evidence: Evidence): object {
+  return {
+    Node: evidence.node,
+    NodeMeta: evidence.nodeMeta,
+    ServiceID: evidence.serviceId,
+    ServiceName: evidence.serviceName,
+    ServiceTags: evidence.tags,
+    ServiceMeta: evidence.meta,
+    ServiceState: evidence.state,
+    Healthy: evidence.healthy,
+    Instances: evidence.instances,
+    CheckID: evidence.checkId,
+    CheckName: evidence.checkName,
+    Inherited: evidence.isInherited,
+    Status: evidence.status,
+    Output: evidence.output,
+  }
+}
+
+/** Filters see everything, and messages have a bounded part. */
+export function recordOf(evidence: Evidence): Failure & { readonly facts: Facts } {
+  const { service, state, healthy, instances, notes, tags, meta, nodeMeta, output, ...rest } = evidence
+  const labels = {
+    tags: shortest(tags, (tag) => tag.length),
+    meta: bounded(meta),
+    nodeMeta: bounded(nodeMeta),
+  }
+  const facts = { service, state, healthy, instances, notes: beginning(notes), ...labels }
+  return { ...rest, output: beginning(output), facts }
+}
+
+/** The copy frees the rest. */
+function beginning(text: string): string {
+  return text.length <= outputLengthMax
+    ? text
+    : Buffer.from(`${text.slice(0, outputLengthMax - 1)}…`).toString()
+}
+
+const bounded = (meta: Facts['meta']): Facts['meta'] =>
+  Object.fromEntries(shortest(Object.entries(meta), ([key, value]) => key.length + value.length))
+
+/** Long values are configuration for other programs. People route by the short ones. */
+function shortest<Item>(items: readonly Item[], lengthOf: (item: Item) => number): readonly Item[] {
+  let length = 0
+  const sorted = items.map((item, at) => ({ item, at })).sort((a, b) => lengthOf(a.item) - lengthOf(b.item))
+  const kept = sorted.filter(({ item }) => (length += 4 + lengthOf(item)) <= labelsLengthMax)
+  return kept.sort((a, b) => a.at - b.at).map(({ item }) => item)
+}

@@ -1,0 +1,92 @@
+/** The filter of a watch, and what its text tells about it. Pure. */
+import { compile, Unfit, type Test } from '../../api/filter/compile.ts'
+import type { Comparison, Expression } from '../../api/filter/expression.ts'
+import type { Field, Fields } from '../../api/filter/fields.ts'
+import { parse } from '../../api/filter/parse.ts'
+import { unlimited } from '../../base/budget.ts'
+
+export interface WatchFilter {
+  matches(row: object): boolean
+  /** Comparisons with a value that never occurs. Earlier releases accepted them, so they are no errors. */
+  readonly mistakes: readonly string[]
+  /** It depends on other instances, so a check can begin to match long after it has failed. */
+  readonly readsHealth: boolean
+  /** It reads `Healthy`, which can also fall without a failing check. */
+  readonly countsHealthy: boolean
+  /** The values that it compares `ServiceName` with. */
+  readonly services: readonly string[]
+}
+
+const word: Field = { kind: 'text' }
+const labels: Field = { kind: 'dictionary', each: word }
+const filterFields: Fields = {
+  Node: word,
+  NodeMeta: labels,
+  ServiceID: word,
+  ServiceName: word,
+  ServiceTags: { kind: 'texts' },
+  ServiceMeta: labels,
+  ServiceState: word,
+  Healthy: { kind: 'number' },
+  Instances: { kind: 'number' },
+  CheckID: word,
+  CheckName: word,
+  Inherited: { kind: 'flag' },
+  Status: word,
+  Output: word,
+}
+
+const possibleValues: Readonly<Record<string, readonly string[]>> = {
+  Status: ['warning', 'critical'],
+  ServiceState: ['degraded', 'down', 'gone', 'flapping', 'starting', 'passing', 'maintenance', ''],
+}
+
+/** Throws an error with a message if the filter is invalid. Without a text, everything matches. */
+export function compileFilter(text: string | undefined): WatchFilter {
+  const expression = text === undefined ? undefined : parse(text, unlimited, { canOrder: true })
+  const test = expression && testOf(expression)
+  const comparisons = expression ? comparisonsIn(expression) : []
+  const reads = (name: string): boolean => comparisons.some(({ selector }) => selector[0] === name)
+  return {
+    matches: (row) => test?.(row, unlimited) ?? true,
+    mistakes: comparisons.flatMap(mistakeIn),
+    readsHealth: ['ServiceState', 'Healthy', 'Instances'].some(reads),
+    countsHealthy: reads('Healthy'),
+    services: comparisons.flatMap(({ selector, operator, value = '' }) =>
+      selector[0] === 'ServiceName' && operator === 'Equal' && value !== '' ? [value] : [],
+    ),
+  }
+}
+
+function testOf(expression: Expression): Test {
+  try {
+    return compile(expression, filterFields)
+  } catch (error) {
+    if (!(error instanceof Unfit)) throw error
+    throw new Error(`${error.message}; the selectors are ${Object.keys(filterFields).join(', ')}`, {
+      cause: error,
+    })
+  }
+}
+
+function comparisonsIn(expression: Expression): readonly Comparison[] {
+  if (expression.kind === 'comparison') return [expression]
+  return expression.kind === 'not' ? comparisonsIn(expression.part) : expression.parts.flatMap(comparisonsIn)
+}
+
+function mistakeIn(comparison: Comparison): readonly string[] {
+  const {
+    selector: [name = ''],
+    operator,
+    value,
+  } = comparison
+  const possible = possibleValues[name]
+  // This one is a common way to ask for every failure.
+  if (!possible || (name === 'Status' && operator === 'Not Equal' && value === 'passing')) return []
+  const test = testOf(comparison)
+  if (possible.some((each) => test({ [name]: each }, unlimited) !== operator.includes('Not'))) return []
+  const values = possible.filter((each) => each !== '').join(', ')
+  return [
+    `its filter compares ${name} with ${JSON.stringify(value)}, which never matches; the values are ${values}`,
+  ]
+}

@@ -1,0 +1,132 @@
+/** A leader with a real state, a receiver in memory, and a clock that the test advances. */
+import { setImmediate } from 'node:timers/promises'
+import { onTestFinished } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { silentMetrics } from '../../../src/base/metrics.ts'
+import { historyTimelines } from '../../../src/features/history/tables.ts'
+import { Notifier } from '../../../src/features/notifications/notifier.ts'
+import type { Outgoing } from '../../../src/features/notifications/records.ts'
+import { readHealthWatch, type HealthWatch } from '../../../src/features/notifications/settings.ts'
+import { textOf, titleOf } from '../../../src/features/notifications/text.ts'
+import type { Authorizer } from '../../../src/ports/access.ts'
+import type { CheckStatus, Command } from '../../../src/state/index.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { newStore } from '../../support/new-store.ts'
+import { check, limitTo } from '../history/world.ts'
+
+export const atLevel = (level: number): Command[] => [{ type: 'raise-format-level', level }, limitTo(50_000)]
+export const watchOf = (fields: object = {}): HealthWatch =>
+  readHealthWatch({ args: ['receiver'], ...fields })
+export const node = (status: CheckStatus, name = 'n1'): Command =>
+  check({ id: 'serfHealth', serviceId: '', status }, name)
+
+export class World {
+  readonly state = newStore()
+  readonly clock = new ManualClock()
+  readonly attempts: Outgoing[] = []
+  #delivered: Outgoing[] = []
+  isReceiverDown = false
+  /** Returns the error with which the receiver answers, if any. */
+  answer = (_message: Outgoing, _isShort: boolean): Error | undefined => undefined
+  /** Applies the next write, and then reports that it has failed. */
+  losesNextResult = false
+  authorizerOf = async (): Promise<Authorizer | undefined> => undefined
+  notifier: Notifier
+  #index = 1
+  #ids = 0
+
+  constructor(fields: object = {}, setup: readonly Command[] = atLevel(5)) {
+    this.write(...setup)
+    this.notifier = this.#lead([watchOf(fields)])
+    onTestFinished(() => this.notifier.stop())
+  }
+
+  readonly nowMs = (): number => 1_800_000_000_000 + this.clock.nowMs()
+
+  #apply(command: Command) {
+    const result = this.state.apply(++this.#index, command, Math.floor(this.nowMs() / 1_000))
+    this.state.flush()
+    return { index: this.#index, result }
+  }
+
+  write(...commands: readonly Command[]): void {
+    for (const command of commands) this.#apply(command)
+  }
+
+  #lead(watches: readonly HealthWatch[]): Notifier {
+    const write = async (command: Command) => {
+      const outcome = this.#apply(command)
+      if (!this.losesNextResult) return outcome
+      this.losesNextResult = false
+      throw new Error('timeout')
+    }
+    return new Notifier(watches, {
+      registry: {
+        state: this.state,
+        datacenter: 'dc1',
+        nowMs: this.nowMs,
+        newId: () => `id-${++this.#ids}`,
+        write,
+      },
+      clock: this.clock,
+      log: silentLogger,
+      metrics: silentMetrics,
+      authorizerOf: () => this.authorizerOf(),
+      deliver: async (_watch, message, { isShort }) => {
+        this.attempts.push(message)
+        if (this.isReceiverDown) throw new Error('connection refused')
+        const error = this.answer(message, isShort)
+        if (error) throw error
+        this.#delivered.push(message)
+        return 'ok'
+      },
+    })
+  }
+
+  elect(watches = [watchOf()]): void {
+    this.notifier.stop()
+    this.notifier = this.#lead(watches)
+  }
+
+  restore(chunks: readonly Buffer[]): void {
+    const restoring = this.state.restore()
+    for (const chunk of chunks) restoring.add(chunk)
+    restoring.finish(++this.#index)
+  }
+
+  /** Returns the messages that were delivered since the last call. */
+  async messagesAfter(seconds: number): Promise<Outgoing[]> {
+    for (let passed = 0; passed < seconds; passed++) {
+      // Each pass ends by setting its timer, and so does each sender.
+      do await setImmediate()
+      while (this.clock.pending < 1 + this.notifier.status().length)
+      this.clock.advance(1_000)
+      const due = this.state
+        .store(historyTimelines)
+        .current()
+        .due(this.nowMs() / 1_000)
+      if (due.length > 0) this.write({ type: 'review-health' })
+    }
+    return this.#delivered.splice(0)
+  }
+
+  async after(seconds: number): Promise<string[]> {
+    return (await this.messagesAfter(seconds)).map(({ event, changes }) => {
+      const parts = changes.map(
+        (each) =>
+          `${each.serviceId || each.node || each.serviceName + each.checkId} ${each.reason || each.status}`,
+      )
+      return `${event}: ${parts.join(', ')}`
+    })
+  }
+
+  /** The titles and texts that people would read. */
+  async read(seconds: number): Promise<string[]> {
+    const room = { bytesMax: 4_000, bytesOf: (text: string): number => text.length }
+    return (await this.messagesAfter(seconds)).map((each) => `${titleOf(each, 'dc1')}\n${textOf(each, room)}`)
+  }
+
+  get codes(): string[] {
+    return this.notifier.conditions().map(({ code }) => code)
+  }
+}
