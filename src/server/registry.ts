@@ -96,7 +96,7 @@ export class ServerRegistry implements Registry {
     this.state = state
     this.operator = autopilot
     this.quota = new StateQuota({ raft, state, servers, nodeId, limits, disk, clock, log, metrics })
-    this.sessions = new SessionKeeper({ raft, state, clock, log })
+    this.sessions = new SessionKeeper({ raft, state, clock })
     this.datacenter = datacenters.here
     this.#holdMs = settings.holdMs
     this.#nodeName = settings.nodeName

@@ -135,7 +135,7 @@ async function open<Api extends ServerApi>(
       gossip.resolve(opened)
       const ask = (request: ApiRequest) => handler(classify(request))
       const taskParts = { config, tools, network, group, registry, snapshot, pools: opened, ask }
-      shutdown.push(startTasks(taskParts, api.tasks))
+      shutdown.push(startTasks({ ...taskParts, conditions: resources.conditions }, api.tasks))
     },
     async stop() {
       // Saves writers from waiting for an election.

@@ -6,11 +6,13 @@ import { clusterTag, foundedTag } from '../agent/membership/tags.ts'
 import type { Network } from '../agent/network.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { GossipPool } from '../gossip/index.ts'
+import type { ConditionSink } from '../ports/conditions.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import { metadataTopic, type StateReader } from '../state/index.ts'
 import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import { coreLeaderTasks, whileLeader } from './leader/leader.ts'
+import { TaskLoop, type Repeat } from './leader/task-loop.ts'
 import { gatherNeighbours } from './neighbours.ts'
 import { handoverTask } from './quota/handover.ts'
 import { bootstrapWhenComplete } from './raft-group/bootstrap.ts'
@@ -24,8 +26,8 @@ import type { ServerRegistry } from './registry.ts'
 export interface ServerTasks {
   /** Runs on every server until it stops. */
   whileServer?(cluster: ClusterPorts): Stop
-  /** Runs from each election that this server wins, with its log applied, until it no longer leads. */
-  whileLeader?(cluster: ClusterPorts): Stop
+  /** Runs from each election that this server wins, with its log applied, until it no longer leads. Most only `repeat` a task. */
+  whileLeader?(repeat: Repeat): Stop
 }
 
 export interface ClusterPorts {
@@ -38,7 +40,8 @@ export interface ClusterPorts {
 interface TaskParts {
   readonly config: AgentConfig
   readonly tools: Pick<Tools, 'clock' | 'log'>
-  readonly network: Pick<Network, 'link' | 'credentials' | 'servers'>
+  readonly network: Pick<Network, 'link' | 'servers'>
+  readonly conditions: ConditionSink
   readonly group: RaftGroup
   readonly registry: ServerRegistry
   readonly snapshot: BootstrapSnapshot
@@ -49,10 +52,13 @@ interface TaskParts {
 export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): Stop {
   const { config, registry, snapshot, pools, ask } = parts
   const { clock, log } = parts.tools
-  const { link, credentials, servers } = parts.network
+  const { link, servers } = parts.network
   const { raft, levels, autopilot } = parts.group
   const { datacenter, bootstrapExpect, raftMultiplier } = config
   const { lan: pool, wan } = pools
+  const loop = new TaskLoop({ state: registry.state, clock, log })
+  const { repeat } = loop
+  parts.conditions.add(() => loop.conditions())
   const leaderTasks = [
     ...coreLeaderTasks(
       {
@@ -61,7 +67,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
         autopilot,
         sessions: registry.sessions,
         pool,
-        credentials,
+        repeat,
         clock,
         log,
         expectsAgents: snapshot.expectsAgents,
@@ -69,7 +75,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
       { issuesCertificates: config.tls.autoEncrypt.allowTls, versionLimits: config.limits.versions },
     ),
     handoverTask({ nodeId: raft.status().id, operator: autopilot, servers, clock, log }),
-    () => stopAll(features.map((feature) => feature.whileLeader?.({ pool, ask }))),
+    () => stopAll(features.map((feature) => feature.whileLeader?.(repeat))),
   ]
   registry.quota.start(pool)
   return stopAll([

@@ -6,12 +6,13 @@ import { expireKeys, KeyDeadlines } from '../../src/server/leader/key-expiry.ts'
 import { kvTopic } from '../../src/state/topics.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { newStore } from '../support/new-store.ts'
+import { repeatOn } from '../support/task-loop.ts'
 
 function leaderWorld() {
   const { api, registry, clock } = registryWorld()
   registry.apply({ type: 'raise-format-level', level: 4 })
   registry.apply({ type: 'limit-key-versions', limits: { perKey: 20, bytes: 1_000_000 } })
-  let stop = expireKeys({ registry, clock, log })
+  let stop = repeatOn(registry.state, clock, log)(expireKeys({ registry, clock }))
   onTestFinished(() => stop())
   const { state } = registry
   return {
@@ -31,7 +32,7 @@ function leaderWorld() {
       }),
     elect() {
       stop()
-      stop = expireKeys({ registry, clock, log })
+      stop = repeatOn(registry.state, clock, log)(expireKeys({ registry, clock }))
     },
     async pass(ms: number) {
       for (let left = ms; left > 0; left -= 50) {

@@ -6,77 +6,40 @@ import { managementPolicyId } from '../../access/built-in.ts'
 import { configuredMark, initialDescription, markDeleted, wasDeleted } from '../../access/initial-token.ts'
 import { writeMissingBuiltIns } from '../../access/missing-built-ins.ts'
 import { tokenWithPolicies } from '../../access/new-token.ts'
-import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Registry } from '../../ports/registry.ts'
+import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { ConfigWithAcl } from './settings.ts'
 import { changeAccess } from './commands.ts'
 
 interface KeeperParts {
   readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'hashOf' | 'newId' | 'nowMs'>
-  readonly clock: Clock
   readonly log: Logger
 }
 
 /** This need not be fast, because expired tokens are rejected anyway. */
 const lookEveryMs = 10_000
-/** Delay after a failed write, and while the format level of the cluster is too old for access control. */
-const lookAgainMs = 500
 /** Maximum number that one log entry removes. */
 const expiredAtOnce = 256
 
-/** To be called when this server becomes the leader. Call the returned function when it no longer is. */
 export function keepAccess(
   parts: KeeperParts,
   config: Pick<ConfigWithAcl, 'acl' | 'primaryDatacenter'>,
-): () => void {
-  const { registry, log } = parts
-  if (!config.acl.enabled) return () => {}
+): LeaderTask {
+  const { registry } = parts
   const isPrimary = config.primaryDatacenter === registry.datacenter
   const keepInitialToken = initialTokenKeeper(parts, config.acl.initialManagement?.reveal())
-  let isLeading = true
-  let endWait = (): void => {}
-  const look = async (): Promise<void> => {
-    let nextMs = lookAgainMs
-    try {
-      if (registry.state.formatLevel >= changeAccess.level) {
-        if (isPrimary) await writeMissingBuiltIns(registry)
-        if (isPrimary) await keepInitialToken()
-        await removeExpired(parts, isPrimary)
-        nextMs = lookEveryMs
-      }
-    } catch (error) {
-      log.debug('tokens or built-in policies not written, trying again', { error: String(error) })
-    }
-    if (isLeading) endWait = waitForChange(parts, nextMs, () => void look())
+  return {
+    purpose: 'write the built-in policies and tokens, or remove expired tokens',
+    level: changeAccess.level,
+    topics: registry.state.access.all('policies').topics,
+    async run() {
+      if (isPrimary) await writeMissingBuiltIns(registry)
+      if (isPrimary) await keepInitialToken()
+      await removeExpired(parts, isPrimary)
+      return lookEveryMs
+    },
   }
-  void look()
-  return () => {
-    isLeading = false
-    endWait()
-  }
-}
-
-/** Calls `run` once, at the latest after this time. A restored snapshot may lack the policies and tokens. */
-function waitForChange(
-  { registry: { state }, clock }: KeeperParts,
-  limitMs: number,
-  run: () => void,
-): () => void {
-  let isOver = false
-  const end = (): void => {
-    isOver = true
-    cancelTimer()
-    unwatch()
-  }
-  const runOnce = (): void => {
-    if (isOver) return
-    end()
-    run()
-  }
-  const cancelTimer = clock.after(limitMs, runOnce)
-  const unwatch = state.watch(state.access.all('policies').topics, () => clock.soon(runOnce))
-  return end
 }
 
 /** The returned function creates the token unless it exists or was deleted. A restore may remove it at any time. */
@@ -95,7 +58,7 @@ function initialTokenKeeper(parts: KeeperParts, secret: string | undefined): () 
     isWarned = true
     log.warn(
       token
-        ? 'the token that acl.tokens.initial_management names was deleted and exists again; delete it if a restore or a leader of 0.3.0 brought it back'
+        ? 'the token that acl.tokens.initial_management names was deleted and exists again; delete it if a restore brought it back'
         : 'the token that acl.tokens.initial_management names was deleted and is not created again; remove the setting',
       { ...(token && { token: token.accessorId }) },
     )

@@ -21,6 +21,6 @@ export function openOnServer(server: ServerPorts, tokens: AgentTokens): FeatureO
   return {
     control: accessControl(config, serverCallers(registry, { config, tokens, usage, clock, log: aclLog })),
     handlers: aclHandlers(aclSettings(config, { usage, replicator })),
-    whileLeader: () => stopAll([keepAccess({ registry, clock, log }, config), replicator?.start()]),
+    whileLeader: (repeat) => stopAll([repeat(keepAccess({ registry, log }, config)), replicator?.start()]),
   }
 }

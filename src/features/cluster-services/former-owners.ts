@@ -1,7 +1,7 @@
 /** On the leader: forgets former owners of IDs once they have been silent for a while. */
 import type { Clock } from '../../base/clock.ts'
-import type { Stop } from '../../base/stop.ts'
 import type { Registry } from '../../ports/registry.ts'
+import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import { formerKey, formerTable, type FormerRow, type Subject } from './tables.ts'
 
 const silenceMs = 15 * 60_000
@@ -22,17 +22,8 @@ export class FormerOwners {
     this.#clock = clock
   }
 
-  start(onFailure: (error: unknown) => void): Stop {
-    let isStopped = false
-    const run = async (): Promise<void> => {
-      await this.#forgetSilent().catch(onFailure)
-      if (!isStopped) cancel = this.#clock.after(lookEveryMs, () => void run())
-    }
-    let cancel = this.#clock.after(lookEveryMs, () => void run())
-    return () => {
-      isStopped = true
-      cancel()
-    }
+  task(): LeaderTask {
+    return { purpose: 'forget former owners of IDs', run: () => this.#forgetSilent().then(() => lookEveryMs) }
   }
 
   /** The program on this host still uses the ID. */

@@ -7,6 +7,7 @@ import { failure } from '../../base/failure.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import type { Tools } from '../../ports/tools.ts'
+import type { Repeat } from '../../server/leader/task-loop.ts'
 import type { ClusterPorts } from '../../server/tasks.ts'
 import type { CheckRecord } from '../../state/records.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
@@ -59,8 +60,8 @@ export function open(
   metrics.gauge('cluster_services.instances', () => view.rows(instanceTable).size)
   metrics.gauge('cluster_services.probes', () => prober.size)
 
-  const lead = (): Stop => {
-    const { stop, ...parts } = startLeading({ registry, board, settings, clock, log, metrics })
+  const lead = (repeat: Repeat): Stop => {
+    const { stop, ...parts } = startLeading({ registry, board, settings, clock, log, metrics }, repeat)
     current = parts
     return stopAll([stop, () => (current = undefined)])
   }
@@ -94,18 +95,12 @@ interface LeadingParts extends Pick<Tools, 'clock' | 'log' | 'metrics'> {
   readonly settings: ServerPorts['config']['checks']
 }
 
-function startLeading(parts: LeadingParts): Leading & { readonly stop: Stop } {
-  const { registry, clock, log } = parts
+function startLeading(parts: LeadingParts, repeat: Repeat): Leading & { readonly stop: Stop } {
+  const { registry, clock } = parts
   const writer = new StatusWriter(parts)
   const heartbeats = new Heartbeats({ ...parts, state: registry.state, writer })
   const formerOwners = new FormerOwners(registry, clock)
-  const stop = stopAll([
-    heartbeats.start(),
-    formerOwners.start((error) =>
-      log.debug('could not forget former owners; retrying', { error: String(error) }),
-    ),
-    keepTidy(parts),
-  ])
+  const stop = stopAll([heartbeats.task(), formerOwners.task(), keepTidy(parts)].map(repeat))
   return { heartbeats, coordinator: new Coordinator({ ...parts, writer }), formerOwners, stop }
 }
 

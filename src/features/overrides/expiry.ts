@@ -1,7 +1,7 @@
 /** The leader removes parts whose TTL has passed, and overrides whose instance or node has been gone for long. */
-import type { Stop } from '../../base/stop.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { Tools } from '../../ports/tools.ts'
+import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import { nodeIdOf } from './following.ts'
 import { describe, partNames, parts, targetOf, type OverrideRecord } from './record.ts'
 import { inPortions, isPresent, overrideTable, type OverrideChange } from './table.ts'
@@ -40,60 +40,36 @@ function nextExpiryMs(records: readonly OverrideRecord[]): number {
   return next
 }
 
-export interface ExpiryParts extends Pick<Tools, 'clock' | 'log'> {
+export interface ExpiryParts extends Pick<Tools, 'log'> {
   readonly registry: Pick<Registry, 'state' | 'write' | 'nowMs'>
 }
 
 /** Runs no timer while there is no override. */
-export function expireOverrides({ registry, clock, log }: ExpiryParts, retentionMs: number): Stop {
+export function expireOverrides({ registry, log }: ExpiryParts, retentionMs: number): LeaderTask {
   const { state } = registry
   const all = state.table(overrideTable).all()
-  let isStopped = false
-  let stopTimer: Stop = () => {}
-  let stopWatching: Stop = () => {}
-
-  async function writeDueChanges(): Promise<void> {
-    const nowMs = registry.nowMs()
-    const due = all.run().value.flatMap((record) => {
-      return (
-        dueChange(record, {
-          nowMs,
-          retentionMs,
-          isPresent: isPresent(state.catalog, record),
-          nodeId: nodeIdOf(state, record.node),
-        }) ?? []
-      )
+  const changeOf = (record: OverrideRecord): OverrideChange | undefined =>
+    dueChange(record, {
+      nowMs: registry.nowMs(),
+      retentionMs,
+      isPresent: isPresent(state.catalog, record),
+      nodeId: nodeIdOf(state, record.node),
     })
-    for (const command of inPortions(due)) {
-      await registry.write(command)
-      for (const change of command.changes) {
-        if (change.remove?.length)
-          log.info('override expired', { of: describe(change), parts: change.remove.join() })
+  return {
+    purpose: 'expire overrides',
+    topics: all.topics,
+    pauseMs,
+    async run() {
+      for (const command of inPortions(all.run().value.flatMap((record) => changeOf(record) ?? []))) {
+        await registry.write(command)
+        for (const change of command.changes) {
+          if (change.remove?.length)
+            log.info('override expired', { of: describe(change), parts: change.remove.join() })
+        }
       }
-    }
-  }
-
-  function runAfter(delayMs: number): void {
-    stopTimer()
-    stopTimer = clock.after(Math.max(pauseMs, delayMs), () => void run())
-  }
-
-  async function run(): Promise<void> {
-    stopWatching()
-    await writeDueChanges().catch((error: unknown) =>
-      log.debug('could not expire overrides; retrying later', { error: String(error) }),
-    )
-    if (isStopped) return
-    const records = all.run().value
-    if (records.length > 0)
-      runAfter(Math.min(lookEveryMs, retentionMs, nextExpiryMs(records) - registry.nowMs()))
-    stopWatching = state.watch(all.topics, () => runAfter(0))
-  }
-
-  void run()
-  return () => {
-    isStopped = true
-    stopTimer()
-    stopWatching()
+      const records = all.run().value
+      if (records.length === 0) return Infinity
+      return Math.min(lookEveryMs, retentionMs, nextExpiryMs(records) - registry.nowMs())
+    },
   }
 }

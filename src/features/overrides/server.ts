@@ -23,6 +23,6 @@ export async function open({ config, registry, tools, conditions }: ServerPorts)
   )
   return {
     handlers: overrideHandlers,
-    whileLeader: () => expireOverrides({ registry, ...tools }, retentionMs),
+    whileLeader: (repeat) => repeat(expireOverrides({ registry, ...tools }, retentionMs)),
   }
 }

@@ -1,23 +1,26 @@
 /** On the leader: commits policies, and the start and the end of each protection. */
+import type { Cancellation } from '../../base/cancellation.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import type { Fields } from '../../base/logger.ts'
 import type { Meter } from '../../base/metrics.ts'
-import type { Stop } from '../../base/stop.ts'
 import type { Tools } from '../../ports/tools.ts'
-import { leaderMoved } from '../../server/registry.ts'
-import { formatLevelTopic, nodesWithServicesTopic } from '../../state/topics.ts'
+import type { LeaderTask } from '../../server/leader/task-loop.ts'
+import type { Topic } from '../../state/index.ts'
+import { nodesWithServicesTopic } from '../../state/topics.ts'
 import { PolicySync, type LeaderRegistry } from './policy-sync.ts'
 import { keepsWarnings, isProtecting, protections, type Protection } from './records.ts'
 import { Schedule, type DueStep } from './schedule.ts'
 
 /** The pause after each pass, so that a busy catalog causes few of them. */
 const pauseMs = 100
-const retryMs = 1_000
 const concurrentWritesMax = 64
 
 type LeaderTools = Pick<Tools, 'clock' | 'log' | 'metrics'>
 
-export class ProtectionLeader {
+export class ProtectionLeader implements LeaderTask {
+  readonly purpose = 'update protections'
+  readonly pauseMs = pauseMs
+  readonly topics: readonly Topic[]
   readonly policies: PolicySync
   readonly #registry: LeaderRegistry
   readonly #tools: LeaderTools
@@ -27,8 +30,6 @@ export class ProtectionLeader {
   /** The services whose start the log has told, and those whose warnings it has. */
   readonly #active = new Set<string>()
   #warning = new Set<string>()
-  #isStopped = false
-  #interrupt: Stop = () => {}
 
   constructor(registry: LeaderRegistry, tools: LeaderTools) {
     this.#registry = registry
@@ -36,51 +37,17 @@ export class ProtectionLeader {
     this.#started = tools.metrics.meter('protection.started')
     this.#expired = tools.metrics.meter('protection.expired')
     this.policies = new PolicySync(registry, tools.log)
-    void this.#run()
+    this.topics = [nodesWithServicesTopic, ...registry.state.table(protections).all().topics]
   }
 
-  stop(): void {
-    this.#isStopped = true
-    this.#interrupt()
-  }
-
-  async #run(): Promise<void> {
-    const { state } = this.#registry
-    const { clock, log } = this.#tools
-    const topics = [nodesWithServicesTopic, formatLevelTopic, ...state.table(protections).all().topics]
-    while (!this.#isStopped) {
-      let unwatch: Stop = () => {}
-      const changed = new Promise<void>((resolve) => (unwatch = state.watch(topics, resolve)))
-      try {
-        await this.#pass()
-        await this.#wait(pauseMs)
-        await this.#wait(this.#schedule.next - clock.nowMs(), changed)
-      } catch (error) {
-        if (!this.#isStopped && !leaderMoved(error))
-          log.warn('could not update protections; retrying', { error: String(error) })
-        await this.#wait(retryMs)
-      }
-      unwatch()
-    }
-  }
-
-  async #wait(delayMs: number, event?: Promise<void>): Promise<void> {
-    if (this.#isStopped || delayMs <= 0) return
-    let cancelTimer: Stop = () => {}
-    await new Promise<void>((resolve) => {
-      this.#interrupt = resolve
-      if (delayMs < Infinity) cancelTimer = this.#tools.clock.after(delayMs, resolve)
-      void event?.then(resolve)
-    })
-    cancelTimer()
-  }
-
-  async #pass(): Promise<void> {
+  async run(leading: Cancellation): Promise<number> {
+    const { clock } = this.#tools
     const services = await this.policies.findPending()
     this.#logChanges()
-    const now = { monotonicMs: this.#tools.clock.nowMs(), wallMs: this.#registry.nowMs() }
-    await this.#forEach(this.#schedule.due(this.#registry.state, now), (due) => this.#commit(due))
-    await this.#forEach(services, (service) => this.policies.update(service))
+    const now = { monotonicMs: clock.nowMs(), wallMs: this.#registry.nowMs() }
+    await this.#forEach(this.#schedule.due(this.#registry.state, now), (due) => this.#commit(due), leading)
+    await this.#forEach(services, (service) => this.policies.update(service), leading)
+    return this.#schedule.next - clock.nowMs()
   }
 
   /** Protections end, and warnings are kept, without a step of the leader. */
@@ -102,8 +69,12 @@ export class ProtectionLeader {
     this.#warning = new Set(warning.map(({ service }) => service))
   }
 
-  async #forEach<Item>(items: readonly Item[], write: (item: Item) => Promise<void>): Promise<void> {
-    for (let at = 0; at < items.length && !this.#isStopped; at += concurrentWritesMax) {
+  async #forEach<Item>(
+    items: readonly Item[],
+    write: (item: Item) => Promise<void>,
+    leading: Cancellation,
+  ): Promise<void> {
+    for (let at = 0; at < items.length && !leading.cancelled; at += concurrentWritesMax) {
       // Reading the instances of many services must not delay heartbeats.
       if (at > 0) await new Promise<void>((resolve) => this.#tools.clock.soon(resolve))
       await Promise.all(items.slice(at, at + concurrentWritesMax).map(write))

@@ -1,4 +1,5 @@
 /** What servers need of protection. See `ServerFeature`. */
+import { stopAll } from '../../base/stop.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { ProtectionLeader } from './leader.ts'
 import { isKept, isProtecting, protections, recentInstances, type Protection } from './records.ts'
@@ -16,12 +17,9 @@ export async function open({ registry, tools }: ServerPorts): Promise<FeatureOnS
   tools.metrics.gauge('protection.instances', () => kept().reduce((sum, count) => sum + count, 0))
   tools.metrics.gauge('protection.misconfigured', () => leader?.policies.servicesWithProblems)
   return {
-    whileLeader() {
+    whileLeader(repeat) {
       leader = new ProtectionLeader(registry, tools)
-      return () => {
-        leader?.stop()
-        leader = undefined
-      }
+      return stopAll([repeat(leader), () => (leader = undefined)])
     },
   }
 }

@@ -16,7 +16,7 @@ import type { Layer } from '../../ports/route.ts'
 import type { SnapshotFile, SnapshotFileReader, SnapshotPaths } from '../../ports/own-server.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import { formatLosses, type StateStore } from '../../state/index.ts'
-import type { LeaderTask } from '../leader/leader.ts'
+import type { LeaderDuty } from '../leader/leader.ts'
 import { formatFloor, noFloor } from '../quota/capacity.ts'
 import type { TaggedPool } from '../quota/shared-quota.ts'
 import { leaderMoved, type ServerRegistry } from '../registry.ts'
@@ -83,7 +83,7 @@ export class BootstrapSnapshot {
   }
 
   /** A task of the leader that starts `tasks` at once, or after the restore if one is awaited. */
-  before(tasks: readonly LeaderTask[], registry: Restorer): LeaderTask {
+  before(tasks: readonly LeaderDuty[], registry: Restorer): LeaderDuty {
     const start = (): Stop => stopAll(tasks.map((task) => task()))
     return () => {
       if (!this.isAwaited()) return start()

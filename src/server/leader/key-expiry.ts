@@ -3,63 +3,42 @@
  * leader or a restore restarts all timers: expiring late is safe, expiring early is not.
  */
 import type { Clock } from '../../base/clock.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Stop } from '../../base/stop.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { firstEntries, OrderedMap, sortable, type StateReader } from '../../state/index.ts'
+import { AwakeTime } from './awake-time.ts'
+import type { LeaderTask } from './task-loop.ts'
 
 interface ExpiryParts {
   readonly registry: Pick<Registry, 'state' | 'write'>
   readonly clock: Clock
-  readonly log: Logger
 }
 
 type Write = readonly [key: string, renewedAt: number]
 type Slot = readonly [slot: string, write: Write]
 
 const pollIntervalMs = 250
-/** While this server was suspended for longer, nobody could write, so the rest of that time does not count. */
 const stepMsMax = 2_000
 /** These bound one turn of the event loop, and one log entry. */
 const noticedAtOnce = 1_024
 const expiredAtOnce = 256
 const nameUnitsAtOnce = 65_536
 
-/** Runs while this server leads. */
-export function expireKeys({ registry, clock, log }: ExpiryParts): Stop {
+export function expireKeys({ registry, clock }: ExpiryParts): LeaderTask {
   const { state } = registry
+  const time = new AwakeTime(clock, stepMsMax)
   let deadlines = new KeyDeadlines(state)
-  let isStopped = false
-  let awakeMs = 0
-  let lastMs = clock.nowMs()
-  let cancelTimer = (): void => {}
-
-  /** Resolves with whether more work is waiting. */
-  const step = async (): Promise<boolean> => {
-    const nowMs = clock.nowMs()
-    awakeMs += Math.min(nowMs - lastMs, stepMsMax)
-    lastMs = nowMs
-    if (deadlines.restores !== state.restores) deadlines = new KeyDeadlines(state)
-    const isBehind = deadlines.follow(awakeMs)
-    const due = deadlines.due(awakeMs)
-    const keys = due.map(([, write]) => write).filter(([, renewedAt]) => state.expiringKeys.has(renewedAt))
-    if (keys.length > 0) await registry.write({ type: 'expire-keys', keys })
-    deadlines.remove(due)
-    return isBehind || due.length > 0
-  }
-
-  const run = async (): Promise<void> => {
-    const hasMore = await step().catch((error: unknown) => {
-      log.debug('could not delete keys that have expired; retrying', { error: String(error) })
-      return false
-    })
-    if (!isStopped) cancelTimer = clock.after(hasMore ? 0 : pollIntervalMs, () => void run())
-  }
-
-  void run()
-  return () => {
-    isStopped = true
-    cancelTimer()
+  return {
+    purpose: 'delete keys that have expired',
+    async run() {
+      const nowMs = time.nowMs()
+      if (deadlines.restores !== state.restores) deadlines = new KeyDeadlines(state)
+      const isBehind = deadlines.follow(nowMs)
+      const due = deadlines.due(nowMs)
+      const keys = due.map(([, write]) => write).filter(([, renewedAt]) => state.expiringKeys.has(renewedAt))
+      if (keys.length > 0) await registry.write({ type: 'expire-keys', keys })
+      deadlines.remove(due)
+      return isBehind || due.length > 0 ? 0 : pollIntervalMs
+    },
   }
 }
 

@@ -6,25 +6,24 @@ import type { GossipPool } from '../../gossip/index.ts'
 import type { RaftServer, RaftStatus } from '../../raft/index.ts'
 import { metadataTopic, type StateReader, type VersionLimits } from '../../state/index.ts'
 import { announceLeader } from '../../agent/membership/user-events.ts'
-import type { Credentials } from '../../rpc/credentials.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
 import type { ServerRegistry } from '../registry.ts'
-import { noteAllUseTls } from './all-use-tls.ts'
 import { foundCluster } from './founding.ts'
 import { expireKeys } from './key-expiry.ts'
-import { onChange, repeatPasses, type PassParts } from './passes.ts'
+import { inPasses, onChange, type PassParts } from './passes.ts'
 import { reapTombstones } from './reaper.ts'
 import { CatalogReconciler } from './reconcile.ts'
 import type { SessionKeeper } from './session-keeper.ts'
+import type { Repeat } from './task-loop.ts'
 import { limitVersions } from './version-limits.ts'
 
 /** Starts when this server has become the leader and has applied its log. */
-export type LeaderTask = () => Stop
+export type LeaderDuty = () => Stop
 
 /** Starts the tasks at each election that this server wins, and stops them when it no longer leads. */
 export function whileLeader(
   raft: Pick<RaftServer, 'status' | 'onStatus'>,
-  tasks: readonly LeaderTask[],
+  tasks: readonly LeaderDuty[],
 ): Stop {
   let isLeading = false
   let stopTasks: Stop | undefined
@@ -46,7 +45,7 @@ interface LeaderParts {
   readonly sessions: SessionKeeper
   readonly pool: GossipPool
   readonly expectsAgents: () => boolean
-  readonly credentials: Pick<Credentials, 'isClosed'>
+  readonly repeat: Repeat
   readonly clock: Clock
   readonly log: Logger
 }
@@ -60,22 +59,23 @@ interface LeaderSettings {
 
 /** The tasks of the core, apart from autopilot. Features add their own. */
 export function coreLeaderTasks(
-  { raft, registry, autopilot, sessions, pool, expectsAgents, credentials, clock, log }: LeaderParts,
+  { raft, registry, autopilot, sessions, pool, expectsAgents, repeat, clock, log }: LeaderParts,
   { issuesCertificates, versionLimits }: LeaderSettings,
-): readonly LeaderTask[] {
-  const passes: PassParts = { raft, state: registry.state, pool, clock, log }
+): readonly LeaderDuty[] {
+  const passes: PassParts = { raft, state: registry.state, pool, clock }
   return [
     () => announceLeadership(registry.state, pool),
-    () => reapTombstones({ registry, clock, log }),
-    () => sessions.start(),
-    () => expireKeys({ registry, clock, log }),
-    () => repeatPasses(passes, foundCluster({ registry, autopilot }, { issuesCertificates })),
-    () => repeatPasses(passes, limitVersions({ registry, pool }, versionLimits)),
-    () => repeatPasses(passes, noteAllUseTls({ registry, credentials, log })),
+    () => repeat(reapTombstones({ registry, clock })),
+    () => repeat(sessions.task()),
+    () => repeat(expireKeys({ registry, clock })),
+    () => repeat(inPasses(passes, foundCluster({ registry, autopilot }, { issuesCertificates }))),
+    () => repeat(inPasses(passes, limitVersions({ registry, pool }, versionLimits))),
     () =>
-      repeatPasses(
-        passes,
-        new CatalogReconciler({ raft, registry, autopilot, pool, expectsAgents, clock, log }),
+      repeat(
+        inPasses(
+          passes,
+          new CatalogReconciler({ raft, registry, autopilot, pool, expectsAgents, clock, log }),
+        ),
       ),
   ]
 }

@@ -5,7 +5,6 @@
 import type { Clock } from '../../base/clock.ts'
 import { parseDurationMs } from '../../base/duration.ts'
 import { failure } from '../../base/failure.ts'
-import type { Logger } from '../../base/logger.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import {
   lockDelaysTopic,
@@ -15,13 +14,14 @@ import {
   type StateReader,
 } from '../../state/index.ts'
 import { entryOf } from '../machine.ts'
+import { AwakeTime } from './awake-time.ts'
 import { Deadlines } from './deadlines.ts'
+import type { LeaderTask } from './task-loop.ts'
 
 interface KeeperParts {
   readonly raft: Pick<RaftServer, 'propose'>
   readonly state: StateReader
   readonly clock: Clock
-  readonly log: Logger
 }
 
 /** Consul grants twice the TTL, so that a late renewal does no harm. Its clients rely on it. */
@@ -38,28 +38,24 @@ export class SessionKeeper {
   /** The number of restores when the timers started. */
   #restores = 0
   #leading = false
-  #writing = false
-  /** Time during which this server led and was running. While it was suspended, no session could be renewed. */
-  #awakeMs = 0
-  #lastMs = 0
-  #cancelTimer = (): void => {}
-  #endWatch = (): void => {}
+  readonly #time: AwakeTime
 
   constructor(parts: KeeperParts) {
     this.#parts = parts
+    this.#time = new AwakeTime(parts.clock, 2 * pollIntervalMs)
   }
 
-  /** Call when this server becomes the leader, and the returned function when it no longer is. */
-  start(): () => void {
-    this.#leading = true
-    this.#restartTimers()
-    this.#lastMs = this.#parts.clock.nowMs()
-    this.#watchDelays()
-    this.#look()
-    return () => {
-      this.#leading = false
-      this.#endWatch()
-      this.#cancelTimer()
+  task(): LeaderTask {
+    return {
+      purpose: 'end sessions and lock delays',
+      // Lock delays may be shorter than the polling interval.
+      topics: [lockDelaysTopic],
+      start: () => {
+        this.#leading = true
+        this.#restartTimers()
+        return () => (this.#leading = false)
+      },
+      run: () => this.#endDue(),
     }
   }
 
@@ -75,7 +71,7 @@ export class SessionKeeper {
     if (!this.#leading) throw failure('raft.not-leader')
     this.#followRestores()
     const session = this.#parts.state.session(id).run().value
-    return session && this.#sessions.renew(session, this.#now()) ? session : undefined
+    return session && this.#sessions.renew(session, this.#time.nowMs()) ? session : undefined
   }
 
   #restartTimers(): void {
@@ -89,54 +85,22 @@ export class SessionKeeper {
     if (this.#restores !== this.#parts.state.restores) this.#restartTimers()
   }
 
-  /** Lock delays may be shorter than the polling interval. */
-  #watchDelays(): void {
-    const { state, clock } = this.#parts
-    this.#endWatch = state.watch([lockDelaysTopic], () => {
-      this.#watchDelays()
-      clock.soon(() => this.#look())
-    })
-  }
-
-  #now(): number {
-    const nowMs = this.#parts.clock.nowMs()
-    this.#awakeMs += Math.min(nowMs - this.#lastMs, 2 * pollIntervalMs)
-    this.#lastMs = nowMs
-    return this.#awakeMs
-  }
-
-  #look(): void {
-    this.#cancelTimer()
-    if (!this.#leading || this.#writing) return
-    const { state, clock } = this.#parts
-    const nowMs = this.#now()
+  async #endDue(): Promise<number> {
+    const { raft, state } = this.#parts
+    const nowMs = this.#time.nowMs()
     this.#followRestores()
     this.#sessions.follow(state.sessions().run().value, nowMs)
     this.#delays.follow(state.lockDelays().run().value, nowMs)
     const ids = this.#sessions.due(nowMs).map(({ id }) => id)
     const delays = this.#delays.due(nowMs).map(({ key, since }) => ({ key, since }))
-    if (ids.length > 0) void this.#write({ type: 'end-sessions', ids: ids.slice(0, endedAtOnce) })
-    else if (delays.length > 0)
-      void this.#write({ type: 'end-lock-delays', delays: delays.slice(0, endedAtOnce) })
-    else {
-      const nextMs = Math.min(this.#sessions.next, this.#delays.next) - nowMs
-      this.#cancelTimer = clock.after(Math.min(nextMs, pollIntervalMs), () => this.#look())
-    }
-  }
-
-  async #write(command: Command): Promise<void> {
-    const { raft, state, clock, log } = this.#parts
-    this.#writing = true
-    try {
-      await raft.propose(entryOf(command, state))
-      this.#writing = false
-      this.#look()
-    } catch (error) {
-      log.debug('could not end sessions or lock delays; retrying', { error: String(error) })
-      this.#writing = false
-      this.#cancelTimer()
-      if (this.#leading) this.#cancelTimer = clock.after(pollIntervalMs, () => this.#look())
-    }
+    if (ids.length + delays.length === 0)
+      return Math.min(this.#sessions.next - nowMs, this.#delays.next - nowMs, pollIntervalMs)
+    const command: Command =
+      ids.length > 0
+        ? { type: 'end-sessions', ids: ids.slice(0, endedAtOnce) }
+        : { type: 'end-lock-delays', delays: delays.slice(0, endedAtOnce) }
+    await raft.propose(entryOf(command, state))
+    return 0
   }
 }
 

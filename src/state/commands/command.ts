@@ -91,7 +91,6 @@ export interface SetMetadataCommand {
   readonly key:
     | 'cluster-id'
     | 'mesh-root'
-    | 'all-use-tls'
     | 'client-authority'
     | 'quota-floor'
     | 'server-secret'

@@ -9,6 +9,7 @@ import { aclWorld } from '../../support/acl-world.ts'
 import { aToken } from '../../state/builders.ts'
 import { LocalRegistry } from '../../support/local-registry.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { repeatOn } from '../../support/task-loop.ts'
 
 const clock = new ManualClock()
 let registry: LocalRegistry
@@ -21,7 +22,7 @@ beforeEach(() => {
 /** A leader looks after access control for this long. */
 async function lead(forMs = 0, acl: Partial<AclConfig> = {}, primaryDatacenter = 'dc1'): Promise<void> {
   const config = { primaryDatacenter, acl: { enabled: true, ...acl } as AclConfig }
-  const stop = keepAccess({ registry, clock, log: silentLogger }, config)
+  const stop = repeatOn(registry.state, clock)(keepAccess({ registry, log: silentLogger }, config))
   for (let passedMs = 0; passedMs <= forMs; passedMs += 500) {
     await new Promise(setImmediate)
     clock.advance(500)
@@ -50,7 +51,7 @@ test('a new cluster gets the built-in policies and the anonymous token, once', a
 
 test('what a restored snapshot lacks is written at once', async () => {
   const config = { primaryDatacenter: 'dc1', acl: { enabled: true } as AclConfig }
-  const stop = keepAccess({ registry, clock, log: silentLogger }, config)
+  const stop = repeatOn(registry.state, clock)(keepAccess({ registry, log: silentLogger }, config))
   await new Promise(setImmediate)
   const remove = { policies: builtInPolicies.map(({ id }) => id), tokens: [anonymousAccessorId] }
   registry.apply({ type: 'change-access', set: {}, remove })
@@ -166,10 +167,4 @@ test('expired tokens are removed, in other datacenters only local ones', async (
   expect(tokenIds()).toEqual(['global', 'lasting'])
   await lead()
   expect(tokenIds()).toEqual([anonymousAccessorId, 'lasting'])
-})
-
-test('without access control nothing is written', async () => {
-  const { index } = registry
-  await lead(0, { enabled: false })
-  expect(registry.index).toBe(index)
 })

@@ -4,7 +4,6 @@ import type { Call } from '../../../src/api/call.ts'
 import { QueryString } from '../../../src/api/query-string.ts'
 import { openOnServer, scrapesMax } from '../../../src/features/catalog-metrics/on-server.ts'
 import type { Authorizer } from '../../../src/ports/access.ts'
-import type { ClusterPorts } from '../../../src/server/tasks.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { LocalRegistry } from '../../support/local-registry.ts'
 import { check, instance } from '../history/world.ts'
@@ -16,7 +15,7 @@ function server(seriesMax = 1_000) {
   registry.apply(instance('db-1', 'warning'))
   registry.apply(check({ id: 'serfHealth', status: 'critical' }, 'n2'))
   const feature = openOnServer(registry, seriesMax)
-  const resign = feature.whileLeader?.({} as ClusterPorts)
+  const resign = feature.whileLeader?.(() => () => {})
   const members = () => [
     { name: 'n1', status: 'alive' },
     { name: 'n2', status: 'failed' },

@@ -17,6 +17,7 @@ import type { ClusterPorts } from '../../../src/server/tasks.ts'
 import { nothingDefined, usualChecks as checks } from '../../agent/local/builders.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
 import { classified, routes } from '../../support/routes.ts'
+import { repeatOn } from '../../support/task-loop.ts'
 
 const self = { nodeName: 'n1', nodeId: 'id-1', datacenter: 'dc1', address: '10.1.0.1', taggedAddresses: {} }
 
@@ -72,7 +73,7 @@ export async function clusterWorld({ level = 4, networks = ['10.1.0.0/16', 'fd00
     parts,
   )
   feature.whileServer?.(cluster)
-  let resign = feature.whileLeader?.(cluster)
+  let resign = feature.whileLeader?.(repeatOn(registry.state, clock))
   const send = (line: string, body: object | string = '', headers: Record<string, string> = {}) =>
     ask(agent, line.replace(' ', ' /v1/agent/'), { body, headers })
   return {
@@ -97,7 +98,7 @@ export async function clusterWorld({ level = 4, networks = ['10.1.0.0/16', 'fd00
         .value.map(({ name }) => name),
     elect() {
       resign?.()
-      resign = feature.whileLeader?.(cluster)
+      resign = feature.whileLeader?.(repeatOn(registry.state, clock))
     },
     pass(ms: number) {
       const endMs = clock.nowMs() + ms

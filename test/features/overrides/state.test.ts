@@ -10,6 +10,7 @@ import { aCheck, aNode, aService, Registry } from '../../state/builders.ts'
 import { LocalRegistry } from '../../support/local-registry.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { newStore } from '../../support/new-store.ts'
+import { repeatOn } from '../../support/task-loop.ts'
 
 const web = { node: 'host-1', serviceId: 'web-1', serviceName: 'web' }
 const host = { node: 'host-1', serviceId: '', serviceName: '' }
@@ -197,7 +198,8 @@ function leader(retentionMs: number) {
       checks: [],
     })
   register()
-  const elect = () => expireOverrides({ registry, clock, log: silentLogger }, retentionMs)
+  const elect = () =>
+    repeatOn(registry.state, clock)(expireOverrides({ registry, log: silentLogger }, retentionMs))
   const record = () => registry.state.table(overrideTable).all().run().value[0]
   return { registry, clock, register, elect, record }
 }

@@ -4,6 +4,7 @@ import { ProtectionLeader } from '../../../src/features/protection/leader.ts'
 import type { CheckStatus, Labels, ServiceData } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { ask, registryWorld, type RegistryWorld } from '../../support/api-world.ts'
+import { repeatOn } from '../../support/task-loop.ts'
 
 export interface Row {
   readonly Node: { readonly Node: string }
@@ -18,7 +19,7 @@ export class World {
   readonly server: RegistryWorld
   readonly logged: (Fields & { readonly sentence: string })[] = []
   meta: Labels | undefined = { 'protect-threshold': '0.5' }
-  #leader: ProtectionLeader | undefined
+  #stop: (() => void) | undefined
 
   constructor(server = registryWorld(), level = 5) {
     this.server = server
@@ -33,11 +34,12 @@ export class World {
     const note = (sentence: string, fields?: Fields): void => void this.logged.push({ sentence, ...fields })
     const log = { ...silentLogger, info: note, warn: note }
     const { registry, clock } = this.server
-    this.#leader = new ProtectionLeader(registry, { clock, log, metrics: silentMetrics })
+    const leader = new ProtectionLeader(registry, { clock, log, metrics: silentMetrics })
+    this.#stop = repeatOn(registry.state, clock, log)(leader)
   }
 
   depose(): void {
-    this.#leader?.stop()
+    this.#stop?.()
   }
 
   /** Lets the leader work before, during and after this time. */

@@ -11,6 +11,7 @@ import type { RaftServer, RaftStatus } from '../../../src/raft/index.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { aCheck, aNode, anAutopilot, aService, aSession, Registry } from '../../state/builders.ts'
+import { repeatOn } from '../../support/task-loop.ts'
 import { FakePool, serverMember } from '../fake-pool.ts'
 
 let start = (): void => {}
@@ -35,11 +36,11 @@ function lead(pool: FakePool, clock = new ManualClock(), expectsAgents = (): boo
     onStatus: nothingToDo,
   }
   const parts = {
-    credentials: { isClosed: () => false },
+    repeat: repeatOn(log.store, clock),
     raft: raft as RaftServer,
     registry: registry as ServerRegistry,
     autopilot: { settings: anAutopilot() } as unknown as Autopilot,
-    sessions: { start: nothingToDo } as unknown as SessionKeeper,
+    sessions: { task: () => ({ run: async () => {} }) } as unknown as SessionKeeper,
     pool: pool.pool,
     expectsAgents,
     clock,

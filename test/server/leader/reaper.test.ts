@@ -6,6 +6,7 @@ import type { RaftServer, RaftStatus } from '../../../src/raft/index.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { Registry } from '../../state/builders.ts'
+import { repeatOn } from '../../support/task-loop.ts'
 
 let log: Registry
 let clock: ManualClock
@@ -20,7 +21,7 @@ beforeEach(() => {
   }
   const raft: Partial<RaftServer> = { status: () => ({ applied: log.index }) as RaftStatus }
   const parts = { raft: raft as RaftServer, registry: registry as ServerRegistry, clock, log: silentLogger }
-  stop = reapTombstones(parts)
+  stop = repeatOn(log.store, clock)(reapTombstones(parts))
 })
 afterEach(() => stop())
 

@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from 'vitest'
 import { SessionKeeper } from '../../../src/server/leader/session-keeper.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
 import { decodeCommand } from '../../../src/state/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { aCheck, aSession, Registry } from '../../state/builders.ts'
+import { repeatOn } from '../../support/task-loop.ts'
 
 const [first, second] = ['1', '2'].map((digit) => digit.repeat(36)) as [string, string]
 let registry: Registry
@@ -20,7 +20,7 @@ beforeEach(() => {
     const result = registry.write(decodeCommand(bytes))
     return { index: registry.index, result }
   }
-  keeper = new SessionKeeper({ raft: { propose }, state: registry.store, clock, log: silentLogger })
+  keeper = new SessionKeeper({ raft: { propose }, state: registry.store, clock })
   registry.register({ checks: [aCheck({ id: 'serfHealth' })] })
 })
 
@@ -39,7 +39,7 @@ async function pass(ms: number): Promise<void> {
 }
 
 test('a session lives for twice its TTL after it was renewed, and then ends', async () => {
-  keeper.start()
+  repeatOn(registry.store, clock)(keeper.task())
   registry.createSession({ id: first, ttl: '10s' })
   await pass(15_000)
   expect(keeper.renew(first)).toMatchObject(aSession({ id: first, ttl: '10s' }))
@@ -51,7 +51,7 @@ test('a session lives for twice its TTL after it was renewed, and then ends', as
 })
 
 test('a session without a TTL needs no renewal', async () => {
-  keeper.start()
+  repeatOn(registry.store, clock)(keeper.task())
   registry.createSession({ id: first })
   registry.createSession({ id: second, ttl: '0s' })
   await pass(100_000)
@@ -59,11 +59,11 @@ test('a session without a TTL needs no renewal', async () => {
 })
 
 test('a new leader gives every session its full time again', async () => {
-  const stop = keeper.start()
+  const stop = repeatOn(registry.store, clock)(keeper.task())
   registry.createSession({ id: first, ttl: '10s' })
   await pass(19_000)
   stop()
-  keeper.start()
+  repeatOn(registry.store, clock)(keeper.task())
   await pass(19_000)
   expect(ids()).toEqual([first])
   await pass(2_000)
@@ -71,7 +71,7 @@ test('a new leader gives every session its full time again', async () => {
 })
 
 test('time during which the leader was suspended does not count, because no session could be renewed', async () => {
-  keeper.start()
+  repeatOn(registry.store, clock)(keeper.task())
   registry.createSession({ id: first, ttl: '10s' })
   await pass(5_000)
   const asleep = clock.nowMs() + 3_600_000
@@ -84,7 +84,7 @@ test('time during which the leader was suspended does not count, because no sess
 test('only the leader renews and counts sessions', () => {
   registry.createSession({ id: first, ttl: '10s' })
   registry.createSession({ id: second })
-  const stop = keeper.start()
+  const stop = repeatOn(registry.store, clock)(keeper.task())
   expect(keeper.active).toBe(1)
   stop()
   expect(keeper.active).toBeUndefined()
@@ -93,7 +93,7 @@ test('only the leader renews and counts sessions', () => {
 })
 
 test('a key stays unavailable for the lock delay of the session, and again after a change of leader', async () => {
-  const stop = keeper.start()
+  const stop = repeatOn(registry.store, clock)(keeper.task())
   registry.createSession({ id: first, lockDelayMs: 5_000 })
   registry.createSession({ id: second })
   registry.lock('a', 'x', { session: first })
@@ -101,7 +101,7 @@ test('a key stays unavailable for the lock delay of the session, and again after
   await pass(4_500)
   expect(registry.lock('a', 'x', { session: second })).toEqual({ done: false })
   stop()
-  keeper.start()
+  repeatOn(registry.store, clock)(keeper.task())
   await pass(4_500)
   expect(registry.lock('a', 'x', { session: second })).toEqual({ done: false })
   await pass(1_000)
@@ -109,18 +109,18 @@ test('a key stays unavailable for the lock delay of the session, and again after
 })
 
 test('failed writes are retried', async () => {
-  keeper.start()
+  repeatOn(registry.store, clock)(keeper.task())
   registry.createSession({ id: first, ttl: '10s' })
   isConnected = false
   await pass(30_000)
   expect(ids()).toEqual([first])
   isConnected = true
-  await pass(2_000)
+  await pass(5_000)
   expect(ids()).toEqual([])
 })
 
 test('hundreds that end at once take a few entries of the log', async () => {
-  keeper.start()
+  repeatOn(registry.store, clock)(keeper.task())
   const many = Array.from({ length: 600 }, (_, at) => String(at).padStart(36, '0'))
   for (const id of many) registry.createSession({ id, ttl: '10s' })
   const { index } = registry
@@ -130,7 +130,7 @@ test('hundreds that end at once take a few entries of the log', async () => {
 })
 
 test('nothing is left running when it stops', async () => {
-  const stop = keeper.start()
+  const stop = repeatOn(registry.store, clock)(keeper.task())
   registry.createSession({ id: first, ttl: '10s' })
   await pass(1_000)
   stop()
@@ -138,7 +138,7 @@ test('nothing is left running when it stops', async () => {
 })
 
 test('a restore restarts the TTLs, since sessions were renewed where the snapshot comes from', async () => {
-  keeper.start()
+  repeatOn(registry.store, clock)(keeper.task())
   registry.createSession({ id: first, ttl: '10s' })
   await pass(19_000)
   const restoring = registry.store.restore()

@@ -5,9 +5,10 @@
 import { cutOutput, expiredOutput } from '../../../agent/local/checks/check-output.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Meter, Metrics } from '../../../base/metrics.ts'
-import { stopAll, type Stop } from '../../../base/stop.ts'
 import type { ChecksConfig } from '../../../config/checks.ts'
 import type { RunResult } from '../../../ports/local-services.ts'
+import { AwakeTime } from '../../../server/leader/awake-time.ts'
+import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import type { CheckRecord, StateReader } from '../../../state/index.ts'
 import { checkTable } from '../tables.ts'
 import { isOverdue, keyOf, type Job, type JobBoard } from './job-board.ts'
@@ -47,26 +48,27 @@ export class Heartbeats {
   readonly #reasons = new Map<string, Reason>()
   readonly #writing = new Set<string>()
   #restores: number
-  /** The time that this server has led and was running. While it was suspended, no heartbeat could arrive. */
+  readonly #time: AwakeTime
+  /** The last reading of `#time`. */
   #awakeMs = 0
-  #lastMs: number
   #beganMs = 0
 
   constructor(parts: HeartbeatParts) {
     this.#parts = parts
     this.#received = parts.metrics.meter('cluster_services.heartbeats')
     this.#restores = parts.state.restores
-    this.#lastMs = parts.clock.nowMs()
+    this.#time = new AwakeTime(parts.clock, 2 * tickMs)
   }
 
-  start(): Stop {
-    const { clock, board } = this.#parts
-    const tick = (): void => {
-      cancel = clock.after(tickMs, tick)
-      this.#look()
+  task(): LeaderTask {
+    return {
+      purpose: 'expire the TTL checks of cluster services',
+      start: () => this.#parts.board.onScan(() => this.#forgetRemoved()),
+      run: async () => {
+        this.#look()
+        return tickMs
+      },
     }
-    let cancel = clock.after(tickMs, tick)
-    return stopAll([() => cancel(), board.onScan(() => this.#forgetRemoved())])
   }
 
   renew(id: string): void {
@@ -121,10 +123,8 @@ export class Heartbeats {
   }
 
   #now(): number {
-    const { clock, state } = this.#parts
-    const nowMs = clock.nowMs()
-    this.#awakeMs += Math.min(nowMs - this.#lastMs, 2 * tickMs)
-    this.#lastMs = nowMs
+    const { state } = this.#parts
+    this.#awakeMs = this.#time.nowMs()
     if (this.#restores !== state.restores) {
       this.#restores = state.restores
       this.#beganMs = this.#awakeMs

@@ -2,13 +2,10 @@
 import { RegistryError } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { runSteps } from '../../../base/steps.ts'
-import { stopAll, type Stop } from '../../../base/stop.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { Tools } from '../../../ports/tools.ts'
 import { text } from '../../../records/decode.ts'
-import { onChange } from '../../../server/leader/passes.ts'
-import { leaderMoved } from '../../../server/registry.ts'
-import { formatLevelTopic } from '../../../state/index.ts'
+import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { changeEntries, entriesLevel } from './apply.ts'
 import { decodeEntry, memberOf } from './decode.ts'
 import { entryLabel, type ConfigEntry } from './entry.ts'
@@ -17,11 +14,9 @@ import { acceptedEntry } from './validation/validate.ts'
 import type { Surroundings } from './validation/warnings.ts'
 import { findWarnings, logWarnings } from './warned-write.ts'
 
-const retryMs = 5_000
-
 interface Parts {
   readonly registry: Pick<Registry, 'state' | 'write' | 'datacenters'>
-  readonly tools: Pick<Tools, 'clock' | 'log'>
+  readonly tools: Pick<Tools, 'log'>
   readonly settings: Pick<Surroundings, 'defaultPolicy' | 'domain'>
 }
 
@@ -49,45 +44,23 @@ export function usableEntries(given: readonly unknown[], log: Logger): readonly 
 }
 
 /** Runs once for each election, as soon as all servers know entries. */
-export function bootstrapEntries(parts: Parts, entries: readonly ConfigEntry[]): Stop {
-  const { state } = parts.registry
-  const { clock, log } = parts.tools
-  let isOver = false
-  let cancelTimer: Stop = () => {}
-  const schedule = (delayMs: number): void => {
-    cancelTimer()
-    if (!isOver) cancelTimer = clock.after(delayMs, () => void run())
-  }
-  const run = async (): Promise<void> => {
-    if (state.formatLevel < entriesLevel) return
-    try {
+export function bootstrapEntries(parts: Parts, entries: readonly ConfigEntry[]): LeaderTask {
+  const { registry, settings, tools } = parts
+  const { state } = registry
+  let isDone = false
+  return {
+    purpose: 'create the entries of config_entries.bootstrap',
+    level: entriesLevel,
+    async run() {
+      if (isDone) return
       const missing = entries.filter((entry) => !isStored(state, entry))
       await createMissing(parts, entries)
-      isOver = true
+      isDone = true
       const created = missing.filter((entry) => isStored(state, entry))
-      const around = {
-        state,
-        datacenters: parts.registry.datacenters(),
-        ...parts.settings,
-        mayRead: () => true,
-      }
-      logWarnings(log, await runSteps(findWarnings(created, around), 1))
-    } catch (error) {
-      if (!isOver && !leaderMoved(error))
-        log.warn('could not create the entries of config_entries.bootstrap; retrying', {
-          error: String(error),
-        })
-      schedule(retryMs)
-    }
-  }
-  schedule(0)
-  return stopAll([
-    onChange(state, [formatLevelTopic], () => schedule(0)),
-    () => {
-      isOver = true
-      cancelTimer()
+      const around = { state, datacenters: registry.datacenters(), ...settings, mayRead: () => true }
+      logWarnings(tools.log, await runSteps(findWarnings(created, around), 1))
     },
-  ])
+  }
 }
 
 const isStored = (state: Registry['state'], { kind, name }: ConfigEntry): boolean =>

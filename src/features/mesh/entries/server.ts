@@ -56,9 +56,9 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   const settings = { defaultPolicy: ownDefaultPolicy(config) ?? 'allow', domain: config.dns.domain }
   return {
     handlers: entryHandlers({ primaryDatacenter: primary, ...settings }),
-    whileLeader: () =>
+    whileLeader: (repeat) =>
       isPrimary
-        ? bootstrapEntries({ registry, tools, settings }, entries)
+        ? repeat(bootstrapEntries({ registry, tools, settings }, entries))
         : replicateEntries(server, primary),
   }
 }

@@ -1,42 +1,20 @@
 /** Gives `proxy` and `connect` to the services that Consul's agents registered below format level 4. */
 import { TimeSlice } from '../../../base/steps.ts'
-import type { Stop } from '../../../base/stop.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { withSentProxy } from '../../../records/service.ts'
-import { onChange } from '../../../server/leader/passes.ts'
-import { leaderMoved } from '../../../server/registry.ts'
 import { serviceFieldsLevel } from '../../../state/commands/core-commands.ts'
-import { formatLevelTopic, type Command, type ServiceRecord } from '../../../state/index.ts'
+import { type Command, type ServiceRecord } from '../../../state/index.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 
-const retryMs = 30_000
-
-export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
-  whileLeader: () => upgradeAtLevel(server),
-})
-
 /** Those agents find their services unchanged, so they would never register them again. */
-function upgradeAtLevel({ registry, tools: { clock, log } }: ServerPorts): Stop {
-  const { state } = registry
-  let isStopped = false
-  let cancelRetry = (): void => {}
-  const run = (): void => {
-    if (state.formatLevel < serviceFieldsLevel) return
-    upgradeProxies(registry, () => isStopped).catch((error: unknown) => {
-      if (isStopped) return
-      if (!leaderMoved(error))
-        log.warn("could not add the proxies of Consul's agents to the mesh; retrying", { error })
-      cancelRetry = clock.after(retryMs, run)
-    })
-  }
-  const unwatch = onChange(state, [formatLevelTopic], () => clock.soon(run))
-  run()
-  return () => {
-    isStopped = true
-    cancelRetry()
-    unwatch()
-  }
-}
+export const open = async ({ registry }: ServerPorts): Promise<FeatureOnServer> => ({
+  whileLeader: (repeat) =>
+    repeat({
+      purpose: "add the proxies of Consul's agents to the mesh",
+      level: serviceFieldsLevel,
+      run: (leading) => upgradeProxies(registry, () => leading.cancelled),
+    }),
+})
 
 export async function upgradeProxies(
   registry: Pick<Registry, 'state' | 'write'>,

@@ -6,6 +6,7 @@ import { bootstrapEntries, usableEntries } from '../../../../src/features/mesh/e
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import { replicateEntries } from '../../../../src/features/mesh/entries/replication.ts'
 import { tokens } from '../../../support/access-control.ts'
+import { repeatOn } from '../../../support/task-loop.ts'
 import { deregister, plain, register } from '../catalog/world.ts'
 import { contentOf, defaults, entryWorld, router } from './entry-world.ts'
 import { accepted } from './recorded.ts'
@@ -32,9 +33,15 @@ test('bootstrap waits for the format level, keeps what exists, and warns of each
   const entries = usableEntries(given, log)
   expect(warnings).toEqual([expect.stringContaining('api-gateway/in'), expect.stringContaining('kind')])
   onTestFinished(
-    bootstrapEntries(
-      { registry, tools: { clock, log }, settings: { defaultPolicy: 'deny', domain: 'consul' } },
-      entries,
+    repeatOn(
+      registry.state,
+      clock,
+      log,
+    )(
+      bootstrapEntries(
+        { registry, tools: { log }, settings: { defaultPolicy: 'deny', domain: 'consul' } },
+        entries,
+      ),
     ),
   )
   clock.advance(60_000)

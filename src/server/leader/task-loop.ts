@@ -1,0 +1,105 @@
+/**
+ * Repeats the tasks of the leader. A task compares the state with what it should be, and writes the difference. Events only
+ * say when to look, so nothing is lost or applied in the wrong order.
+ */
+import { Cancellation } from '../../base/cancellation.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
+import type { Logger } from '../../base/logger.ts'
+import { pause } from '../../base/pause.ts'
+import { stopAll, type Stop } from '../../base/stop.ts'
+import { exponentialBackoff } from '../../follow/follow.ts'
+import { formatLevelTopic, type StateReader, type Topic } from '../../state/index.ts'
+import { leaderMoved } from '../registry.ts'
+
+export interface LeaderTask {
+  /** Completes the warning "could not …". */
+  readonly purpose: string
+  /** It does not run below this format level. */
+  readonly level?: number
+  /** A change of these causes a pass. So do a restore and a new format level. */
+  readonly topics?: readonly Topic[]
+  /** The shortest time between two passes. */
+  readonly pauseMs?: number
+  /** Runs before the first pass. `wake` asks for another one. */
+  start?(wake: () => void): Stop
+  /** One pass; two never overlap. It resolves with the time until the next is due, if one is. One that rejects is repeated. */
+  run(leading: Cancellation): Promise<number | void>
+  /** Replaces the warning and the condition. It gets undefined when a pass succeeds. */
+  report?(problem: string | undefined): void
+}
+
+/** Runs a task now, and again whenever it is due, until it is stopped. */
+export type Repeat = (task: LeaderTask) => Stop
+
+interface LoopParts {
+  readonly state: Pick<StateReader, 'watch' | 'formatLevel'>
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+const retryDelayMs = exponentialBackoff({ min: 250, max: 5_000 })
+/** A task that has failed for this long raises a condition. */
+const toleratedMs = 30_000
+
+export class TaskLoop {
+  readonly #parts: LoopParts
+  readonly #failing = new Map<LeaderTask, { readonly sinceMs: number; readonly problem: string }>()
+
+  constructor(parts: LoopParts) {
+    this.#parts = parts
+  }
+
+  readonly repeat: Repeat = (task) => {
+    const leading = new Cancellation()
+    void this.#run(task, leading)
+    return () => leading.cancel()
+  }
+
+  conditions(): readonly Condition[] {
+    const problems = [...this.#failing]
+      .filter(([, { sinceMs }]) => this.#parts.clock.nowMs() - sinceMs >= toleratedMs)
+      .map(([{ purpose }, { problem }]) => `the leader cannot ${purpose}: ${problem}`)
+    if (problems.length === 0) return []
+    const remedy =
+      "it keeps trying; if the cause is on this server, run 'proconsul operator raft transfer-leader'"
+    return [{ code: 'leader-task-failing', message: [...problems, remedy].join('; ') }]
+  }
+
+  async #run(task: LeaderTask, leading: Cancellation): Promise<void> {
+    const { state, clock } = this.#parts
+    const { level = 0, topics = [], pauseMs = 0 } = task
+    let rest = new Cancellation()
+    const wake = (): void => rest.cancel()
+    leading.onCancel(stopAll([wake, task.start?.(wake), () => this.#failing.delete(task)]))
+    // The election is announced by a listener of Raft, which must return before anything is written.
+    await Promise.resolve()
+    for (let failures = 0; !leading.cancelled;) {
+      rest = new Cancellation()
+      const unwatch = state.watch([formatLevelTopic, ...topics], wake)
+      try {
+        const dueMs = state.formatLevel < level ? undefined : await task.run(leading)
+        failures = 0
+        if (!leading.cancelled) this.#report(task, undefined)
+        await Promise.all([
+          pauseMs > 0 && pause(clock, pauseMs, leading),
+          pause(clock, dueMs ?? Infinity, rest),
+        ])
+      } catch (error) {
+        if (!leading.cancelled && !leaderMoved(error))
+          this.#report(task, error instanceof Error ? error.message : String(error))
+        await pause(clock, retryDelayMs(++failures), leading)
+      }
+      unwatch()
+    }
+  }
+
+  #report(task: LeaderTask, problem: string | undefined): void {
+    if (task.report) return task.report(problem)
+    if (problem === undefined) return void this.#failing.delete(task)
+    const { clock, log } = this.#parts
+    const known = this.#failing.get(task)
+    if (!known) log.warn(`could not ${task.purpose}; retrying`, { error: problem })
+    this.#failing.set(task, { sinceMs: known?.sinceMs ?? clock.nowMs(), problem })
+  }
+}
