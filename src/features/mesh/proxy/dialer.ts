@@ -4,6 +4,7 @@ import type { SecureContext } from 'node:tls'
 import { connectTls, createTlsContext } from '../../../base/tls/sockets.ts'
 import type { Endpoint } from '../watch/proxy-state.ts'
 import type { Choice } from './balancer.ts'
+import type { UpstreamPlan } from './plan.ts'
 import { ignore, socketOptions, type Ends } from './relay.ts'
 import { contextOptions, isIdentity, peerOf, type Credentials, type Peer } from './tls.ts'
 
@@ -26,7 +27,10 @@ export class Dialer {
   }
 
   /** Resolves when the peer has proved its identity. No byte of the application has been sent by then. */
-  dial({ target, endpoint }: Choice, timeoutMs: number): Promise<Omit<Ends, 'plain'>> {
+  dial(
+    { target, endpoint }: Choice,
+    { connectTimeoutMs: timeoutMs, isGrpc }: UpstreamPlan,
+  ): Promise<Omit<Ends, 'plain'>> {
     const { sni, identities } = target
     const kept = this.#sessions.get(endpoint)
     const session = kept?.sni === sni && kept.peer.expiresAtMs > Date.now() ? kept : undefined
@@ -38,6 +42,7 @@ export class Dialer {
         secureContext: this.#context,
         servername: sni,
         session: session?.ticket,
+        ALPNProtocols: isGrpc ? ['h2'] : undefined,
         // The certificate has no host name. Its URI is checked below.
         checkServerIdentity: () => undefined,
       })

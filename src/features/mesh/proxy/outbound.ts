@@ -34,13 +34,14 @@ export class Outbound {
   }
 
   async #connect(plain: Socket): Promise<void> {
-    const { targets, connectTimeoutMs } = this.#plan
+    const plan = this.#plan
+    const { targets } = plan
     let attempts = 0
     for (const choice of this.#balancer.choices(targets, performance.now())) {
       const { endpoint, target } = choice
       const instance = formatAddress({ host: endpoint.address, port: endpoint.port })
       try {
-        const ends = await this.#dialer.dial(choice, connectTimeoutMs)
+        const ends = await this.#dialer.dial(choice, plan)
         this.#balancer.succeeded(endpoint)
         return this.#pass({ ...ends, plain }, instance)
       } catch (error) {

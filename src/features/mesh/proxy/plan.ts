@@ -30,6 +30,8 @@ export interface UpstreamPlan extends ListenerPlan {
   readonly name: string
   /** For a connection and its handshake, to one instance. */
   readonly connectTimeoutMs: number
+  /** A native gRPC server takes only a caller that offers HTTP/2 in the handshake. */
+  readonly isGrpc: boolean
   /** The target, followed by those to fail over to. */
   readonly targets: readonly TargetState[]
 }
@@ -143,6 +145,7 @@ function upstreamOf({ definition, state }: SidecarUpstream, warnOfProxy: Warn): 
     connectTimeoutMs:
       positive(config.connect_timeout_ms, 'connect_timeout_ms', warn) ??
       Math.min(resolver?.connectTimeoutMs || 5_000, numberMax),
+    isGrpc: (state.chain?.protocol ?? textOf(config.protocol)).toLowerCase() === 'grpc',
     targets: inFailoverOrder(ids.flatMap((id) => state.targets.get(id) ?? [])),
   }
 }
