@@ -48,6 +48,10 @@ export class Program {
     if (!this.#running) throw new Error(`${this.name} ended early:\n${this.output}`)
   }
 
+  get pid(): number | undefined {
+    return this.#child.pid
+  }
+
   signal(name: NodeJS.Signals): void {
     this.#child.kill(name)
   }
