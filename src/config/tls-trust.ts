@@ -1,16 +1,10 @@
 /** Checks whether agents with the same authorities would accept the certificate of this one. */
 import { X509Certificate } from 'node:crypto'
-import { duplexPair } from 'node:stream'
-import { connectTls, createTlsServer } from '../base/tls/sockets.ts'
+import { handshakeWithItself, type Role } from '../base/tls/self-check.ts'
 import type { TlsSettings } from '../ports/tls.ts'
 import { checkServerName } from '../rpc/agent-name.ts'
 import { contextOptions } from '../rpc/tls-options.ts'
 import type { TlsConfig } from './tls.ts'
-
-type Role = 'server' | 'client'
-
-/** The error code for each role in which the certificate is refused. */
-type Verdict = Partial<Record<Role, string>> & { readonly nameError?: Error }
 
 /**
  * Only warnings, because other agents may trust other authorities than this one. `settings` are those of
@@ -23,44 +17,20 @@ export async function trustWarnings(config: TlsConfig, settings: TlsSettings | u
   if (serverName !== undefined) roles.push('server')
   if (settings.verifyOutgoing) roles.push('client')
   if (roles.length === 0) return []
-  const verdict = await handshake(settings, settings.verifyServerHostname ? serverName : undefined)
+  const verdict = await handshakeWithItself(contextOptions(settings))
+  const name = settings.verifyServerHostname ? serverName : undefined
+  const nameError = name !== undefined && verdict.shown && checkServerName(name, verdict.shown)
   const own = new X509Certificate(settings.certificate)
   const { certFile, caFile, caPath } = internalRpc
   const trusted = caFile ? `ca_file "${caFile}"` : `ca_path "${caPath}"`
   const reasons = roles.flatMap((role) => explain(verdict[role], { role, own, trusted }) ?? [])
-  if (verdict.nameError) {
-    const problem = verdict.nameError.message.replace('its certificate', 'it')
+  if (nameError) {
+    const problem = nameError.message.replace('its certificate', 'it')
     reasons.push(`${problem}. Issue one with this DNS name, which verify_server_hostname requires`)
   }
   return [...new Set(reasons)].map(
     (reason) => `agents with the same settings refuse the certificate in cert_file "${certFile}": ${reason}`,
   )
-}
-
-/** A handshake with itself in memory applies exactly the rules of real connections. */
-function handshake(settings: TlsSettings, name: string | undefined): Promise<Verdict> {
-  const options = { ...contextOptions(settings), rejectUnauthorized: false }
-  const [near, far] = duplexPair()
-  const { promise, resolve } = Promise.withResolvers<Verdict>()
-  const fail = ({ code, message }: NodeJS.ErrnoException): void =>
-    resolve({ server: code ?? message, client: code ?? message })
-  const server = createTlsServer({ ...options, requestCert: true }, (accepted) => {
-    accepted.on('error', () => {})
-    const nameError = name === undefined ? undefined : checkServerName(name, accepted.getPeerCertificate())
-    resolve({
-      ...(!caller.authorized && { server: String(caller.authorizationError) }),
-      ...(!accepted.authorized && { client: String(accepted.authorizationError) }),
-      ...(nameError && { nameError }),
-    })
-  })
-  server.on('tlsClientError', fail).emit('connection', far)
-  const caller = connectTls({ ...options, socket: near, checkServerIdentity: () => undefined }).on(
-    'error',
-    fail,
-  )
-  return promise.finally(() => {
-    for (const stream of [caller, far]) stream.destroy()
-  })
 }
 
 interface Subject {

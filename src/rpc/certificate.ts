@@ -76,10 +76,24 @@ export function createCertificate(request: CertificateRequest): string {
   })
   const bytes = Buffer.from(AsnConvert.serialize(content))
   const signature = sign(keyType === 'ed25519' ? null : 'sha256', bytes, issuer.key)
+  return pemOf(content, arrayOf(signature))
+}
+
+/** Returns PEM in which the certificate names itself as its issuer. The signature is no longer valid, so it serves only as a trust anchor. */
+export function asSelfIssued(certificate: X509Certificate): string {
+  const { tbsCertificate: content, signatureValue } = AsnConvert.parse(certificate.raw, x509.Certificate)
+  const kept = content.extensions?.filter(({ extnID }) => extnID !== x509.id_ce_authorityKeyIdentifier)
+  content.issuer = content.subject
+  content.signature = algorithms[certificate.publicKey.asymmetricKeyType ?? ''] ?? ecdsaWithSha256
+  content.extensions = new x509.Extensions(kept)
+  return pemOf(content, signatureValue)
+}
+
+function pemOf(content: x509.TBSCertificate, signatureValue: ArrayBuffer): string {
   const certificate = new x509.Certificate({
     tbsCertificate: content,
-    signatureAlgorithm: algorithm,
-    signatureValue: arrayOf(signature),
+    signatureAlgorithm: content.signature,
+    signatureValue,
   })
   const lines =
     Buffer.from(AsnConvert.serialize(certificate))
@@ -88,7 +102,7 @@ export function createCertificate(request: CertificateRequest): string {
   return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`
 }
 
-function contentOf(certificate: X509Certificate): x509.TBSCertificate {
+export function contentOf(certificate: X509Certificate): x509.TBSCertificate {
   return AsnConvert.parse(certificate.raw, x509.Certificate).tbsCertificate
 }
 

@@ -243,7 +243,7 @@ export class Traffic {
   #isStopped = false
   #loop: Promise<void> = Promise.resolve()
 
-  start(attempts: Readonly<Record<string, () => Promise<true | string>>>): void {
+  start(attempts: Readonly<Record<string, () => Promise<true | string>>>, roundMs = 10): void {
     const round = async (): Promise<void> => {
       for (const [name, attempt] of Object.entries(attempts)) {
         const outcome = await attempt().catch(String)
@@ -251,7 +251,7 @@ export class Traffic {
       }
     }
     this.#loop = (async () => {
-      for (; !this.#isStopped; this.#rounds++) await Promise.all([round(), sleep(10)])
+      for (; !this.#isStopped; this.#rounds++) await Promise.all([round(), sleep(roundMs)])
     })()
   }
 

@@ -115,6 +115,36 @@ export function crossCertsOf(
   })
 }
 
+/** With the leaf and an intermediate, that stays below the eight certificates that Java accepts. */
+export const crossCertsMax = 5
+
+/**
+ * Returns the cross-signed certificates that lead from the active root back through its predecessors, so that a proxy which has
+ * missed several rotations accepts a new leaf too.
+ */
+export function crossChainOf(authority: Authority, nowMs: number): string[] {
+  const active = activeRootOf(authority)
+  if (!active) return []
+  const newestFirst = authority.roots.toSorted(
+    (a, b) => (b.rotatedOutAtMs ?? Number.MAX_VALUE) - (a.rotatedOutAtMs ?? Number.MAX_VALUE),
+  )
+  const unused = new Set(
+    newestFirst.flatMap((root) => crossCertsOf(root, nowMs)).map((pem) => new X509Certificate(pem)),
+  )
+  if (unused.size === 0) return []
+  const chain = [new X509Certificate(active.rootCert)]
+  for (const below of chain) {
+    const vouches = (cross: X509Certificate): boolean =>
+      below === chain[0] ? isSameAuthority(cross, below) : below.checkIssued(cross)
+    for (const cross of unused) if (vouches(cross) && unused.delete(cross)) chain.push(cross)
+  }
+  return chain.slice(1, 1 + crossCertsMax).map((cross) => cross.toString())
+}
+
+/** Both verify the same leaves, as a root and its renewal do. */
+export const isSameAuthority = (a: X509Certificate, b: X509Certificate): boolean =>
+  a.subject === b.subject && a.publicKey.equals(b.publicKey)
+
 /** Makes `root` the active one. The others stay trusted until `withoutOldRoots` removes them. */
 export function withActiveRoot(
   { configuration, roots }: Authority,

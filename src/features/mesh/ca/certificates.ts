@@ -1,18 +1,18 @@
 /** Creates the certificates of the mesh. Import this only when needed, like `rpc/certificate.ts`. */
 import {
-  X509Certificate,
   createPrivateKey,
   createPublicKey,
   generateKeyPair,
   randomBytes,
   type KeyObject,
+  type X509Certificate,
 } from 'node:crypto'
 import { promisify } from 'node:util'
 import { createCertificate, ownIdOf, pathLengthOf } from '../../../rpc/certificate.ts'
 import type { Unstamped } from '../../../state/index.ts'
 import { bitsOf, supportedKeys, withColons, type Signer } from './authority.ts'
 import { invalid, type Settings } from './configuration.ts'
-import { joinPem } from './records.ts'
+import { certificatesIn, normalPem } from './pem.ts'
 import type { StoredRoot } from './tables.ts'
 
 const generate = promisify(generateKeyPair)
@@ -86,7 +86,7 @@ export async function createRoot(settings: Settings, clusterId: string, nowMs: n
     externalTrustDomain: clusterId,
     notBeforeMs: certificate.validFromDate.getTime(),
     notAfterMs: certificate.validToDate.getTime(),
-    rootCert: joinPem([pem]),
+    rootCert: normalPem(pem),
     intermediateCerts: [],
     active: true,
     privateKeyType: key.asymmetricKeyType ?? '',
@@ -106,7 +106,10 @@ function givenKey(pem: string): KeyObject {
 }
 
 function usableRoot(pem: string, key: KeyObject, nowMs: number): X509Certificate {
-  const certificate = parsed(() => new X509Certificate(pem), 'RootCert is not a certificate in PEM')
+  const [certificate, ...others] = certificatesIn(pem)
+  if (!certificate) throw invalid('RootCert is not a certificate in PEM')
+  if (others.includes(undefined))
+    throw invalid(`certificate ${others.indexOf(undefined) + 2} in RootCert cannot be read; remove it`)
   const { validFromDate: from, validToDate: to } = certificate
   if (!certificate.checkPrivateKey(key)) throw invalid('RootCert is not the certificate of PrivateKey')
   if (!certificate.ca)

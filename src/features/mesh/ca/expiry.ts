@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import type { Condition } from '../../../base/condition.ts'
 import { activeRootOf, crossCertsOf, signerOf } from './authority.ts'
 import { builtInProvider, settingsIn } from './configuration.ts'
+import type { Keeper } from './keeper.ts'
 import type { Authority } from './tables.ts'
 
 const rootWarningMs = 90 * 24 * 3_600_000
@@ -29,10 +30,9 @@ function notValidYet(root: Authority['roots'][number], nowMs: number): Condition
   return [{ code: 'mesh-root-not-valid', message }]
 }
 
-/** `problem`: why the leader's last pass failed. */
 export function conditionsOf(
   authority: Authority | undefined,
-  problem: string | undefined,
+  { problem, rootProblem }: Pick<Keeper, 'problem' | 'rootProblem'>,
   nowMs: number,
 ): Condition[] {
   const [root, signer] = [activeRootOf(authority), signerOf(authority)]
@@ -45,6 +45,10 @@ export function conditionsOf(
   } else if (authority && root && !signer)
     found.push({ code: 'mesh-authority', message: lacksKey(authority) })
   if (!authority || !root) return found
+  if (rootProblem !== undefined) {
+    const message = `some proxies cannot use the root of the service mesh: ${rootProblem}. Rotate it with proconsul connect ca set-config`
+    found.push({ code: 'mesh-root-unusable', message })
+  }
   found.push(...notValidYet(root, nowMs))
   const ends = (endMs: number): string =>
     `${endMs > nowMs ? 'expires' : 'expired'} at ${new Date(endMs).toISOString()}`

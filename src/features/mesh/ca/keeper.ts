@@ -13,8 +13,15 @@ import { apiRequest } from '../../../ports/request.ts'
 import { leaderMoved } from '../../../server/registry.ts'
 import { formatLevelTopic, metadataTopic } from '../../../state/index.ts'
 import { tableTopic } from '../../../state/schema/table-topics.ts'
-import { activeRootOf, authorityIn, versionIn, withoutOldRoots } from './authority.ts'
-import { builtInProvider, defaultConfig, invalid } from './configuration.ts'
+import {
+  activeRootOf,
+  authorityIn,
+  signerOf,
+  trustDomainOf,
+  versionIn,
+  withoutOldRoots,
+} from './authority.ts'
+import { builtInProvider, defaultConfig, invalid, settingsIn } from './configuration.ts'
 import { needsIntermediate, withIntermediate } from './intermediate.ts'
 import { roots, type Roots } from './records.ts'
 import { configured } from './rotation.ts'
@@ -40,6 +47,9 @@ const topics = [formatLevelTopic, metadataTopic, ...tables.map(tableTopic)]
 export class Keeper {
   /** Why the last pass failed. Undefined on a server that does not lead. */
   problem: string | undefined
+  /** Why proxies cannot use the active root, which an earlier release or Consul took without a trial. */
+  rootProblem: string | undefined
+  #triedRootId: string | undefined
   readonly #parts: KeeperParts
   #primaryRoots: Roots | Error | undefined
   /** Cancelled when there is a reason for another pass. */
@@ -60,7 +70,7 @@ export class Keeper {
     return () => {
       leading.cancel()
       this.#rest.cancel()
-      this.problem = this.#primaryRoots = undefined
+      this.problem = this.#primaryRoots = this.rootProblem = this.#triedRootId = undefined
     }
   }
 
@@ -95,10 +105,23 @@ export class Keeper {
     const clusterId = state.metadata('cluster-id')
     if (state.formatLevel < rootTable.level || clusterId === undefined) return
     const [before, version] = [authorityIn(state), versionIn(state)]
+    await this.#tryRoot(before, leading)
     const after = await this.#next(before, clusterId)
     if (after === before || leading.cancelled) return
     const { result } = await registry.write({ type: 'set-authority', version, ...after })
     if ('done' in result && result.done) logChange(log, before, after)
+  }
+
+  async #tryRoot(authority: Authority | undefined, leading: Cancellation): Promise<void> {
+    const [id, signer] = [activeRootOf(authority)?.id, signerOf(authority)]
+    if (id === this.#triedRootId) return
+    this.#triedRootId = id
+    this.rootProblem = undefined
+    if (!authority || !signer?.isRoot || settingsIn(authority.configuration.config).PrivateKey === '') return
+    const { rootProblem } = await import('./trial.ts')
+    const trial = { signer, trustDomain: trustDomainOf(authority), nowMs: this.#parts.registry.nowMs() }
+    const problem = await rootProblem(trial)
+    if (!leading.cancelled) this.rootProblem = problem
   }
 
   /** One step at a time, because each write leads to another pass. */

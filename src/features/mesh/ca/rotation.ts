@@ -1,7 +1,15 @@
 /** Turns a new configuration into the next authority, with a new root if it needs one. */
 import { X509Certificate } from 'node:crypto'
 import { failure } from '../../../base/failure.ts'
-import { activeRootOf, keyIdOf, signerOf, withActiveRoot } from './authority.ts'
+import {
+  activeRootOf,
+  crossCertsOf,
+  isSameAuthority,
+  keyIdOf,
+  signerOf,
+  trustDomainOf,
+  withActiveRoot,
+} from './authority.ts'
 import {
   builtInProvider,
   checkedConfig,
@@ -12,6 +20,7 @@ import {
 } from './configuration.ts'
 import type { Config, Settings } from './configuration.ts'
 import type { Authority } from './tables.ts'
+import type { Trial } from './trial.ts'
 
 export interface Wanted {
   readonly provider: string
@@ -83,9 +92,14 @@ async function withNewRoot(
   nowMs: number,
 ): Promise<Authority> {
   const { createRoot, pemOf } = await import('./certificates.ts')
+  const { rootProblem } = await import('./trial.ts')
   const { clusterId, config, forceWithoutCrossSigning } = next.configuration
   const settings = settingsIn(config)
   const { root, key } = await createRoot(settings, clusterId, nowMs)
+  const signer = { certificate: new X509Certificate(root.rootCert), key, isRoot: true }
+  const trial = { signer, trustDomain: trustDomainOf(next), nowMs }
+  const problem = await rootProblem(trial)
+  if (problem !== undefined) throw invalid(`proxies cannot use this root: ${problem}`)
   const stored = {
     id: keyIdOf(settings, true),
     privateKey: pemOf(key),
@@ -93,34 +107,41 @@ async function withNewRoot(
     intermediateCert: '',
   }
   const active = activeRootOf(before)
-  if (active?.id === root.id)
-    return withActiveRoot(next, { root: { ...active, signingKeyId: root.signingKeyId }, key: stored }, nowMs)
+  if (active?.id === root.id) {
+    const same = { ...active, rootCert: root.rootCert, signingKeyId: root.signingKeyId }
+    return withActiveRoot(next, { root: same, key: stored }, nowMs)
+  }
   if (next.roots.length >= rootsMax)
     throw invalid(
       `there are ${rootsMax} roots already; wait until old ones are removed, after twice LeafCertTTL`,
     )
   const isBridged = before && active && active.notAfterMs > nowMs && !forceWithoutCrossSigning
-  const intermediateCerts = isBridged ? await crossCerts(before, root.rootCert, settings, nowMs) : []
+  // A root that returns is still vouched for by its first predecessor.
+  const earlier = next.roots.filter(({ id }) => id === root.id).flatMap((each) => crossCertsOf(each, nowMs))
+  const intermediateCerts = isBridged
+    ? [...(await crossCerts(before, trial, settings)), ...earlier.slice(-1)]
+    : []
   return withActiveRoot(next, { root: { ...root, intermediateCerts }, key: stored }, nowMs)
 }
 
-async function crossCerts(
-  before: Authority,
-  rootCert: string,
-  settings: Settings,
-  nowMs: number,
-): Promise<string[]> {
+async function crossCerts(before: Authority, trial: Trial, settings: Settings): Promise<string[]> {
   const { crossSign, maySignAuthorities } = await import('./certificates.ts')
+  const { chainProblem, rootProblem } = await import('./trial.ts')
   const old = signerOf(before)
   if (!old?.isRoot) throw cannotCrossSign('this cluster does not have its private key')
-  const root = new X509Certificate(rootCert)
+  const root = trial.signer.certificate
   // A root that was only renewed verifies the same leaves.
-  if (root.subject === old.certificate.subject && root.publicKey.equals(old.certificate.publicKey)) return []
+  if (isSameAuthority(root, old.certificate)) return []
   if (settingsIn(before.configuration.config).DisableCrossSigning)
     throw cannotCrossSign('DisableCrossSigning is set')
   if (!maySignAuthorities(old)) throw cannotCrossSign('its path length is 0')
   // The last leaf with this certificate is signed when the old root is removed.
-  return [crossSign(old, root, nowMs, Math.max(weekMs, 3 * settings.LeafCertTTL))]
+  const chain = [crossSign(old, root, trial.nowMs, Math.max(weekMs, 3 * settings.LeafCertTTL))]
+  const problem = await chainProblem(trial, { chain, trusted: old.certificate.toString() })
+  // An old root with a fault of its own still vouches for the new one to those proxies that overlook it.
+  if (problem !== undefined && (await rootProblem({ ...trial, signer: old })) === undefined)
+    throw cannotCrossSign(problem)
+  return chain
 }
 
 function cannotCrossSign(why: string): Error {

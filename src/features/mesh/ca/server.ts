@@ -66,6 +66,6 @@ export async function open({
   metrics.gauge('mesh.active-signing-ca.expiry', () =>
     secondsUntil(signerOf(authorityIn(registry.state))?.certificate.validToDate.getTime()),
   )
-  conditions.add(() => conditionsOf(authorityIn(registry.state), keeper.problem, registry.nowMs()))
+  conditions.add(() => conditionsOf(authorityIn(registry.state), keeper, registry.nowMs()))
   return { handlers: caHandlers(ca, metrics), whileLeader: () => keeper.start() }
 }

@@ -3,7 +3,7 @@ import { createPrivateKey } from 'node:crypto'
 import { mkdir, mkdtemp, readdir, readlink, rename, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { replacePrivateFile, syncFolder } from '../../../base/files/replace-file.ts'
-import { trustedPem } from '../ca/records.ts'
+import { selfIssuedPem } from '../ca/anchors.ts'
 import type { Identity } from '../watch/proxy-state.ts'
 import { fileNames } from './bootstrap.ts'
 
@@ -25,7 +25,7 @@ export async function writeCertificateFiles(folder: string, { leaf, roots }: Ide
   const key = createPrivateKey(leaf.privateKeyPem).export({ type: 'pkcs8', format: 'pem' })
   await replacePrivateFile(join(version, fileNames.key), key)
   await replacePrivateFile(join(version, fileNames.certificate), leaf.certPem)
-  await replacePrivateFile(join(version, fileNames.roots), trustedPem(roots))
+  await replacePrivateFile(join(version, fileNames.roots), await selfIssuedPem(roots))
   await syncFolder(version)
   const next = `${version}.link`
   await symlink(basename(version), next, 'junction')

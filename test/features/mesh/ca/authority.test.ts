@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { createClientAuthority } from '../../../../src/agent/tls/client-authority.ts'
 import { roots } from '../../../../src/features/mesh/ca/records.ts'
 import { createMeshRoot } from '../../../../src/server/leader/mesh-root.ts'
+import { Folder } from '../../../interop/program.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { ask } from '../../../support/api-world.ts'
 import { handshake, verdictOf } from '../../../support/mesh-certificates.ts'
@@ -72,6 +73,30 @@ test.each([{ PrivateKeyBits: 384 }, { PrivateKeyType: 'rsa', PrivateKeyBits: 204
     }
   },
 )
+
+test('a proxy with only the first root accepts a root that was renewed, or that has returned', async () => {
+  const own = ownRoot()
+  const world = await CaWorld.founded()
+  const old = await world.identity('old')
+  const folder = new Folder()
+  onTestFinished(() => folder.remove())
+  const again = [
+    'x509',
+    '-in',
+    folder.write('own.pem', own.RootCert),
+    '-days',
+    '1000',
+    '-key',
+    folder.write('key.pem', own.PrivateKey),
+  ]
+  const renewed = { ...own, RootCert: execFileSync('openssl', again, { encoding: 'utf8', stdio: 'pipe' }) }
+  await catchUp(world)
+  for (const [round, config] of [own, {}, own, renewed].entries()) {
+    expect((await world.configure(config)).status).toBe(200)
+    const fresh = await world.identity(`web-${round}`)
+    expect(await handshake(fresh, old)).toContain(fresh.leaf.serviceUri)
+  }
+})
 
 test('an old root goes when its leaves have expired, also if their lifetime was shortened meanwhile', async () => {
   const world = await CaWorld.founded()

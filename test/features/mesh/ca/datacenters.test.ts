@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { crossCertsMax } from '../../../../src/features/mesh/ca/authority.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { handshake, verdictOf } from '../../../support/mesh-certificates.ts'
 import { CaWorld, clusterId, hourMs } from './world.ts'
@@ -17,6 +18,22 @@ test('a secondary datacenter shares the trust domain, and follows a rotation wit
     expect(verdictOf(caller)).toBe('OK')
     for (const receiver of all) expect(await handshake(caller, receiver)).toContain(caller.leaf.serviceUri)
   }
+})
+
+test('a datacenter that misses five rotations still calls the others, and they call it', async () => {
+  const primary = await CaWorld.founded()
+  const [absent, following] = [await CaWorld.founded({ primary }), await CaWorld.founded({ primary })]
+  const db = await absent.identity('db')
+  for (const [round, PrivateKeyBits] of [384, 256, 384, 256, 384].entries()) {
+    await primary.configure({ PrivateKeyBits })
+    await following.until(() => following.root?.id === primary.root?.id)
+    for (const fresh of [await primary.identity(`web-${round}`), await following.identity(`api-${round}`)]) {
+      expect(await handshake(fresh, db)).toContain(fresh.leaf.serviceUri)
+      expect(await handshake(db, fresh)).toContain(db.leaf.serviceUri)
+    }
+  }
+  await primary.configure({ PrivateKeyBits: 256 })
+  expect((await primary.leaf('last')).certPem.match(/BEGIN/g)).toHaveLength(1 + crossCertsMax)
 })
 
 test('its intermediate is renewed after half of its life, with a warning while the primary does not answer', async () => {

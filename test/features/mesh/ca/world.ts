@@ -121,7 +121,7 @@ export class CaWorld {
   }
 
   get conditions(): ReturnType<typeof conditionsOf> {
-    return conditionsOf(authorityIn(this.registry.state), this.keeper.problem, this.nowMs())
+    return conditionsOf(authorityIn(this.registry.state), this.keeper, this.nowMs())
   }
 
   /** Lets work go on. The clock moves only with `stepMs`. */

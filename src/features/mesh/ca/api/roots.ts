@@ -12,6 +12,7 @@ import { clientAuthorityName } from '../../../../rpc/agent-name.ts'
 import { metadataTopic, type Answer, type StateReader } from '../../../../state/index.ts'
 import { activeRootOf, authorityIn, trustDomainOf, withColons } from '../authority.ts'
 import { requireMesh, type CaContext } from './context.ts'
+import { normalPem } from '../pem.ts'
 import { joinPem, roots, type Root, type Roots } from '../records.ts'
 import { rootTable } from '../tables.ts'
 
@@ -66,10 +67,17 @@ function rootsIn(state: StateReader, extent: Extent): Answer<Roots | undefined> 
     value: {
       activeRootId: active.id,
       trustDomain: trustDomainOf(authority),
-      roots: [...authority.roots, ...others],
+      roots: [...authority.roots.map(inNormalForm), ...others],
     },
   }
 }
+
+/** Release 0.4.0 and Consul stored certificates as they were typed. */
+const inNormalForm = (root: Root): Root => ({
+  ...root,
+  rootCert: normalPem(root.rootCert),
+  intermediateCerts: root.intermediateCerts.map(normalPem),
+})
 
 /** Until there is an authority, tools that wait for a root get one that signs no leaves. */
 function placeholderIn(state: StateReader, clients: string | undefined): Answer<Roots | undefined> {

@@ -12,7 +12,7 @@ import {
   activeRootOf,
   authorityIn,
   bitsOf,
-  crossCertsOf,
+  crossChainOf,
   signerOf,
   supportedKeys,
   trustDomainOf,
@@ -81,7 +81,7 @@ export async function signLeaf(context: CaContext, call: Call): Promise<ApiReply
   signing.signed.add(1)
   const json = leaf.toJson({
     serialNumber: withColons(serialNumber),
-    certPem: joinPem([pem, ...intermediates, ...crossCertsOf(root, nowMs)]),
+    certPem: joinPem([pem, ...intermediates, ...crossChainOf(authority, nowMs)]),
     privateKeyPem: '',
     service,
     serviceUri: uri,
