@@ -7,7 +7,6 @@ import type { Telemetry } from './agent/telemetry/telemetry.ts'
 import type { AgentContext } from './api/agent-context.ts'
 import { startListeners } from './api/http/listeners.ts'
 import { auditLog, createAgentApi, type Audit, type RouteTable } from './api/index.ts'
-import type { Handlers } from './api/routing/route.ts'
 import type { LogFeed } from './base/logger.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import type { Role } from './boot-client.ts'
@@ -15,6 +14,7 @@ import { agentLayers, ownLayers } from './boot-layers.ts'
 import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
 import { startDns } from './dns/index.ts'
+import type { DnsObserver } from './dns/responder.ts'
 import type { FeatureOnAgent } from './features/feature.ts'
 import { features } from './features/features.ts'
 import { openAuditFiles } from './log/audit-files.ts'
@@ -35,9 +35,8 @@ interface ApiParts {
   readonly self: AgentContext['self']
   readonly pools: Pools
   readonly host: Host
-  /** Those of features. */
-  readonly handlers: readonly Handlers<AgentContext>[]
   readonly used: readonly FeatureOnAgent[]
+  readonly dnsObserver: DnsObserver | undefined
 }
 
 export interface RunningApis {
@@ -58,7 +57,6 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   const { clock, random, log, metrics } = tools
   const { servers } = parts.network
   const fromPrograms = parts.used.map((feature) => feature.fromPrograms)
-  const observer = parts.used.find((feature) => feature.dnsObserver)?.dnsObserver
   const entrances = agentLayers(
     { config, tools, servers, tokens, fromPrograms, agentApi: agentApi(parts) },
     role.handler,
@@ -74,7 +72,7 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   const declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? [])
   const dnsParts = { registry: role.registry, handler, declaredNames, access, clock, random, log, metrics }
   const dns = await startDns(
-    { ...dnsParts, observer, layer: role.directoryLayer },
+    { ...dnsParts, observer: parts.dnsObserver, layer: role.directoryLayer },
     config.dns,
     config.datacenter,
   )
@@ -95,7 +93,7 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   }
 }
 
-function agentApi({ config, tools, routes, role, self, pools, host, handlers }: ApiParts): ClassifiedHandler {
+function agentApi({ config, tools, routes, role, self, pools, host, used }: ApiParts): ClassifiedHandler {
   const { clock, log, metrics } = tools
   const { membership, wan } = membershipsOf(pools, config.datacenter)
   return createAgentApi({
@@ -105,7 +103,7 @@ function agentApi({ config, tools, routes, role, self, pools, host, handlers }: 
     local: host.local,
     events: host.events,
     routes,
-    features: [...handlers, ...(role.agentHandlers ?? [])],
+    features: used.flatMap((feature) => feature.handlers ?? []),
     clock,
     telemetry: { report: () => metrics.report(), prometheus: config.telemetry.prometheus },
     logFeed: log,

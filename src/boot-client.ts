@@ -6,14 +6,13 @@ import type { Network } from './agent/network.ts'
 import { collectStartGarbage } from './agent/start-garbage.ts'
 import type { Resources } from './agent/telemetry/resources.ts'
 import { elsewhere, type AccessControl, type RouteTable } from './api/index.ts'
-import type { AgentContext } from './api/agent-context.ts'
-import type { Handlers } from './api/routing/route.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import { clientLayers } from './boot-layers.ts'
 import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
 import type { DirectoryLayer } from './dns/directory/directory.ts'
-import type { AgentAccess, FeatureOnAgent, FeatureOnClient } from './features/feature.ts'
+import type { AgentAccess } from './features/acl/on-agent.ts'
+import type { FeatureOnAgent } from './features/feature.ts'
 import type { OwnServer } from './ports/own-server.ts'
 import type { RegistryReader } from './ports/registry.ts'
 import type { ClassifiedHandler } from './ports/route.ts'
@@ -30,8 +29,6 @@ export interface RoleParts {
   readonly routes: RouteTable
   /** Undefined if access control is disabled. */
   readonly access: AgentAccess | undefined
-  /** Those that this agent uses. */
-  readonly used: readonly FeatureOnAgent[]
   readonly onFatal: (error: Error) => void
 }
 
@@ -41,12 +38,11 @@ export interface Role {
   readonly handler: ClassifiedHandler
   /** Undefined if access control is disabled. */
   readonly control: AccessControl | undefined
+  /** What the features of this role add to the agent. */
+  readonly features: readonly FeatureOnAgent[]
   readonly server?: OwnServer
   readonly registry?: RegistryReader
-  readonly directoryLayer?: DirectoryLayer | undefined
-  readonly agentHandlers?: readonly Handlers<AgentContext>[]
-  /** The role's features that take over a reloaded configuration. */
-  readonly reloadListeners?: readonly ((config: AgentConfig) => void)[]
+  readonly directoryLayer?: DirectoryLayer
   /** Call when the gossip pools are open. */
   joinCluster?(pools: Pools): void
 }
@@ -70,17 +66,16 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
   const ask = autoEncrypt?.beforeResolving(direct) ?? direct
   const resolver = await access?.onClient(ask)
   if (resolver) shutdown.push(resolver.stop)
-  const started: FeatureOnClient[] = []
-  for (const feature of parts.used) {
-    const running = await feature.onClient?.({ ask, tokens: access?.tokens, classify: routes.classify })
-    if (!running) continue
-    shutdown.push(() => running.stop())
-    started.push(running)
-  }
-  const beforeForwarder = started.flatMap((feature) => feature.beforeForwarder ?? [])
+  const { openCache } = await import('./features/cache/client.ts')
+  const cache = await openCache(
+    { config, tools: parts.tools, conditions: parts.resources.conditions },
+    { ask, tokens: access?.tokens, classify: routes.classify },
+  )
+  shutdown.push(() => cache.stop())
   return {
-    handler: clientLayers({ hasAccessControl: access !== undefined, beforeForwarder, sharing }, handle),
+    handler: clientLayers({ hasAccessControl: access !== undefined, cache: cache.layer, sharing }, handle),
     control: resolver?.control,
-    directoryLayer: started.find((feature) => feature.directory)?.directory,
+    features: [cache],
+    directoryLayer: cache.directory,
   }
 }

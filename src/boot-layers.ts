@@ -83,18 +83,17 @@ export function serverLayers(server: ServerLayers, registryApi: ClassifiedHandle
 
 interface ClientParts {
   readonly hasAccessControl: boolean
-  /** From `beforeForwarder` of the features, in their order. */
-  readonly beforeForwarder: readonly Layer[]
+  readonly cache: Layer
   /** Lets equal reads share their questions to the servers. */
   readonly sharing: Layer
 }
 
 /** Or, on a client agent. */
 export function clientLayers(
-  { hasAccessControl, beforeForwarder, sharing }: ClientParts,
+  { hasAccessControl, cache, sharing }: ClientParts,
   forwarder: ClassifiedHandler,
 ): ClassifiedHandler {
-  return stack([!hasAccessControl && withoutAcl, ...beforeForwarder, sharing], forwarder)
+  return stack([!hasAccessControl && withoutAcl, cache, sharing], forwarder)
 }
 
 type Layers = readonly (Layer | false | undefined)[]

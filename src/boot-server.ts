@@ -6,6 +6,7 @@ import type { Role, RoleParts } from './boot-client.ts'
 import { serverLayers } from './boot-layers.ts'
 import { methodsOf } from './consul-rpc/index.ts'
 import { StateDirectory } from './dns/index.ts'
+import { openServerConsumers } from './features/consumers/server.ts'
 import { loadServerFeatures, loadTables, openFeatures, type ServerFeature } from './features/feature.ts'
 import { features } from './features/features.ts'
 import type { Caller } from './ports/access.ts'
@@ -36,31 +37,32 @@ export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Prom
     onFatal,
   })
   shutdown.push(stop)
-  const { control, agentHandlers, reloadListeners } = api
-  return { handler, control, agentHandlers, reloadListeners, server: self, registry, joinCluster }
+  return { handler, control: api.control, features: api.features, server: self, registry, joinCluster }
 }
 
 async function openApi(
   registry: Registry,
   serverFeatures: readonly ServerFeature[],
   { config, tools, network, resources: { conditions }, routes, access }: RoleParts,
-): Promise<ServerApi & Required<Pick<Role, 'control' | 'agentHandlers' | 'reloadListeners'>>> {
+): Promise<ServerApi & Pick<Role, 'control' | 'features'>> {
   const { clock, random, log, metrics } = tools
   const tokens = access?.tokens
+  const basics = { config, tools, conditions, registry, tokens }
+  const acl = tokens && (await import('./features/acl/on-server.ts')).openServerAccess(basics, tokens)
+  const control = acl?.control
   const callerOf = async (secret: string): Promise<Caller | undefined> => control?.callers.of(secret)
-  const used = await openFeatures(serverFeatures, { config, tools, conditions, registry, tokens, callerOf })
-  const control = used.find((feature) => feature.control)?.control
+  const ports = { ...basics, callerOf }
+  const consumers = openServerConsumers(ports, control?.callers)
+  const used = [...(acl ? [acl] : []), consumers, ...(await openFeatures(serverFeatures, ports))]
   const handlers = used.flatMap((feature) => feature.handlers ?? [])
   const names = new StateDirectory(registry.state, clock)
   const residentAt = (address: string) => names.addressOwner(address).run().value
   const { defaultPolicy } = config.acl
   return {
     control,
-    agentHandlers: used.flatMap((feature) => feature.agentHandlers ?? []),
-    reloadListeners: used.flatMap((feature) => feature.reconfigure ?? []),
+    features: used.map(({ agentHandlers, reconfigure }) => ({ handlers: agentHandlers, reconfigure })),
     tasks: used,
-    fromAgents: (next) =>
-      used.reduceRight((inner, feature) => feature.fromAgents?.(inner, control?.callers) ?? inner, next),
+    fromAgents: consumers.fromAgents,
     handler: createRegistryApi(
       {
         registry,

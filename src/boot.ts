@@ -17,8 +17,8 @@ import { seededRandom } from './base/random.ts'
 import { Shutdown } from './base/shutdown.ts'
 import { catalogApi, startApis } from './boot-api.ts'
 import { openClientRole, type Role, type RoleParts } from './boot-client.ts'
+import { openAgentFeatures } from './boot-features.ts'
 import type { AgentConfig } from './config/config.ts'
-import { openFeatures } from './features/feature.ts'
 import { features } from './features/features.ts'
 
 export type { RunningAgent, StartAgent }
@@ -53,15 +53,16 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const network = await openNetwork({ config, nodeId, tools }, shutdown)
   const { certificates, keyrings, servers } = network
   const routes = new RouteTable(features.flatMap((feature) => feature.routes ?? []))
-  const used = await openFeatures(features, { config, tools, conditions: resources.conditions })
-  const access = used.find((feature) => feature.access)?.access
+  const opened = await openAgentFeatures({ config, tools, conditions: resources.conditions })
+  const { access, dnsObserver, selfFields } = opened
   const tokens = access?.tokens
 
   const role = await openRole(
-    { config, nodeId, limits, tools, network, resources, routes, access, used, onFatal },
+    { config, nodeId, limits, tools, network, resources, routes, access, onFatal },
     shutdown,
   )
   const { server } = role
+  const used = [...opened.used, ...role.features]
   const clusterId = () => server?.clusterId()
   const pools = await openGossip({ config, nodeId, tools, network, tokens, clusterId, onFatal }, shutdown)
   role.joinCluster?.(pools)
@@ -77,21 +78,10 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   for (const feature of used) if (feature.start) shutdown.push(feature.start(ports))
   const departure = new Departure({ server, pools, local }, config)
   const leave = (force: boolean) => lifecycle.leaveOnRequest(departure, force)
-  const self = describeSelf({
-    current,
-    nodeId,
-    pools,
-    local,
-    server,
-    certificates,
-    resources,
-    used,
-    leave,
-    reload,
-  })
-  const handlers = used.flatMap((feature) => feature.handlers ?? [])
+  const parts = { config, nodeId, tools, pools, local, server, used }
+  const self = describeSelf({ ...parts, current, certificates, resources, selfFields, leave, reload })
   const apis = await startApis(
-    { config, limits, tools, network, routes, role, tokens, self, pools, host, handlers, used },
+    { ...parts, limits, network, routes, role, tokens, self, host, dnsObserver },
     shutdown,
   )
 
@@ -101,7 +91,6 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const listeners = [
     (next: AgentConfig) => telemetry.setFilter(next.telemetry.filter),
     ...used.flatMap((feature) => feature.reconfigure ?? []),
-    ...(role.reloadListeners ?? []),
     apis.reconfigure,
   ]
   return lifecycle.running(departure, (next) =>

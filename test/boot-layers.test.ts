@@ -66,11 +66,10 @@ test('a server limits only requests for its own datacenter, before they wait for
   )
 })
 
-test('the layers of features come in their order, after a client agent has refused disabled routes', async () => {
-  const beforeForwarder = [named('first'), named('second')]
-  const parts = { hasAccessControl: false, beforeForwarder, sharing: named('sharing') }
+test('the cache and shared reads come after a client agent has refused disabled routes', async () => {
+  const parts = { hasAccessControl: false, cache: named('cache'), sharing: named('sharing') }
   const handler = clientLayers(parts, echo('forwarder'))
-  expect((await ask(handler, 'GET /v1/kv/a')).text).toBe('first second sharing forwarder')
+  expect((await ask(handler, 'GET /v1/kv/a')).text).toBe('cache sharing forwarder')
   expect(await ask(handler, 'GET /v1/acl/tokens')).toMatchObject({
     status: 401,
     text: 'ACL support disabled',

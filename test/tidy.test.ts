@@ -56,7 +56,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/server/': servers,
   'src/features/': belowFeatures,
   // `boot.ts` and the files `boot-*.ts`.
-  'src/boot': [...belowFeatures, 'src/features/feature.ts', 'src/features/features.ts', 'src/log/'],
+  'src/boot': [...belowFeatures, 'src/features/', 'src/log/'],
   'src/cli/': [
     'src/access/',
     'src/agent/discovery/',

@@ -9,7 +9,7 @@ import { statsOf } from './stats.ts'
 import type { Resources } from './telemetry/resources.ts'
 import type { Certificates } from './tls/certificates.ts'
 
-interface SelfSources extends Pick<AgentSelf, 'leave' | 'reload'> {
+interface SelfSources extends Pick<AgentSelf, 'leave' | 'reload' | 'selfFields'> {
   /** Changes when the configuration is reloaded. */
   readonly current: { readonly config: AgentConfig }
   readonly nodeId: string
@@ -19,7 +19,7 @@ interface SelfSources extends Pick<AgentSelf, 'leave' | 'reload'> {
   readonly certificates: Certificates
   readonly resources: Resources
   /** The features that this agent uses. */
-  readonly used: readonly Partial<Pick<AgentSelf, 'stats' | 'selfFields'>>[]
+  readonly used: readonly Partial<Pick<AgentSelf, 'stats'>>[]
 }
 
 export function describeSelf(sources: SelfSources): AgentSelf {
@@ -43,7 +43,7 @@ export function describeSelf(sources: SelfSources): AgentSelf {
       const core = statsOf({ config, pools, local, server, certificates, disk, conditions })
       return sources.used.reduce((all, feature) => ({ ...all, ...feature.stats?.() }), core)
     },
-    selfFields: () => sources.used.reduce((all, feature) => ({ ...all, ...feature.selfFields?.() }), {}),
+    selfFields: () => sources.selfFields?.() ?? {},
     leave,
     reload,
   }

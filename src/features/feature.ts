@@ -1,25 +1,24 @@
-/** What a feature declares. The core receives these declarations as arguments and never imports a feature. */
+/**
+ * What a feature declares. The core receives these declarations as arguments and never imports a feature. A hook needs two
+ * users: what only one feature has, `src/boot*.ts` calls by name.
+ */
 import type { LocalServices } from '../agent/local/local-services.ts'
 import type { AgentContext } from '../api/agent-context.ts'
 import type { RegistryContext } from '../api/reading/registry-context.ts'
-import type { AccessControl } from '../api/rights.ts'
 import type { Endpoint, Handlers } from '../api/routing/route.ts'
-import type { RouteTable } from '../api/routing/route-table.ts'
 import type { Stop } from '../base/stop.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { FeatureSettings } from '../config/feature-settings.ts'
 import type { Findings } from '../archive/finding.ts'
 import type { Methods } from '../consul-rpc/methods/method.ts'
 import type { DeclaredName } from '../dns/declared-name.ts'
-import type { DirectoryLayer } from '../dns/directory/directory.ts'
-import type { DnsObserver } from '../dns/responder.ts'
 import type { GossipPool } from '../gossip/index.ts'
 import type { Caller, Callers } from '../ports/access.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { ConditionSink } from '../ports/conditions.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
-import type { ClassifiedHandler, Layer } from '../ports/route.ts'
+import type { Layer } from '../ports/route.ts'
 import type { TlsSettings } from '../ports/tls.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { ServerTasks } from '../server/tasks.ts'
@@ -61,25 +60,17 @@ export interface AgentBasics {
 
 export interface FeatureOnAgent {
   /** For the routes that this agent answers itself. */
-  readonly handlers?: Handlers<AgentContext>
-  /** Only access control has this. */
-  readonly access?: AgentAccess
-  /** Runs on a client agent when it can send requests to servers. */
-  onClient?(client: ClientPorts): Promise<FeatureOnClient>
+  readonly handlers?: Handlers<AgentContext> | undefined
   /** Sees the requests of HTTP clients and watches, with their token, before anything answers them. */
   readonly fromPrograms?: Layer
-  /** Only the list of consumers has this. */
-  readonly dnsObserver?: DnsObserver
   /** Sections for `proconsul info`. */
   stats?(): Readonly<Record<string, Readonly<Record<string, string>>>>
   /** Runs when the agent is in its gossip pool and has its local services, before it serves HTTP. */
   start?(agent: AgentPorts): Stop
   /** Runs when the agent serves HTTP and DNS. It opens further ports for programs on the host. */
   serve?(agent: ServingPorts): Promise<Stop>
-  /** Further fields of `/v1/agent/self`. */
-  selfFields?(): Readonly<Record<string, unknown>>
   /** Takes over a reloaded configuration, which is valid. It must not throw. */
-  readonly reconfigure?: (config: AgentConfig) => void
+  readonly reconfigure?: ((config: AgentConfig) => void) | undefined
 }
 
 export interface AgentPorts {
@@ -100,34 +91,6 @@ export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
   issuedCertificate(): Pick<TlsSettings, 'certificate' | 'key'> | undefined
 }
 
-export interface ClientPorts {
-  readonly classify: RouteTable['classify']
-  /** Sends a request of the feature itself to any server of the datacenter. */
-  readonly ask: ApiHandler
-  /** Undefined if access control is disabled. */
-  readonly tokens: AgentTokens | undefined
-}
-
-export interface FeatureOnClient {
-  /** The last layer before the forwarder. It is called once, before `start`. */
-  readonly beforeForwarder?: Layer
-  /** Only the cache has this. */
-  readonly directory?: DirectoryLayer
-  stop(): Promise<void>
-}
-
-export interface AgentAccess {
-  /** The tokens that this agent uses itself. */
-  readonly tokens: AgentTokens
-  /** Starts to resolve tokens on a client agent. `ask` sends a request to any server of the datacenter. */
-  onClient(ask: ApiHandler): Promise<ClientAccess>
-}
-
-export interface ClientAccess {
-  readonly control: AccessControl
-  readonly stop: Stop
-}
-
 export interface ServerPorts extends AgentBasics {
   /** Its state may still lack entries of the log until the tasks start. */
   readonly registry: Registry
@@ -144,10 +107,6 @@ export interface FeatureOnServer extends ServerTasks {
   readonly handlers?: Handlers<RegistryContext>
   /** For the routes that this server answers as an agent. They replace those of the core for the same route. */
   readonly agentHandlers?: Handlers<AgentContext>
-  /** Sees the requests that other agents send to this server, before all other layers. It is called once. */
-  fromAgents?(next: ClassifiedHandler, callers: Callers | undefined): ClassifiedHandler
-  /** Only access control has this. */
-  readonly control?: AccessControl
 }
 
 /** Loads the server parts, in the order of `features`. */

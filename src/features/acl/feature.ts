@@ -1,4 +1,4 @@
-/** Access control: tokens, policies, roles and logins. */
+/** Access control: tokens, policies, roles and logins. The assembly opens it before all other features. */
 import type { Feature } from '../feature.ts'
 import { aclAgentRoutes, aclRoutes } from './routes.ts'
 import { aclSettings } from './settings.ts'
@@ -7,10 +7,6 @@ export const acl: Feature = {
   name: 'acl',
   settings: aclSettings,
   routes: [...aclRoutes, ...aclAgentRoutes],
-  open: (agent) =>
-    agent.config.acl.enabled
-      ? import('./on-agent.ts').then(({ openOnAgent }) => openOnAgent(agent))
-      : undefined,
   tables: () => import('./tables.ts'),
   findings: () => import('./findings.ts'),
   server: () => import('./server.ts'),

@@ -1,21 +1,29 @@
 /** What every agent runs while access control is enabled: its own tokens. */
+import type { AgentTokens } from '../../ports/agent-tokens.ts'
+import type { ApiHandler } from '../../ports/request.ts'
 import type { AgentBasics, FeatureOnAgent } from '../feature.ts'
 import { aclAgentHandlers } from './agent-token.ts'
+import type { ClientAccess } from './on-client.ts'
 import { withAcl } from './settings.ts'
 import { OwnTokens } from './tokens/own-tokens.ts'
 
-export async function openOnAgent(agent: AgentBasics): Promise<FeatureOnAgent> {
+export interface AgentAccess extends FeatureOnAgent {
+  /** The tokens that this agent uses itself. */
+  readonly tokens: AgentTokens
+  /** Starts to resolve tokens on a client agent. `ask` sends a request to any server of the datacenter. */
+  onClient(ask: ApiHandler): Promise<ClientAccess>
+}
+
+export async function openAccess(agent: AgentBasics): Promise<AgentAccess> {
   const { tools } = agent
   const config = withAcl(agent.config)
   const log = tools.log.child({ area: 'acl' })
   const tokens = await OwnTokens.open(config, log)
   return {
-    access: {
-      tokens,
-      async onClient(ask) {
-        const { openOnClient } = await import('./on-client.ts')
-        return openOnClient(ask, { config, tokens, clock: tools.clock, log })
-      },
+    tokens,
+    async onClient(ask) {
+      const { openOnClient } = await import('./on-client.ts')
+      return openOnClient(ask, { config, tokens, clock: tools.clock, log })
     },
     handlers: aclAgentHandlers(tokens),
     // A new token may be allowed to register what the old one was not.

@@ -1,9 +1,15 @@
 /** What a client agent runs while access control is enabled: it asks the servers about tokens. */
+import type { AccessControl } from '../../api/rights.ts'
+import type { Stop } from '../../base/stop.ts'
 import type { ApiHandler } from '../../ports/request.ts'
-import type { ClientAccess } from '../feature.ts'
 import { accessControl, forAgent, observeTokens, type AgentCallersParts } from './tokens/agent-callers.ts'
 import { RemoteCallers } from './tokens/remote-token-resolver.ts'
 import { UsageReporter } from './tokens/usage-reports.ts'
+
+export interface ClientAccess {
+  readonly control: AccessControl
+  readonly stop: Stop
+}
 
 /** `ask` sends a request to any server of the datacenter. */
 export function openOnClient(

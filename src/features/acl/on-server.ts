@@ -1,4 +1,5 @@
 /** What a server runs while access control is enabled. */
+import type { AccessControl } from '../../api/rights.ts'
 import { stopAll } from '../../base/stop.ts'
 import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
@@ -10,7 +11,11 @@ import { withAcl } from './settings.ts'
 import { accessControl, observeTokens } from './tokens/agent-callers.ts'
 import { serverCallers } from './tokens/server-callers.ts'
 
-export function openOnServer(server: ServerPorts, tokens: AgentTokens): FeatureOnServer {
+export interface ServerAccess extends FeatureOnServer {
+  readonly control: AccessControl
+}
+
+export function openServerAccess(server: Omit<ServerPorts, 'callerOf'>, tokens: AgentTokens): ServerAccess {
   const { tools, registry } = server
   const config = withAcl(server.config)
   const { clock } = tools

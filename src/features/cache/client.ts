@@ -1,9 +1,13 @@
 /** Assembles the cache of a client agent. */
 import { join } from 'node:path'
-import type { AgentConfig } from '../../config/config.ts'
+import type { RouteTable } from '../../api/routing/route-table.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
+import type { DirectoryLayer } from '../../dns/directory/directory.ts'
+import type { AgentTokens } from '../../ports/agent-tokens.ts'
+import type { ApiHandler } from '../../ports/request.ts'
+import type { Layer } from '../../ports/route.ts'
 import { aclSettings } from '../acl/settings.ts'
-import type { AgentBasics, ClientPorts, FeatureOnAgent, FeatureOnClient } from '../feature.ts'
+import type { AgentBasics, FeatureOnAgent } from '../feature.ts'
 import { Cache } from './client/cache.ts'
 import { cachedDirectory } from './client/directory.ts'
 import { OwnNode } from './client/own/own-node.ts'
@@ -13,32 +17,23 @@ import { Saver } from './client/saver.ts'
 import { cacheConditions, cacheStats, measureCache } from './client/status.ts'
 import { cacheSettings } from './settings.ts'
 
-/** What changes after the start. */
-interface Current {
-  config: AgentConfig
+interface CachePorts {
+  readonly classify: RouteTable['classify']
+  /** Sends a request of the cache itself to any server of the datacenter. */
+  readonly ask: ApiHandler
+  /** Undefined if access control is disabled. */
+  readonly tokens: AgentTokens | undefined
 }
 
-interface Running extends FeatureOnClient {
-  readonly ownNode: OwnNode
-  reconfigure(): void
-  stats(): Readonly<Record<string, string>>
+export interface ClientCache extends FeatureOnAgent {
+  /** Answers the HTTP reads that allow it. */
+  readonly layer: Layer
+  readonly directory: DirectoryLayer
+  stop(): Promise<void>
 }
 
-export function openCache(agent: AgentBasics): FeatureOnAgent {
-  const current: Current = { config: agent.config }
-  let running: Running | undefined
-  return {
-    onClient: async (ports) => (running = await startCache(agent, ports, current)),
-    start: ({ local }) => running?.ownNode.start(local) ?? (() => {}),
-    reconfigure(config) {
-      current.config = config
-      running?.reconfigure()
-    },
-    stats: () => (running ? { cache: running.stats() } : {}),
-  }
-}
-
-async function startCache(agent: AgentBasics, ports: ClientPorts, current: Current): Promise<Running> {
+export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<ClientCache> {
+  const current = { config: agent.config }
   const { config, conditions } = agent
   const { clock, random, metrics } = agent.tools
   const { ask, tokens, classify } = ports
@@ -77,12 +72,15 @@ async function startCache(agent: AgentBasics, ports: ClientPorts, current: Curre
   measureCache(status, metrics)
   conditions.add(() => [...cacheConditions(status), ...(saver?.conditions() ?? [])])
   return {
-    ownNode,
-    beforeForwarder: (forward) => new CachedReads({ ...readParts, forward }).handle,
+    start: ({ local }) => ownNode.start(local),
+    layer: (forward) => new CachedReads({ ...readParts, forward }).handle,
     directory: (remote, viewer) =>
       cachedDirectory({ cache, clock, remote, viewer, secret, ownNode, settings: () => current.config.dns }),
-    reconfigure: pins.update,
-    stats: () => cacheStats(status),
+    reconfigure(next) {
+      current.config = next
+      pins.update()
+    },
+    stats: () => ({ cache: cacheStats(status) }),
     async stop() {
       pins.stop()
       await saver?.stop()

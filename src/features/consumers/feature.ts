@@ -1,4 +1,4 @@
-/** Consumers: who reads a service or a key, on any host. */
+/** Consumers: who reads a service or a key, on any host. The assembly opens it, because it observes DNS and other agents. */
 import type { Feature } from '../feature.ts'
 import { consumerRoutes } from './routes.ts'
 import { consumerSettings } from './settings.ts'
@@ -7,7 +7,4 @@ export const consumers: Feature = {
   name: 'consumers',
   settings: consumerSettings,
   routes: consumerRoutes,
-  // An agent that records nothing still says so, or every request would wait for it.
-  open: (agent) => import('./on-agent.ts').then(({ openConsumers }) => openConsumers(agent)),
-  server: () => import('./server.ts'),
 }

@@ -1,5 +1,6 @@
 /** What every agent does: it records the readers on its host, and reports them when a server asks. */
 import { settingsOf } from '../../config/feature-settings.ts'
+import type { DnsObserver } from '../../dns/responder.ts'
 import { apiRequest, type ApiHandler } from '../../ports/request.ts'
 import type { AgentBasics, AgentPorts, FeatureOnAgent } from '../feature.ts'
 import { decodeQuestion, gossipQueryName, reportRowsMax, type Outcome, type Report } from './protocol.ts'
@@ -13,8 +14,13 @@ const reportsMax = 32
 
 const answer = (outcome: Outcome): Buffer => Buffer.from(outcome)
 
-export function openConsumers({ config, tools: { clock, log } }: AgentBasics): FeatureOnAgent {
+export interface AgentConsumers extends FeatureOnAgent {
+  readonly dnsObserver?: DnsObserver
+}
+
+export function openConsumers({ config, tools: { clock, log } }: AgentBasics): AgentConsumers {
   const { readersMax } = settingsOf(config, consumerSettings)
+  // An agent that records nothing still says so, or every request would wait for it.
   if (readersMax === 0) return { start: ({ pool }) => pool.onQuery(gossipQueryName, () => answer('partial')) }
   let ports: AgentPorts | undefined
   let reporting = 0

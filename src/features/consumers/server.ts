@@ -13,9 +13,16 @@ import { Rounds } from './rounds.ts'
 import { consumerRoutes } from './routes.ts'
 import { consumerSettings } from './settings.ts'
 
-export async function open({ config, registry, tools: { clock } }: ServerPorts): Promise<FeatureOnServer> {
+export interface ServerConsumers extends FeatureOnServer {
+  /** Sees the requests that other agents send to this server, before all other layers. */
+  readonly fromAgents: Layer
+}
+
+export function openServerConsumers(
+  { config, registry, tools: { clock } }: ServerPorts,
+  callers: Callers | undefined,
+): ServerConsumers {
   const { readersMax } = settingsOf(config, consumerSettings)
-  let callers: Callers | undefined
   let joined: ReturnType<handlers.ConsumersContext['cluster']> | undefined
   const accessorOf = async ({ secret }: Read): Promise<string> =>
     (await callers?.of(secret))?.accessorId ?? ''
@@ -30,10 +37,7 @@ export async function open({ config, registry, tools: { clock } }: ServerPorts):
   return {
     handlers: (core) =>
       bindFeatureRoutes(consumerRoutes, handlers, { ...core, inbox, recorder, cluster, authorizerOf }),
-    fromAgents(next, given) {
-      callers = given
-      return recorder ? recording(recorder)(next) : next
-    },
+    fromAgents: recorder ? recording(recorder) : (next) => next,
     whileServer({ pool }) {
       joined = { pool, rounds: new Rounds(pool, () => registry.newId()) }
       return () => inbox.clear()

@@ -1,5 +1,6 @@
 /** The xDS server for Envoy and gRPC. */
 import { settingsOf } from '../../../config/feature-settings.ts'
+import type { AgentSelf } from '../../../ports/self.ts'
 import type { AgentBasics, Feature, FeatureOnAgent } from '../../feature.ts'
 import type { XdsListeners } from './listeners.ts'
 import { xdsRoutes } from './routes.ts'
@@ -10,10 +11,9 @@ export const xds: Feature = {
   name: 'mesh/xds',
   settings: xdsSettings,
   routes: xdsRoutes,
-  open: (agent) => Promise.resolve(openXds(agent)),
 }
 
-function openXds(agent: AgentBasics): FeatureOnAgent {
+export function openXds(agent: AgentBasics): FeatureOnAgent & Required<Pick<AgentSelf, 'selfFields'>> {
   let listeners: XdsListeners | undefined
   const { config } = agent
   const { plain, secure } = settingsOf(config, xdsSettings)

@@ -1,0 +1,25 @@
+/** Opens the features that every agent may use. Those that give the core something of their own are called by name. */
+import type { DnsObserver } from './dns/responder.ts'
+import type { AgentAccess } from './features/acl/on-agent.ts'
+import { openConsumers } from './features/consumers/on-agent.ts'
+import { openFeatures, type AgentBasics, type FeatureOnAgent } from './features/feature.ts'
+import { features } from './features/features.ts'
+import { openXds } from './features/mesh/xds/feature.ts'
+import type { AgentSelf } from './ports/self.ts'
+
+export interface AgentFeatures extends Required<Pick<AgentSelf, 'selfFields'>> {
+  /** In the order of their start. */
+  readonly used: readonly FeatureOnAgent[]
+  /** Undefined if access control is disabled. */
+  readonly access: AgentAccess | undefined
+  readonly dnsObserver: DnsObserver | undefined
+}
+
+export async function openAgentFeatures(basics: AgentBasics): Promise<AgentFeatures> {
+  const acl = basics.config.acl.enabled ? await import('./features/acl/on-agent.ts') : undefined
+  const access = await acl?.openAccess(basics)
+  const consumers = openConsumers(basics)
+  const xds = openXds(basics)
+  const used = [...(access ? [access] : []), consumers, ...(await openFeatures(features, basics)), xds]
+  return { used, access, dnsObserver: consumers.dnsObserver, selfFields: xds.selfFields }
+}
