@@ -186,6 +186,26 @@ export interface Origin {
   ExpiresAt?: string
 }
 
+/** A row of `/v1/health/silences`. It has either `Service` or `Node`. */
+export interface Silence extends Origin {
+  Service: string
+  Node: string
+  ExpiresAt: string
+}
+
+/** A row of `/v1/operator/notifications`. Servers of release 0.4.0 omit what is optional. */
+export interface Watch {
+  Name: string
+  Format: string
+  Receiver: string
+  Queued: number
+  LastDelivery: string | null
+  Error: string
+  Blocked: string
+  Warnings?: string[]
+  LastSkipped?: string
+}
+
 /** A row of `/v1/catalog/overrides`. */
 export interface Override {
   Node: string
@@ -265,14 +285,25 @@ export interface HealthChange {
   ID: number
   Index: number
   Time: string
-  Kind: 'check' | 'node' | 'maintenance' | 'registration' | 'deregistration'
+  Kind:
+    | 'check'
+    | 'node'
+    | 'maintenance'
+    | 'registration'
+    | 'deregistration'
+    | 'gone'
+    | 'dismissal'
+    | 'flapping'
+    | 'steady'
   Node: string
   ServiceID: string
   ServiceName: string
   CheckName: string
-  From: Status | 'maintenance' | ''
-  To: Status | 'maintenance' | ''
-  Status: Status | 'maintenance' | ''
+  From: RecordedStatus
+  To: RecordedStatus
+  Status: RecordedStatus
+  Cause?: Ending
+  ExitCode?: number
   Output: string
   Inherited: boolean
 }
@@ -354,6 +385,8 @@ export interface AccessRecord {
   NodeIdentities?: { NodeName: string }[]
   TemplatedPolicies?: { TemplateName: string; TemplateVariables?: { Name?: string } }[]
   Local?: boolean
+  CreateTime?: string
+  CreateIndex?: number
   ExpirationTime?: string
 }
 

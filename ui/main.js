@@ -62,6 +62,8 @@ let page
 /** @type {View} */
 let view
 let section = ''
+/** The section whose tab was last scrolled into view. @type {string | undefined} */
+let tabShown
 /** The dialog of the search, while it is open. @type {Search | undefined} */
 let search
 
@@ -206,6 +208,7 @@ function drawNow() {
     foot(),
     search?.draw(),
   ])
+  if (tabShown !== section) showTab()
   // An element that is removed, or moves within a list, loses the focus.
   if (focused !== document.activeElement) returnFocus()
   // The next view may still be loading. Its heading gets the focus.
@@ -213,6 +216,14 @@ function drawNow() {
   if (cameFrom !== undefined) focusArrival(cameFrom)
   // Until a view has loaded, the page has a heading for a moment at most.
   if (view.title !== '') resumeFocus()
+}
+
+/** On a phone, the tabs are one line that scrolls. */
+function showTab() {
+  const tab = document.querySelector('.frame [aria-current]')
+  if (!(tab instanceof HTMLElement) || !tab.parentElement) return
+  tabShown = section
+  tab.parentElement.scrollLeft = tab.offsetLeft - (tab.parentElement.clientWidth - tab.offsetWidth) / 2
 }
 
 /**

@@ -55,8 +55,8 @@ function reportDisk(agent: AgentProcess, node: Instance['node'], Status: string,
   })
 }
 
-const remove = (agent: AgentProcess, { node, id }: Instance) =>
-  agent.put('/v1/catalog/deregister', { Node: node.Node, ServiceID: id })
+const remove = (agent: AgentProcess, { node, id }: Instance, cause = 'stopped') =>
+  agent.put(`/v1/catalog/deregister?cause=${cause}`, { Node: node.Node, ServiceID: id })
 
 /** Resolves with the query that uses the new token. */
 async function tokenFor(agent: AgentProcess, Description: string, rights: object): Promise<string> {
@@ -110,7 +110,7 @@ export async function liveThroughDay(stage: Stage): Promise<void> {
   stage.at(4 * 60 + 30)
   await set(instancesOf('kafka').slice(0, 1), 'passing', '200 OK')
 
-  stage.at(52)
+  stage.at(55)
   for (const old of instancesOf('pricing')) {
     const next = { ...old, id: `${old.id}-b`, port: old.port + 1 }
     await report(agent, next, 'critical', '')
@@ -132,8 +132,8 @@ export async function liveThroughDay(stage: Stage): Promise<void> {
     'cluster status yellow: 12 unassigned shards',
   )
   stage.at(19)
-  await set(instancesOf('invoice-renderer'), 'critical', 'connection refused')
-  for (const instance of instancesOf('invoice-renderer')) await remove(agent, instance)
+  const crash = 'crashed&exit-code=137&output=the+container+ran+out+of+memory+(exit+code+137)'
+  for (const instance of instancesOf('invoice-renderer')) await remove(agent, instance, crash)
   stage.at(13)
   await agent.put(`/v1/kv/${key}?${deploy}`, settings(4))
   stage.at(12)
@@ -144,6 +144,14 @@ export async function liveThroughDay(stage: Stage): Promise<void> {
     'critical',
     '503 Service Unavailable: orders does not answer',
   )
+  for (const minutesAgo of [4, 3, 2]) {
+    stage.at(minutesAgo)
+    await set(instancesOf('webhooks').slice(0, 1), 'critical', 'context deadline exceeded')
+    stage.at(minutesAgo - 0.5)
+    await set(instancesOf('webhooks').slice(0, 1), 'passing', '200 OK')
+  }
   stage.at(0)
+  const silence = { Service: 'elasticsearch', Reason: 'Shards are moving to the new disks', TTL: '8h' }
+  await agent.put(`/v1/health/silence?${onCall}`, silence)
   await lookUp(agent)
 }

@@ -1,5 +1,6 @@
 /** The servers of the company, with its last day in their history. */
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -10,7 +11,12 @@ import { liveThroughDay, managementToken } from './day.ts'
 const clock = pathToFileURL(join(import.meta.dirname, 'earlier-clock.ts'))
 const access = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${managementToken}", default = "${managementToken}" } }`
 
+const chatPort = 8080
+const watchOf = (host: string): string =>
+  `watches = [{ type = "health_changes", name = "on-call", format = "slack", http_handler_config { path = "http://${host}:${chatPort}/" } }]`
+
 export class Servers {
+  readonly #chat = createServer((request, response) => request.resume().on('end', () => response.end('ok')))
   readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-screenshots-'))
   readonly #clockFile = join(this.#folder, 'behind')
   readonly #agents: readonly AgentProcess[]
@@ -25,6 +31,7 @@ export class Servers {
         `-data-dir=${join(this.#folder, name)}`,
         ...(place > 0 ? [`-retry-join=${net}.1`, '-retry-interval=1s'] : []),
         `-hcl=${access}`,
+        `-hcl=${watchOf(`${net}.1`)}`,
         '-hcl=connect { enabled = true }',
       ])
       agent.environment = { NODE_OPTIONS: `--import=${clock.href}`, CLOCK_BEHIND_FILE: this.#clockFile }
@@ -34,6 +41,7 @@ export class Servers {
 
   async start(): Promise<void> {
     const agent = this.#agents[0] as AgentProcess
+    this.#chat.listen(chatPort, agent.host)
     this.#at(30 * 60)
     await Promise.all(this.#agents.map((each) => each.start()))
     await eventually('the history has begun', () => agent.get('/v1/health/history'))
@@ -50,6 +58,7 @@ export class Servers {
 
   async stop(): Promise<void> {
     await Promise.all(this.#agents.map((agent) => agent.kill()))
+    this.#chat.close()
     rmSync(this.#folder, { recursive: true, force: true })
   }
 

@@ -2,9 +2,9 @@
 import { accessLink, parameter, root, viewLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { heading, wayUp } from '../parts/heading.js'
-import { list, say, sentence, verbatim } from '../parts/language.js'
+import { dateOf, dayOf, list, say, sentence, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
-import { Live } from '../parts/live.js'
+import { Live, optional } from '../parts/live.js'
 import { hasAccessControl } from '../parts/self.js'
 import { ask, logInWith, secret } from '../parts/session.js'
 
@@ -14,7 +14,7 @@ import { ask, logInWith, secret } from '../parts/session.js'
  * @import { Page } from '../parts/live.js'
  *
  * @typedef {object} Kind
- * @property {Readonly<Record<'title' | 'new' | 'search' | 'missing' | 'delete', keyof Texts>>} texts
+ * @property {Readonly<Record<'title' | 'meaning' | 'new' | 'search' | 'missing' | 'delete', keyof Texts>>} texts
  * @property {string} list path of the list
  * @property {string} item path of one record, without its id
  * @property {(record: AccessRecord) => string} idOf
@@ -25,6 +25,7 @@ export const kinds = {
   tokens: {
     texts: {
       title: 'tokens',
+      meaning: 'tokensMean',
       new: 'newToken',
       search: 'searchTokens',
       missing: 'noSuchToken',
@@ -37,6 +38,7 @@ export const kinds = {
   policies: {
     texts: {
       title: 'policies',
+      meaning: 'policiesMean',
       new: 'newPolicy',
       search: 'searchPolicies',
       missing: 'noSuchPolicy',
@@ -49,6 +51,7 @@ export const kinds = {
   roles: {
     texts: {
       title: 'roles',
+      meaning: 'rolesMean',
       new: 'newRole',
       search: 'searchRoles',
       missing: 'noSuchRole',
@@ -70,35 +73,60 @@ export function accessHome(page) {
   const login = new Login(page)
   /** Refused unless the servers are in trial mode. @type {Live<Denial[]> | undefined} */
   let findings
+  /** @type {readonly { name: string, kind: Kind, records: Live<AccessRecord[]> }[]} */
+  let lists = []
   return {
     title: say('access'),
     draw() {
       if (hasAccessControl() === false) return [heading(say('access')), h('p.empty', say('accessIsOff'))]
       // Not earlier, because the agent would answer 401 if access control is off.
-      if (hasAccessControl() && !self) {
+      if (hasAccessControl() && secret() !== '' && !self) {
         self = new Live('/v1/acl/token/self', page)
-        if (secret() !== '')
-          findings = new Live('/v1/internal/acl/denials', { ...page, questions: [] }, 5_000)
+        findings = new Live('/v1/internal/acl/denials', { ...page, questions: [] }, 5_000)
+        lists = Object.entries(kinds).map(([name, kind]) => ({
+          name,
+          kind,
+          records: optional(kind.list, page, 10_000),
+        }))
       }
       const token = self?.value
       return [
         heading(
-          say('access'),
+          say(secret() === '' ? 'logIn' : 'access'),
           secret() !== '' && h('button', { onclick: () => logInWith('') }, say('logOut')),
         ),
         secret() !== '' && token && h('div.card.identity', identity(token)),
         (secret() === '' || self?.isDenied || parameter('next') !== '') && login.draw(),
-        secret() !== '' &&
-          h(
-            'div.tiles',
-            Object.entries(kinds).map(([name, { texts }]) =>
-              h('a.tile', { key: name, href: accessLink(name) }, h('b', say(texts.title))),
-            ),
-          ),
+        h(
+          'div.tiles.kinds',
+          lists.map(({ name, kind, records }) => summary(name, kind, records)),
+        ),
         findings?.value && trialFindings(findings.value),
       ]
     },
   }
+}
+
+const newestMax = 5
+
+/** What the records of a kind are for, and the newest ones. @param {string} name @param {Kind} kind @param {Live<AccessRecord[]>} records */
+function summary(name, { texts, idOf }, { value: all, isDenied }) {
+  const newest = all?.toSorted((a, b) => (b.CreateIndex ?? 0) - (a.CreateIndex ?? 0)).slice(0, newestMax)
+  const row = (/** @type {AccessRecord} */ record) =>
+    h(
+      'li',
+      { key: idOf(record) },
+      h('a', { href: accessLink(name, idOf(record)) }, verbatim(titleOf(record))),
+      h('small', record.CreateTime ? dayOf(new Date(record.CreateTime)) : verbatim(record.Description)),
+    )
+  return h(
+    'section.card',
+    { key: name },
+    h('h2', h('a', { href: accessLink(name) }, say(texts.title)), h('strong', written(all?.length))),
+    h('p.unknown', say(texts.meaning)),
+    isDenied ? h('p.empty', say('needsAclRead')) : h('ul', newest?.map(row)),
+    all && h('a.button', { href: accessLink(name, 'new') }, say(texts.new)),
+  )
 }
 
 /** @param {Token} token */
@@ -106,7 +134,8 @@ function identity(token) {
   const links = [...(token.Policies ?? []), ...(token.Roles ?? [])]
   const identities = identitiesOf(token)
   return [
-    h('header', h('b', verbatim(titleOf(token))), h('span.mono', verbatim(token.AccessorID))),
+    h('small', say('loggedInWith')),
+    h('p.title', h('b', verbatim(titleOf(token))), h('span.mono', verbatim(token.AccessorID))),
     links.length + identities.length === 0 && h('p', say('noRights')),
     links.length > 0 &&
       h('p', sentence('rightsOfToken', { names: list(links.map(({ Name }) => verbatim(Name))) })),
@@ -169,7 +198,7 @@ class Login {
 
   draw() {
     return h(
-      'form.editor.narrow',
+      'form.editor.narrow.card.login',
       {
         onsubmit: (event) => {
           event.preventDefault()
@@ -233,29 +262,46 @@ export function accessList(page, name) {
         records.value &&
         listing.rows(records.value, {
           nameOf: titleOf,
-          textOf: (record) => `${titleOf(record)} ${record.Description} ${kind.idOf(record)}`,
+          textOf: (record) =>
+            [titleOf(record), record.Description, kind.idOf(record), ...grantsOf(record)].join(' '),
           row: (record) => recordRow(name, kind, record),
         }),
     ],
   }
 }
 
+/** The names of what gives it permissions. @param {AccessRecord} record */
+const grantsOf = (record) => [
+  ...[...(record.Policies ?? []), ...(record.Roles ?? [])].map(({ Name }) => Name),
+  ...identitiesOf(record).map(([title, name]) => say('isNow', { name: title ?? '', state: name ?? '' })),
+]
+
 /** @param {string} name @param {Kind} kind @param {AccessRecord} record */
 function recordRow(name, kind, record) {
+  const { Name, Description, AccessorID, CreateTime, ExpirationTime } = record
   const id = kind.idOf(record)
-  const links = [...(record.Policies ?? []), ...(record.Roles ?? [])]
   return h(
     'li',
     { key: id },
     h(
-      'a.row.plain',
+      'a.row.plain.cells.record',
       { href: accessLink(name, id) },
-      h('b', verbatim(titleOf(record))),
-      record.Name && record.Description && h('span.count', verbatim(record.Description)),
       h(
-        'span.tags',
-        links.map(({ Name }) => h('span', verbatim(Name))),
-        identitiesOf(record).map(([title, each]) => h('span', title, ' ', verbatim(each))),
+        'span.name',
+        h('b', verbatim(titleOf(record))),
+        Description && (Name ? h('small', verbatim(Description)) : h('small.mono', verbatim(AccessorID))),
+      ),
+      h(
+        'span.about.always',
+        h(
+          'span.tags',
+          grantsOf(record).map((grant) => h('span', verbatim(grant))),
+        ),
+      ),
+      h(
+        'span.amount.unknown',
+        CreateTime && h('span', say('createdAt', { time: dateOf(new Date(CreateTime)) })),
+        ExpirationTime && h('span', say('expiresAt', { time: dateOf(new Date(ExpirationTime)) })),
       ),
     ),
   )

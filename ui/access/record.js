@@ -116,7 +116,7 @@ class RecordView {
     )
   }
 
-  /** @param {'Policies' | 'Roles'} field @param {readonly Link[]} all @param {readonly Link[]} chosen */
+  /** @param {'Policies' | 'Roles'} field @param {readonly (Link & { Description?: string })[]} all @param {readonly Link[]} chosen */
   #choice(field, all, chosen) {
     if (all.length === 0) return undefined
     const toggle = (/** @type {Link} */ { ID, Name }, /** @type {boolean} */ isChosen) => {
@@ -124,7 +124,7 @@ class RecordView {
       this.#change({ [field]: isChosen ? [...others, { ID, Name }] : others })
     }
     return h(
-      'fieldset',
+      'fieldset.many',
       h('legend', say(field === 'Roles' ? 'roles' : 'policies')),
       all.map((link) =>
         h(
@@ -137,7 +137,7 @@ class RecordView {
             },
             onchange: (event) => toggle(link, event.target.checked),
           }),
-          verbatim(link.Name),
+          h('span', verbatim(link.Name), h('small', verbatim(link.Description))),
         ),
       ),
     )
@@ -209,7 +209,7 @@ class RecordView {
 const isBuiltInId = (id) => id.startsWith('00000000-0000-0000-0000-')
 
 /** Hides the secret, because others may see the screen. @param {Partial<AccessRecord>} record */
-function identifiers({ AccessorID, SecretID, ExpirationTime }) {
+function identifiers({ AccessorID, SecretID, CreateTime, ExpirationTime }) {
   return h(
     'dl.labels',
     h('div', h('dt', say('accessorId')), h('dd.mono', verbatim(AccessorID))),
@@ -219,6 +219,7 @@ function identifiers({ AccessorID, SecretID, ExpirationTime }) {
         h('dt', say('secretId')),
         h('dd', h('details.inline', h('summary', say('show')), h('code', { translate: 'no' }, SecretID))),
       ),
+    CreateTime && h('div', h('dt', say('created')), h('dd', dateOf(new Date(CreateTime)))),
     ExpirationTime && h('div', h('dt', say('expires')), h('dd', dateOf(new Date(ExpirationTime)))),
   )
 }

@@ -2,10 +2,13 @@
  * Why something fails: one cause for each node or service, however many services it affects. The overview and the lists
  * count the same way.
  */
-import { countChecks, countsOf, statuses, worst } from '../parts/counts.js'
+import { isFailure, isMaintenance, isOutage, rankOf, stateOfChecks } from '../parts/vocabulary.js'
+import { shareDown } from './listed.js'
 
 /**
- * @import { Check, ServiceSummary, Status } from '../answers.d.ts'
+ * @import { Check, Timeline } from '../answers.d.ts'
+ * @import { State } from '../parts/vocabulary.js'
+ * @import { Listed } from './listed.js'
  *
  * @typedef {object} Resident a node, as known from the catalog and gossip
  * @property {string} id of its agent; empty if it has no agent
@@ -19,80 +22,102 @@ import { countChecks, countsOf, statuses, worst } from '../parts/counts.js'
  * @typedef {object} Cause
  * @property {'node' | 'service'} kind
  * @property {string} name
- * @property {Exclude<Status, 'passing'>} status
- * @property {boolean} isGone the node does not respond
+ * @property {State} state
+ * @property {Timeline | undefined} timeline
  * @property {readonly Check[]} checks those that fail, worst first
- * @property {number} affected services on the node, or instances of the service
+ * @property {boolean} [isSilent] the node does not respond
+ * @property {readonly Listed[]} [affected] the services on the node
+ * @property {readonly Listed[]} [down] those that are down only because of nodes
+ * @property {Listed} [service]
  */
 
 export const alive = 1
 export const left = 3
 export const failed = 4
 
-/** Without the checks of its services. @param {Resident} node @returns {Status} */
-export const statusOf = ({ state, checks }) => (state === alive ? worst(countChecks(checks)) : 'critical')
+/** Without the checks of its services. @param {Resident} node @param {Timeline} [timeline] @returns {State} */
+export function stateOfNode({ state, checks }, timeline) {
+  const own = stateOfChecks(checks, timeline)
+  return state === alive || own === 'maintenance' ? own : 'critical'
+}
 
-/** @param {readonly Check[]} checks */
+/** A check that has not run yet explains less than one with output. @param {readonly Check[]} checks */
 export const worstChecksFirst = (checks) =>
-  checks.toSorted((a, b) => statuses.indexOf(a.Status) - statuses.indexOf(b.Status))
+  checks.toSorted((a, b) => rankOf(a.Status) - rankOf(b.Status) || Number(!a.Output) - Number(!b.Output))
+
+/** Without maintenance, and without what fails during it. @param {readonly Check[]} failing */
+export function unexpected(failing) {
+  const paused = new Set(failing.filter(isMaintenance).map(({ Node, ServiceID }) => `${Node} ${ServiceID}`))
+  return failing.filter(
+    ({ Node, ServiceID }) => !paused.has(`${Node} `) && !paused.has(`${Node} ${ServiceID}`),
+  )
+}
 
 /**
  * @param {readonly Resident[]} nodes
- * @param {readonly ServiceSummary[]} services
- * @param {readonly Check[]} failing all checks that fail
+ * @param {readonly Listed[]} services
+ * @param {readonly Check[]} failing all checks that do not pass
+ * @param {(node: string) => Timeline | undefined} timelineOf
  * @returns {readonly Cause[]} worst first
  */
-export function causesOf(nodes, services, failing) {
-  const sick = nodes.filter((node) => statusOf(node) !== 'passing')
-  const gone = new Set(sick.filter(({ state }) => state !== alive).map(({ name }) => name))
-  const affected = new Map(sick.map(({ name }) => [name, 0]))
-  for (const node of services.flatMap(({ Nodes }) => Nodes ?? [])) {
-    const count = affected.get(node)
-    if (count !== undefined) affected.set(node, count + 1)
-  }
-  const ofNodes = sick.map((node) =>
-    cause('node', node.name, {
-      checks: node.checks,
-      isGone: gone.has(node.name),
-      affected: affected.get(node.name) ?? 0,
-    }),
+export function causesOf(nodes, services, failing, timelineOf) {
+  const sick = nodes.filter((node) => isFailure(stateOfNode(node, timelineOf(node.name))))
+  const ofServices = ownFailures(services, sick, failing)
+  const explained = new Set(ofServices.map(({ name }) => name))
+  const byNode = Map.groupBy(
+    sick.length === 0
+      ? []
+      : services.flatMap((service) => (service.Nodes ?? []).map((node) => ({ node, service }))),
+    ({ node }) => node,
   )
-  // Nobody runs the checks on a node that does not respond.
-  const current = failing.filter(({ ServiceID, Node }) => ServiceID !== '' && !gone.has(Node))
-  const ofServices = [...Map.groupBy(current, ({ ServiceName }) => ServiceName)].map(([name, checks]) => {
-    const instances = new Set(checks.map(({ Node, ServiceID }) => `${Node} ${ServiceID}`))
-    return cause('service', name, { checks, isGone: false, affected: instances.size })
+  const ofNodes = sick.map((node) => {
+    const timeline = timelineOf(node.name)
+    const affected = (byNode.get(node.name) ?? []).map(({ service }) => service)
+    return /** @type {Cause} */ ({
+      kind: 'node',
+      name: node.name,
+      state: stateOfNode(node, timeline),
+      timeline,
+      checks: worstChecksFirst(node.checks),
+      isSilent: node.state !== alive,
+      affected,
+      down: affected.filter(({ Name, state }) => isOutage(state) && !explained.has(Name)),
+    })
   })
-  const sizes = new Map(services.map(({ Name, InstanceCount }) => [Name, InstanceCount]))
-  // A service that has lost its only instance is worse off than one that has lost two of many.
-  const share = (/** @type {Cause} */ each) =>
-    each.kind === 'node' ? 1 : each.affected / (sizes.get(each.name) ?? each.affected)
+  const sizeOf = (/** @type {Cause} */ { service, affected = [], down = [] }) =>
+    service ? shareDown(service.decisive) : down.length * services.length + affected.length
   return [...ofNodes, ...ofServices].toSorted(
-    (a, b) =>
-      statuses.indexOf(a.status) - statuses.indexOf(b.status) ||
-      share(b) - share(a) ||
-      b.affected - a.affected,
+    (a, b) => rankOf(a.state) - rankOf(b.state) || sizeOf(b) - sizeOf(a),
   )
 }
 
 /**
- * @param {Cause['kind']} kind
- * @param {string} name
- * @param {Pick<Cause, 'checks' | 'isGone' | 'affected'>} about
- * @returns {Cause}
- */
-function cause(kind, name, { checks, isGone, affected }) {
-  const status = isGone || worst(countChecks(checks)) === 'critical' ? 'critical' : 'warning'
-  return { kind, name, status, isGone, checks: worstChecksFirst(checks), affected }
-}
-
-/**
- * Services whose own checks all pass, but not those of a node.
+ * The services that fail for another reason than their nodes.
  *
- * @param {readonly ServiceSummary[]} services
- * @param {readonly Cause[]} causes
+ * @param {readonly Listed[]} services
+ * @param {readonly Resident[]} sick
+ * @param {readonly Check[]} failing
+ * @returns {readonly Cause[]}
  */
-export function failingOnlyByNode(services, causes) {
-  const own = new Set(causes.filter(({ kind }) => kind === 'service').map(({ name }) => name))
-  return services.filter((service) => worst(countsOf(service)) !== 'passing' && !own.has(service.Name)).length
+function ownFailures(services, sick, failing) {
+  const sickNames = new Set(sick.map(({ name }) => name))
+  const silent = new Set(sick.filter(({ state }) => state !== alive).map(({ name }) => name))
+  // Nobody runs the checks on a node that does not respond.
+  const current = unexpected(failing).filter(({ Node }) => !silent.has(Node))
+  const byService = Map.groupBy(current, ({ ServiceName }) => ServiceName)
+  return services.flatMap((service) => {
+    const { Name: name, state, decisive, proxies } = service
+    if (!isFailure(state)) return []
+    // Proxies fail with their service, so their checks only explain what its own do not.
+    const checks = [decisive, service, ...proxies].map(({ Name }) => byService.get(Name)).find(Boolean) ?? []
+    if (checks.length === 0 && decisive.Nodes?.some((node) => sickNames.has(node))) return []
+    return {
+      kind: 'service',
+      name,
+      state,
+      timeline: decisive.timeline,
+      checks: worstChecksFirst(checks),
+      service,
+    }
+  })
 }

@@ -2,18 +2,20 @@
 import { past } from '../history/timelines.js'
 import { countChecks, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
-import { checkList, inWords, mark, reason } from '../parts/health.js'
+import { checkList, reason } from '../parts/health.js'
 import { copyButton } from '../parts/files.js'
 import { say, sentence, verbatim } from '../parts/language.js'
+import { stateMark, stateWord, toneOf } from '../parts/states.js'
+import { isMaintenance, stateOfChecks } from '../parts/vocabulary.js'
 import { worstChecksFirst } from './causes.js'
 import { maintenanceButtons } from './maintenance.js'
 import { protectedMark } from './protection.js'
 import { targetOf } from './overrides.js'
 import { runButton } from './run-check.js'
-import { tagList } from './tags.js'
+import { shortTagList, tagList } from './tags.js'
 
 /**
- * @import { Instance, Timeline } from '../answers.d.ts'
+ * @import { Check, Instance, Timeline } from '../answers.d.ts'
  * @import { Actions } from '../parts/actions.js'
  * @import { Child } from '../parts/dom.js'
  * @import { Overrides } from './overrides.js'
@@ -61,43 +63,48 @@ export class InstanceRows {
 
   /**
    * @param {Instance} instance
-   * @param {{ title: Child, tags: readonly string[], timeline: Timeline | undefined, traffic?: Traffic }} about
+   * @param {{ title: Child, tags: readonly string[], timeline: Timeline | undefined, traffic?: Traffic, isOnNode?: boolean }} about
+   *   `isOnNode`: the view already says why the node fails
    */
-  draw(instance, { title, tags, timeline, traffic }) {
+  draw(instance, { title, tags, timeline, traffic, isOnNode = false }) {
     const { Node: node, Service: service, Checks: checks } = instance
     const key = `${node.Node} ${service.ID}`
-    const counts = countChecks(checks)
-    const failing = worstChecksFirst(checks.filter(({ Status }) => Status !== 'passing'))
+    const state = stateOfChecks(checks, timeline)
+    const failing = checks.filter(({ Status, ServiceID }) => Status !== 'passing' && (ServiceID || !isOnNode))
+    const explaining = state === 'maintenance' ? failing.filter(isMaintenance) : worstChecksFirst(failing)
     const override = this.#overrides.of(targetOf(node.Node, service))
-    const isToldBySince = timeline?.Status === 'passing' && checks.length > 0 && failing.length === 0
     const isOpen = this.#open.has(key)
     const toggle = () => this.#toggle(key)
     return h(
       'li',
       { key },
       h(
-        'div.row.foldable',
+        'div.row.cells.foldable',
         // The whole line is a large target for the mouse; the button is for everyone else.
         { onclick: ({ target }) => !target.closest('a, button') && toggle() },
-        mark(worst(counts)),
-        title,
-        instance.Protected === true && protectedMark(),
-        tagList(tags),
-        traffic?.shareOf(instance),
-        !!override && h('span.overridden', say('overridden')),
-        h('span.end', { class: worst(counts) }, !isToldBySince && inWords(counts)),
-        past(timeline),
+        stateMark(state),
+        h('span.name', title, instance.Protected === true && protectedMark()),
+        h('span.about', shortTagList(tags)),
+        h(
+          'span.amount',
+          checks.length === 0 && h('span.unknown', say('noChecks')),
+          traffic?.shareOf(instance),
+          !!override && state !== 'maintenance' && h('span.overridden', say('overridden')),
+        ),
+        past(timeline) ??
+          h('span.past.word', { class: toneOf(state) }, checks.length > 0 && stateWord(state)),
         h('button.fold', {
           'aria-expanded': String(isOpen),
           'aria-label': say('detailsOf', { name: service.ID }),
           onclick: toggle,
         }),
-        failing.length > 0 && h('span.why', reason(failing)),
+        h('span.why', state === 'starting' ? say('noResultYet') : whyOf(explaining)),
       ),
       isOpen &&
         h(
           'div.inside',
-          checkList(checks, (check) => runButton(check, this.#actions, this.#redraw)),
+          checkList(checks, (check) => runButton(check, this.#actions, this.#redraw), timeline),
+          tagList(service.Tags),
           portList(service),
           labels(service.Meta),
           this.#overrides.draw(override),
@@ -116,6 +123,14 @@ export class InstanceRows {
     if (!this.#open.delete(key)) this.#open.add(key)
     this.#redraw()
   }
+}
+
+/** @param {readonly Check[]} checks worst first */
+function whyOf(checks) {
+  const [first] = checks
+  return first?.ServiceID === ''
+    ? sentence('onNode', { node: first.Node, reason: reason(checks) })
+    : reason(checks)
 }
 
 /** @param {Instance['Service']} service */

@@ -19,11 +19,12 @@ export const failingChecks = '/v1/health/state/any?filter=Status%20!=%20passing'
  * receives the gossip of its own datacenter.
  *
  * @param {Page} page
+ * @param {boolean} [isPolled] whether the view needs the connection that would wait for changes of nodes
  * @returns {Readonly<Residents>}
  */
-export function residentsOf(page) {
+export function residentsOf(page, isPolled = false) {
   /** @type {Live<Node[]>} */
-  const nodes = new Live('/v1/catalog/nodes', page)
+  const nodes = new Live('/v1/catalog/nodes', { ...page, isPolled }, 2_000)
   /** @type {Live<Check[]>} */
   const failing = new Live(failingChecks, page)
   /** @type {Live<Member[]> | undefined} */

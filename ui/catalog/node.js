@@ -10,15 +10,17 @@ import { say, sentence, verbatim } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { absence } from '../parts/visibility.js'
-import { InstanceRows, addressOf, labels, statusOfInstance, textOfInstance } from './instances.js'
+import { stateOfChecks } from '../parts/vocabulary.js'
+import { InstanceRows, addressOf, labels, textOfInstance } from './instances.js'
 import { maintenanceButtons } from './maintenance.js'
 import { Overrides, targetOf } from './overrides.js'
 import { RoundTrips } from './round-trips.js'
 import { runButton } from './run-check.js'
 import { sessionList } from './sessions.js'
+import { Silences } from './silences.js'
 
 /**
- * @import { Check, Instance, NodeServices } from '../answers.d.ts'
+ * @import { Check, Instance, NodeServices, Timeline } from '../answers.d.ts'
  * @import { Session } from '../answers.d.ts'
  * @import { Rows } from '../parts/listing.js'
  * @import { Page } from '../parts/live.js'
@@ -36,6 +38,7 @@ export function nodeDetail(page, name) {
   const rows = new InstanceRows(page.redraw, actions, overrides)
   /** @type {Live<Session[]>} */
   const sessions = new Live(`/v1/session/node/${encodeURIComponent(name)}`, page)
+  const silences = new Silences(page)
   const trips = new RoundTrips(name, page.redraw)
   const ofNode = new Timelines(page, { of: 'nodes', node: name }, 2_000)
   const ofInstances = new Timelines(page, { of: 'instances', node: name }, 2_000)
@@ -54,9 +57,16 @@ export function nodeDetail(page, name) {
         heading(
           verbatim(name),
           h('span.mono', found?.Node.Address),
-          found && maintenanceButtons({ node: name, checks: own }, actions, overrides),
+          h(
+            'span.actions',
+            found && [
+              silences.button('node', name, actions),
+              maintenanceButtons({ node: name, checks: own }, actions, overrides),
+            ],
+          ),
         ),
         actions.draw(),
+        silences.drawOne('node', name, actions),
         node.known &&
           checks.known &&
           !found &&
@@ -69,7 +79,7 @@ export function nodeDetail(page, name) {
           lastDay(ofNode.on(name)),
           overrides.draw(overrides.of(targetOf(name)), 'card'),
           h('h2', say('checksOfNode')),
-          ownChecks(own, actions, page.redraw),
+          ownChecks(own, ofNode.on(name), actions, page.redraw),
           h('header.heading.minor', h('h2', say('services')), instances.length > 1 && listing.field()),
           instances.length === 0
             ? absence([node], {
@@ -92,11 +102,16 @@ function instanceRows(rows, timelines) {
   return {
     nameOf: ({ Service }) => `${Service.Service} ${Service.ID}`,
     textOf: textOfInstance,
-    statusOf: statusOfInstance,
+    statusOf: ({ Node, Service, Checks }) => stateOfChecks(Checks, timelines.on(Node.Node, Service.ID)),
     row(instance) {
       const { Node: node, Service: service } = instance
       const timeline = timelines.on(node.Node, service.ID)
-      return rows.draw(instance, { title: titleOf(instance), tags: service.Tags ?? [], timeline })
+      return rows.draw(instance, {
+        title: titleOf(instance),
+        tags: service.Tags ?? [],
+        timeline,
+        isOnNode: true,
+      })
     },
   }
 }
@@ -111,10 +126,10 @@ function instancesOf({ Node, Services }, checks) {
   }))
 }
 
-/** @param {readonly Check[]} checks @param {Actions} actions @param {() => void} redraw */
-function ownChecks(checks, actions, redraw) {
+/** @param {readonly Check[]} checks @param {Timeline | undefined} timeline @param {Actions} actions @param {() => void} redraw */
+function ownChecks(checks, timeline, actions, redraw) {
   if (checks.length === 0) return h('p.empty', say('noChecksOfNode'))
-  const list = checkList(checks, (check) => runButton(check, actions, redraw))
+  const list = checkList(checks, (check) => runButton(check, actions, redraw), timeline)
   return h('div.card', list)
 }
 
@@ -123,7 +138,6 @@ function titleOf(instance) {
   const { Service: name, ID: id } = instance.Service
   return [
     h('a', { href: serviceLink(name) }, h('b', verbatim(name))),
-    id !== name && h('span.id', verbatim(id)),
-    h('span.mono', addressOf(instance)),
+    h('small', h('span.mono', addressOf(instance)), id !== name && [' · ', verbatim(id)]),
   ]
 }

@@ -1,19 +1,22 @@
 /** The list of all nodes. */
 import { Timelines, past } from '../history/timelines.js'
 import { nodeLink } from '../parts/addresses.js'
-import { countChecks } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
-import { inWords, mark, reason } from '../parts/health.js'
+import { reason } from '../parts/health.js'
 import { heading } from '../parts/heading.js'
 import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { optional } from '../parts/live.js'
+import { stateMark, stateWord, toneOf } from '../parts/states.js'
+import { isMaintenance } from '../parts/vocabulary.js'
 import { newestRelease, releaseOf } from './releases.js'
-import { alive, statusOf, worstChecksFirst } from './causes.js'
+import { alive, stateOfNode, worstChecksFirst } from './causes.js'
 import { residentsOf } from './members.js'
+import { Silences } from './silences.js'
 
 /**
  * @import { Cluster, ServiceSummary, Timeline } from '../answers.d.ts'
+ * @import { Child } from '../parts/dom.js'
  * @import { Live, Page } from '../parts/live.js'
  * @import { Resident } from './causes.js'
  */
@@ -21,6 +24,7 @@ import { residentsOf } from './members.js'
 /** @param {Page} page @param {Live<Cluster>} cluster */
 export function nodeList(page, cluster) {
   const nodes = residentsOf(page)
+  const silences = new Silences(page)
   const listing = new Listing(say('searchNodes'), page.redraw)
   const timelines = new Timelines(page, { of: 'nodes' })
   /** @type {Live<ServiceSummary[]>} */
@@ -33,7 +37,8 @@ export function nodeList(page, cluster) {
       )
       const all = nodes.value
       const newest = newestRelease(all.map(({ tags }) => tags))
-      const byNode = Map.groupBy(services.value?.flatMap(({ Nodes }) => Nodes ?? []) ?? [], (name) => name)
+      const hosts = services.value?.flatMap(({ Nodes, ProxyFor }) => (ProxyFor ? [] : (Nodes ?? [])))
+      const byNode = Map.groupBy(hosts ?? [], (name) => name)
       return [
         heading([say('nodes'), ' ', h('small', nodes.known && written(all.length))], listing.field()),
         nodes.known &&
@@ -47,10 +52,13 @@ export function nodeList(page, cluster) {
                 releaseOf(tags),
                 ...Object.entries(meta).map((entry) => entry.join('=')),
               ].join(' '),
-            statusOf,
+            statusOf: (node) => stateOfNode(node, timelines.on(node.name)),
             row: (node) =>
               nodeRow(node, {
-                role: servers.get(node.name),
+                labels: [
+                  servers.has(node.name) && h('span.kind', servers.get(node.name)),
+                  silences.label('node', node.name),
+                ],
                 newest,
                 count: byNode.get(node.name)?.length ?? 0,
                 timeline: timelines.on(node.name),
@@ -61,40 +69,37 @@ export function nodeList(page, cluster) {
   }
 }
 
-/** @param {Resident} node @param {{ role: string | undefined, newest: string, count: number, timeline: Timeline | undefined }} about */
-function nodeRow(node, { role, newest, count, timeline }) {
-  const { name, address, state, checks, tags } = node
+/** @param {Resident} node @param {{ labels: Child, newest: string, count: number, timeline: Timeline | undefined }} about */
+function nodeRow(node, { labels, newest, count, timeline }) {
+  const { name, address, checks, tags } = node
   const release = releaseOf(tags)
   const isOld = release !== newest
-  const status = statusOf(node)
+  const state = stateOfNode(node, timeline)
+  const explaining = state === 'maintenance' ? checks.filter(isMaintenance) : worstChecksFirst(checks)
   return h(
     'li',
     { key: name },
     h(
-      'a.row',
+      'a.row.cells',
       { href: nodeLink(name) },
-      mark(status),
-      h('b', verbatim(name)),
-      role && h('span.role', role),
-      h('span.mono', address),
-      count > 0 && h('span.count', say('countServices', { count })),
-      release &&
-        h(
-          'span.release',
-          { class: isOld ? 'warning' : '' },
-          say(isOld ? 'outdated' : 'release', { release }),
-        ),
+      stateMark(state),
+      h('span.name', h('b', verbatim(name)), labels),
       h(
-        'span.end',
-        { class: status },
-        state !== alive
-          ? say('notResponding')
-          : checks.length > 0
-            ? inWords(countChecks(checks))
-            : !timeline && say('passing'),
+        'span.about.always',
+        h('span.mono', address),
+        release &&
+          h(
+            'span.release',
+            { class: isOld ? 'warning' : '' },
+            say(isOld ? 'outdated' : 'release', { release }),
+          ),
       ),
-      past(timeline),
-      state === alive && checks.length > 0 && h('span.why', reason(worstChecksFirst(checks))),
+      h('span.amount.unknown', count > 0 && say('countServices', { count })),
+      past(timeline) ?? h('span.past.word', { class: toneOf(state) }, stateWord(state)),
+      h(
+        'span.why',
+        node.state === alive || state === 'maintenance' ? reason(explaining) : say('notResponding'),
+      ),
     ),
   )
 }

@@ -1,6 +1,6 @@
 /** The overrides of a service or a node: what they change, who set them and why. */
 import { h } from '../parts/dom.js'
-import { dateOf, duration, list, say, sentence, verbatim } from '../parts/language.js'
+import { dateOf, lengthOf, list, say, sentence, verbatim } from '../parts/language.js'
 import { Live, send } from '../parts/live.js'
 
 /**
@@ -134,6 +134,14 @@ export function originLine({ AccessorID, Description, Reason, SetAt, ExpiresAt }
   )
 }
 
+const lengthsInMinutes = { '15m': 15, '1h': 60, '8h': 480, '24h': 1_440, '168h': 10_080 }
+
+/** How long something may last. @param {string} [chosen] */
+export const lengthOptions = (chosen) =>
+  Object.entries(lengthsInMinutes).map(([value, minutes]) =>
+    h('option', { value, selected: value === chosen }, lengthOf(minutes * 60_000)),
+  )
+
 /** The fields `reason` and `ttl` of a dialog. @param {boolean} isFirst */
 export function originFields(isFirst) {
   return [
@@ -141,12 +149,7 @@ export function originFields(isFirst) {
     h(
       'label.field',
       say('endsAfter'),
-      h(
-        'select',
-        { name: 'ttl' },
-        h('option', { value: '0s' }, say('untilRemoved')),
-        ['15m', '1h', '8h', '24h', '168h'].map((value) => h('option', { value }, duration(value))),
-      ),
+      h('select', { name: 'ttl' }, h('option', { value: '0s' }, say('untilRemoved')), lengthOptions()),
     ),
   ]
 }

@@ -10,22 +10,26 @@ import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { dashboardOf } from '../parts/self.js'
 import { absence } from '../parts/visibility.js'
+import { stateOfChecks } from '../parts/vocabulary.js'
 import { Consumers } from './consumers.js'
-import { InstanceRows, addressOf, statusOfInstance, textOfInstance } from './instances.js'
+import { InstanceRows, addressOf, textOfInstance } from './instances.js'
 import { meshPart } from './mesh-part.js'
 import { Overrides, targetOf } from './overrides.js'
 import { protectionNotice } from './protection.js'
+import { dismissButton, lossOf } from './service-health.js'
 import { registration } from './services.js'
-import { tagList } from './tags.js'
+import { Silences } from './silences.js'
+import { shortTagList, tagList } from './tags.js'
 import { Traffic } from './traffic.js'
 
 /**
- * @import { Instance } from '../answers.d.ts'
+ * @import { Instance, Timeline } from '../answers.d.ts'
+ * @import { Rows } from '../parts/listing.js'
  * @import { Page } from '../parts/live.js'
  */
 
-/** Longer lists of tags move below the instances, which matter more. */
-const tagsAboveMax = 8
+/** In characters. Longer lists of tags are in full only below the instances, which matter more. */
+const tagsAboveMax = 80
 
 /** @param {Page} page @param {string} name */
 export function serviceDetail(page, name) {
@@ -43,7 +47,8 @@ export function serviceDetail(page, name) {
     instances: () => instances.value ?? [],
   })
   const rows = new InstanceRows(page.redraw, actions, overrides)
-  const ofService = new Timelines(page, { of: 'services', service: name }, 2_000)
+  const ofService = new Timelines(page, { of: 'services', service: name, gone: 'true' }, 2_000)
+  const silences = new Silences(page)
   const ofInstances = new Timelines(page, { of: 'instances', service: name })
   const consumers = new Consumers(page, `consumers/${encodeURIComponent(name)}`)
   const drawMesh = meshPart(page, name, instances)
@@ -53,38 +58,33 @@ export function serviceDetail(page, name) {
     draw() {
       const found = instances.value ?? []
       const tags = sharedTags(found)
-      const isShort = tags.length <= tagsAboveMax
+      const isShort = tags.join(' ').length <= tagsAboveMax
+      const timeline = ofService.ofService(name)
+      const loss = found.length === 0 && timeline?.Gone
       const dashboard = dashboardOf(name, otherDatacenter())
       const count = found.length > 0 && say('countInstances', { count: found.length })
       return [
         wayUp([say('services'), viewLink('services')]),
         heading(
           [verbatim(name), ' ', h('small', count)],
-          isShort && tagList(tags),
+          isShort ? tagList(tags) : shortTagList(tags),
           dashboard && h('a.button', { href: dashboard, rel: 'noreferrer' }, say('dashboard')),
+          (found.length > 0 || loss) && silences.button('service', name, actions),
           traffic.shiftButton(),
           found.length > 1 && listing.field(),
         ),
         actions.draw(),
-        lastDay(ofService.ofService(name)),
+        loss && goneNotice(name, loss, actions),
+        lastDay(timeline),
+        silences.drawOne('service', name, actions),
         traffic.draw(),
         protectionNotice(found),
         instances.known &&
+          ofService.known &&
           found.length === 0 &&
+          !loss &&
           absence([instances], { absent: absent(name), hidden: sentence('instancesHidden', { name }) }),
-        found.length > 0 &&
-          listing.rows(found, {
-            nameOf: ({ Service }) => Service.ID,
-            textOf: textOfInstance,
-            statusOf: statusOfInstance,
-            row: (instance) =>
-              rows.draw(instance, {
-                title: titleOf(instance),
-                tags: otherTags(instance, tags),
-                timeline: ofInstances.on(instance.Node.Node, instance.Service.ID),
-                traffic,
-              }),
-          }),
+        found.length > 0 && listing.rows(found, instanceRows(rows, ofInstances, { shared: tags, traffic })),
         instances.known &&
           overrides.drawAbsent(found.map(({ Node, Service }) => targetOf(Node.Node, Service))),
         drawMesh(),
@@ -94,6 +94,42 @@ export function serviceDetail(page, name) {
       ]
     },
   }
+}
+
+/**
+ * @param {InstanceRows} rows
+ * @param {Timelines} timelines
+ * @param {{ shared: readonly string[], traffic: Traffic }} about the tags that all instances have
+ * @returns {Rows<Instance>}
+ */
+function instanceRows(rows, timelines, { shared, traffic }) {
+  const timelineOf = (/** @type {Instance} */ { Node, Service }) => timelines.on(Node.Node, Service.ID)
+  return {
+    nameOf: ({ Service }) => Service.ID,
+    textOf: textOfInstance,
+    statusOf: (instance) => stateOfChecks(instance.Checks, timelineOf(instance)),
+    row: (instance) =>
+      rows.draw(instance, {
+        title: titleOf(instance),
+        tags: otherTags(instance, shared),
+        timeline: timelineOf(instance),
+        traffic,
+      }),
+  }
+}
+
+/** @param {string} name @param {NonNullable<Timeline['Gone']>} loss @param {Actions} actions */
+function goneNotice(name, loss, actions) {
+  return h(
+    'div.notice.loss',
+    h(
+      'div',
+      h('b', sentence('hasNoInstance', { name })),
+      h('p', lossOf(loss)),
+      h('p', say('staysUntilDismissed')),
+    ),
+    dismissButton(name, actions),
+  )
 }
 
 /** @param {string} name */
@@ -120,7 +156,7 @@ function titleOf(instance) {
   return [
     h('b.mono', { translate: 'no' }, addressOf(instance)),
     h(
-      'span',
+      'small',
       sentence('instanceOnNode', {
         id: service.ID,
         node: h('a', { href: nodeLink(node.Node) }, verbatim(node.Node)),

@@ -1,24 +1,28 @@
 /** The list of all services. */
-import { Timelines, past } from '../history/timelines.js'
+import { past } from '../history/timelines.js'
 import { command, localCommand, otherDatacenter, serviceLink } from '../parts/addresses.js'
-import { countsOf, shareDown, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
-import { bar, inWords, mark, reason } from '../parts/health.js'
+import { bar, reason } from '../parts/health.js'
 import { heading } from '../parts/heading.js'
-import { say, verbatim, written } from '../parts/language.js'
+import { say, sentence, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live, optional } from '../parts/live.js'
+import { stateMark, toneOf } from '../parts/states.js'
 import { mayOmit } from '../parts/visibility.js'
-import { worstChecksFirst } from './causes.js'
+import { isFailure, stateOfCounts, worstState } from '../parts/vocabulary.js'
+import { unexpected, worstChecksFirst } from './causes.js'
+import { healthyOf, shareDown, totalOf } from './listed.js'
 import { failingChecks } from './members.js'
 import { protectedMark } from './protection.js'
-import { kindText, statusWithProxies, withProxies } from './proxies.js'
-import { tagList, tagsAtOnce } from './tags.js'
+import { kindText } from './proxies.js'
+import { ServiceHealth, healthyShare, lossOf } from './service-health.js'
+import { Silences } from './silences.js'
+import { shortTagList } from './tags.js'
 
 /**
  * @import { Check, ServiceSummary } from '../answers.d.ts'
  * @import { Page } from '../parts/live.js'
- * @import { Listed } from './proxies.js'
+ * @import { Listed, Rated } from './listed.js'
  */
 
 /** Time without typing before the agent searches. */
@@ -26,21 +30,17 @@ const searchDelayMs = 250
 
 /** @param {Page} page */
 export function serviceList(page) {
-  /** @type {Live<ServiceSummary[]>} */
-  const services = new Live('/v1/internal/ui/services?health', page)
-  const listing = new Listing(say('searchServices'), page.redraw)
+  const services = new ServiceHealth(page)
+  const listing = new Listing(say('searchServices'), page.redraw, 'services')
   const search = new InstanceSearch(page)
-  const timelines = new Timelines(page, { of: 'services' })
+  const silences = new Silences(page)
   /** @type {Live<Check[]>} */
   const failing = optional(failingChecks, page, 2_000)
-  /** @type {{ from?: unknown, all: readonly Listed[] }} */
-  let listed = { all: [] }
   return {
     title: say('services'),
     draw() {
-      if (listed.from !== services.value)
-        listed = { from: services.value, all: withProxies(services.value ?? []) }
-      const { all } = listed
+      const all = services.listed(failing.value)
+      const checks = unexpected(failing.value ?? [])
       const found = search.for(listing.words)
       return [
         heading([say('services'), ' ', h('small', services.known && written(all.length))], listing.field()),
@@ -56,15 +56,11 @@ export function serviceList(page) {
                 ...proxies.map((proxy) => proxy.Name),
               ].join(' '),
             isFound: (service) => [service, ...service.proxies].some(({ Name }) => found.has(Name)),
-            statusOf: statusWithProxies,
-            severityOf: (service) => Math.max(...[service, ...service.proxies].map(shareDown)),
-            row: (service) =>
-              serviceRow(service, {
-                timelines,
-                checks: failing.value ?? [],
-              }),
+            statusOf: ({ state }) => state,
+            severityOf: ({ decisive }) => shareDown(decisive),
+            row: (service) => serviceRow(service, checks, silences),
           }),
-        isNew(all) && !mayOmit(services) && howToRegister(),
+        isNew(all) && !mayOmit(services.summaries) && howToRegister(),
       ]
     },
   }
@@ -114,64 +110,73 @@ function isNew(services) {
   return services.length > 0 && services.every(({ Name }) => Name === 'consul')
 }
 
-/** @param {Listed} service @param {{ timelines: Timelines, checks: readonly Check[] }} about */
-function serviceRow(service, { timelines, checks }) {
-  const { Name: name, Tags: tags } = service
-  const status = statusWithProxies(service)
-  // Proxies fail with their service, so their checks only explain what its own do not.
-  const cause = [service, ...service.proxies].find((each) => worst(countsOf(each)) === status) ?? service
-  const own = checks.filter(({ ServiceName }) => ServiceName === cause.Name)
-  const ofNodes = () =>
-    checks.filter(({ ServiceID, Node }) => ServiceID === '' && cause.Nodes?.includes(Node))
+/** @param {Listed} service @param {readonly Check[]} checks that fail @param {Silences} silences */
+function serviceRow(service, checks, silences) {
+  const { Name: name, state, decisive } = service
   return h(
     'li',
     { key: name },
     h(
-      'a.row',
+      'a.row.cells',
       { href: serviceLink(name) },
-      mark(status),
-      h('b', verbatim(name)),
-      service.InstancesProtected !== undefined && protectedMark(),
-      meshMark(service),
-      tagList(tags, tagsAtOnce),
-      health(service),
-      past(timelines.ofService(cause.Name)),
-      status !== 'passing' && h('span.why', reason(worstChecksFirst(own.length > 0 ? own : ofNodes()))),
+      stateMark(state),
+      h(
+        'span.name',
+        h('b', verbatim(name)),
+        service.InstancesProtected !== undefined && protectedMark(),
+        meshMark(service),
+        silences.label('service', name),
+      ),
+      h('span.about', shortTagList(service.Tags)),
+      h('span.amount', health(service)),
+      past(decisive.timeline),
+      h('span.why', isFailure(state) ? whyOf(decisive, checks) : exceptions(service)),
     ),
   )
+}
+
+/** @param {Rated} service @param {readonly Check[]} checks that fail */
+function whyOf({ Name, Nodes, timeline, state }, checks) {
+  if (timeline?.Gone) return lossOf(timeline.Gone)
+  const own = checks.filter(({ ServiceName }) => ServiceName === Name)
+  if (own.length > 0) return reason(worstChecksFirst(own))
+  const ofNodes = worstChecksFirst(
+    checks.filter(({ ServiceID, Node }) => !ServiceID && Nodes?.includes(Node)),
+  )
+  if (!ofNodes[0]) return state === 'flapping' && say('failsOften')
+  return sentence('onNode', { node: ofNodes[0].Node, reason: reason(ofNodes) })
+}
+
+/** Why a service that does not fail has fewer healthy instances than it has instances. @param {Listed} service */
+function exceptions({ instances: { maintenance, starting } }) {
+  return [
+    maintenance > 0 && say('instancesInMaintenance', { count: maintenance }),
+    starting > 0 && say('instancesStarting', { count: starting }),
+  ]
+    .filter(Boolean)
+    .join(' · ')
 }
 
 /** Claims no health for proxies that the reader does not see. @param {Listed} service */
-function meshMark({ Kind, proxies, ConnectedWithProxy, ConnectNative }) {
-  if (proxies.length === 0) {
-    const text = kindText(Kind) || ((ConnectedWithProxy || ConnectNative) && say('inMesh'))
+function meshMark({ Kind, proxies, ConnectedWithProxy, ConnectNative, state }) {
+  const count = proxies.reduce((sum, { instances }) => sum + totalOf(instances), 0)
+  const ofProxies = worstState(proxies.map((proxy) => proxy.state))
+  if (count === 0 || !isFailure(ofProxies) || !isFailure(state)) {
+    const text = kindText(Kind) || ((count > 0 || ConnectedWithProxy || ConnectNative) && say('inMesh'))
     return text && h('span.kind', text)
   }
-  const count = proxies.reduce((sum, { InstanceCount }) => sum + InstanceCount, 0)
-  const healthy = proxies.reduce((sum, { InstanceHealth }) => sum + (InstanceHealth?.passing ?? 0), 0)
-  const status = proxies.some(({ ChecksCritical }) => ChecksCritical > 0) ? 'critical' : 'warning'
-  return h('span.kind', { class: healthy < count && status }, say('proxiesHealthy', { healthy, count }))
+  const healthy = proxies.reduce((sum, { instances }) => sum + healthyOf(instances), 0)
+  return h('span.kind', { class: toneOf(ofProxies) }, say('proxiesHealthy', { healthy, count }))
 }
 
-/** Counts instances, because the passing checks of their nodes do not help an instance that fails. @param {ServiceSummary} service */
+/** Counts instances, because the passing checks of their nodes do not help an instance that fails. @param {Listed} service */
 function health(service) {
-  const { InstanceHealth: instances, InstanceCount: count } = service
-  const checks = countsOf(service)
-  const status = worst(checks)
-  if (checks[status] === 0)
-    return h(
-      'span.health',
-      h('span.unknown', say('countInstances', { count }), say('comma'), say('noChecks')),
-    )
-  return h(
-    'span.health',
-    bar(instances ?? { passing: 0, warning: 0, critical: 0, [status]: count }),
-    h(
-      'span',
-      { class: status },
-      instances ? say('healthyOf', { healthy: instances.passing, count }) : inWords(checks),
-    ),
-  )
+  const { InstanceCount: count, ChecksPassing, ChecksWarning, ChecksCritical, decisive } = service
+  if (count > 0 && ChecksPassing + ChecksWarning + ChecksCritical === 0)
+    return h('span.unknown', say('countInstances', { count }), say('comma'), say('noChecks'))
+  const own =
+    decisive.Name === service.Name ? service : { ...service, state: stateOfCounts(service.instances) }
+  return [bar(service.instances), healthyShare(own)]
 }
 
 function howToRegister() {

@@ -1,16 +1,34 @@
 import { h } from '../parts/dom.js'
-import { verbatim } from '../parts/language.js'
+import { say, verbatim } from '../parts/language.js'
 
-/** In lists; some routers are configured with dozens of tags. */
-export const tagsAtOnce = 3
+const tagsAtOnce = 3
 
-/** @param {readonly string[] | null} tags @param {number} [most] the number shown; the rest is only counted */
-export function tagList(tags, most = Infinity) {
-  const all = [...new Set(tags)]
-  const others = all.slice(most)
+/** @param {string} tag */
+const chip = (tag) => h('span', { key: tag }, verbatim(tag))
+
+/** All of them, in full. @param {readonly string[] | null} tags */
+export const tagList = (tags) => h('span.tags', [...new Set(tags)].map(chip))
+
+/** Routers are configured with dozens of tags such as `traefik.http.routers.shop.rule=…`. @param {string} tag */
+const familyOf = (tag) => /^[\w-]+\.(?=[^=]*=)/.exec(tag)?.[0] ?? ` ${tag}`
+
+/** For a row. The settings of one program share a label, and what is too much is only counted. @param {readonly string[] | null} tags */
+export function shortTagList(tags) {
+  const families = [...Map.groupBy(new Set(tags), familyOf)]
+  const { single = [], shared = [] } = Object.groupBy(families, ([, all]) =>
+    all.length > 1 ? 'shared' : 'single',
+  )
+  const shown = [...single.slice(0, Math.max(1, tagsAtOnce - shared.length)), ...shared].slice(0, tagsAtOnce)
+  const others = families.filter((family) => !shown.includes(family)).flatMap(([, all]) => all)
   return h(
     'span.tags',
-    all.slice(0, most).map((tag) => h('span', { key: tag, title: tag }, verbatim(tag))),
-    others.length > 0 && h('small', { title: others.join('\n') }, `+${others.length}`),
+    shown.map(([family, all]) =>
+      h(
+        'span',
+        { key: family, title: all.join('\n') },
+        all.length > 1 ? [verbatim(`${family}*`), ` ×${all.length}`] : verbatim(all[0]),
+      ),
+    ),
+    others.length > 0 && h('small', { title: others.join('\n') }, say('countMore', { count: others.length })),
   )
 }

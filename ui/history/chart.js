@@ -1,21 +1,22 @@
 /** Health, keys and leaders on one axis of time. The list below it has the same facts as text. */
 import { h } from '../parts/dom.js'
 import { dayOf, minuteOf, say, verbatim } from '../parts/language.js'
+import { toneOf } from '../parts/states.js'
+import { axis, placesOf } from './axis.js'
+import { stateOfChange } from './events.js'
 
 /**
  * @import { Election } from '../answers.d.ts'
  * @import { Event } from './events.js'
- * @typedef {{ from: number, to: number }} Period in milliseconds since 1970
+ * @import { Period } from './axis.js'
  */
 
 const columns = 60
-const dayMs = 86_400_000
 
 /** @param {Event} event */
 function lookOf(event) {
   if (event.kind !== 'health') return 'is-k'
-  const { Kind, To } = event.change
-  return (Kind === 'check' || Kind === 'node') && To !== '' ? `is-${To[0]}` : 'is-m'
+  return `is-${toneOf(stateOfChange(event.change) ?? 'maintenance')[0]}`
 }
 
 /**
@@ -25,9 +26,6 @@ function lookOf(event) {
 export function chart(events, { leaders, period, completeFrom }) {
   const { health = [], keys = [] } = Object.groupBy(events, ({ kind }) => kind)
   const { from, to } = period
-  const label = (/** @type {number} */ at) =>
-    to - from > dayMs ? dayOf(new Date(at)) : minuteOf(new Date(at))
-  const ticks = [0, 1, 2, 3].map((part) => h('span', label(from + ((to - from) * part) / 4)))
   return h(
     'div.card.chart',
     { 'aria-hidden': 'true', '--unread': Math.max(0, (completeFrom - from) / (to - from)) },
@@ -37,7 +35,7 @@ export function chart(events, { leaders, period, completeFrom }) {
     bars(keys, period),
     h('small', say('leaders')),
     reigns(leaders, period),
-    h('small.axis', ticks, h('span', say('now'))),
+    axis(period),
   )
 }
 
@@ -48,6 +46,7 @@ function bars(events, { from, to }) {
   const most = Math.max(...[...byColumn.values()].map(({ length }) => length))
   return h(
     'div.bars',
+    placesOf({ from, to }).map(({ at, place }) => h('hr', { key: `tick ${at}`, '--at': place })),
     [...byColumn].map(([column, inside]) => {
       const began = new Date(from + column * widthMs)
       const time = say('dayAndTime', { day: dayOf(began), time: minuteOf(began) })

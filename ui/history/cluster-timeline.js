@@ -21,10 +21,13 @@ const hourMs = 3_600_000
 const ranges = [1, 6, 24, 168]
 const limits = { first: 1_000, max: 10_000 }
 const kinds = /** @type {const} */ ([
-  ['health', 'health', 'mark critical'],
+  ['health', 'health', 'mark passing'],
   ['keys', 'keyChanges', 'edited'],
   ['leaders', 'leaders', 'elected'],
 ])
+
+/** The shortest period with all events, but at most a day. @param {number} ageMs of the oldest */
+const fittingHours = (ageMs) => Math.min(24, ranges.find((hours) => hours * hourMs >= ageMs) ?? 24)
 
 /** @param {Page} page */
 export function clusterTimeline(page) {
@@ -39,7 +42,8 @@ class TimelineView {
   #feed
   #search
   #list
-  #hours = ranges.find((hours) => String(hours) === parameter('range')) ?? 24
+  /** Undefined until the reader chooses. */
+  #hours = ranges.find((hours) => String(hours) === parameter('range'))
   /** All of them if none is chosen. */
   #kinds = new Set(parameter('kind').split(',').filter(Boolean))
 
@@ -64,14 +68,15 @@ class TimelineView {
     if (!feed.known) return [top, h('p.empty', say('loading'))]
     const { events, completeFrom } = feed.value
     const to = Math.max(clusterNow(), events[0]?.at ?? 0)
-    const period = { from: to - this.#hours * hourMs, to }
+    const hours = this.#hours ?? fittingHours(to - (events.at(-1)?.at ?? to))
+    const period = { from: to - hours * hourMs, to }
     const matching = this.#search.matching(events, { textOf }).filter(({ at }) => at >= period.from)
     const shown = matching.filter(({ kind }) => this.#kinds.size === 0 || this.#kinds.has(kind))
     const refusal = feed.sources.find((source) => source.refusal !== '')?.refusal
     return [
       top,
       !feed.hasHealth && h('p.notice.warning', refusal ?? say('noHistory')),
-      this.#choices(matching),
+      this.#choices(matching, hours),
       chart(matching, { leaders: feed.leaders, period, completeFrom }),
       shown.length > 0 ? [this.#list.draw(shown), this.#list.moreButton()] : h('p.empty', say('noEvents')),
       completeFrom > period.from && this.#earlier(completeFrom),
@@ -79,8 +84,8 @@ class TimelineView {
     ]
   }
 
-  /** @param {readonly Event[]} events */
-  #choices(events) {
+  /** @param {readonly Event[]} events @param {number} chosenHours */
+  #choices(events, chosenHours) {
     const byKind = Object.groupBy(events, ({ kind }) => kind)
     const toggle = (/** @type {string} */ kind) => {
       if (!this.#kinds.delete(kind)) this.#kinds.add(kind)
@@ -110,7 +115,7 @@ class TimelineView {
         ranges.map((hours) =>
           h(
             'option',
-            { value: hours, selected: hours === this.#hours },
+            { value: hours, selected: hours === chosenHours },
             say('lastPeriod', { time: lengthOf(hours * hourMs) }),
           ),
         ),

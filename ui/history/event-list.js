@@ -1,10 +1,12 @@
 /** Events as rows below the names of their days. */
+import { endingDetail, endingTexts } from '../catalog/service-health.js'
 import { keyLink, nodeLink, serviceLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { SteadyRows } from '../parts/focus.js'
 import { withoutColours } from '../parts/health.js'
 import { dayOf, list, say, sentence, timeOf, verbatim } from '../parts/language.js'
-import { grouped } from './events.js'
+import { lookOf } from '../parts/states.js'
+import { grouped, stateOfChange } from './events.js'
 
 /**
  * @import { Author, HealthChange } from '../answers.d.ts'
@@ -13,7 +15,7 @@ import { grouped } from './events.js'
  * @typedef {{ look: string, title: Child, detail?: Child }} Line
  */
 
-const namesMax = 6
+const namesMax = 4
 /** Of an open group. A search finds the others. */
 const similarMax = 200
 const keyTexts = /** @type {const} */ ({
@@ -117,7 +119,8 @@ export const tokenOf = ({ AccessorID, Description }) =>
 function links(names, hrefOf) {
   const all = [...new Set(names)]
   const shown = all.slice(0, namesMax).map((name) => link(hrefOf(name), name))
-  return [list(shown), all.length > shown.length && ` +${all.length - shown.length}`]
+  const count = all.length - shown.length
+  return count > 0 ? sentence('andMore', { names: list(shown), count }) : list(shown)
 }
 
 /** @param {Event} event @param {readonly Event[]} similar @returns {Line} */
@@ -138,45 +141,44 @@ function lineOf(event, similar) {
 
 /** @param {HealthEvent} event @param {readonly Event[]} similar @returns {Line} */
 function healthLine({ change, affected }, similar) {
-  const { Kind, ServiceID, ServiceName, To, CheckName, Output } = change
+  const { Kind, Node, ServiceID, ServiceName, CheckName, Output, ExitCode } = change
   const all = [change, ...similar.flatMap((each) => (each.kind === 'health' ? each.change : []))]
-  const node = links(
-    all.map((each) => each.Node),
-    nodeLink,
-  )
-  const name = ServiceID
-    ? sentence('serviceOnNode', {
-        name: links(
-          all.map((each) => each.ServiceName),
-          serviceLink,
-        ),
-        node,
-      })
-    : node
+  const [nodes, services] = [all.map((each) => each.Node), all.map((each) => each.ServiceName)]
+  const [node, service] = [links(nodes, nodeLink), links(services, serviceLink)]
+  const name = ServiceID ? sentence('serviceOnNode', { name: service, node }) : Node ? node : service
   const [output = ''] = withoutColours(Output).trim().split('\n')
+  const ofCheck = output ? sentence('isNow', { name: CheckName, state: output }) : verbatim(CheckName)
   const facts = [
     ServiceID !== ServiceName && similar.length === 0 && verbatim(ServiceID),
-    Kind === 'check' && output
-      ? sentence('isNow', { name: CheckName, state: output })
-      : verbatim(Kind === 'check' ? CheckName : output),
+    Kind === 'check' ? ofCheck : endingDetail(output, ExitCode),
     affected.length > 0 && sentence('affects', { names: links(affected, serviceLink) }),
   ].filter(Boolean)
-  const isNeutral = Kind.endsWith('registration') || Kind === 'maintenance' || To === ''
+  const state = stateOfChange(change)
   return {
-    look: isNeutral ? 'noted' : `mark ${To}`,
-    title: sentence(textOfChange(change), { name }),
+    look: state ? `mark ${lookOf(state)}` : 'noted',
+    title: sentence(textOfChange(change), { name, count: new Set(ServiceName ? services : nodes).size }),
     detail: facts.length > 0 && facts.map((fact, place) => [place > 0 && ' · ', fact]),
   }
 }
 
+const kindTexts = /** @type {const} */ ({
+  registration: 'wasRegistered',
+  gone: 'isGone',
+  dismissal: 'wasDismissed',
+  flapping: 'beganToFlap',
+  steady: 'stoppedFlapping',
+})
+
 /** @param {HealthChange} change */
-function textOfChange({ Kind, From, To, Status }) {
-  if (Kind === 'registration') return 'wasRegistered'
-  if (Kind === 'deregistration') return 'wasDeregistered'
+function textOfChange({ Kind, From, To, Status, Cause = '' }) {
+  if (Kind === 'deregistration') return endingTexts[Cause]
   if (Kind === 'maintenance') return To === 'maintenance' ? 'maintenanceBegan' : 'maintenanceEnded'
+  if (Kind !== 'check' && Kind !== 'node') return kindTexts[Kind]
   if (To === '') return 'checkRemoved'
   if (Kind === 'node')
     return To !== 'passing' ? 'stoppedResponding' : From === '' ? 'hasJoined' : 'respondsAgain'
+  if (To === 'starting') return 'isStarting'
   if (To !== 'passing') return To === 'warning' ? 'gotWarning' : 'becameCritical'
-  return Status === 'passing' && From !== '' ? 'hasRecovered' : 'checkPasses'
+  if (Status !== 'passing' || From === '') return 'checkPasses'
+  return From === 'starting' ? 'hasStarted' : 'hasRecovered'
 }

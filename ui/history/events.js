@@ -1,7 +1,9 @@
 /** Merges changes of health, keys and leaders into one list of events. */
+import { hostOf } from '../catalog/listed.js'
 
 /**
  * @import { Election, HealthChange, KeyEdit } from '../answers.d.ts'
+ * @import { State } from '../parts/vocabulary.js'
  *
  * @typedef {{ id: string, at: number, index: number }} Moment
  * @typedef {Moment & { kind: 'health', change: HealthChange, affected: readonly string[] }} HealthEvent
@@ -17,6 +19,8 @@
 
 /** Similar events within this time share a row. */
 const groupMs = 60_000
+/** The servers look this far back to tell flapping. */
+const flappingMs = 600_000
 /** Fewer keys keep their own rows, because their names matter. */
 const groupedKeysMin = 5
 
@@ -55,14 +59,20 @@ export function eventsOf({ health = [], keys = [], leaders = [] }, limit) {
 
 /** The event of a node names the services that it affects. They get no events of their own. @param {readonly HealthChange[]} changes */
 function healthEvents(changes) {
-  return [...Map.groupBy(changes, ({ Index, Node }) => `${Index} ${Node}`).values()].flatMap((together) => {
+  const keyOf = (/** @type {HealthChange} */ { Index, Kind, ServiceName }) =>
+    `${Index} ${Kind} ${ServiceName}`
+  const ofInstances = new Set(changes.filter(({ ServiceID }) => ServiceID !== '').map(keyOf))
+  // That a service flaps with its instance is one event.
+  const distinct = changes.filter((change) => change.Node !== '' || !ofInstances.has(keyOf(change)))
+  return [...Map.groupBy(distinct, ({ Index, Node }) => `${Index} ${Node}`).values()].flatMap((together) => {
     const ofNode = together.filter(({ ServiceID }) => ServiceID === '')
     const isGone = ofNode.some(({ Kind }) => Kind === 'deregistration')
     const follows = (/** @type {HealthChange} */ { ServiceID, Inherited }) =>
       ServiceID !== '' && ofNode.length > 0 && (Inherited || isGone)
-    const affected = [...new Set(together.filter(follows).map(({ ServiceName }) => ServiceName))].sort()
+    const names = new Set(together.filter(follows).map(({ ServiceName }) => ServiceName))
+    const affected = [...names].filter((name) => hostOf(name) === name || !names.has(hostOf(name))).sort()
     return together
-      .filter((change) => !follows(change))
+      .filter((change) => !follows(change) && !isNewCheck(change))
       .map(
         (change) =>
           /** @type {const} */ ({
@@ -75,13 +85,59 @@ function healthEvents(changes) {
   })
 }
 
+/** The registration has already said that. @param {HealthChange} change */
+const isNewCheck = ({ Kind, From, To }) => Kind === 'check' && From === '' && To === 'starting'
+
+/** The state that a change is marked with. Undefined if it is neither good nor bad. @param {HealthChange} change @returns {State | undefined} */
+export function stateOfChange({ Kind, To, Cause = '' }) {
+  if (Kind === 'gone' || Kind === 'flapping') return Kind
+  if (Kind === 'deregistration') return Cause === '' || Cause === 'stopped' ? undefined : 'critical'
+  if (Kind === 'maintenance') return To === 'maintenance' ? To : undefined
+  return ((Kind === 'check' || Kind === 'node') && To) || undefined
+}
+
+/** For a short list, which one service must not fill. @param {readonly Event[]} events */
+export const essentials = (events) => withoutEchoes(withoutFlaps(events))
+
+/** Leaves out the single failures and recoveries around the time when something began to flap. @param {readonly Event[]} events */
+function withoutFlaps(events) {
+  const flaps = events
+    .filter((event) => event.kind === 'health')
+    .filter(({ change }) => change.Kind === 'flapping')
+  const isPartOf = (/** @type {HealthEvent} */ one, /** @type {HealthEvent} */ flap) =>
+    one.change.Node === flap.change.Node &&
+    one.change.ServiceID === flap.change.ServiceID &&
+    Math.abs(one.at - flap.at) <= flappingMs
+  return events.filter(
+    (event) =>
+      event.kind !== 'health' ||
+      event.change.Kind !== 'check' ||
+      !flaps.some((flap) => isPartOf(event, flap)),
+  )
+}
+
+/** Leaves out what a sidecar only does because its service does. @param {readonly Event[]} events */
+function withoutEchoes(events) {
+  const keyOf = (/** @type {HealthChange} */ { Node, Kind, To }, /** @type {string} */ name) =>
+    `${Node} ${Kind} ${To} ${name}`
+  const health = events.filter((event) => event.kind === 'health')
+  const alike = Map.groupBy(health, ({ change }) => keyOf(change, change.ServiceName))
+  return events.filter((event) => {
+    if (event.kind !== 'health' || hostOf(event.change.ServiceName) === event.change.ServiceName) return true
+    const ofHost = alike.get(keyOf(event.change, hostOf(event.change.ServiceName)))
+    return !ofHost?.some(({ at }) => Math.abs(at - event.at) <= groupMs)
+  })
+}
+
 /** @param {Event} event */
 function likenessOf(event) {
   if (event.kind === 'leaders') return event.id
   if (event.kind === 'keys') return `key ${event.edit.Kind} ${event.edit.Author?.AccessorID}`
-  const { Kind, ServiceName, ServiceID, To, From } = event.change
-  if (Kind.endsWith('registration')) return `${Kind} ${ServiceID === ''}`
-  return `${Kind} ${To} ${From === ''} ${ServiceName || event.id}`
+  const { Kind, ServiceName, ServiceID, To, From, Cause = '' } = event.change
+  if (Kind.endsWith('registration') && !stateOfChange(event.change))
+    return `${Kind} ${Cause} ${ServiceID === ''}`
+  const isFirst = From === '' || From === 'starting'
+  return `${Kind} ${To} ${Cause} ${isFirst} ${ServiceID === ''} ${ServiceName || event.id}`
 }
 
 /** The rows of a list, each with its events. Both are newest first. @param {readonly Event[]} events */

@@ -26,7 +26,7 @@ export class Feed {
     const everyMs = 2_000
     const query = new URLSearchParams({ ...only, limit: String(limit) })
     this.#limit = limit
-    this.#health = optional(`/v1/health/history?${query}`, page, everyMs)
+    this.#health = optional(`/v1/health/history?${query}&states`, page, everyMs)
     if (only) return
     this.#keys = optional(`/v1/internal/ui/key-changes?${query}`, page, everyMs)
     this.#leaders = optional('/v1/internal/ui/leaders', page, everyMs)

@@ -3,6 +3,9 @@ import { clusterNow } from '../parts/clock.js'
 import { h } from '../parts/dom.js'
 import { dateOf, lengthOf, minuteOf, say } from '../parts/language.js'
 import { optional } from '../parts/live.js'
+import { toneOf } from '../parts/states.js'
+import { stateOf } from '../parts/vocabulary.js'
+import { axis } from './axis.js'
 
 /**
  * @import { Timeline } from '../answers.d.ts'
@@ -17,13 +20,20 @@ const words = /** @type {const} */ ({
   w: 'warning',
   c: 'critical',
   m: 'inMaintenance',
+  s: 'stateStarting',
   '-': 'noRecord',
 })
+const serviceWords = /** @type {const} */ ({ w: 'stateDegraded', c: 'downOrGone' })
 const phrases = /** @type {const} */ ({
   passing: 'passingFor',
   warning: 'warningFor',
   critical: 'criticalFor',
   maintenance: 'maintenanceFor',
+  starting: 'startingFor',
+  degraded: 'degradedFor',
+  down: 'downFor',
+  gone: 'goneFor',
+  flapping: 'flappingFor',
 })
 
 /** @param {string} node @param {string} name */
@@ -38,11 +48,20 @@ export class Timelines {
 
   /**
    * @param {Page} page
-   * @param {{ of: 'services' | 'instances' | 'nodes', service?: string, node?: string, filter?: string }} selection
+   * @param {{ of: 'services' | 'instances' | 'nodes', service?: string, node?: string, filter?: string, gone?: 'true' }} selection
    * @param {number} [everyMs] polls instead of keeping a connection
    */
   constructor(page, selection, everyMs) {
     this.#live = optional(`/v1/health/timelines?${new URLSearchParams(selection)}`, page, everyMs)
+  }
+
+  get source() {
+    return this.#live
+  }
+
+  /** There is an answer or a refusal. */
+  get known() {
+    return this.#live.known || this.#live.refusal !== ''
   }
 
   get all() {
@@ -69,18 +88,16 @@ export class Timelines {
 }
 
 /** “Critical for 12 min”. @param {Timeline} timeline */
-export function since({ Node, Status, Since, SinceIsExact }) {
-  const began = new Date(Since)
+export function since(timeline) {
+  const { Since, StateSince = Since, SinceIsExact } = timeline
+  const state = stateOf(timeline)
+  const began = new Date(StateSince)
   const length = lengthOf(clusterNow() - began.getTime())
-  // A service has this status also if some of its instances are critical.
-  const phrase =
-    Node === '' && Status === 'warning'
-      ? 'degradedFor'
-      : phrases[/** @type {keyof typeof phrases} */ (Status)]
+  const isExact = SinceIsExact || StateSince !== Since
   return h(
     'time.since',
-    { class: `is-${Status[0]}`, datetime: Since, title: say('since', { time: dateOf(began) }) },
-    say(phrase, { time: SinceIsExact ? length : say('atLeast', { time: length }) }),
+    { class: `is-${toneOf(state)[0]}`, datetime: StateSince, title: say('since', { time: dateOf(began) }) },
+    say(phrases[state], { time: isExact ? length : say('atLeast', { time: length }) }),
   )
 }
 
@@ -89,19 +106,20 @@ const strips = new WeakMap()
 
 /** Worse statuses are taller, so the strip does not depend on colour. @param {Timeline} timeline */
 export function strip(timeline) {
-  const drawing = strips.get(timeline) ?? drawStrip(timeline.Strip)
+  const drawing = strips.get(timeline) ?? drawStrip(timeline.Strip, timeline.Node === '')
   strips.set(timeline, drawing)
   return drawing
 }
 
-/** @param {string} letters */
-function drawStrip(letters) {
+/** @param {string} letters @param {boolean} isOfService */
+function drawStrip(letters, isOfService) {
+  const meanings = isOfService ? { ...words, ...serviceWords } : words
   const firstSlot = Math.floor(clusterNow() / slotMs) + 1 - letters.length
   const timeAt = (/** @type {number} */ place) => minuteOf(new Date((firstSlot + place) * slotMs))
   const runs = [...letters.matchAll(/(.)\1*/g)].map(({ 0: run, index }) => {
     const letter = /** @type {keyof typeof words} */ (run[0])
     const period = say('fromTo', { from: timeAt(index), to: timeAt(index + run.length) })
-    const title = say('isNow', { name: period, state: say(words[letter]) })
+    const title = say('isNow', { name: period, state: say(meanings[letter]) })
     return h('i', { class: `is-${letter}`, title, '--share': run.length })
   })
   const label = say(/[cw]/.test(letters) ? 'dayWithFailures' : 'dayWithoutFailures')
@@ -114,13 +132,13 @@ export const past = (timeline) => timeline && h('span.past', since(timeline), st
 /** The same in large, at the top of a view. @param {Timeline | undefined} timeline */
 export function lastDay(timeline) {
   if (!timeline) return undefined
-  const marks = [24, 18, 12, 6].map((hours) =>
-    h('span', minuteOf(new Date(clusterNow() - hours * 3_600_000))),
-  )
+  const to = (Math.floor(clusterNow() / slotMs) + 1) * slotMs
+  const { Instances: instances } = timeline
+  const share = !!instances?.Total && say('healthyOf', { healthy: instances.Healthy, count: instances.Total })
   return h(
     'div.card.last-day',
-    h('p', since(timeline), h('small', say('last24Hours'))),
+    h('p', since(timeline), share && h('span', share), h('small', say('last24Hours'))),
     strip(timeline),
-    h('small.axis', { 'aria-hidden': 'true' }, marks, h('span', say('now'))),
+    axis({ from: to - timeline.Strip.length * slotMs, to }),
   )
 }

@@ -54,11 +54,11 @@ function membership(name) {
 
 /** @param {Cause} cause @returns {[string, Condition]} */
 function failure(cause) {
-  const { kind, name, isGone, status, checks } = cause
+  const { kind, name, isSilent, state, checks } = cause
   return [
     `${kind} ${name}`,
     {
-      state: isGone ? 'gone' : `${status} ${checks.map(({ CheckID }) => CheckID).join(' ')}`,
+      state: isSilent ? 'silent' : `${state} ${checks.map(({ CheckID }) => CheckID).join(' ')}`,
       href: kind === 'node' ? nodeLink(name) : serviceLink(name),
       isGood: false,
       begins: () => sentence('isNow', { name, state: reasonOf(cause) }),

@@ -1,46 +1,42 @@
 /** The services and nodes that failed in the last 24 hours, also if they have recovered. */
-import { Timelines, past } from '../history/timelines.js'
+import { past } from '../history/timelines.js'
 import { nodeLink, serviceLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { say, verbatim } from '../parts/language.js'
 
 /**
  * @import { Timeline } from '../answers.d.ts'
- * @import { Page } from '../parts/live.js'
+ * @import { Listed } from '../catalog/listed.js'
  */
 
 const rowsAtOnce = 6
 
-/** Critical quarters of an hour weigh more than any number of warnings. @param {Timeline} timeline */
-const severityOf = ({ Strip }) => 100 * (Strip.split('c').length - 1) + Strip.split('w').length
+/** Critical quarters of an hour weigh more than any number of warnings. @param {string} name @param {Timeline} timeline */
+function failure(name, timeline) {
+  const count = (/** @type {string} */ letter) => timeline.Strip.split(letter).length - 1
+  return { name, timeline, severity: 100 * count('c') + count('w') }
+}
+
+/** Of a service and its proxies. @param {Listed} service */
+const worstDay = (service) =>
+  [service, ...service.proxies]
+    .flatMap(({ timeline }) => (timeline ? failure(service.Name, timeline) : []))
+    .sort((a, b) => b.severity - a.severity)
+    .slice(0, 1)
 
 export class Failures {
-  #services
-  #nodes
   #rowsMax = rowsAtOnce
   #redraw
 
-  /** @param {Page} page */
-  constructor(page) {
-    const filter = 'Strip matches "[cw]"'
-    this.#services = new Timelines(page, { of: 'services', filter }, 2_000)
-    this.#nodes = new Timelines(page, { of: 'nodes', filter }, 2_000)
-    this.#redraw = page.redraw
+  /** @param {() => void} redraw */
+  constructor(redraw) {
+    this.#redraw = redraw
   }
 
-  /** Undefined until it shows the failure. @param {{ kind: 'node' | 'service', name: string }} cause */
-  of = ({ kind, name }) => {
-    const timeline = kind === 'node' ? this.#nodes.on(name) : this.#services.ofService(name)
-    return timeline?.Status === 'passing' ? undefined : timeline
-  }
-
-  draw() {
-    const all = [...(this.#services.all ?? []), ...(this.#nodes.all ?? [])]
-      .map((timeline) => ({
-        timeline,
-        name: timeline.Node || timeline.ServiceName,
-        severity: severityOf(timeline),
-      }))
+  /** @param {readonly Listed[]} services @param {readonly Timeline[]} nodes */
+  draw(services, nodes) {
+    const all = [...services.flatMap(worstDay), ...nodes.map((timeline) => failure(timeline.Node, timeline))]
+      .filter(({ severity }) => severity > 0)
       .sort((a, b) => b.severity - a.severity || a.name.localeCompare(b.name))
     const count = all.length - this.#rowsMax
     const onclick = () => {
@@ -66,10 +62,9 @@ function row({ timeline, name }) {
     'li',
     { key: `${isNode} ${name}` },
     h(
-      'a.row.plain',
+      'a.row.plain.cells',
       { href: isNode ? nodeLink(name) : serviceLink(name) },
-      h('b', verbatim(name)),
-      isNode && h('span.role', say('node')),
+      h('span.name', h('b', verbatim(name)), isNode && h('span.kind', say('node'))),
       past(timeline),
     ),
   )

@@ -1,5 +1,6 @@
 /** The latest events of the cluster. Where the servers keep no history, the page reports what it sees while it is open. */
 import { EventList } from '../history/event-list.js'
+import { essentials } from '../history/events.js'
 import { Feed } from '../history/feed.js'
 import { viewLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
@@ -7,6 +8,7 @@ import { say } from '../parts/language.js'
 import { Chronicle } from './chronicle.js'
 
 /**
+ * @import { Event } from '../history/events.js'
  * @import { Page } from '../parts/live.js'
  * @import { Condition } from './chronicle.js'
  */
@@ -15,6 +17,8 @@ export class RecentChanges {
   #feed
   #list
   #chronicle
+  /** @type {{ all?: readonly Event[], shown: readonly Event[] }} */
+  #events = { shown: [] }
 
   /** @param {Page} page */
   constructor(page) {
@@ -31,10 +35,12 @@ export class RecentChanges {
       this.#chronicle.observe(conditions())
       return h('section', title, known && this.#chronicle.draw())
     }
+    if (this.#events.all !== value.events)
+      this.#events = { all: value.events, shown: essentials(value.events) }
     return h(
       'section',
       h('header.heading.minor', title, h('a', { href: viewLink('timeline') }, say('openTimeline'))),
-      value.events.length > 0 ? this.#list.draw(value.events) : h('p.empty', say('noEvents')),
+      value.events.length > 0 ? this.#list.draw(this.#events.shown) : h('p.empty', say('noEvents')),
     )
   }
 }

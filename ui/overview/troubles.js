@@ -1,29 +1,32 @@
 /** The causes of all failures, with what they affect. */
+import { dismissButton, healthyShare, lossOf } from '../catalog/service-health.js'
 import { since } from '../history/timelines.js'
 import { nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
-import { mark, reason } from '../parts/health.js'
-import { say, verbatim } from '../parts/language.js'
+import { reason } from '../parts/health.js'
+import { list, say, sentence, verbatim } from '../parts/language.js'
+import { stateMark, stateWord, toneOf } from '../parts/states.js'
+import { isFailure, stateOf } from '../parts/vocabulary.js'
 
 /**
- * @import { ServiceSummary, Timeline } from '../answers.d.ts'
  * @import { Cause } from '../catalog/causes.js'
+ * @import { Listed } from '../catalog/listed.js'
+ * @import { Silences } from '../catalog/silences.js'
+ * @import { Actions } from '../parts/actions.js'
  */
 
 const rowsMax = 12
+const namesMax = 4
 
-/** Undefined if there are none. @param {readonly Cause[]} causes worst first @param {readonly ServiceSummary[]} services @param {(cause: Cause) => Timeline | undefined} timelineOf */
-export function troubles(causes, services, timelineOf) {
+/** Undefined if there are none. @param {readonly Cause[]} causes worst first @param {Silences} silences @param {Actions} actions */
+export function troubles(causes, silences, actions) {
   if (causes.length === 0) return undefined
-  const instances = new Map(services.map(({ Name, InstanceCount }) => [Name, InstanceCount]))
   const hidden = causes.slice(rowsMax)
   const nodes = hidden.filter(({ kind }) => kind === 'node').length
   return [
     h(
-      'ul.rows',
-      causes
-        .slice(0, rowsMax)
-        .map((cause) => row(cause, instances.get(cause.name) ?? cause.affected, timelineOf(cause))),
+      'ul.rows.troubles',
+      causes.slice(0, rowsMax).map((cause) => row(cause, silences, actions)),
     ),
     h(
       'p.empty.more',
@@ -35,35 +38,52 @@ export function troubles(causes, services, timelineOf) {
 
 /** @param {string} view @param {string} title */
 const failing = (view, title) =>
-  h('a', { href: withParameters(viewLink(view), { status: 'critical,warning' }) }, title)
+  h('a', { href: withParameters(viewLink(view), { status: 'critical,flapping,warning' }) }, title)
 
-/** @param {Cause} cause @param {number} all number of instances, if it is a service @param {Timeline | undefined} timeline */
-function row(cause, all, timeline) {
-  const { kind, name, status, affected } = cause
-  const isNode = kind === 'node'
+/** @param {Cause} cause @param {Silences} silences @param {Actions} actions */
+function row(cause, silences, actions) {
+  const { kind, name, state, timeline, service, down = [] } = cause
+  const isGone = state === 'gone'
+  // Gossip reports a failed node before the history does.
+  const isCurrent = timeline && isFailure(stateOf(timeline))
   return h(
     'li',
     { key: `${kind} ${name}` },
     h(
-      'a.row',
-      { href: isNode ? nodeLink(name) : serviceLink(name) },
-      mark(status),
-      h('b', verbatim(name)),
-      isNode && h('span.role', say('node')),
-      timeline && since(timeline),
+      'a.row.cells',
+      { href: service ? serviceLink(name) : nodeLink(name) },
+      stateMark(state),
       h(
-        'span.end',
-        { class: status },
-        isNode
-          ? affected > 0 && say('affectsServices', { count: affected })
-          : say('ofInstances', { affected, count: all }),
+        'span.name',
+        h('b', verbatim(name)),
+        !service && h('span.kind', say('node')),
+        silences.label(kind, name),
       ),
-      h('span.why', reasonOf(cause)),
+      h('span.past.word', { class: toneOf(state) }, isCurrent ? since(timeline) : stateWord(state)),
+      h('span.why', reasonOf(cause), down.length > 0 && h('span.critical', takenDown(down))),
+      h('span.amount', !isGone && extentOf(cause)),
     ),
+    isGone && dismissButton(name, actions),
   )
 }
 
+/** @param {Cause} cause */
+function extentOf({ name, service, affected = [] }) {
+  if (!service)
+    return affected.length > 0 && h('span.unknown', say('affectsServices', { count: affected.length }))
+  return healthyShare(service.decisive, service.decisive.Name === name ? 'healthyOf' : 'proxiesHealthy')
+}
+
+/** @param {readonly Listed[]} services */
+function takenDown(services) {
+  const shown = list(services.slice(0, namesMax).map(({ Name }) => verbatim(Name)))
+  const count = services.length - namesMax
+  return sentence('takesDown', { names: count > 0 ? sentence('andMore', { names: shown, count }) : shown })
+}
+
 /** Why it fails, in a line. @param {Cause} cause */
-export function reasonOf({ isGone, checks }) {
-  return isGone ? say('notResponding') : reason(checks)
+export function reasonOf({ isSilent, checks, timeline, state }) {
+  if (timeline?.Gone) return lossOf(timeline.Gone)
+  if (isSilent) return say('notResponding')
+  return checks.length === 0 && state === 'flapping' ? say('failsOften') : reason(checks)
 }

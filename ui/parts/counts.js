@@ -16,26 +16,9 @@ export function countsOf({ ChecksPassing: passing, ChecksWarning: warning, Check
   return { passing, warning, critical }
 }
 
-/** The share of its instances that are critical or, if none is, have a warning. @param {ServiceSummary} service */
-export function shareDown({ InstanceHealth: instances, InstanceCount: count }) {
-  return instances ? (instances.critical || instances.warning) / count : 0
-}
-
 /** A service without checks counts as passing. @param {Counts} counts */
 export function worst(counts) {
   return statuses.find((status) => counts[status] > 0) ?? 'passing'
-}
-
-/**
- * Items that need attention first, otherwise in their original order.
- *
- * @template T
- * @param {readonly T[]} items
- * @param {(item: T) => Counts} countsOf
- */
-export function worstFirst(items, countsOf) {
-  const places = new Map(items.map((item) => [item, statuses.indexOf(worst(countsOf(item)))]))
-  return items.toSorted((a, b) => (places.get(a) ?? 0) - (places.get(b) ?? 0))
 }
 
 /**

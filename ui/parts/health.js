@@ -1,24 +1,25 @@
 /** Displays health as a colour, a shape and a word, so that it does not depend on any one of them. */
-import { statuses } from './counts.js'
 import { h } from './dom.js'
 import { duration, say, sentence, verbatim } from './language.js'
-import { stateMark as mark } from './states.js'
+import { stateMark as mark, toneOf } from './states.js'
+import { isMaintenance, rankOf, states } from './vocabulary.js'
 
 /**
- * @import { Check } from '../answers.d.ts'
+ * @import { Check, Timeline } from '../answers.d.ts'
+ * @import { State } from './vocabulary.js'
  * @import { Counts } from './counts.js'
  */
 
 export { mark }
 
-/** @param {Counts} counts */
+/** @param {Readonly<Partial<Record<State, number>>>} counts */
 export function bar(counts) {
   return h(
     'span.bar',
     { 'aria-hidden': 'true' },
-    statuses
+    states
       .toReversed()
-      .map((status) => counts[status] > 0 && h('i', { class: status, '--share': counts[status] })),
+      .map((state) => !!counts[state] && h('i', { class: toneOf(state), '--share': counts[state] })),
   )
 }
 
@@ -37,9 +38,17 @@ export function inWords(counts) {
  * Critical checks come first and are expanded.
  *
  * @param {readonly Check[]} checks @param {(check: Check) => import('./dom.js').Child} [buttonsOf]
+ * @param {Timeline} [timeline] knows which checks have had no result yet
  */
-export function checkList(checks, buttonsOf) {
-  const sorted = checks.toSorted((a, b) => statuses.indexOf(a.Status) - statuses.indexOf(b.Status))
+export function checkList(checks, buttonsOf, timeline) {
+  const starting = timeline?.Checks?.filter(({ Status }) => Status === 'starting').map(
+    ({ CheckID }) => CheckID,
+  )
+  const stateOf = (/** @type {Check} */ check) => {
+    if (isMaintenance(check)) return 'maintenance'
+    return check.Status === 'critical' && starting?.includes(check.CheckID) ? 'starting' : check.Status
+  }
+  const sorted = checks.toSorted((a, b) => rankOf(stateOf(a)) - rankOf(stateOf(b)))
   return h(
     'div.checks',
     sorted.map((check) => {
@@ -53,7 +62,7 @@ export function checkList(checks, buttonsOf) {
         { key: `${check.Node} ${check.CheckID}`, open: check.Status !== 'passing' },
         h(
           'summary',
-          mark(check.Status),
+          mark(stateOf(check)),
           h('b', verbatim(check.Name)),
           h('small', { translate: 'no' }, facts.filter(Boolean).join(' · ')),
         ),
@@ -77,13 +86,15 @@ function output(given) {
 
 /** The worst of the failing checks and what it says, in a line. @param {readonly Check[]} checks worst first */
 export function reason(checks) {
-  const [first, ...others] = checks
+  const [first] = checks
   if (!first) return []
+  // The same check on further instances says nothing new.
+  const count = new Set(checks.map(({ Name }) => Name)).size - 1
   const [line = ''] = withoutColours(first.Output || first.Notes)
     .trim()
     .split('\n')
   return [
     line === '' ? verbatim(first.Name) : sentence('isNow', { name: first.Name, state: verbatim(line) }),
-    others.length > 0 && ` +${others.length}`,
+    count > 0 && [' · ', say('otherChecks', { count })],
   ]
 }

@@ -119,6 +119,7 @@ export function lengthOf(ms) {
 const seconds = new Intl.DateTimeFormat(locale, { timeStyle: 'medium' })
 const minutes = new Intl.DateTimeFormat(locale, { timeStyle: 'short' })
 const dates = new Intl.DateTimeFormat(locale, { dateStyle: 'medium' })
+const shortDates = new Intl.DateTimeFormat(locale, { month: 'short', day: 'numeric' })
 const days = new Intl.RelativeTimeFormat(locale, { numeric: 'auto' })
 const dayMs = 86_400_000
 
@@ -127,6 +128,9 @@ export const timeOf = (date) => seconds.format(date)
 
 /** @param {Date} date */
 export const minuteOf = (date) => minutes.format(date)
+
+/** @param {Date} date */
+export const shortDayOf = (date) => shortDates.format(date)
 
 /** Recent days have names, such as “yesterday”. @param {Date} date */
 export function dayOf(date) {

@@ -1,26 +1,34 @@
 import { parameter, withParameter } from './addresses.js'
-import { statuses, tally } from './counts.js'
 import { h } from './dom.js'
 import { SteadyRows, focusIn } from './focus.js'
-import { mark } from './health.js'
 import { say, sentence, written } from './language.js'
 import { hasAccessControl } from './self.js'
+import { stateMark, stateWord } from './states.js'
 import { loginLink } from './visibility.js'
+import { countStates, rankOf, states } from './vocabulary.js'
 
 /**
- * @import { Status } from '../answers.d.ts'
  * @import { Child } from './dom.js'
+ * @import { State } from './vocabulary.js'
  */
 
 /** Rows shown initially. More appear on request, or after a better search. */
 const rowsAtOnce = 100
+
+/** These filters are always there; the others only while they find something. */
+const usualStates = {
+  checks: ['critical', 'warning', 'passing'],
+  services: ['down', 'degraded', 'passing'],
+}
+/** Links of Consul and of earlier releases ask for services by the status of their checks. @type {Readonly<Record<string, readonly string[]>>} */
+const ofStatus = { critical: ['gone', 'down', 'flapping', 'degraded'], warning: ['degraded'] }
 
 /**
  * @template T
  * @typedef {object} Rows
  * @property {(item: T) => string} textOf the text that is searched
  * @property {(item: T) => Child} row
- * @property {(item: T) => Status} [statusOf] without it, the reader cannot filter by status
+ * @property {(item: T) => State} [statusOf] without it, the reader cannot filter by status
  * @property {(item: T) => number} [severityOf] among items with the same status, the highest comes first
  * @property {(item: T) => string} [nameOf] to sort by name; without it, the order stays
  * @property {(item: T) => boolean} [isFound] whether it matches for another reason than its text
@@ -33,7 +41,8 @@ const rowsAtOnce = 100
 export class Listing {
   #words = parameter('search')
   /** All of them if none is chosen. */
-  #statuses = new Set(parameter('status').split(',').filter(isStatus))
+  #statuses
+  #usual
   #isByName = parameter('sort') === 'name'
   #rowsMax = rowsAtOnce
   /** @type {{ items: readonly unknown[], isByName: boolean, sorted: readonly unknown[] } | undefined} */
@@ -42,8 +51,12 @@ export class Listing {
   #redraw
   #steady
 
-  /** @param {string} label @param {() => void} redraw */
-  constructor(label, redraw) {
+  /** @param {string} label @param {() => void} redraw @param {keyof typeof usualStates} [kind] whose states the rows have */
+  constructor(label, redraw, kind = 'checks') {
+    const asked = parameter('status').split(',')
+    const meant = kind === 'services' ? asked.flatMap((status) => ofStatus[status] ?? status) : asked
+    this.#statuses = new Set(states.filter((state) => meant.includes(state)))
+    this.#usual = usualStates[kind]
     this.#label = label
     this.#redraw = redraw
     this.#steady = new SteadyRows(redraw)
@@ -87,7 +100,7 @@ export class Listing {
         : matching
     const more = found.length - this.#rowsMax
     return [
-      statusOf && this.#choices(tally(matching, statusOf), nameOf !== undefined),
+      statusOf && this.#choices(countStates(matching, statusOf), nameOf !== undefined),
       found.length === 0
         ? h('p.empty', this.#noMatch(items.length))
         : h(
@@ -135,8 +148,7 @@ export class Listing {
       const sorted = isByName
         ? byName
         : byName.toSorted(
-            (a, b) =>
-              statuses.indexOf(statusOf(a)) - statuses.indexOf(statusOf(b)) || severityOf(b) - severityOf(a),
+            (a, b) => rankOf(statusOf(a)) - rankOf(statusOf(b)) || severityOf(b) - severityOf(a),
           )
       // The reader has asked for another order.
       if (this.#last?.isByName !== isByName) this.#steady = new SteadyRows(this.#redraw)
@@ -145,26 +157,28 @@ export class Listing {
     return /** @type {readonly T[]} */ (this.#last.sorted)
   }
 
-  /** @param {Readonly<Record<Status, number>>} counts @param {boolean} canSort */
+  /** @param {Readonly<Partial<Record<State, number>>>} counts @param {boolean} canSort */
   #choices(counts, canSort) {
     return h(
       'div.choices',
       { role: 'group', 'aria-label': say('filter') },
-      statuses.map((status) =>
-        h(
-          'button',
-          {
-            key: status,
-            'aria-pressed': String(this.#statuses.has(status)),
-            class: counts[status] === 0 ? 'none' : '',
-            onclick: () => this.#toggle(status),
-          },
-          mark(status, ''),
-          say(status),
-          ' ',
-          h('small', written(counts[status])),
+      states
+        .filter((state) => counts[state] || this.#usual.includes(state) || this.#statuses.has(state))
+        .map((status) =>
+          h(
+            'button',
+            {
+              key: status,
+              'aria-pressed': String(this.#statuses.has(status)),
+              class: counts[status] ? '' : 'none',
+              onclick: () => this.#toggle(status),
+            },
+            stateMark(status, ''),
+            stateWord(status),
+            ' ',
+            h('small', written(counts[status] ?? 0)),
+          ),
         ),
-      ),
       canSort &&
         h(
           'select',
@@ -181,7 +195,7 @@ export class Listing {
     )
   }
 
-  /** @param {Status} status */
+  /** @param {State} status */
   #toggle(status) {
     if (!this.#statuses.delete(status)) this.#statuses.add(status)
     this.#keep('status', [...this.#statuses].join(','))
@@ -220,8 +234,5 @@ function inPlaces(newest, shown, nameOf) {
   const known = shown.flatMap((item) => byName.get(nameOf(item))?.shift() ?? [])
   return [...known, ...[...byName.values()].flat()]
 }
-
-/** @param {string} text @returns {text is Status} */
-const isStatus = (text) => /** @type {readonly string[]} */ (statuses).includes(text)
 
 const { compare } = new Intl.Collator(undefined, { numeric: true })

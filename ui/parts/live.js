@@ -8,9 +8,11 @@ import { parseWithFlags } from './exact-flags.js'
 import { say } from './language.js'
 import { Pace } from './pace.js'
 import { ask } from './session.js'
+import { ownTurn } from './turn.js'
 
-/** Shorter than the timeout. If many windows share six connections, each gets its turn before it times out. */
 const waitSeconds = 8
+/** In place of a blocking query, while another window has the connections. */
+const turnlessMs = 2_000
 const retryMs = 500
 const optionalRetryMs = 3_000
 /** The agent counts as unreachable after this time. It may itself take 7 s to find a server. */
@@ -96,9 +98,10 @@ export class Live {
         await new Promise((resume) => document.addEventListener('visibilitychange', resume, { once: true }))
         continue
       }
+      if (ownTurn().aborted) this.#index = 0
       const waitMs = this.#index > 0 ? waitSeconds * 1_100 : this.#isForLeader ? electionMs : 0
       const news = this.#index > 0 ? `&index=${this.#index}&wait=${waitSeconds}s` : ''
-      const ending = AbortSignal.any([signal, hiding.signal])
+      const ending = AbortSignal.any([signal, hiding.signal, ...(this.#index > 0 ? [ownTurn()] : [])])
       let pauseMs = isOptional ? Math.max(everyMs, optionalRetryMs) : retryMs
       try {
         const response = await ask(this.#question + news, {
@@ -121,6 +124,7 @@ export class Live {
   /** Expensive responses are requested less often. @param {number} everyMs */
   #pause(everyMs) {
     const shareOfWork = 10 * this.#workMs
+    if (this.#index > 0 && ownTurn().aborted) return turnlessMs + shareOfWork
     return this.#index > 0 ? this.#pace.pause(performance.now(), restMs + shareOfWork) : everyMs + shareOfWork
   }
 

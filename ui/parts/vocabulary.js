@@ -25,6 +25,14 @@ export const rankOf = (state) => states.indexOf(state)
 /** @param {readonly State[]} some */
 export const worstState = (some) => states.find((state) => some.includes(state)) ?? 'passing'
 
+/** @template T @param {readonly T[]} items @param {(item: T) => State} stateOfItem */
+export function countStates(items, stateOfItem) {
+  /** @type {Partial<Record<State, number>>} */
+  const counts = {}
+  for (const state of items.map(stateOfItem)) counts[state] = (counts[state] ?? 0) + 1
+  return counts
+}
+
 /** Starting and maintenance are no failures. @param {State} state */
 export const isFailure = (state) => rankOf(state) < rankOf('starting')
 

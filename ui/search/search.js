@@ -1,14 +1,16 @@
-/** The search over all services, nodes and keys. It loads their names once, and searches them in the page. */
+/** The search over all services, nodes and keys. It loads their names once, and searches them in the page. The agent searches the instances. */
+import { listedServices } from '../catalog/listed.js'
+import { failingChecks } from '../catalog/members.js'
 import { inDatacenter, keyLink, nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.js'
-import { countsOf, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
-import { mark } from '../parts/health.js'
 import { list, say, sentence, verbatim, written } from '../parts/language.js'
 import { ask } from '../parts/session.js'
+import { stateMark } from '../parts/states.js'
 import { bestMatches } from './matches.js'
 
 /**
  * @import { Node, ServiceSummary } from '../answers.d.ts'
+ * @import { Listed } from '../catalog/listed.js'
  * @import { Child } from '../parts/dom.js'
  * @import { Page } from '../parts/live.js'
  *
@@ -17,25 +19,35 @@ import { bestMatches } from './matches.js'
  *
  * @typedef {object} Source
  * @property {'services' | 'nodes' | 'keys'} title
- * @property {string} path
+ * @property {(read: (path: string) => Promise<any>) => Promise<readonly unknown[]>} load
  * @property {string} view the list with all matches
  * @property {(record: any) => readonly string[]} textsOf the name, and what else finds it
  * @property {(record: any) => Option} optionOf
  */
 
 const optionsMax = 6
+/** Time without typing before the agent searches. */
+const typingMs = 200
+const instanceLettersMin = 3
 
 /** @type {readonly Source[]} */
 const sources = [
   {
     title: 'services',
-    path: '/v1/internal/ui/services?stale',
+    async load(read) {
+      const [summaries, timelines, failing] = await Promise.all([
+        read('/v1/internal/ui/services?health&stale'),
+        read('/v1/health/timelines?of=services&gone&stale').catch(() => []),
+        read(`${failingChecks}&stale`).catch(() => []),
+      ])
+      return listedServices(summaries, timelines, failing).flatMap((service) => [service, ...service.proxies])
+    },
     view: 'services',
     textsOf: (/** @type {ServiceSummary} */ { Name, Tags }) => [Name, ...(Tags ?? [])],
-    optionOf: (/** @type {ServiceSummary} */ service) => ({
+    optionOf: (/** @type {Listed} */ service) => ({
       href: serviceLink(service.Name),
       content: [
-        mark(worst(countsOf(service))),
+        stateMark(service.state),
         h('b', verbatim(service.Name)),
         h('small', say('countInstances', { count: service.InstanceCount })),
       ],
@@ -43,7 +55,7 @@ const sources = [
   },
   {
     title: 'nodes',
-    path: '/v1/catalog/nodes?stale',
+    load: (read) => read('/v1/catalog/nodes?stale'),
     view: 'nodes',
     textsOf: (/** @type {Node} */ { Node, Address }) => [Node, Address],
     optionOf: (/** @type {Node} */ { Node, Address }) => ({
@@ -53,20 +65,32 @@ const sources = [
   },
   {
     title: 'keys',
-    path: '/v1/kv/?keys&stale',
+    load: (read) => read('/v1/kv/?keys&stale'),
     view: 'kv',
     textsOf: (key) => [key],
     optionOf: (key) => ({ href: keyLink(key), content: [h('i.key'), h('b', verbatim(key))] }),
   },
 ]
 
+/** Adds a link to the whole list if there are more. @param {readonly Option[]} options @param {number} count @param {string} view @param {string} search */
+function withAll(options, count, view, search) {
+  const all = {
+    href: withParameters(viewLink(view), { search }),
+    content: h('span.all', say('allMatches', { count })),
+  }
+  return count > options.length ? [...options, all] : options
+}
+
 export class Search {
   #words = ''
   #chosen = 0
   /** Null if the request has failed. @type {Map<Source, readonly Item[] | null>} */
   #items = new Map()
-  /** @type {{ of: string, groups: readonly { source: Source, count: number, options: readonly Option[] }[] } | undefined} */
+  /** @type {{ of: string, groups: readonly { title: Source['title'] | 'instances', count: number, options: readonly Option[] }[] } | undefined} */
   #found
+  /** Services with the instances that matched. @type {{ search: string, services: readonly ServiceSummary[] }} */
+  #instances = { search: '', services: [] }
+  #timer = 0
   #page
   #onclose
 
@@ -77,12 +101,54 @@ export class Search {
     for (const source of sources) void this.#load(source)
   }
 
+  /** @param {string} path */
+  #read = async (path) => {
+    const response = await ask(inDatacenter(path), { signal: this.#page.signal })
+    if (!response.ok) throw new Error(`${path}: ${response.status}`)
+    return response.json()
+  }
+
+  /** Messages and stack traces have IDs and addresses of instances. */
+  async #findInstances() {
+    const search = this.#words.trim()
+    const path = `/v1/internal/ui/services?stale&search=${encodeURIComponent(search)}`
+    const services = search.length < instanceLettersMin ? [] : await this.#read(path).catch(() => [])
+    if (search !== this.#words.trim()) return
+    this.#instances = { search, services }
+    this.#page.redraw()
+  }
+
+  /** Without services that their name or a tag finds anyway. @param {string} search */
+  #instanceGroup(search) {
+    const words = search.toLowerCase().split(/\s+/)
+    const isByName = (/** @type {ServiceSummary} */ { Name, Tags }) =>
+      words.every((word) => [Name, ...(Tags ?? [])].join(' ').toLowerCase().includes(word))
+    const found =
+      this.#instances.search === search ? this.#instances.services.filter((each) => !isByName(each)) : []
+    // IDs mostly begin with the name of their service.
+    const isLikely = (/** @type {ServiceSummary} */ { Name }) => Number(search.startsWith(Name))
+    const options = found
+      .sort((a, b) => isLikely(b) - isLikely(a))
+      .slice(0, optionsMax)
+      .map(({ Name, Nodes, InstanceCount: count }) => ({
+        href: withParameters(serviceLink(Name), { search }),
+        content: /** @type {Child} */ ([
+          h('i.noted'),
+          h('b', verbatim(Name)),
+          h('small', count === 1 ? verbatim(Nodes?.[0]) : say('countInstances', { count })),
+        ]),
+      }))
+    return {
+      title: /** @type {const} */ ('instances'),
+      count: found.length,
+      options: withAll(options, found.length, 'services', search),
+    }
+  }
+
   /** @param {Source} source */
   async #load(source) {
     try {
-      const response = await ask(inDatacenter(source.path), { signal: this.#page.signal })
-      /** @type {readonly unknown[]} */
-      const records = await response.json()
+      const records = await source.load(this.#read)
       const items = records.map((record) => {
         const texts = source.textsOf(record).map((text) => text.toLowerCase())
         return { name: texts[0] ?? '', text: texts.join(' '), record }
@@ -96,16 +162,15 @@ export class Search {
 
   get #groups() {
     const search = this.#words.trim()
-    const of = `${this.#items.size} ${search}`
+    const of = `${this.#items.size} ${this.#instances.search === search} ${search}`
     if (this.#found?.of === of) return this.#found.groups
     const groups = (search === '' ? [] : sources).map((source) => {
       const { best, count } = bestMatches(this.#items.get(source) ?? [], search, optionsMax)
       const options = best.map(({ record }) => source.optionOf(record))
-      const href = withParameters(viewLink(source.view), { search })
-      if (count > best.length) options.push({ href, content: h('span.all', say('allMatches', { count })) })
-      return { source, count, options }
+      return { title: source.title, count, options: withAll(options, count, source.view, search) }
     })
-    this.#found = { of, groups: groups.filter(({ count }) => count > 0) }
+    // They come last, because they arrive last, and must not move what the reader has chosen.
+    this.#found = { of, groups: [...groups, this.#instanceGroup(search)].filter(({ count }) => count > 0) }
     return this.#found.groups
   }
 
@@ -133,6 +198,8 @@ export class Search {
         oninput: ({ target }) => {
           this.#words = target.value
           this.#chosen = 0
+          clearTimeout(this.#timer)
+          this.#timer = setTimeout(() => void this.#findInstances(), typingMs)
           this.#page.redraw()
         },
         onkeydown: (event) => this.#press(event),
@@ -146,11 +213,11 @@ export class Search {
           'aria-label': say('searchAll'),
           hidden: options.length === 0,
         },
-        this.#groups.map(({ source, count, options: own }) =>
+        this.#groups.map(({ title, count, options: own }) =>
           h(
             'div',
-            { key: source.title, role: 'group', 'aria-label': say(source.title) },
-            h('p.day', { 'aria-hidden': 'true' }, say(source.title), ' ', h('small', written(count))),
+            { key: title, role: 'group', 'aria-label': say(title) },
+            h('p.day', { 'aria-hidden': 'true' }, say(title), ' ', h('small', written(count))),
             own.map((option) => this.#option(option, options.indexOf(option))),
           ),
         ),
@@ -176,6 +243,7 @@ export class Search {
     if (failed.length > 0)
       return sentence('notSearched', { names: list(failed.map(({ title }) => say(title))) })
     const words = this.#words.trim()
+    if (count === 0 && this.#instances.search !== words) return say('loading')
     return count === 0 && words !== '' ? sentence('nothingFound', { words }) : say('searchHint')
   }
 

@@ -72,6 +72,7 @@ export const texts = {
   order: 'Order',
   byStatus: 'Worst first',
   byName: 'By name',
+  countMore: '{count} more',
 
   // Services and nodes
   searchServices: 'Search services',
@@ -116,7 +117,7 @@ export const texts = {
   startMaintenance: 'Start maintenance',
   endMaintenance: 'End maintenance',
   maintenanceStarts:
-    '{name} becomes critical, so that it gets no more requests, until you end the maintenance.',
+    '{name} gets no more requests until you end the maintenance. That does not count as a failure.',
   maintenanceEnds: '{name} gets requests again, if its other checks pass.',
   onItsHost: 'The agent of {node} has started this maintenance, and only it can end it. Run there:',
   reason: 'Reason',
@@ -295,11 +296,12 @@ export const texts = {
 
   // The search over everything
   search: 'Search',
-  searchAll: 'Search services, nodes and keys',
+  searchAll: 'Search services, instances, nodes and keys',
   searchHint: '↑ ↓ to choose, Enter to open, Esc to close',
   allMatches: 'Show all {count} matches',
   nothingFound: 'Nothing that you can see matches “{words}”.',
   notSearched: 'Not searched, because the agent refused or did not respond: {names}',
+  instances: 'Instances',
 
   // A view that fails
   viewFailed: 'This view could not be loaded',
@@ -365,4 +367,12 @@ export const texts = {
   inAllDatacenters: 'in all datacenters',
   inThisDatacenter: 'in this datacenter only',
   recordWillBeDeleted: '{name} will be deleted, and its users lose the permissions that it grants.',
+  loggedInWith: 'You are logged in with',
+  tokensMean: 'The secrets with which people and programs log in.',
+  policiesMean: 'Rules that say what a token may read and write.',
+  rolesMean: 'Sets of policies that several tokens share.',
+  needsAclRead: 'Listing them needs the permission acl:read.',
+  created: 'Created',
+  createdAt: 'created {time}',
+  expiresAt: 'expires {time}',
 }

@@ -65,6 +65,7 @@ export const texts = {
   order: '排序',
   byStatus: '按严重程度排序',
   byName: '按名称排序',
+  countMore: '还有 {count} 个',
 
   // Services and nodes
   searchServices: '搜索服务',
@@ -103,7 +104,7 @@ export const texts = {
   outdated: '版本 {release}，已过时',
   startMaintenance: '进入维护模式',
   endMaintenance: '退出维护模式',
-  maintenanceStarts: '{name} 将标记为异常状态，不再接收请求，直到您退出维护模式。',
+  maintenanceStarts: '在您结束维护之前，{name} 不再接收请求。这不算作故障。',
   maintenanceEnds: '如果其他健康检查均已通过，{name} 将重新接收请求。',
   onItsHost: '此维护由 {node} 上的 Agent 开启，只有它可以结束。请在该主机上运行：',
   reason: '原因',
@@ -267,11 +268,12 @@ export const texts = {
 
   // The search over everything
   search: '搜索',
-  searchAll: '搜索服务、节点和键',
+  searchAll: '搜索服务、实例、节点和键',
   searchHint: '↑ ↓ 选择，Enter 打开，Esc 关闭',
   allMatches: '显示全部 {count} 个结果',
   nothingFound: '在您可见的内容中，没有与“{words}”匹配的结果。',
   notSearched: 'Agent 拒绝了请求或没有响应，以下内容未被搜索：{names}',
+  instances: '实例',
 
   // A view that fails
   viewFailed: '无法加载此视图',
@@ -337,4 +339,12 @@ export const texts = {
   inAllDatacenters: '所有数据中心',
   inThisDatacenter: '仅限当前数据中心',
   recordWillBeDeleted: '{name} 将被删除，其使用者会失去由此获得的权限。',
+  loggedInWith: '当前登录的令牌',
+  tokensMean: '用户和程序用于登录的凭据。',
+  policiesMean: '规定令牌可以读写哪些内容的规则。',
+  rolesMean: '供多个令牌共用的一组策略。',
+  needsAclRead: '查看列表需要 acl:read 权限。',
+  created: '创建时间',
+  createdAt: '创建于{time}',
+  expiresAt: '过期于{time}',
 }
