@@ -73,7 +73,7 @@ test('the overview names what has failed and recovered, and for how long it has 
   for (const name of services) {
     const row = page.locator('.failures li', { hasText: name })
     await row.getByText(/^Passing for/).waitFor()
-    await row.getByTitle('critical').waitFor()
+    await row.getByTitle('down or gone').waitFor()
   }
 })
 

@@ -146,7 +146,7 @@ test('everything can be reached, seen and done with the keyboard alone', async (
   await follow(/^cart/, /^# cart/)
   await moveTo('Details of cart-2')
   await agent.put('/v1/agent/check/warn/cart-2')
-  await page.locator('.rows > :first-child', { hasText: '1 warning' }).waitFor()
+  await page.locator('.rows > :first-child', { hasText: 'Warning for' }).waitFor()
   await press('Enter')
   await arrive('Details of cart-2')
   await follow('Start maintenance', 'Reason')

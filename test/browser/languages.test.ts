@@ -22,6 +22,7 @@ beforeAll(async () => {
   await agent.start()
   const check = { Name: 'queue', TTL: '24h', Status: 'critical' }
   await agent.put('/v1/agent/service/register', { Name: name, Tags: ['canary'], Check: check })
+  await agent.put(`/v1/agent/check/fail/service:${encodeURIComponent(name)}?note=full`)
   await agent.put('/v1/kv/shop/prices', '{"apple":1}')
 })
 afterAll(async () => {

@@ -64,12 +64,12 @@ test('the overview has one row and one line for each cause, and says why', async
   await rows().nth(0).getByText('disk: 99 % full').waitFor()
   await rows().nth(0).getByText('2 services').waitFor()
   await rows().nth(1).getByText('health: connection refused').waitFor()
-  await rows().nth(1).getByText('1 of 3 instances').waitFor()
+  await rows().nth(1).getByText('2 of 3 healthy').waitFor()
   await repairDisk()
   const recoveries = page.locator('.events li', { hasText: 'recovered' })
   await recoveries.getByText('affects auth, search').waitFor()
   expect(await recoveries.count()).toBe(1)
-  await page.getByRole('heading', { name: 'cart needs attention' }).waitFor()
+  await page.getByRole('heading', { name: 'cart is degraded' }).waitFor()
 })
 
 test('instances can be filtered by status and searched by metadata, and the URL keeps both', async () => {
@@ -123,7 +123,7 @@ test('a service without a healthy instance comes first and has no green, and Ent
   const node = { Node: 'host-8', Address: '10.0.0.8' }
   await agent.put('/v1/catalog/register', { ...node, Service: { Service: 'pay' }, Checks })
   await open()
-  await rows().first().getByText('1 of 1 instance').waitFor()
+  await rows().first().getByText('0 of 1 healthy').waitFor()
   await open('services')
   await rows().first().getByText('0 of 1 healthy').waitFor()
   expect(await rows().first().locator('.passing').count()).toBe(0)
@@ -133,5 +133,7 @@ test('a service without a healthy instance comes first and has no green, and Ent
   const failing = Checks.map((check) => ({ ...check, Status: check.ServiceID ? 'passing' : 'critical' }))
   await agent.put('/v1/catalog/register', { ...node, Checks: failing })
   await open('nodes/host-8')
-  await rows().getByText('1 critical').waitFor()
+  await rows()
+    .getByText(/^Critical for/)
+    .waitFor()
 })

@@ -213,14 +213,9 @@ test('the list has proxies with their services, and loads nothing of the mesh', 
   const requests: string[] = []
   page.on('request', (request) => requests.push(request.url()))
   await open('services')
-  await shows('.row > b', ['db', 'consul', 'edge', 'plain', 'shop', 'web'])
-  await shows('.kind', [
-    'proxies: 0 of 1 healthy',
-    'ingress gateway',
-    'proxies: 1 of 1 healthy',
-    'proxies: 1 of 1 healthy',
-  ])
-  await shows('.why', ['Listening: connection refused'])
+  await shows('.row b', ['db', 'consul', 'edge', 'plain', 'shop', 'web'])
+  await shows('.kind', ['proxies: 0 of 1 healthy', 'ingress gateway', 'in the mesh', 'in the mesh'])
+  await shows('.why:not(:empty)', ['Listening: connection refused'])
   expect(requests.filter((url) => /mesh|connect/.test(url))).toEqual([])
   await Promise.all([
     page.waitForResponse(/health\/connect/),

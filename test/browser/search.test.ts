@@ -57,6 +57,18 @@ test('the keyboard finds services, nodes and keys from any view', async () => {
   await page.getByRole('dialog').waitFor({ state: 'detached' })
 })
 
+test('the search finds an instance by its ID and by its address', async () => {
+  const Service = { Service: 'orders', ID: 'orders-7f3a', Address: '10.9.8.7', Port: 31_007 }
+  await agent.put('/v1/catalog/register', { Node: 'rack-4', Address: '10.0.0.4', Service })
+  for (const words of ['orders-7f3a', '10.9.8.7:31007']) {
+    await open('nodes')
+    await search('Control+k', words)
+    await options().filter({ hasText: 'orders' }).getByText('rack-4').waitFor()
+    await page.keyboard.press('Enter')
+    await page.locator('.rows').getByText('10.9.8.7:31007').waitFor()
+  }
+})
+
 test('among 100,000 keys, the best match comes first, and the rest is a list', async () => {
   const json = Array.from({ length: 100_000 }, (_, at) => `tenants/${at % 100}/key-${99_999 - at}`)
   await page.route('**/v1/kv/?keys&stale', (route) => route.fulfill({ json }))
@@ -72,7 +84,7 @@ test('rows say since when a service fails, and what a folder contains', async ()
   await open('services')
   await page
     .locator('.row', { hasText: 'shop' })
-    .getByText(/^Critical for/)
+    .getByText(/^Down for/)
     .waitFor()
   await open('kv')
   await page

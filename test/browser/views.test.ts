@@ -93,6 +93,7 @@ test('the way back to a folder shows the key that was opened', async () => {
 test('failed services come first, and the overview lists a failed node', async () => {
   const check = { TTL: '24h', Status: 'critical' }
   await agent.put('/v1/agent/service/register', { Name: 'zebra', Check: check })
+  await agent.put('/v1/agent/check/fail/service:zebra?note=lame')
   await agent.put('/v1/catalog/register', {
     Node: 'printer',
     Address: '10.0.0.9',
@@ -111,7 +112,7 @@ test('the focus stays on its row when rows change places', async () => {
     await agent.put('/v1/agent/service/register', { Name, Check: check })
   await open('services?search=moving')
   const row = page.getByRole('link', { name: 'moving-2' })
-  await row.getByText('0 of 1 healthy').waitFor()
+  await row.getByText('1 of 1 with a warning').waitFor()
   await row.focus()
   await agent.put('/v1/agent/check/pass/service:moving-1')
   await page.locator('.rows > :first-child', { hasText: 'moving-2' }).waitFor()

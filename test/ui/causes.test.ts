@@ -1,65 +1,126 @@
-/** How the web page attributes failures to their causes. */
+/** Which state the web page gives a service, and how it attributes failures to their causes. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
+interface Listed {
+  readonly Name: string
+  readonly state: string
+}
 interface Cause {
   readonly kind: string
   readonly name: string
-  readonly status: string
-  readonly affected: number
+  readonly state: string
+  readonly affected?: readonly Listed[]
+  readonly down?: readonly Listed[]
+}
+type Rows = readonly object[]
+
+const folder = join(import.meta.dirname, '../../ui/catalog')
+const { causesOf } = (await import(join(folder, 'causes.js'))) as {
+  causesOf: (nodes: Rows, services: Rows, failing: Rows, timelineOf: () => undefined) => Cause[]
+}
+const { listedServices } = (await import(join(folder, 'listed.js'))) as {
+  listedServices: (summaries: Rows, timelines: Rows, failing: Rows) => Listed[]
 }
 
-const module = join(import.meta.dirname, '../../ui/catalog/causes.js')
-const { causesOf, failingOnlyByNode } = (await import(module)) as {
-  causesOf: (nodes: readonly object[], services: readonly object[], failing: readonly object[]) => Cause[]
-  failingOnlyByNode: (services: readonly object[], causes: readonly Cause[]) => number
-}
-
-const check = (Node: string, Status: string, ServiceName = '', ServiceID = ServiceName) => ({
-  CheckID: `${Node} ${ServiceID} ${Status}`,
+const check = (Node: string, Status: string, ServiceName = '', CheckID = `${ServiceName} ${Status}`) => ({
+  CheckID,
   Node,
   Status,
   ServiceName,
-  ServiceID,
+  ServiceID: ServiceName,
 })
-const node = (name: string, state = 1, checks: readonly object[] = []) => ({ name, state, checks })
-const service = (Name: string, Nodes: readonly string[], failing = 0) => ({
+const node = (name: string, state = 1, checks: Rows = []) => ({ name, state, checks })
+const service = (Name: string, Nodes: readonly string[], critical = 0, warning = 0) => ({
   Name,
   Nodes,
   InstanceCount: Nodes.length,
-  ChecksPassing: 1,
-  ChecksWarning: 0,
-  ChecksCritical: failing,
+  InstanceHealth: { critical, warning, passing: Nodes.length - critical - warning },
 })
-const inShort = (causes: readonly Cause[]) =>
-  causes.map(({ kind, name, status, affected }) => `${status} ${kind} ${name}: ${affected}`)
+const sidecar = (ProxyFor: string, Nodes: readonly string[], critical = 0) => ({
+  ...service(`${ProxyFor}-sidecar-proxy`, Nodes, critical),
+  Kind: 'connect-proxy',
+  ProxyFor,
+})
+const timeline = (ServiceName: string, more: object) => ({ Node: '', ServiceName, ...more })
 
-test('services that fail because of their node are one cause, and the worst cause is first', () => {
+function causes(nodes: Rows, services: Rows, failing: Rows, timelines: Rows = []): string[] {
+  const listed = listedServices(services, timelines, failing)
+  return causesOf(nodes, listed, failing, () => undefined).map(({ kind, name, state, affected, down }) =>
+    [`${state} ${kind} ${name}`, affected?.length, ...(down ?? []).map(({ Name }) => Name)].join(' ').trim(),
+  )
+}
+
+test('services that fail because of their node are one cause, which names those that are down', () => {
   const disk = check('host-7', 'critical')
-  const slow = check('host-1', 'warning', 'cart', 'cart-1')
   const services = [
     service('auth', ['host-1', 'host-7'], 1),
-    service('cart', ['host-1']),
+    sidecar('auth', ['host-1', 'host-7'], 1),
+    service('cart', ['host-1'], 0, 1),
     service('search', ['host-7'], 1),
   ]
-  const causes = causesOf([node('host-1'), node('host-7', 1, [disk])], services, [disk, slow])
-  expect(inShort(causes)).toEqual(['critical node host-7: 2', 'warning service cart: 1'])
-  expect(failingOnlyByNode(services, causes)).toBe(2)
+  expect(
+    causes([node('host-1'), node('host-7', 1, [disk])], services, [disk, check('host-1', 'warning', 'cart')]),
+  ).toEqual(['critical node host-7 2 search', 'degraded service cart'])
 })
 
-test('a critical service is before a node with a warning', () => {
-  const warning = check('web-2', 'warning')
-  const failing = [warning, check('web-1', 'critical', 'cart', 'cart-1'), check('web-2', 'critical', 'cart')]
-  const causes = causesOf([node('web-1'), node('web-2', 1, [warning])], [], failing)
-  expect(inShort(causes)).toEqual(['critical service cart: 2', 'warning node web-2: 0'])
+test('a service that is down comes before a node, and one that is degraded after it', () => {
+  const disk = check('web-3', 'critical')
+  const failing = [disk, check('web-1', 'critical', 'cart'), check('web-1', 'critical', 'pay')]
+  const services = [service('cart', ['web-1', 'web-2'], 1), service('pay', ['web-1'], 1)]
+  expect(causes([node('web-3', 1, [disk])], services, failing)).toEqual([
+    'down service pay',
+    'critical node web-3 0',
+    'degraded service cart',
+  ])
 })
 
 test('old results of checks on a node that does not respond are no causes of their own', () => {
-  const failing = [check('host-7', 'critical', 'cart'), check('host-1', 'warning', 'cart')]
-  const causes = causesOf(
-    [node('host-7', 4), node('host-1')],
-    [service('cart', ['host-7', 'host-1'])],
-    failing,
+  const services = [service('cart', ['host-7', 'host-1'], 1)]
+  expect(causes([node('host-7', 4)], services, [check('host-7', 'critical', 'cart')])).toEqual([
+    'critical node host-7 1',
+  ])
+})
+
+test('maintenance is no failure, also for a sidecar, a node that is off, and without the history', () => {
+  const ofNode = check('host-7', 'critical', '', '_node_maintenance')
+  const failing = [
+    ofNode,
+    check('host-1', 'critical', 'cart', '_service_maintenance:cart'),
+    check('host-1', 'critical', 'cart-sidecar-proxy'),
+  ]
+  const services = [
+    service('cart', ['host-1', 'host-2'], 1),
+    sidecar('cart', ['host-1', 'host-2'], 1),
+    service('db', ['host-7'], 1),
+  ]
+  expect(causes([node('host-7', 4, [ofNode])], services, failing)).toEqual([])
+  expect(listedServices(services, [], failing).map(({ state }) => state)).toEqual(['passing', 'maintenance'])
+  const elsewhere = check('host-2', 'critical', 'cart-sidecar-proxy')
+  expect(causes([], services, [...failing, elsewhere])).toEqual(['degraded service cart'])
+})
+
+test('the servers decide the state, and a service that they do not know yet is not down', () => {
+  const services = ['new', 'newer', 'shaky'].map((name) =>
+    service(name, ['host-1'], name === 'shaky' ? 0 : 1),
   )
-  expect(inShort(causes)).toEqual(['critical node host-7: 1', 'warning service cart: 1'])
+  const timelines = [timeline('NEW', { State: 'starting' }), timeline('shaky', { State: 'flapping' })]
+  const failing = [check('host-1', 'critical', 'new'), check('host-1', 'critical', 'newer')]
+  expect(causes([], services, failing, timelines)).toEqual(['flapping service shaky'])
+})
+
+test('the status of release 0.4.0 becomes a state', () => {
+  const timelines = [timeline('a', { Status: 'critical' }), timeline('b', { Status: 'warning' })]
+  const services = [service('a', ['host-1'], 1), service('b', ['host-1', 'host-2'], 1)]
+  expect(listedServices(services, timelines, []).map(({ state }) => state)).toEqual(['down', 'degraded'])
+})
+
+test('a sidecar that is gone has a row only if its service is not', () => {
+  const gone = ['cart', 'cart-sidecar-proxy', 'pay-sidecar-proxy'].map((name) =>
+    timeline(name, { State: 'gone' }),
+  )
+  expect(causes([], [service('pay', ['host-1'])], [], gone)).toEqual([
+    'gone service cart',
+    'gone service pay-sidecar-proxy',
+  ])
 })

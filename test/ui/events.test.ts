@@ -7,8 +7,11 @@ interface Event {
   readonly index: number
   readonly affected?: readonly string[]
 }
-const { eventsOf, grouped } = (await import(join(import.meta.dirname, '../../ui/history/events.js'))) as {
+const { eventsOf, grouped, essentials } = (await import(
+  join(import.meta.dirname, '../../ui/history/events.js')
+)) as {
   eventsOf: (sources: object, limit: number) => { events: Event[]; completeFrom: number }
+  essentials: (events: readonly Event[]) => Event[]
   grouped: (events: readonly Event[]) => Event[][]
 }
 
@@ -50,4 +53,29 @@ test('failures of a service within a minute share a row, and so do many keys', (
     [2],
     [1],
   ])
+})
+
+test('a crash never shares a row with an orderly end, and a new check that starts is no event', () => {
+  const end = (index: number, Cause: string) =>
+    change(index, 'web', { Kind: 'deregistration', To: '', Cause })
+  const health = [
+    end(5, 'stopped'),
+    end(4, 'crashed'),
+    end(3, 'stopped'),
+    change(2, 'web', { From: '', To: 'starting' }),
+  ]
+  expect(rowsOf({ health })).toEqual([[5, 3], [4]])
+})
+
+test('the overview has one line for flapping, and none for a sidecar that fails with its service', () => {
+  const health = [
+    change(900, 'web', { Kind: 'flapping', Node: '', ServiceID: '' }),
+    change(900, 'web', { Kind: 'flapping' }),
+    change(899, 'web'),
+    change(800, 'db-sidecar-proxy'),
+    change(799, 'db'),
+    change(700, 'pay-sidecar-proxy'),
+    change(100, 'web'),
+  ]
+  expect(essentials(eventsOf({ health }, 100).events).map(({ index }) => index)).toEqual([900, 799, 700, 100])
 })

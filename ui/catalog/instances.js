@@ -6,7 +6,7 @@ import { checkList, reason } from '../parts/health.js'
 import { copyButton } from '../parts/files.js'
 import { say, sentence, verbatim } from '../parts/language.js'
 import { stateMark, stateWord, toneOf } from '../parts/states.js'
-import { isMaintenance, stateOfChecks } from '../parts/vocabulary.js'
+import { isMaintenance } from '../parts/vocabulary.js'
 import { worstChecksFirst } from './causes.js'
 import { maintenanceButtons } from './maintenance.js'
 import { protectedMark } from './protection.js'
@@ -15,7 +15,8 @@ import { runButton } from './run-check.js'
 import { shortTagList, tagList } from './tags.js'
 
 /**
- * @import { Check, Instance, Timeline } from '../answers.d.ts'
+ * @import { Check, Instance } from '../answers.d.ts'
+ * @import { Timelines } from '../history/timelines.js'
  * @import { Actions } from '../parts/actions.js'
  * @import { Child } from '../parts/dom.js'
  * @import { Overrides } from './overrides.js'
@@ -63,13 +64,14 @@ export class InstanceRows {
 
   /**
    * @param {Instance} instance
-   * @param {{ title: Child, tags: readonly string[], timeline: Timeline | undefined, traffic?: Traffic, isOnNode?: boolean }} about
+   * @param {{ title: Child, tags: readonly string[], timelines: Timelines, traffic?: Traffic, isOnNode?: boolean }} about
    *   `isOnNode`: the view already says why the node fails
    */
-  draw(instance, { title, tags, timeline, traffic, isOnNode = false }) {
+  draw(instance, { title, tags, timelines, traffic, isOnNode = false }) {
     const { Node: node, Service: service, Checks: checks } = instance
     const key = `${node.Node} ${service.ID}`
-    const state = stateOfChecks(checks, timeline)
+    const timeline = timelines.ofInstance(instance)
+    const state = timelines.stateOfInstance(instance)
     const failing = checks.filter(({ Status, ServiceID }) => Status !== 'passing' && (ServiceID || !isOnNode))
     const explaining = state === 'maintenance' ? failing.filter(isMaintenance) : worstChecksFirst(failing)
     const override = this.#overrides.of(targetOf(node.Node, service))

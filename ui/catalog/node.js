@@ -10,7 +10,6 @@ import { say, sentence, verbatim } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { absence } from '../parts/visibility.js'
-import { stateOfChecks } from '../parts/vocabulary.js'
 import { InstanceRows, addressOf, labels, textOfInstance } from './instances.js'
 import { maintenanceButtons } from './maintenance.js'
 import { Overrides, targetOf } from './overrides.js'
@@ -102,17 +101,14 @@ function instanceRows(rows, timelines) {
   return {
     nameOf: ({ Service }) => `${Service.Service} ${Service.ID}`,
     textOf: textOfInstance,
-    statusOf: ({ Node, Service, Checks }) => stateOfChecks(Checks, timelines.on(Node.Node, Service.ID)),
-    row(instance) {
-      const { Node: node, Service: service } = instance
-      const timeline = timelines.on(node.Node, service.ID)
-      return rows.draw(instance, {
+    statusOf: timelines.stateOfInstance,
+    row: (instance) =>
+      rows.draw(instance, {
         title: titleOf(instance),
-        tags: service.Tags ?? [],
-        timeline,
+        tags: instance.Service.Tags ?? [],
+        timelines,
         isOnNode: true,
-      })
-    },
+      }),
   }
 }
 

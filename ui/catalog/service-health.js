@@ -60,7 +60,7 @@ export function healthyShare({ instances, state }, text = 'healthyOf') {
 
 /** How the last instance of a service ended. @param {NonNullable<Timeline['Gone']>} loss */
 export function lossOf({ Node: node, ServiceID: id, Cause, ExitCode, Output }) {
-  const name = sentence('instanceOnNode', { id, node })
+  const name = sentence('serviceOnNode', { name: id, node })
   const detail = endingDetail(Output, ExitCode)
   const what = sentence(endingTexts[Cause], { name })
   return detail ? sentence('isNow', { name: what, state: detail }) : what

@@ -10,7 +10,6 @@ import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { dashboardOf } from '../parts/self.js'
 import { absence } from '../parts/visibility.js'
-import { stateOfChecks } from '../parts/vocabulary.js'
 import { Consumers } from './consumers.js'
 import { InstanceRows, addressOf, textOfInstance } from './instances.js'
 import { meshPart } from './mesh-part.js'
@@ -103,16 +102,15 @@ export function serviceDetail(page, name) {
  * @returns {Rows<Instance>}
  */
 function instanceRows(rows, timelines, { shared, traffic }) {
-  const timelineOf = (/** @type {Instance} */ { Node, Service }) => timelines.on(Node.Node, Service.ID)
   return {
     nameOf: ({ Service }) => Service.ID,
     textOf: textOfInstance,
-    statusOf: (instance) => stateOfChecks(instance.Checks, timelineOf(instance)),
+    statusOf: timelines.stateOfInstance,
     row: (instance) =>
       rows.draw(instance, {
         title: titleOf(instance),
         tags: otherTags(instance, shared),
-        timeline: timelineOf(instance),
+        timelines,
         traffic,
       }),
   }

@@ -4,11 +4,11 @@ import { h } from '../parts/dom.js'
 import { dateOf, lengthOf, minuteOf, say } from '../parts/language.js'
 import { optional } from '../parts/live.js'
 import { toneOf } from '../parts/states.js'
-import { stateOf } from '../parts/vocabulary.js'
+import { stateOf, stateOfChecks } from '../parts/vocabulary.js'
 import { axis } from './axis.js'
 
 /**
- * @import { Timeline } from '../answers.d.ts'
+ * @import { Instance, Timeline } from '../answers.d.ts'
  * @import { Drawing } from '../parts/dom.js'
  * @import { Live, Page } from '../parts/live.js'
  */
@@ -73,6 +73,16 @@ export class Timelines {
 
   /** Without an ID, of the node itself. @param {string} node */
   on = (node, id = '') => this.#find(keyOf(node, id))
+
+  /** @param {Instance} instance */
+  ofInstance = ({ Node, Service }) => this.on(Node.Node, Service.ID)
+
+  /** A new instance may arrive before its timeline, and must not be red until then. @param {Instance} instance */
+  stateOfInstance = (instance) => {
+    const timeline = this.ofInstance(instance)
+    const state = stateOfChecks(instance.Checks, timeline)
+    return state === 'critical' && !timeline && this.all?.[0]?.State ? 'starting' : state
+  }
 
   /** @param {string} key */
   #find(key) {

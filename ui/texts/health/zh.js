@@ -117,7 +117,7 @@ export const texts = {
   stoppedFlapping: '{name} 不再反复故障',
   isStarting: '{name} 正在启动',
   hasStarted: '{name} 已启动',
-  andMore: '{names} 及另外 {count} 个',
+  andMore: '{names} 等（另有 {count} 个）',
 
   // States
   stateGone: '已消失',
