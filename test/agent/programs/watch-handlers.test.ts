@@ -47,5 +47,7 @@ test('the certificate of an HTTPS handler may be for another name', async () => 
 
 test('the error of a handler does not reveal the password or the path of its URL', async () => {
   const handler = { ...post(''), url: `${url.replace('//', '//me:secret@')}/500` }
-  await expect(runHandler(handler, news)).rejects.toThrow(new Error(`${url} returned status 500: heard`))
+  await expect(runHandler(handler, news)).rejects.toMatchObject({
+    message: `${url} returned status 500: heard`,
+  })
 })
