@@ -33,17 +33,24 @@ function* listenerFaults({ kind, port, address, proxy = emptyProxy }: ServiceDat
   if (kind !== proxyKind) return
   const { config, upstreams, localServiceSocketPath } = proxy
   yield* socketFaults('Proxy.LocalServiceSocketPath', localServiceSocketPath)
-  const ownPort = Number(valueOf(config, 'bind_port')) || port
-  const ownAddress = valueOf(config, 'bind_address') || address
-  for (const [at, upstream] of upstreams.entries()) {
+  const own = placeOf(
+    valueOf(config, 'bind_address') || address,
+    Number(valueOf(config, 'bind_port')) || port,
+  )
+  const taken = new Map([[own, 'the proxy itself']])
+  for (const [at, { localBindAddress, localBindPort, localBindSocketPath }] of upstreams.entries()) {
     const field = `Proxy.Upstreams[${at}]`
-    yield* socketFaults(`${field}.LocalBindSocketPath`, upstream.localBindSocketPath)
-    if (ownPort > 0 && upstream.localBindPort === ownPort && addressOf(upstream) === ownAddress)
-      yield `${field}.LocalBindPort ${ownPort} is the port of the proxy itself; choose another`
+    yield* socketFaults(`${field}.LocalBindSocketPath`, localBindSocketPath)
+    if (localBindPort === 0) continue
+    const place = placeOf(localBindAddress || loopback, localBindPort)
+    if (taken.has(place))
+      yield `${field}.LocalBindPort ${localBindPort} is the port of ${taken.get(place)}; choose another`
+    taken.set(place, field)
   }
 }
 
-const addressOf = ({ localBindAddress }: Upstream): string => localBindAddress || loopback
+const placeOf = (address: unknown, port: number): string =>
+  `${quoted(address === 'localhost' ? loopback : address)} ${port}`
 
 function* socketFaults(field: string, path: string): Texts {
   if (Buffer.byteLength(path) > socketBytesMax || path.includes('\0'))
@@ -56,10 +63,13 @@ export function proxyWarnings(service: ServiceData): readonly string[] {
   const { config, upstreams, expose, accessLogs } = proxy
   const within = (field: string, texts: Texts): string[] => [...texts].map((text) => `${field}.${text}`)
   const listensOnAddress = kind !== proxyKind || (expose.paths.length > 0 && !valueOf(config, 'bind_address'))
-  const taken = new Set([port, ...upstreams.map(({ localBindPort }) => localBindPort)])
+  const ownPort = Number(valueOf(config, 'bind_port')) || port
+  const taken = new Set([ownPort, ...upstreams.map(({ localBindPort }) => localBindPort)])
   return [
     ...listenerFaults(service),
     ...(kind !== '' && listensOnAddress ? addressWarnings('Address', address) : []),
+    ...(kind === proxyKind && !listensOnAddress ? zoneWarnings('Address', address) : []),
+    ...zoneWarnings('Proxy.LocalServiceAddress', proxy.localServiceAddress),
     ...within('Proxy.Config', configWarnings(config)),
     ...within('Proxy.AccessLogs', logWarnings(accessLogs)),
     ...upstreams.flatMap((upstream, at) => within(`Proxy.Upstreams[${at}]`, upstreamWarnings(upstream))),
@@ -75,6 +85,12 @@ export function proxyWarnings(service: ServiceData): readonly string[] {
 function* addressWarnings(field: string, address: unknown): Texts {
   if (typeof address === 'string' && address !== '' && address !== 'localhost' && isIP(address) === 0)
     yield `${field} ${quoted(address)} is not an IP address, so Envoy cannot listen on it`
+  yield* zoneWarnings(field, address)
+}
+
+function* zoneWarnings(field: string, address: unknown): Texts {
+  if (typeof address === 'string' && address.includes('%') && isIP(address) === 6)
+    yield `${field} ${quoted(address)} has a zone, and Envoy rejects it on each host without that interface`
 }
 
 function* portWarnings(field: string, port: unknown): Texts {
@@ -95,7 +111,10 @@ export function* configWarnings(config: Config): Texts {
     yield "max_request_headers_kb is not supported by this version, so Envoy's limit of 60 kB holds"
 }
 
-function* upstreamWarnings({ localBindAddress, localBindPort, config }: Upstream): Texts {
+function* upstreamWarnings(upstream: Upstream): Texts {
+  const { localBindAddress, localBindPort, localBindSocketPath: path, config } = upstream
+  if (path.startsWith('@') && /[1-7]/.test(upstream.localBindSocketMode))
+    yield `LocalBindSocketMode cannot be set for ${quoted(path)}, which Envoy takes for an abstract socket`
   if (localBindPort !== 0) yield* addressWarnings('LocalBindAddress', localBindAddress)
   const limits = blockOf(valueOf(config, 'limits'))
   const zeros = ['max_connections', 'max_pending_requests', 'max_concurrent_requests'].filter((key) =>

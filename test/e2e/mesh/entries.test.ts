@@ -78,6 +78,40 @@ test('a folder is written and deleted in one step, with a warning about open pat
   await listed(east, 'service-defaults', 'db\n')
 })
 
+test('intention create and services register print their warnings', async () => {
+  const service = join(folder, 'cart.hcl')
+  const upstream = '{ destination_name = "db", local_bind_port = 1, local_bind_address = "a.example" }'
+  const sidecar = `sidecar_service { check { ttl = "1h" } proxy { upstreams = [${upstream}] } }`
+  writeFileSync(service, `service { name = "cart" port = 80 connect { ${sidecar} } }`)
+  expect(await runWith(['services', 'register', `-http-addr=${west.host}:8500`, service])).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/^Warning: cart-sidecar-proxy: .*not an IP address/),
+  })
+  await eventually(
+    'cart is in the catalog',
+    async () => (await west.get<[]>('/v1/catalog/service/cart')).length,
+  )
+  for (const flags of [['-deny'], ['-deny', '-replace']]) {
+    const args = ['intention', 'create', `-http-addr=${east.host}:8500`, ...flags, 'Cart', 'db']
+    expect(await runWith(args)).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(/^Warning: .*"cart"/),
+    })
+    await listed(east, 'service-intentions', 'db\n')
+  }
+  expect(west.output).toMatch(/may not do what was intended.*Cart/)
+})
+
+test.each([
+  ['{\n  "Kind": nope\n}', 'line 2 column 12'],
+  ['{\n  "Kind": "mesh"\n  "Name": 1\n}', 'line 3 column 3'],
+  ['{\n  "Kind":', 'line 2 column 10'],
+])('broken JSON is refused in one line, with its place: %j', async (text, place) => {
+  const broken = join(folder, 'broken.json')
+  writeFileSync(broken, text)
+  expect((await config(west.host, 'write', broken)).stderr).toMatch(new RegExp(`^.*\\(${place}\\)\\n$`))
+})
+
 test('a file that cannot be read is named, and nothing is written', async () => {
   const broken = join(folder, 'broken.hcl')
   writeFileSync(broken, 'kind = ')

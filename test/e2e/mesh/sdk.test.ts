@@ -104,3 +104,10 @@ test('another type of key rotates the root, which then signs new leaves', async 
   const leaf = new X509Certificate((await agent.leafCertificate('cart')).CertPEM)
   expect(leaf.verify(new X509Certificate(root?.RootCert ?? '').publicKey)).toBe(true)
 })
+
+test('a write reports its warnings', async () => {
+  const warnings: string[] = []
+  const entry = { Kind: 'service-resolver', Name: 'moved', Redirect: { Datacenter: 'nowhere' } }
+  expect(await config.set(entry, { onWarning: (warning) => void warnings.push(warning) })).toBe(true)
+  expect(warnings).toEqual([expect.stringContaining('"nowhere" is not a known datacenter')])
+})

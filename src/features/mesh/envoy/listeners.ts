@@ -139,5 +139,6 @@ export function gatewayAddresses(registration: Registration): (Port & { readonly
     ...(flagSetting(config, 'envoy_gateway_bind_tagged_addresses') ? tagged : []),
     ...listed,
   ]
-  return distinct(all, ({ address, port }) => `${address} ${port}`)
+  const literal = all.map((each) => ({ ...each, address: each.address.replace(/^localhost$/, '127.0.0.1') }))
+  return distinct(literal, ({ address, port }) => `${address} ${port}`)
 }

@@ -15,7 +15,7 @@ import {
 } from './clusters.ts'
 import { loadAssignment } from './endpoints.ts'
 import { inboundChain, intentionResources, revocationMetadata } from './inbound.ts'
-import { distinct, duration, extension, unlessZero } from './json.ts'
+import { distinct, duration, extension, uint32, unlessZero } from './json.ts'
 import { chainTcpProxy, httpManager, listener, tcpProxy, upstreamStats } from './listeners.ts'
 import { memoized } from './memo.ts'
 import { anyHost, chainRoutes, everyPath, routeConfiguration } from './routes.ts'
@@ -95,7 +95,7 @@ const publicListener = memoized((registration: Registration, mesh: MeshEntry | u
     timeout: duration(numberSetting(config, 'local_request_timeout_ms')),
     ...idle,
   }
-  const connectionsMax = Math.round(numberSetting(config, 'max_inbound_connections') ?? 0)
+  const connectionsMax = uint32(numberSetting(config, 'max_inbound_connections')) ?? 0
   const limit = extension(
     'envoy.filters.network.connection_limit',
     'filters.network.connection_limit.v3.ConnectionLimit',

@@ -15,14 +15,21 @@ const denying = (HTTP: object): object =>
     Permissions: [HTTP, { PathPrefix: '/' }].map((each) => ({ Action: 'deny', HTTP: each })),
   })
 const resolver = (fields: object): object => ({ Kind: 'service-resolver', Name: 'db', ...fields })
-const mesh = (Incoming: object, Outgoing: object = {}): object => ({ Kind: 'mesh', TLS: { Incoming, Outgoing } })
+const mesh = (Incoming: object, Outgoing: object = {}): object => ({
+  Kind: 'mesh',
+  TLS: { Incoming, Outgoing },
+})
 const ingress = (TLS: object, Hosts: readonly string[] = [], own?: object): object => ({
   Kind: 'ingress-gateway',
   Name: 'edge',
   TLS,
   Listeners: [{ Port: 443, Protocol: 'http', TLS: own, Services: [{ Name: 'db', Hosts }] }],
 })
-const terminating = (link: object): object => ({ Kind: 'terminating-gateway', Name: 'exit', Services: [link] })
+const terminating = (link: object): object => ({
+  Kind: 'terminating-gateway',
+  Name: 'exit',
+  Services: [link],
+})
 const upstream = (Defaults: object): object => ({ ...defaults('web'), UpstreamConfig: { Defaults } })
 const rsaOnly = { CipherSuites: ['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256'] }
 const chinese = String.raw`/users/[\x{4e00}-\x{9fa5}]+`
@@ -59,6 +66,20 @@ test.each<[string, object]>([
   [
     'stop all calls to port 443',
     ingress({ Enabled: true, TLSMinVersion: 'TLSv1_3' }, [], { TLSMaxVersion: 'TLSv1_2' }),
+  ],
+  [
+    'Hosts cannot have "*" with TLS.SDS',
+    {
+      Kind: 'ingress-gateway',
+      Name: 'edge',
+      Listeners: [
+        {
+          Port: 443,
+          Protocol: 'http',
+          Services: [{ Name: 'db', Hosts: ['*'], TLS: { SDS: { ClusterName: 'a', CertResource: 'b' } } }],
+        },
+      ],
+    },
   ],
   ['MaxRequestHeadersKB is not supported', { ...defaults('web'), MaxRequestHeadersKB: 96 }],
   ['consecutive_5xx is not supported', upstream({ passive_health_check: { consecutive_5xx: 3 } })],
@@ -125,7 +146,8 @@ test('what gRPC cannot do without a proxy warns for a service that speaks gRPC',
 
 test('each way to write an intention warns of a source in another case, if the author may read that service', async () => {
   const own = 'service "db" { policy = "write" intentions = "write" }'
-  const root = 'service_prefix "" { policy = "write" intentions = "write" } node_prefix "" { policy = "write" }'
+  const root =
+    'service_prefix "" { policy = "write" intentions = "write" } node_prefix "" { policy = "write" }'
   const { register, warningsOf, send } = await world(tokens({ root, own }).access)
   await register({ Service: 'web' })
   const warned = [expect.stringContaining('"Web" has NO EFFECT on the registered service "web"')]
@@ -134,7 +156,9 @@ test('each way to write an intention warns of a source in another case, if the a
   expect(warningsIn(created.headers[warningsHeader])).toEqual(warned)
   const { ID } = created.json as { ID: string }
   expect(await warningsOf(`PUT /v1/connect/intentions/${ID}`, intention)).toEqual(warned)
-  expect(await warningsOf('PUT /v1/connect/intentions/exact?source=Web&destination=db', intention)).toEqual(warned)
+  expect(await warningsOf('PUT /v1/connect/intentions/exact?source=Web&destination=db', intention)).toEqual(
+    warned,
+  )
   const entry = intentions({ Name: 'Web', Action: 'deny' })
   expect(await warningsOf('PUT /v1/config', entry)).toEqual(warned)
   expect(await warningsOf('PUT /v1/config', entry, 'own')).toEqual([])
@@ -155,16 +179,22 @@ test('a stored entry that cannot work has a condition until it is corrected, and
   const unusable = new UnusableEntries(registry.state)
   expect(unusable.conditions()).toEqual([])
   await registry.write(changeEntries([{ put: decodeEntry(denying({ PathRegex: chinese })) }]))
-  expect((await send('PUT /v1/connect/intentions/exact?source=a&destination=db', { Action: 'deny' })).text).toBe('true')
+  expect(
+    (await send('PUT /v1/connect/intentions/exact?source=a&destination=db', { Action: 'deny' })).text,
+  ).toBe('true')
   await eventually('the condition begins', () => unusable.conditions().length > 0)
   expect(unusable.conditions()).toEqual([
-    { code: 'unusable-config-entries', message: expect.stringMatching(/service-intentions\/db: .*PathRegex/) },
+    {
+      code: 'unusable-config-entries',
+      message: expect.stringMatching(/service-intentions\/db: .*PathRegex/),
+    },
   ])
   await put(denying({ PathRegex: '/users/.+' }))
   await eventually('the condition ends', () => unusable.conditions().length === 0)
 })
 
-const key = '-----BEGIN EC PRIVATE KEY-----\nMHcCAQEEIsecretAoGCCqGSM49\nsecret+/=\n-----END EC PRIVATE KEY-----\n'
+const key =
+  '-----BEGIN EC PRIVATE KEY-----\nMHcCAQEEIsecretAoGCCqGSM49\nsecret+/=\n-----END EC PRIVATE KEY-----\n'
 
 test.each<[string, object]>([
   ['PUT /v1/connect/ca/configuration', { Provider: 'consul', Config: key }],

@@ -125,9 +125,12 @@ test('the handshake, the rules and the revocation of connections decide like the
 
 test('the rules for requests decide like the plain intentions, and encode', () => {
   const headers = fc.record({ one: value, two: value }, { requiredKeys: [] })
-  const requests = fc.array(fc.record({ path: requestedPath, method: fc.constantFrom('GET', 'PUT', 'GETS'), headers }), {
-    minLength: 8,
-  })
+  const requests = fc.array(
+    fc.record({ path: requestedPath, method: fc.constantFrom('GET', 'PUT', 'GETS'), headers }),
+    {
+      minLength: 8,
+    },
+  )
   fc.assert(
     fc.property(intentions, requests, (given, sent) => {
       const rules = requestRules(given, trustDomain)
@@ -199,11 +202,14 @@ test.each([{ PathPrefix: '/admin/' }, { PathExact: '/admin/x' }, { PathRegex: '/
   },
 )
 
-test.each(['/secret', '/secret/'])('a deny for exactly %s holds with and without a final slash', (PathExact) => {
-  const tried = ['/secret', '/secret/', '/secret/.', '/secret/%2e', '/secret//', '/secret/;a', '/secret/./']
-  const others = ['/secret/a', '/secrets', '/secret.', '/secret/.a', '/']
-  expect(passing([{ Action: 'deny', HTTP: { PathExact } }], true, [...tried, ...others])).toEqual(others)
-})
+test.each(['/secret', '/secret/'])(
+  'a deny for exactly %s holds with and without a final slash',
+  (PathExact) => {
+    const tried = ['/secret', '/secret/', '/secret/.', '/secret/%2e', '/secret//', '/secret/;a', '/secret/./']
+    const others = ['/secret/a', '/secrets', '/secret.', '/secret/.a', '/']
+    expect(passing([{ Action: 'deny', HTTP: { PathExact } }], true, [...tried, ...others])).toEqual(others)
+  },
+)
 
 test('a deny leaves escaped and double slashes alone on other paths', () => {
   const harmless = ['/queues/%2F/jobs', '/fetch/http://admin', '/a;b', '/a..b/..c']

@@ -1,5 +1,6 @@
 /** Sidecars, proxies, gateways and native services in the API of an agent. */
 import { beforeEach, expect, test } from 'vitest'
+import { warningsHeader, warningsIn } from '../../../../src/base/warnings-header.ts'
 import type { ApiHandler } from '../../../../src/ports/request.ts'
 import { agentWorld } from '../../../support/agent-world.ts'
 import { ask } from '../../../support/api-world.ts'
@@ -169,4 +170,25 @@ test('a client can send back the proxy that it has read, and filters select its 
   const matching = (filter: string) => ids(`services?filter=${encodeURIComponent(filter)}`)
   expect(await matching('Proxy.Upstreams.DestinationName == db')).toEqual(['web-sidecar-proxy'])
   expect(await matching('Connect.Native == true')).toEqual(['native'])
+})
+
+test.each<[string, object]>([
+  ['LocalBindAddress "a.example" is not an IP address', { ...db, LocalBindAddress: 'a.example' }],
+  ['has 0 for max_connections', { ...db, Config: { limits: [{ MaxConnections: 0 }] } }],
+])('what only Envoy cannot use is registered with a warning: %s', async (warning, upstream) => {
+  const { status, headers } = await register(withSidecar('web', { Proxy: { Upstreams: [upstream] } }))
+  expect([status, warningsIn(headers[warningsHeader])]).toEqual([200, [expect.stringContaining(warning)]])
+})
+
+test.each<[string, object]>([
+  ['cannot be the path of a socket', { DestinationName: 'db', LocalBindSocketPath: `/${'x'.repeat(107)}` }],
+  ['is the port of the proxy itself', { ...db, LocalBindPort: 9000 }],
+  ['DestinationPort is not supported', { ...db, DestinationPort: 'admin' }],
+])('an upstream that no proxy can serve is refused: %s', async (reason, upstream) => {
+  const sidecar = { Address: '127.0.0.1', Port: 9000, Proxy: { Upstreams: [upstream] } }
+  expect(await register(withSidecar('web', sidecar))).toMatchObject({
+    status: 400,
+    text: expect.stringContaining(reason),
+  })
+  expect(await ids()).toEqual([])
 })

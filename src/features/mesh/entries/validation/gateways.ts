@@ -81,6 +81,8 @@ function* listenerProblems(listener: IngressListener, gateway: IngressGateway): 
     const sds = service.tls?.sds
     if (sds?.certResource && service.hosts.length === 0)
       yield 'TLS.SDS.CertResource needs at least one item in Hosts'
+    if (sds?.certResource && service.hosts.includes('*'))
+      yield 'Hosts cannot have "*" with TLS.SDS, because callers select the certificate by name; move SDS to the listener'
     if (sds?.certResource && !sds.clusterName && !cluster)
       yield 'TLS.SDS.ClusterName is required if CertResource is set'
     if (sds?.clusterName && !sds.certResource) yield 'TLS.SDS.CertResource is required if ClusterName is set'

@@ -15,6 +15,8 @@ import {
 } from './rules.ts'
 
 const descriptionBytesMax = 512
+/** As for a destination. Envoy gets a pattern with a nested group for each byte of a denied name. */
+const sourceBytesMax = 512
 /** Envoy gets a pattern for all spellings of the path, and limits the size of patterns. */
 const deniedPathBytesMax = 4_096
 
@@ -37,6 +39,7 @@ function* wildcardProblems(name: string): Problems {
 function* sourceProblems(source: IntentionSource, destination: string): Problems {
   const { name, action, permissions } = source
   yield* required('Name', name)
+  yield* atMostBytes('Name', name, sourceBytesMax)
   yield* wildcardProblems(name)
   yield* oneOf('Type', source.type, ['consul'])
   yield* atMostBytes('Description', source.description, descriptionBytesMax)

@@ -70,7 +70,7 @@ function ofKind(entry: EntryData, around: Surroundings): Iterable<string | undef
   }
 }
 
-/** Not refused, because Terraform sends 0 for a limit that its file leaves out, and other proxies ignore limits. */
+/** Not refused, because only Envoy applies all of these. */
 function* limitWarnings(upstream: UpstreamConfig | undefined): Problems {
   const { maxConnections, maxPendingRequests, maxConcurrentRequests } = upstream?.limits ?? {}
   const limits = {
