@@ -33,6 +33,12 @@ export function healthCheck(serviceId: string, { health, name }: Container): Con
   return reported(healthCheckId(serviceId), 'Docker HEALTHCHECK', { status, output })
 }
 
+export const crashCheckName = 'Docker container'
+
+/** Keeps callers away from the service of a container that has already crashed. */
+export const crashCheck = (serviceId: string, output: string): ContainerCheck =>
+  reported(healthCheckId(serviceId), crashCheckName, { status: 'critical', output })
+
 export const healthCheckId = (serviceId: string): string => `docker:${serviceId}`
 
 /** A check that cannot run is critical with the reason: without it, the service would count as healthy. */

@@ -62,7 +62,7 @@ export interface Inspection {
     readonly StopSignal?: string | number
     readonly StopTimeout?: number | null
   }
-  readonly HostConfig?: { readonly NetworkMode?: string }
+  readonly HostConfig?: { readonly NetworkMode?: string; readonly PortBindings?: NetworkSettings['Ports'] }
   readonly NetworkSettings?: NetworkSettings | null
 }
 
@@ -98,6 +98,22 @@ export function containerOf(inspection: Inspection, networkOwner = inspection): 
     stopSignal: stopSignalOf(inspection),
     stopTimeoutMs: (Config.StopTimeout ?? 10) * 1_000,
   }
+}
+
+/** The container as it was while it ran. Its addresses are lost, so it gets that of the host. */
+export function remainsOf(inspection: Inspection): Container | undefined {
+  const published = Object.entries(inspection.HostConfig?.PortBindings ?? {}).map(([key, bindings]) => [
+    key,
+    (bindings ?? []).map(({ HostPort }) => ({
+      HostPort: Number(HostPort) > 0 ? HostPort : key.split('/')[0],
+    })),
+  ])
+  return containerOf({
+    ...inspection,
+    State: { ...inspection.State, Status: 'running' },
+    HostConfig: { NetworkMode: 'host' },
+    NetworkSettings: { Ports: Object.fromEntries(published) },
+  })
 }
 
 export const stopSignalOf = ({ Config }: Inspection): number =>

@@ -57,6 +57,8 @@ export function openDocker(
         clock,
         onListed,
         onError,
+        hasServices: (id) => services.hasServices(id),
+        onEarlyCrash: (container, ending) => services.reportCrash(container, ending),
         onContainer: (id, container, ending) => services.setContainer(id, container, ending),
       },
       services.unconfirmed,

@@ -6,7 +6,7 @@ import type { Stop } from '../../base/stop.ts'
 import type { LocalAgent } from '../../ports/local-services.ts'
 import type { ServiceData } from '../../state/records.ts'
 import type { Site } from './addresses.ts'
-import { healthCheckId } from './checks.ts'
+import { crashCheck, crashCheckName, healthCheckId } from './checks.ts'
 import type { Container } from './container.ts'
 import { isNamed } from './labels.ts'
 import { ownerOf } from './owner.ts'
@@ -44,6 +44,8 @@ export class Reconciler {
   readonly #applied = new Map<string, Applied>()
   /** Why containers have ended since the last pass. */
   readonly #endings = new Map<string, Ending>()
+  /** The IDs of the services that `reportCrash` is about to remove. */
+  readonly #crashed = new Set<string>()
   /** The containers with services from before the start. These stay until the engine has described the container. */
   readonly unconfirmed: Set<string>
   readonly #stopListening: Stop
@@ -82,6 +84,33 @@ export class Reconciler {
     this.#schedule()
   }
 
+  hasServices(containerId: string): boolean {
+    return [...this.#applied.values()].some(({ container }) => container.id === containerId)
+  }
+
+  /**
+   * The history only learns of an instance through the catalog. So the services of a container that crashed before it was
+   * registered enter it as critical, and leave again.
+   */
+  reportCrash(container: Container, ending: Ending): void {
+    const { local, token } = this.#parts
+    for (const { service } of planOf(container, this.#site).services) {
+      const { id } = service
+      if (local.services().has(id) || local.checks().has(healthCheckId(id))) continue
+      const check = crashCheck(id, ending.output)
+      this.#crashed.add(id)
+      const registered = local.registerService(service, [check.definition], false, token())
+      this.#reportResults({ checks: [check] })
+      const remove = (): void => {
+        this.#crashed.delete(id)
+        const present = local.services().get(id)
+        if (present && ownerOf(present) === container.id)
+          this.#inBackground(local.deregisterService(id, ending))
+      }
+      this.#inBackground(registered.then(() => local.settled()).finally(remove))
+    }
+  }
+
   /** Also picks up a changed token. */
   setSite(site: Site): void {
     const isNew = JSON.stringify(site) !== JSON.stringify(this.#site)
@@ -114,7 +143,7 @@ export class Reconciler {
       const applied = this.#applied.get(service.id)
       const owner = ownerOf(service) ?? (applied?.planned.hasDefaultId ? applied.container.id : undefined)
       if (!owner || this.unconfirmed.has(owner) || wanted.has(`${owner} ${service.id}`)) continue
-      if (!isDefined(service.id))
+      if (!isDefined(service.id) && !this.#crashed.has(service.id))
         this.#inBackground(local.deregisterService(service.id, this.#endings.get(owner)))
     }
     for (const [id, { container }] of this.#applied)
@@ -158,7 +187,7 @@ export class Reconciler {
     const { id } = planned.service
     const existing = local.services().get(id)
     const owner = existing && ownerOf(existing)
-    if (owner && this.unconfirmed.has(owner)) return undefined
+    if (this.#crashed.has(id) || (owner && this.unconfirmed.has(owner))) return undefined
     const holder = this.#holderOf(container, planned, existing)
     if (holder) {
       if (!owner) this.#release(id)
@@ -169,6 +198,8 @@ export class Reconciler {
     if (!existing && applied?.container.startedAt === container.startedAt && mayExpire(planned))
       return undefined
     if (existing && applied?.planned === planned && applied.token === token) return undefined
+    // The agent may have ended in the middle of `reportCrash`.
+    if (local.checks().get(healthCheckId(id))?.name === crashCheckName) this.#release(id)
     this.#applied.set(id, { container, planned, token })
     const definitions = planned.checks.map(({ definition }) => definition)
     this.#inBackground(local.registerService(planned.service, definitions, false, token))
@@ -203,7 +234,7 @@ export class Reconciler {
       this.#inBackground(local.deregisterCheck(healthCheckId(id)))
   }
 
-  #reportResults({ checks }: PlannedService): void {
+  #reportResults({ checks }: Pick<PlannedService, 'checks'>): void {
     for (const { definition, result } of checks)
       if (result) this.#parts.local.updateCheck(definition.id, result.status, result.output, [definition.id])
   }

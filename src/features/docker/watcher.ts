@@ -15,6 +15,7 @@ import {
   type Network,
   type NetworkSettings,
   networksOf,
+  remainsOf,
   signalNumber,
   stopSignalOf,
 } from './container.ts'
@@ -28,6 +29,9 @@ export interface WatcherParts {
   readonly onListed: (networks: readonly (readonly Network[])[]) => void
   /** `container` is undefined if it should have no services, and `ending` says why, if that is known. */
   readonly onContainer: (id: string, container: Container | undefined, ending?: Ending) => void
+  readonly hasServices: (id: string) => boolean
+  /** The container has crashed too soon after its start to get its services. */
+  readonly onEarlyCrash: (container: Container, ending: Ending) => void
   /** The engine failed; the watcher tries again by itself. `id` names the container if only that one is affected. */
   readonly onError: (error: Error, id?: string) => void
 }
@@ -67,6 +71,8 @@ export class ContainerWatcher {
   readonly #stopping = new Map<string, { readonly startedAt: string; readonly cancel: Stop }>()
   /** What events have said about the containers since their start. */
   readonly #signs = new Map<string, Partial<Omit<Signs, 'stopSignal'>>>()
+  /** The containers that have started, and have not been seen with services since. */
+  readonly #unregistered = new Set<string>()
   #connectedAtMs = 0
   #connection = new AbortController()
   #hasListed = false
@@ -133,6 +139,7 @@ export class ContainerWatcher {
   /** Finds the changes whose events were lost. A list may be older than an event, so it removes nothing itself. */
   async #compare(): Promise<void> {
     const { signal } = this.#connection
+    const startedBefore = [...this.#unregistered]
     try {
       const summaries = await this.#get<readonly Summary[]>('/containers/json')
       if (signal.aborted) return
@@ -141,6 +148,7 @@ export class ContainerWatcher {
       this.#parts.onListed(summaries.map((summary) => networksOf(summary.NetworkSettings)))
       this.#hasListed = true
       for (const id of this.#known.keys()) if (!this.#listed.has(id)) this.#queue.add(id)
+      for (const id of startedBefore) if (!this.#listed.has(id)) this.#unregistered.delete(id)
       for (const [id, print] of this.#listed) if (before.get(id) !== print) this.#queue.add(id)
       for (const { id } of this.#guests()) this.#queue.add(id)
       this.#inspectQueued()
@@ -160,14 +168,33 @@ export class ContainerWatcher {
   #onEvent({ id, action, signal, exit }: ContainerEvent): void {
     if (action === 'kill') return this.#onSignal(id, signalNumber(signal))
     if (action === 'oom') return this.#noteSigns(id, { ranOutOfMemory: true })
-    if (action === 'start') this.#signs.set(id, { stop: 'no' })
+    if (action === 'start') {
+      this.#signs.set(id, { stop: 'no' })
+      this.#unregistered.add(id)
+    }
     const inspection = this.#inspecting.get(id)
     if (inspection) inspection.isOutdated = true
     this.#listed.delete(id)
     for (const guest of this.#guests()) if (guest.networkOwnerId === id) this.#inspectSoon(guest.id)
     if (action !== 'die' && action !== 'destroy') return this.#inspectSoon(id)
     this.#queue.delete(id)
-    this.#report(id, { ending: action === 'die' ? endingOf(exit, this.#signsOf(id)) : undefined })
+    const ending = action === 'die' ? endingOf(exit, this.#signsOf(id)) : undefined
+    this.#report(id, { ending })
+    if (this.#unregistered.delete(id) && ending?.cause === 'crashed') void this.#reportEarlyCrash(id, ending)
+  }
+
+  async #reportEarlyCrash(id: string, ending: Ending): Promise<void> {
+    const { signal } = this.#connection
+    try {
+      const container = remainsOf(await this.#inspection(id))
+      if (container && !signal.aborted) this.#parts.onEarlyCrash(container, ending)
+    } catch (error) {
+      if (!signal.aborted && !isAbsence(error)) this.#parts.onError(error as Error, id)
+    }
+  }
+
+  #inspection(id: string): Promise<Inspection> {
+    return this.#get<Inspection>(`/containers/${encodeURIComponent(id)}/json`)
   }
 
   #noteSigns(id: string, signs: Partial<Signs>): void {
@@ -226,15 +253,14 @@ export class ContainerWatcher {
   }
 
   async #read(id: string): Promise<Reading> {
-    const inspect = (name: string) => this.#get<Inspection>(`/containers/${encodeURIComponent(name)}/json`)
     try {
-      const inspection = await inspect(id)
+      const inspection = await this.#inspection(id)
       const container = containerOf(inspection)
       const [, owner] = /^container:(.+)$/.exec(inspection.HostConfig?.NetworkMode ?? '') ?? []
       if (!container) return { ending: this.#endingIn(inspection) }
-      return { container: owner ? containerOf(inspection, await inspect(owner)) : container }
+      return { container: owner ? containerOf(inspection, await this.#inspection(owner)) : container }
     } catch (error) {
-      if (error instanceof EngineRefusal && error.status === 404) return {}
+      if (isAbsence(error)) return {}
       throw error
     }
   }
@@ -251,6 +277,7 @@ export class ContainerWatcher {
   }
 
   #report(id: string, { container, ending }: Reading): void {
+    if (this.#unregistered.has(id) && this.#parts.hasServices(id)) this.#unregistered.delete(id)
     if (container) this.#known.set(id, container)
     else for (const each of [this.#known, this.#signs]) each.delete(id)
     const stopping = this.#stopping.get(id)
@@ -261,6 +288,8 @@ export class ContainerWatcher {
     this.#parts.onContainer(id, this.#stopping.has(id) ? undefined : container, ending)
   }
 }
+
+const isAbsence = (error: unknown): boolean => error instanceof EngineRefusal && error.status === 404
 
 /** Changes when the services of the container may have changed. The engine lists ports in any order. */
 function fingerprint({ Names, State, Status = '', Ports, NetworkSettings }: Summary): string {

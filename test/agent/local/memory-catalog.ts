@@ -11,6 +11,8 @@ export class MemoryCatalog {
   /** What was written, in order; reads are only counted. */
   readonly writes: { readonly path: string; readonly body: Json }[] = []
   reads = 0
+  /** The decoded query of each deregistration. */
+  readonly causes: string[] = []
   /** Answers every request with this sentence and status 500. */
   refusal: string | undefined
   /** Names of services that are always refused. */
@@ -19,12 +21,13 @@ export class MemoryCatalog {
   isOverQuota = false
   quotaRefusals = 0
 
-  readonly handle = async ({ method, path, body }: ApiRequest): Promise<ApiReply> => {
+  readonly handle = async ({ method, path, query, body }: ApiRequest): Promise<ApiReply> => {
     if (this.refusal !== undefined) return reply(500, this.refusal)
     if (method === 'GET') return this.#read(path)
     const json = JSON.parse(body.toString()) as Json
     if (path === '/v1/catalog/register') return this.#register(json)
     this.writes.push({ path, body: json })
+    this.causes.push(decodeURIComponent(query))
     if (json['ServiceID']) this.#deregisterService(json['ServiceID'] as string)
     else this.checks.delete(json['CheckID'] as string)
     return reply(200, 'true')

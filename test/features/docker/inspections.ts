@@ -10,6 +10,7 @@ export interface Wishes {
   readonly networks?: Readonly<Record<string, string>>
   readonly mode?: string
   readonly status?: string
+  readonly exitCode?: number
   readonly health?: string
   readonly startedAt?: string
   readonly stopSignal?: string
@@ -26,7 +27,12 @@ export function anInspection(name: string, wishes: Wishes = {}): Inspection {
   return {
     Id: `id-${name}`,
     Name: `/${name}`,
-    State: { Status: status, StartedAt: startedAt, ...(health && { Health: { Status: health } }) },
+    State: {
+      Status: status,
+      StartedAt: startedAt,
+      ExitCode: wishes.exitCode ?? 0,
+      ...(health && { Health: { Status: health } }),
+    },
     Config: {
       Env: wishes.env ?? null,
       Labels: labels,

@@ -17,6 +17,7 @@ import { schema } from '../../../src/features/features.ts'
 import type { AgentTokens } from '../../../src/ports/agent-tokens.ts'
 import type { ConditionSource } from '../../../src/ports/conditions.ts'
 import { aWorld } from '../../agent/local/builders.ts'
+import type { MemoryCatalog } from '../../agent/local/memory-catalog.ts'
 import { MockEngine } from './mock-engine.ts'
 
 export function configOf(hcl: string): AgentConfig {
@@ -42,14 +43,22 @@ export async function aHost(): Promise<{ engine: MockEngine; dataDir: string }> 
 
 interface Options {
   readonly dataDir?: string
+  readonly memory?: MemoryCatalog
   readonly hcl?: string
   readonly tokens?: AgentTokens
   readonly isDisabled?: true
 }
 
-export async function anAgent(engine: MockEngine, { dataDir, hcl = '', tokens, isDisabled }: Options = {}) {
+export async function anAgent(
+  engine: MockEngine,
+  { dataDir, memory, hcl = '', tokens, isDisabled }: Options = {},
+) {
   const config = configOf(hcl)
-  const { clock, agent: local, catalog } = await aWorld(dataDir, { definitions: config.definitions })
+  const {
+    clock,
+    agent: local,
+    catalog,
+  } = await aWorld(dataDir, { definitions: config.definitions, ...(memory && { memory }) })
   const warnings: string[] = []
   const log: Logger = {
     ...silentLogger,

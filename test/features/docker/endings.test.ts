@@ -1,0 +1,112 @@
+/** The catalog learns why a container has ended. */
+import { expect, test } from 'vitest'
+import { stoppingMsMin } from '../../../src/features/docker/watcher.ts'
+import type { MockEngine } from './mock-engine.ts'
+import { aHost, anAgent } from './world.ts'
+
+const labels = { SERVICE_NAME: 'web', SERVICE_ID: 'a' }
+const stopped = 'cause=stopped&output=the container a was stopped'
+const crashed = (what: string, code: number): string =>
+  `cause=crashed&output=the container a ${what} (exit code ${code})&exit-code=${code}`
+
+type Agent = Awaited<ReturnType<typeof anAgent>>
+
+/** The agent has seen the container `a` start. */
+async function running() {
+  const { engine, dataDir } = await aHost()
+  const agent = await anAgent(engine, { dataDir })
+  await agent.until(() => engine.asked.includes('/containers/json'))
+  engine.set('a', { labels }, 'start')
+  await agent.until(() => agent.catalog.services.has('a'))
+  return { engine, agent, dataDir }
+}
+
+async function told({ catalog, until }: Agent): Promise<string | undefined> {
+  await until(() => catalog.causes.length > 0)
+  return catalog.causes.at(-1)
+}
+
+function exit(engine: MockEngine, exitCode: number): void {
+  engine.set('a', { labels, status: 'exited', exitCode })
+  engine.emit('a', 'die', { name: 'a', exitCode: String(exitCode) })
+}
+
+test.each([
+  ['', 0, crashed('exited', 0)],
+  ['1', 129, crashed('exited', 129)],
+  ['', 137, crashed('was killed', 137)],
+  ['9', 137, crashed('was killed', 137)],
+  ['oom', 137, crashed('ran out of memory', 137)],
+  ['oom', 1, crashed('exited', 1)],
+  ['15', 1, stopped],
+  ['15 9', 137, stopped],
+])('after the events "%s", the exit code %i gives %s', async (events, exitCode, expected) => {
+  const { engine, agent } = await running()
+  for (const signal of events.split(' ').filter(Boolean))
+    engine.emit('a', signal === 'oom' ? 'oom' : 'kill', { signal })
+  exit(engine, exitCode)
+  engine.emit('a', 'disconnect')
+  expect(await told(agent)).toBe(expected)
+})
+
+test.each([
+  [0, stopped],
+  [2, crashed('exited', 2)],
+])(
+  'a container that goes on for long after its stop signal, and exits with %i, gives %s',
+  async (code, expected) => {
+    const { engine, agent } = await running()
+    engine.emit('a', 'kill', { signal: '15' })
+    await told(agent)
+    agent.catalog.causes.length = 0
+    agent.clock.advance(stoppingMsMin)
+    await agent.until(() => agent.catalog.services.has('a'))
+    exit(engine, code)
+    expect(await told(agent)).toBe(expected)
+  },
+)
+
+test.each([
+  ['exited', 0, stopped],
+  ['exited', 143, stopped],
+  ['restarting', 3, crashed('exited', 3)],
+  ['paused', 0, 'cause=stopped&output=the container a was paused'],
+])('an agent that finds a container %s with the code %i tells %s', async (status, exitCode, expected) => {
+  const { engine, agent, dataDir } = await running()
+  await agent.stop()
+  engine.set('a', { labels, status, exitCode })
+  expect(await told(await anAgent(engine, { dataDir, memory: agent.catalog }))).toBe(expected)
+})
+
+test('the cause outlasts an outage of the servers and a restart of the agent, and is told once', async () => {
+  const { engine, agent, dataDir } = await running()
+  agent.catalog.refusal = 'no leader'
+  exit(engine, 7)
+  await agent.has()
+  await agent.stop()
+  engine.remove('a')
+  const next = await anAgent(engine, { dataDir, memory: agent.catalog })
+  next.clock.advance(1_000)
+  agent.catalog.refusal = undefined
+  expect(await told(next)).toBe(crashed('exited', 7))
+  await next.stop()
+  agent.catalog.services.set('a', { ID: 'a', Service: 'web' })
+  agent.catalog.causes.length = 0
+  expect(await told(await anAgent(engine, { dataDir, memory: agent.catalog }))).toBe('')
+})
+
+test('a container that crashes before it is registered passes through the catalog as critical', async () => {
+  const { engine } = await aHost()
+  const agent = await anAgent(engine)
+  await agent.until(() => engine.asked.includes('/containers/json'))
+  engine.set('a', { labels, status: 'exited', networks: {} }, 'start')
+  exit(engine, 1)
+  expect(await told(agent)).toBe(crashed('exited', 1))
+  expect(agent.catalog.writes.at(-2)?.body).toMatchObject({
+    Service: { ID: 'a' },
+    Checks: [{ Status: 'critical' }],
+  })
+  engine.set('a', { labels, startedAt: 'second' }, 'start')
+  await agent.has('a')
+  expect([...agent.local.checks().keys()]).toEqual([])
+})
