@@ -91,13 +91,25 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The log of the leader of {{ $labels.job }} names services whose protect- metadata has a problem'
-      # These two need `telemetry.catalog_metrics`. Only the leader has the series, so they group by job.
+      # These four need `telemetry.catalog_metrics`, and the first three the history of health. Only the leader has the
+      # series, so they group by job. docs/history.md defines the states.
       - alert: ProconsulServiceDown
-        expr: max by (job, service_name) (consul_catalog_service_node_healthy) == 0
+        expr: max by (job, service_name) (consul_service_state{state="down"})
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} has no healthy instance'
+          summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} is down: none of its instances is healthy'
+      - alert: ProconsulServiceGone
+        expr: max by (job, service_name) (consul_service_state{state="gone"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} is gone; "proconsul health services" shows why'
+      - alert: ProconsulServiceFlapping
+        expr: max by (job, service_name) (consul_service_state{state="flapping"})
+        labels: { severity: warning }
+        annotations:
+          summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} is flapping; "proconsul health history" shows why'
       - alert: ProconsulCatalogMetricsOmitted
         expr: max by (job) (consul_catalog_metrics_omitted) > 0
         for: 15m

@@ -67,7 +67,8 @@ test('a server reports every documented metric when it becomes the leader', asyn
 test('the examples for Prometheus and Grafana use only metrics that exist', async () => {
   const { body } = await agent.api.request('GET', '/v1/agent/metrics', { query: 'format=prometheus' })
   const reported = Array.from(body.toString().matchAll(/^([a-z]\w+)/gim), ([name]) => name)
-  const known = new Set([...reported, ...Object.keys(backupMetrics)])
+  const ofProxies = proxyGauges.map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`)
+  const known = new Set([...reported, ...ofProxies, ...Object.keys(backupMetrics)])
   for (const example of ['prometheus-alerts.yml', 'grafana-dashboard.json']) {
     const text = readFileSync(join(import.meta.dirname, '../../examples', example), 'utf8')
     const used = Array.from(text.matchAll(/\b(pro)?consul_\w+/g), ([name]) => name)

@@ -79,16 +79,20 @@ const cases = [
     series: [{ series: `consul_server_isLeader{${labels}}`, values: '1x200 stale' }, ...backups('0+60x300')],
     fires: ['ProconsulServersDown'],
   },
-  ...[0, 1].map((second) => ({
-    name: `a service with ${second} of two instances healthy`,
+  ...Object.entries({
+    'degraded starting maintenance passing': [],
+    down: ['ProconsulServiceDown'],
+    'gone flapping': ['ProconsulServiceGone', 'ProconsulServiceFlapping'],
+  }).map(([states, fires]) => ({
+    name: `services that are ${states}`,
     series: [
-      ...[0, second].map((value, id) => ({
-        series: `consul_catalog_service_node_healthy{${labels}, service_name="shop", service_id="${id}"}`,
-        values: `${value}x300`,
+      ...states.split(' ').map((state) => ({
+        series: `consul_service_state{${labels}, service_name="shop", state="${state}"}`,
+        values: '1x300',
       })),
       ...backups('0+60x300'),
     ],
-    fires: second ? [] : ['ProconsulServiceDown'],
+    fires,
   })),
   { name: 'no backup at all', series: [], fires: ['ProconsulBackupMissing'] },
 ]

@@ -2,7 +2,7 @@
 import { noteInstances } from '../../access/read-scopes.ts'
 import type { AgentContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
-import { seesNode, visibleOnNodes } from '../../api/reading/visibility.ts'
+import { seesNode, seesNodes, seesService, visibleOnNodes } from '../../api/reading/visibility.ts'
 import { agentRoutes } from '../../api/routing/agent-routes.ts'
 import * as metrics from '../../api/v1/agent-metrics.ts'
 import { failure } from '../../base/failure.ts'
@@ -11,8 +11,10 @@ import type { Registry } from '../../ports/registry.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { NodeWithChecks } from '../../state/index.ts'
 import type { FeatureOnServer } from '../feature.ts'
+import { historyTimelines } from '../history/tables.ts'
 import { exposition, type Family } from './exposition.ts'
 import { catalogFamilies, serverFamilies } from './families.ts'
+import { serviceFamilies } from './service-families.ts'
 
 /** Each one holds its whole text in memory. */
 export const scrapesMax = 8
@@ -56,10 +58,17 @@ async function readCatalog(
   const steps = query.prepare?.()
   if (steps) await runSteps(steps)
   const [nodes, members, viewer] = [query.run().value, membership.members(), rights.authorizer]
-  if (!viewer) return catalogFamilies(nodes, members)
+  // The state of a service tells something about every node that it runs on.
+  const isShown = (name: string): boolean => !viewer || (seesNodes(viewer) && seesService(viewer, name))
+  const services = serviceFamilies(state.store(historyTimelines).current(), isShown)
+  if (!viewer) return [...services, ...catalogFamilies(nodes, members)]
   noteInstances(viewer)
-  return catalogFamilies(
-    await visibleOnNodes<NodeWithChecks>().partFor(nodes, viewer),
-    members.filter(({ name }) => seesNode(viewer, name)),
-  )
+  const visible = await visibleOnNodes<NodeWithChecks>().partFor(nodes, viewer)
+  return [
+    ...services,
+    ...catalogFamilies(
+      visible,
+      members.filter(({ name }) => seesNode(viewer, name)),
+    ),
+  ]
 }

@@ -6,7 +6,7 @@ import { openOnServer, scrapesMax } from '../../../src/features/catalog-metrics/
 import type { Authorizer } from '../../../src/ports/access.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { LocalRegistry } from '../../support/local-registry.ts'
-import { check, instance } from '../history/world.ts'
+import { check, crash, instance, limitTo } from '../history/world.ts'
 
 function server(seriesMax = 1_000) {
   const registry = new LocalRegistry()
@@ -84,6 +84,34 @@ test('a token gets only the series of the nodes and services that it may read', 
       expect.stringContaining('web-1'),
     ]),
   )
+})
+
+test('each service has its state and its counts, also when it is gone', async () => {
+  const { registry, scrape } = server()
+  registry.apply({ type: 'limit-key-versions', limits: { perKey: 1, bytes: 1_000 } })
+  registry.apply({ type: 'raise-format-level', level: 5 })
+  registry.apply(limitTo(1_000_000))
+  for (let round = 0; round < 3; round++)
+    for (const command of [instance('shop-1', 'passing'), crash('shop-1')]) registry.apply(command)
+  const ofServices = async (authorizer?: Authorizer): Promise<string[]> =>
+    (await scrape(authorizer)).filter((line) => /^consul_service_(state|\w*instances)/.test(line))
+  expect(await ofServices()).toEqual([
+    'consul_service_state{service_name="db",state="degraded"} 1',
+    'consul_service_state{service_name="web",state="degraded"} 1',
+    'consul_service_state{service_name="shop",state="gone"} 1',
+    'consul_service_state{service_name="shop",state="flapping"} 1',
+    'consul_service_instances{service_name="db"} 1',
+    'consul_service_instances{service_name="web"} 2',
+    'consul_service_instances{service_name="shop"} 0',
+    'consul_service_healthy_instances{service_name="db"} 1',
+    'consul_service_healthy_instances{service_name="web"} 1',
+    'consul_service_healthy_instances{service_name="shop"} 0',
+  ])
+  const allows = (resource: string, _access: string, name: string): boolean =>
+    resource === 'node' || name === 'web'
+  expect(await ofServices({ id: 'one-node', allows, allowsAllBelow: () => false })).toEqual([])
+  const ofWeb = await ofServices({ id: 'web', allows, allowsAllBelow: (resource) => resource === 'node' })
+  expect(ofWeb).toEqual(Array(3).fill(expect.stringContaining('"web"')))
 })
 
 test('a tag stays text, and appears once', async () => {
