@@ -7,6 +7,9 @@ import { cut, type Loss, type Reason, type Timeline } from './records.ts'
 /** In characters. Longer tags and metadata are not kept, or one service could displace all others that are gone. */
 const labelsLengthMax = 16_384
 
+/** In seconds. A probe can notice that a container stops before its agent hears of the signal. */
+const stoppingSeconds = 1
+
 export interface Leaving {
   /** Undefined for an ordinary deregistration. */
   readonly reason: Reason | undefined
@@ -17,7 +20,8 @@ export interface Leaving {
 /** `departure` is undefined if the instance was not deregistered, but its service or node has another name now. */
 export function leavingOf(old: Timeline, departure: Departure | undefined, { time, index }: Moment): Leaving {
   const { ending, nodeChecks = [], checks = [] } = departure ?? {}
-  const fails = old.status === 'critical'
+  const isStopping = ending?.cause === 'stopped' && time - old.since <= stoppingSeconds
+  const fails = old.status === 'critical' && !isStopping
   const critical = fails ? [...checks, ...nodeChecks].filter(({ status }) => status === 'critical') : []
   const check =
     critical.find(({ id }) => id === serfHealth) ?? critical.find(({ output }) => output) ?? critical[0]

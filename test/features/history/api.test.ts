@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest'
+import { Cancellation } from '../../../src/base/cancellation.ts'
 import type { EntryJson } from '../../../src/features/history/json.ts'
+import { reviewWhenDue } from '../../../src/features/history/reviewer.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { aNode, aService } from '../../state/builders.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
-import { check, crash, instance, limitTo } from './world.ts'
+import { check, crash, HistoryWorld, instance, limitTo } from './world.ts'
 
 function historyApi(rules?: string) {
   const { api, registry, clock } = registryWorld(
@@ -243,4 +245,26 @@ test.each([
   expect((await get('timelines?gone&filter=State==gone')).json).toMatchObject(
     left.map((ServiceName) => ({ ServiceName })),
   )
+})
+
+test('the leader writes an entry when a start is overdue, and none before or after', async () => {
+  const world = new HistoryWorld(1_000_000, 5)
+  world.write(check({ id: 'disk', type: 'ttl', status: 'critical' }))
+  const task = reviewWhenDue({
+    state: world.store,
+    nowMs: () => world.time * 1_000,
+    write: async (command) => (world.write(command), { index: world.index, result: { done: true } }),
+  })
+  const start = world.index
+  const seen: unknown[] = []
+  for (const seconds of [59, 1, 1]) {
+    world.time += seconds
+    await task.run(new Cancellation())
+    seen.push([world.index - start, world.timelines.nodes()[0]?.status])
+  }
+  expect(seen).toEqual([
+    [0, 'starting'],
+    [1, 'critical'],
+    [1, 'critical'],
+  ])
 })

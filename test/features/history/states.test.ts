@@ -73,7 +73,6 @@ describe('gone', () => {
     ['it fails and then crashes', [down(), crash()], 'crashed'],
     ['it crashes while it starts', [probed('web-1'), crash()], 'crashed'],
     ['it is deregistered while it fails', [down(), leave()], 'failing'],
-    ['it is stopped while it fails', [down(), stop()], 'failing'],
     [
       'it is removed for a check without a result',
       [probed('web-1'), crash('web-1', { cause: 'failing', output: '' })],
@@ -112,6 +111,11 @@ describe('gone', () => {
     ['it has recovered', [up(), crash(), up(), stop()]],
   ])('the end of the last instance is orderly if %s', (_, commands) => {
     expect(new World(...commands).state()).toBe('absent')
+  })
+
+  test('a failure counts for a container that is stopped, unless it has only just begun', () => {
+    expect(new World(up(), down()).states(1, stop())).toEqual(['down', 'absent'])
+    expect(new World(up(), down()).states(2, stop())).toEqual(['down', 'gone'])
   })
 
   test('the history has the exit code, and the loss has what messages are routed by', () => {
