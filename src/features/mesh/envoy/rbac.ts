@@ -5,7 +5,7 @@ import { uriSegment } from '../names.ts'
 import type { Intentions } from '../watch/proxy-state.ts'
 import type { EnvoyJson } from '../xds/resource.ts'
 import { distinct, escapeRegex, regex } from './json.ts'
-import { ambiguousPath, hiddenParent, spellingsOf } from './paths.ts'
+import { ambiguousPath, hiddenParent, spellingsOf } from '../intentions/paths.ts'
 import { headerMatchers } from './routes.ts'
 
 interface Callers {

@@ -8,7 +8,7 @@ import { anyHost, everyPath } from '../envoy/routes.ts'
 import type { Intentions } from '../watch/proxy-state.ts'
 import type { Resource } from '../xds/resource.ts'
 import { serverListenerPrefix } from './bootstrap.ts'
-import { isHiddenByGrpc } from './hidden-headers.ts'
+import { isHiddenByGrpc } from '../intentions/hidden-headers.ts'
 import { connectionManager, portable, tlsFromFiles } from './json.ts'
 
 export const denyAll: Intentions = { list: [], defaultAllow: false }

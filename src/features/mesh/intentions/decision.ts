@@ -7,9 +7,8 @@ import type {
   PermissionHeader,
 } from '../entries/kinds/service-intentions.ts'
 import { asBytes } from '../entries/validation/envoy-pattern.ts'
-import { memoized } from '../envoy/memo.ts'
-import { ambiguousPath, hiddenParent, spellingsOf } from '../envoy/paths.ts'
 import { wildcard, type DefaultPolicy, type Intention } from './intention.ts'
+import { ambiguousPath, hiddenParent, spellingsOf } from './paths.ts'
 
 export interface Connection {
   readonly source: string
@@ -85,13 +84,21 @@ const hasHiddenParent = (path: string): boolean => compilePattern(`^(?:${hiddenP
 function applies({ action, http }: IntentionPermission, request: HttpRequest): boolean {
   if (!http || matchesRequest(http, request)) return true
   const anyPath = { ...http, pathExact: '', pathPrefix: '', pathRegex: '' }
-  return action !== 'allow' && matchesRequest(anyPath, request) && otherSpellings(http)(request.path)
+  return action !== 'allow' && matchesRequest(anyPath, request) && isOtherSpelling(http, request.path)
 }
 
-const otherSpellings = memoized(({ pathExact, pathPrefix }: HttpPermission) => {
-  if (pathExact !== '') return wholeMatcher(spellingsOf(pathExact, 'exact'))
-  return wholeMatcher(pathPrefix === '' ? ambiguousPath : spellingsOf(pathPrefix, 'prefix'))
-})
+const spellingMatchers = new WeakMap<HttpPermission, (path: string) => boolean>()
+
+function isOtherSpelling(http: HttpPermission, path: string): boolean {
+  const matches = spellingMatchers.get(http) ?? wholeMatcher(otherSpellings(http))
+  spellingMatchers.set(http, matches)
+  return matches(path)
+}
+
+function otherSpellings({ pathExact, pathPrefix }: HttpPermission): string {
+  if (pathExact !== '') return spellingsOf(pathExact, 'exact')
+  return pathPrefix === '' ? ambiguousPath : spellingsOf(pathPrefix, 'prefix')
+}
 
 export function matchesRequest(
   match: HttpPermission,

@@ -3,7 +3,6 @@
  * go further: they merge slashes, decode `%2F`, take `\` for `/`, or drop `;parameters`. These patterns let a deny cover
  * that, while allowed requests reach the application as they were sent.
  */
-import { escapeRegex } from './json.ts'
 
 const slash = String.raw`(?:/|\\|%2[Ff]|%5[Cc])`
 const dot = String.raw`(?:\.|%2[Ee])`
@@ -24,10 +23,12 @@ export function spellingsOf(path: string, kind: 'exact' | 'prefix'): string {
     if (/^[\dA-Za-z]$/.test(part)) return part
     const escapes = part.length === 3 ? [part.slice(1)] : [...Buffer.from(part)].map(hex)
     const plain = part.length === 3 ? decoded(part) : part
-    return `(?:${escapeRegex(plain)}|${escapes.map((digits) => `%${anyCase(digits)}`).join('')})`
+    return `(?:${literal(plain)}|${escapes.map((digits) => `%${anyCase(digits)}`).join('')})`
   })
   return pattern + (kind === 'prefix' ? '.*' : `(?:${separator}${dot}?)?${parameters}`)
 }
+
+const literal = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
 
 const hex = (byte: number): string => byte.toString(16).padStart(2, '0')
 
