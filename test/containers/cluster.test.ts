@@ -6,6 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vit
 import { eventually } from '../support/eventually.ts'
 import { ComposeProject, type Peer } from './compose-project.ts'
 import { output } from './engine.ts'
+import { playIncidents } from './incidents.ts'
 import { LabelsExample } from './labels-example.ts'
 
 const project = new ComposeProject()
@@ -18,11 +19,16 @@ const complete = (peers: readonly Peer[]): boolean =>
     ({ state, voter, trails }) => voter === 'true' && (state === 'leader' || trails === '0 commits'),
   ).length === 3
 
+/** They mostly wait, so they run beside the first tests. */
+let incidents = Promise.resolve()
+
 beforeAll(async () => {
   await project.build()
   await project.compose('up', '--detach')
+  incidents = playIncidents()
+  incidents.catch(() => {})
 })
-afterAll(() => project.remove())
+afterAll(() => incidents.catch(() => {}).then(() => project.remove()))
 beforeEach(() => onTestFailed(async () => console.log(await project.compose('logs', '--no-color'))))
 
 test('three servers and a client find each other by name and become healthy', async () => {
@@ -105,6 +111,10 @@ test('new containers at other addresses, one of them late, are the same cluster'
   const after = await project.peers('client', `${late?.name} is back`, complete)
   expect(after.map((peer) => peer.name).toSorted()).toEqual(servers)
 })
+
+// Before the next test, whose agent would register their containers too.
+test('each way in which a container dies gives its message, and a healthy deployment gives none', () =>
+  incidents)
 
 test('DNS follows a web server with labels that is scaled, loses a container and is stopped', async () => {
   const example = new LabelsExample(await project.image())
