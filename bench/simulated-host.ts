@@ -103,8 +103,8 @@ export class SimulatedHost implements StreamOwner {
     return entry.timesMs[at]
   }
 
-  onRefusal(what: string): void {
-    throw new Error(`the servers refuse the ${what} of the cache; measure release 0.4.0 or later`)
+  onRefusal(): void {
+    throw new Error('the servers refuse the token of the cache')
   }
 
   onHead(): void {}

@@ -1,3 +1,4 @@
+import { compareText } from '../base/order.ts'
 import type { Access } from '../ports/access.ts'
 import { grants, type Rule } from './rule.ts'
 
@@ -14,7 +15,7 @@ export class RuleTable {
 
   /** At most one rule for each name, and one for each prefix. */
   constructor(rules: readonly Rule[]) {
-    this.#sorted = rules.toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)))
+    this.#sorted = rules.toSorted((a, b) => compareText(a.name, b.name))
     for (const rule of rules) if (!rule.isPrefix) this.#exact.set(rule.name, rule)
     this.#prefixes = this.#sorted.filter(({ isPrefix }) => isPrefix)
     this.#outer = new Int32Array(this.#prefixes.length)

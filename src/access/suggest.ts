@@ -1,4 +1,5 @@
 /** Writes the smallest policy that allows what somebody did. */
+import { compareKeys } from '../base/order.ts'
 import type { Access, Use } from '../ports/access.ts'
 import { grants, headOf, isPlain, stronger, type Level, type Rule } from './rule.ts'
 import { RuleTable } from './rule-table.ts'
@@ -16,7 +17,7 @@ export function suggestPolicy(uses: Iterable<Use>): string {
   return [...rules.values()]
     .flat()
     .map((rule) => [headOf(rule), rule] as const)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .toSorted(compareKeys)
     .map(([head, rule]) => write(head, rule, intentions))
     .join('\n')
 }

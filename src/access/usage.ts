@@ -13,6 +13,7 @@ import type {
   UsageRecord,
   Use,
 } from '../ports/access.ts'
+import { BoundedMap } from '../base/bounded-map.ts'
 import { condense } from './suggest.ts'
 
 /** `acl` covers tokens and snapshots. */
@@ -39,7 +40,7 @@ interface Seen {
 }
 
 export class Usage implements UsageRecord {
-  readonly #byToken = new Map<string, Seen>()
+  readonly #byToken = new BoundedMap<string, Seen>({ countMax: tokensMax })
   readonly #callers = new WeakMap<Caller, Caller>()
   readonly #tell: (denial: Omit<Denial, 'count'>) => void
 
@@ -116,11 +117,7 @@ export class Usage implements UsageRecord {
       denials: new Map(),
       told: new Set(),
     }
-    // The order is that of their last use.
-    this.#byToken.delete(accessorId)
     this.#byToken.set(accessorId, usage)
-    const [oldest] = this.#byToken.keys()
-    if (this.#byToken.size > tokensMax && oldest !== undefined) this.#byToken.delete(oldest)
     return usage
   }
 }

@@ -1,4 +1,5 @@
 import { failure } from '../base/failure.ts'
+import { compareText } from '../base/order.ts'
 import { ownPart } from '../base/own-text.ts'
 
 /** The parameters after `?`, decoded as Go's `url.ParseQuery` does. Repeated names are allowed. */
@@ -46,7 +47,7 @@ export class QueryString {
       this.#parts.slice(at * 2, at * 2 + 2),
     )
     return pairs
-      .toSorted(([a = ''], [b = '']) => (a < b ? -1 : a > b ? 1 : 0))
+      .toSorted(([a = ''], [b = '']) => compareText(a, b))
       .map((pair) => pair.map(encode).join('='))
       .join('&')
   }

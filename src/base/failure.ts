@@ -259,6 +259,11 @@ export function failure<C extends FailureCode>(code: C, ...details: Details<C>):
   return new RegistryError(code, entry.status, say(...details))
 }
 
+/** The most common failure: status 400 with this text. */
+export function badRequest(reason: string): RegistryError {
+  return failure('api.bad-request', { reason })
+}
+
 export function isFailure(error: unknown, code: FailureCode): error is RegistryError {
   return error instanceof RegistryError && error.code === code
 }

@@ -116,7 +116,7 @@ export class AgentLink {
   /** Each connection costs a server about 50 KB, and over time every agent uses every server. */
   #closeUnused(): void {
     for (const connection of this.#all()) {
-      if (connection.isUnused()) this.#end(connection, 'it was idle')
+      if (connection.endIdlePeriod()) this.#end(connection, 'it was idle')
     }
   }
 

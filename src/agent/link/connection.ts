@@ -99,8 +99,8 @@ export class LinkConnection {
     return this.#opened
   }
 
-  /** True if there was no request since the last call. */
-  isUnused(): boolean {
+  /** Begins a new period. True if the last one had no request. */
+  endIdlePeriod(): boolean {
     const isBusy = this.#waiting.size > 0
     const isUnused = !isBusy && !this.#wasUsed
     this.#wasUsed = isBusy

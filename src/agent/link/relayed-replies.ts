@@ -7,7 +7,6 @@ import type { RouteFacts } from '../../ports/route.ts'
 
 type Headers = ApiRequest['headers']
 
-/** Agents of 0.3.0 neither send nor read it. */
 const relayedHeader = 'x-proconsul-relayed'
 /** Shorter replies are sent whole, so that another server can be asked if this one fails meanwhile. */
 const wholeBytesMax = 1_048_576

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../base/clock.ts'
 import { isFailure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
+import { compareText } from '../../base/order.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { ServerMember } from './tags.ts'
 
@@ -148,7 +149,7 @@ function byAge(servers: readonly ServerMember[]): Cluster[] {
       servers: members,
       since: Math.min(...members.map((each) => each.founded)),
     }))
-    .sort((a, b) => a.since - b.since || (a.id < b.id ? -1 : 1))
+    .sort((a, b) => a.since - b.since || compareText(a.id, b.id))
     .map(({ id, servers: members }) => ({ id, servers: members }))
 }
 

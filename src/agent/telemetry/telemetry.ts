@@ -8,6 +8,7 @@ import {
   type MeterName,
   type Metrics,
 } from '../../base/metrics.ts'
+import { compareText } from '../../base/order.ts'
 import type { MeterReport, MetricReport } from '../../ports/metrics.ts'
 import type { MetricFilter } from '../../config/telemetry.ts'
 import { Tally } from './tally.ts'
@@ -139,7 +140,7 @@ export class Telemetry implements Metrics {
 }
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {
-  return a.name < b.name ? -1 : a.name > b.name ? 1 : 0
+  return compareText(a.name, b.name)
 }
 
 /** Decides which metrics are reported: the rule with the longest matching prefix wins. */

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { Budget, steppedUnitsMax } from '../../base/budget.ts'
 import { failure } from '../../base/failure.ts'
 import type { QueryString } from '../query-string.ts'
@@ -70,13 +71,12 @@ function withBudget({ form, test }: Compiled): Filter {
 }
 
 function cached(expression: string, fields: Fields): Compiled {
-  const known = compiled.get(fields) ?? new Map<string, Compiled>()
+  const known = compiled.get(fields) ?? new BoundedMap<string, Compiled>({ countMax: compiledMax })
   compiled.set(fields, known)
   const filter = known.get(expression)
   if (filter) return filter
   const fresh = compileFilter(expression, fields)
   known.set(expression, fresh)
-  if (known.size > compiledMax) known.delete(known.keys().next().value as string)
   return fresh
 }
 

@@ -3,6 +3,7 @@
  * catalog and registers again what differs, even an empty list and null, or an empty map in the settings of a proxy. Our records and
  * their usual JSON do not keep these differences, so they are stored as JSON in the field `asSent`.
  */
+import { compareKeys } from '../../base/order.ts'
 import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
 import type { CheckRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
 import { checkJson } from '../../consul-json/check.ts'
@@ -76,7 +77,7 @@ function textOf(fields: Members): string | undefined {
 function sorted(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sorted)
   if (typeof value !== 'object' || value === null) return value
-  const entries = Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const entries = Object.entries(value).toSorted(compareKeys)
   return Object.fromEntries(entries.map(([name, entry]) => [name, sorted(entry)]))
 }
 
@@ -126,12 +127,4 @@ const exact: RecordJson = {
 
 export function recordJson({ request }: Call): RecordJson {
   return request.headers[exactHeader] === undefined ? usual : exact
-}
-
-/**
- * An agent must not see overlays when it compares its node, or it would try to undo them. Release 0.3.0 does not ask with
- * `?registered`, so every read without a query counts that an agent has not marked as relayed for an HTTP client.
- */
-export function wantsRegistered({ request, query }: Call): boolean {
-  return query.has('registered') || (request.query === '' && !request.caller)
 }

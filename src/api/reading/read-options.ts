@@ -1,7 +1,7 @@
 import type { Consistency, Registry } from '../../ports/registry.ts'
 import type { ClassifiedRequest } from '../../ports/route.ts'
 import { parseDurationMs } from '../../base/duration.ts'
-import { failure, type RegistryError } from '../../base/failure.ts'
+import { badRequest, failure } from '../../base/failure.ts'
 import type { ApiConfig } from '../../config/config.ts'
 import { allowsAge, cachedRead } from './cached-read.ts'
 import type { Call } from '../call.ts'
@@ -42,7 +42,7 @@ export function readOptions(call: Call, parts: ReadParts, cacheable = false): Re
   const { query, request } = call
   const { scope } = request
   // Errors are reported in the same order as in Consul.
-  if (scope.refusal !== undefined) throw refusal(scope.refusal)
+  if (scope.refusal !== undefined) throw badRequest(scope.refusal)
   const waitMs = waitOf(query, parts.settings.queries)
   const index = indexOf(query)
   const { mode, headers } = consistencyOf(request, parts, cacheable)
@@ -74,13 +74,13 @@ export function consistencyOf(
 export function refuseForeign({ scope }: ClassifiedRequest, datacenter: string): void {
   if ((scope.datacenter ?? datacenter) !== datacenter) throw failure('dc.unknown')
   if (scope.peer !== undefined)
-    throw refusal('?peer is not supported by this version: no clusters are peered')
+    throw badRequest('?peer is not supported by this version: no clusters are peered')
 }
 
 export function indexOf(query: QueryString): number {
   const index = query.first('index')
   if (!index) return 0
-  if (!/^\d+$/.test(index)) throw refusal('Invalid index')
+  if (!/^\d+$/.test(index)) throw badRequest('Invalid index')
   return Number(index)
 }
 
@@ -88,10 +88,6 @@ export function waitOf(query: QueryString, { waitMsUsual, waitMsMax } = localWai
   const wait = query.first('wait')
   if (!wait) return waitMsUsual
   const waitMs = parseDurationMs(wait)
-  if (waitMs === undefined) throw refusal('Invalid wait time')
+  if (waitMs === undefined) throw badRequest('Invalid wait time')
   return waitMs > 0 ? Math.min(waitMs, waitMsMax) : waitMsUsual
-}
-
-function refusal(reason: string): RegistryError {
-  return failure('api.bad-request', { reason })
 }

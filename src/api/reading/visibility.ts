@@ -1,4 +1,5 @@
 /** Decides which parts of a result callers may see. Each query names one of these, and `read` removes the rest. */
+import { compareKeys } from '../../base/order.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { KeyVersion, ListQuery, NodeWithServices, StateReader } from '../../state/reader.ts'
 import type {
@@ -151,7 +152,7 @@ export async function tagsOn(
     }
   }
   await runSteps(steps(), places.length)
-  const byName = [...found].toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const byName = [...found].toSorted(compareKeys)
   return new Map(byName.map(([name, tags]) => [name, [...tags].toSorted()]))
 }
 

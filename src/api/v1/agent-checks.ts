@@ -1,3 +1,4 @@
+import { compareKeys } from '../../base/order.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { CheckStatus } from '../../state/records.ts'
@@ -23,7 +24,7 @@ export async function list(context: AgentContext, { query, rights }: Call): Prom
   const { rows, headers } = rights.shown([...local.checks()], ([, check]) =>
     permissionFor(context, check, 'read'),
   )
-  const checks = rows.toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const checks = rows.toSorted(compareKeys)
   const denials = local.denials()
   const shown = checks.map(([id, check]) => {
     const own = agentCheckJson(check, self.nodeName, services.get(check.serviceId))

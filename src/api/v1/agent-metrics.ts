@@ -1,3 +1,4 @@
+import { promHeading, promSample } from '../../base/prometheus.ts'
 import type { MeterReport, MetricReport } from '../../ports/metrics.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { pause } from '../../base/pause.ts'
@@ -63,43 +64,32 @@ function summary({ beganMs, intervalMs, gauges, meters }: MetricReport): object 
   }
 }
 
-/** The text format of Prometheus, version 0.0.4. */
 function exposition({ gauges, meters }: MetricReport): string {
-  const lines = gauges.flatMap(({ name, help, value }) => [
-    ...heading(name, 'gauge', help),
-    `${plain(name)} ${value}`,
-  ])
+  const lines = gauges.map(
+    ({ name, help, value }) => promHeading(plain(name), 'gauge', help) + promSample(plain(name), [], value),
+  )
   let described = ''
   for (const metered of meters) {
     const { name, kind, help } = metered
-    if (name !== described) lines.push(...heading(name, kind === 'counter' ? kind : 'summary', help))
+    if (name !== described) lines.push(promHeading(plain(name), kind === 'counter' ? kind : 'summary', help))
     described = name
     lines.push(...values(metered))
   }
-  return `${lines.join('\n')}\n`
+  return lines.join('')
 }
 
 function values({ name, kind, labels, interval, total }: MeterReport): string[] {
-  const series = plain(name)
-  if (kind === 'counter') return [`${series}${braces(labels)} ${total.sum}`]
+  const [series, pairs] = [plain(name), Object.entries(labels)]
+  if (kind === 'counter') return [promSample(series, pairs, total.sum)]
   return [
-    ...[0.5, 0.9, 0.99].map(
-      (share) => `${series}${braces({ ...labels, quantile: String(share) })} ${interval.quantile(share)}`,
+    ...[0.5, 0.9, 0.99].map((share) =>
+      promSample(series, [...pairs, ['quantile', String(share)]], interval.quantile(share)),
     ),
-    `${series}_sum${braces(labels)} ${total.sum}`,
-    `${series}_count${braces(labels)} ${total.count}`,
+    promSample(`${series}_sum`, pairs, total.sum),
+    promSample(`${series}_count`, pairs, total.count),
   ]
-}
-
-function heading(name: string, type: string, help: string): string[] {
-  return [`# HELP ${plain(name)} ${help}`, `# TYPE ${plain(name)} ${type}`]
 }
 
 function plain(name: string): string {
   return name.replaceAll(/[^\w:]/g, '_')
-}
-
-function braces(labels: MeterReport['labels']): string {
-  const pairs = Object.entries(labels).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
-  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`
 }

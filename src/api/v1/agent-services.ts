@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { compareKeys } from '../../base/order.ts'
 import type { LocalAgent, ServiceOwner } from '../../ports/local-services.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
@@ -26,7 +27,7 @@ export async function list({ self, local }: AgentContext, { query, rights }: Cal
   const { rows, headers } = rights.shown([...local.services()], ([, { name }]) => {
     return { resource: 'service', access: 'read', name }
   })
-  const services = rows.toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const services = rows.toSorted(compareKeys)
   const denials = denialsOfServices(local)
   const shown = services.map(([id, service]) => {
     const json = agentServiceJson(service, self.datacenter)

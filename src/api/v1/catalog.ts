@@ -13,7 +13,7 @@ import { serviceNodeJson } from '../../consul-json/instance.ts'
 import { nodeJson } from '../../consul-json/node.ts'
 import { nodeServiceJson } from '../../consul-json/service.ts'
 import { instancesWanted, nodesWanted, taggedNodes } from '../reading/narrowing.ts'
-import { recordJson, wantsRegistered, type RecordJson } from '../reading/exact-records.ts'
+import { recordJson, type RecordJson } from '../reading/exact-records.ts'
 import { read, type ReadContext, type RegistryContext } from '../reading/registry-context.ts'
 import {
   tagsOn,
@@ -152,7 +152,7 @@ export function answerNode(
 export function readNodeServices(
   context: RegistryContext,
   call: Call,
-  query = nodeQuery(context.registry.state, call, wantsRegistered(call)),
+  query = nodeQuery(context.registry.state, call, call.query.has('registered')),
 ): Promise<ApiReply> {
   return answerNodeServices(context, call, query)
 }

@@ -1,4 +1,5 @@
 /** Network coordinates of nodes. Their distances are round-trip times in seconds. */
+import { compareKeys } from '../../base/order.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { NodeCoordinate } from '../../state/records.ts'
@@ -31,7 +32,7 @@ const nodeCoordinateJson = ({ node, coordinate }: NodeCoordinate): object => ({
 /** Coordinates of servers, which measure their distances over the WAN. */
 export function listDatacenters({ registry }: RegistryContext): ApiReply {
   const byDatacenter = Map.groupBy(registry.serverCoordinates(), ({ datacenter }) => datacenter)
-  const rows = [...byDatacenter].toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const rows = [...byDatacenter].toSorted(compareKeys)
   return jsonReply(
     rows.map(([datacenter, servers]) => ({
       Datacenter: datacenter,

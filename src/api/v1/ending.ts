@@ -1,5 +1,5 @@
 /** Reads why `/v1/catalog/deregister` removes an instance. */
-import { failure } from '../../base/failure.ts'
+import { badRequest } from '../../base/failure.ts'
 import { endingCauses, endingOutputLengthMax, isExitCode, type Ending } from '../../base/rules/ending.ts'
 import type { QueryString } from '../query-string.ts'
 
@@ -10,14 +10,12 @@ export function endingOf(query: QueryString, serviceId: string): Ending | undefi
   )
   if (given === '' && code === '' && output === '') return undefined
   const cause = endingCauses.find((each) => each === given)
-  if (!cause) throw refusal(`invalid cause ${JSON.stringify(given)}; use crashed, failing or stopped`)
+  if (!cause) throw badRequest(`invalid cause ${JSON.stringify(given)}; use crashed, failing or stopped`)
   if (serviceId === '')
-    throw refusal('only an instance has a cause; give its ServiceID, or leave the cause out')
+    throw badRequest('only an instance has a cause; give its ServiceID, or leave the cause out')
   if (output.length > endingOutputLengthMax)
-    throw refusal(`output has ${output.length} characters; shorten it to ${endingOutputLengthMax}`)
+    throw badRequest(`output has ${output.length} characters; shorten it to ${endingOutputLengthMax}`)
   if (code === '') return { cause, output }
   if (/^\d+$/.test(code) && isExitCode(Number(code))) return { cause, output, exitCode: Number(code) }
-  throw refusal(`invalid exit-code ${JSON.stringify(code)}; use a whole number such as 137`)
+  throw badRequest(`invalid exit-code ${JSON.stringify(code)}; use a whole number such as 137`)
 }
-
-const refusal = (reason: string): Error => failure('api.bad-request', { reason })

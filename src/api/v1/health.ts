@@ -9,7 +9,7 @@ import { parseStatus } from '../../consul-json/check.ts'
 import { encodeKept } from '../../consul-json/encode.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { checksWanted, healthyInstancesWanted, type NarrowedChecks } from '../reading/narrowing.ts'
-import { recordJson, wantsRegistered } from '../reading/exact-records.ts'
+import { recordJson } from '../reading/exact-records.ts'
 import { protectionHeaders } from '../reading/protected-instances.ts'
 import { read, type ReadContext, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleChecks, visibleInstances, type Visibility } from '../reading/visibility.ts'
@@ -49,7 +49,7 @@ export function readInstances(
 export function readNodeChecks(context: RegistryContext, call: Call): Promise<ApiReply> {
   noteName(call.rights.authorizer, 'node', nameOf(call, 'node name'))
   const [{ state }, node] = [context.registry, nameOf(call, 'node name')]
-  const checks = wantsRegistered(call) ? state.registeredChecks(node) : state.nodeChecks(node)
+  const checks = call.query.has('registered') ? state.registeredChecks(node) : state.nodeChecks(node)
   return readChecks(context, call, allOf(checks))
 }
 

@@ -2,7 +2,7 @@
 import type { KeyedPool } from '../../ports/registry.ts'
 import { withoutCaller, type ApiReply } from '../../ports/request.ts'
 import { routedHeader } from '../../ports/route.ts'
-import { failure, type RegistryError } from '../../base/failure.ts'
+import { badRequest, failure } from '../../base/failure.ts'
 import { isFingerprint, keyFault, type KeyReport, type KeyTask } from '../../base/rules/gossip-key.ts'
 import type { Call } from '../call.ts'
 import { decodeBody, object, text } from '../../records/decode.ts'
@@ -156,10 +156,10 @@ function relayFactorOf(query: QueryString): number {
   const given = query.first('relay-factor')
   if (!given) return 0
   if (!/^[+-]?\d+$/.test(given))
-    throw refusal(`Error parsing relay factor: ${JSON.stringify(given)} is no number`)
+    throw badRequest(`Error parsing relay factor: ${JSON.stringify(given)} is no number`)
   const factor = Number(given)
   if (factor >= 0 && factor <= 5) return factor
-  throw refusal('Invalid relay-factor: Relay factor must be in range: [0, 5]')
+  throw badRequest('Invalid relay-factor: Relay factor must be in range: [0, 5]')
 }
 
 function localOnlyOf(query: QueryString, kind: KeyTask['kind']): boolean {
@@ -167,12 +167,8 @@ function localOnlyOf(query: QueryString, kind: KeyTask['kind']): boolean {
   if (!given) return false
   const localOnly = parseFlag(given)
   if (localOnly === undefined)
-    throw refusal(`Error parsing local-only: ${JSON.stringify(given)} is neither true nor false`)
+    throw badRequest(`Error parsing local-only: ${JSON.stringify(given)} is neither true nor false`)
   if (localOnly && kind !== 'list')
-    throw refusal('Invalid use of local-only: local-only can only be set for list requests')
+    throw badRequest('Invalid use of local-only: local-only can only be set for list requests')
   return localOnly
-}
-
-function refusal(reason: string): RegistryError {
-  return failure('api.bad-request', { reason })
 }

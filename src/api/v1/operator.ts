@@ -2,7 +2,7 @@
 import type { GroupHealth, RaftView } from '../../ports/operator.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { formatDurationMs } from '../../base/duration.ts'
-import { failure, type RegistryError } from '../../base/failure.ts'
+import { badRequest, failure } from '../../base/failure.ts'
 import type { AutopilotRecord } from '../../state/records.ts'
 import type { Call } from '../call.ts'
 import { count, decodeBody, duration, flag, ignored, object, text } from '../../records/decode.ts'
@@ -50,7 +50,7 @@ export async function writeAutopilot(context: RegistryContext, { query, request 
   refuseForeign(request, context.registry.datacenter)
   const cas = query.first('cas')
   if (cas !== undefined && !/^\d+$/.test(cas)) {
-    throw refusal(
+    throw badRequest(
       `Error parsing cas value: strconv.ParseUint: parsing ${JSON.stringify(cas)}: invalid syntax`,
     )
   }
@@ -133,9 +133,11 @@ export function readAutopilotState(context: RegistryContext, { request }: Call):
 export async function removePeer({ registry }: RegistryContext, { query, request }: Call): Promise<ApiReply> {
   refuseForeign(request, registry.datacenter)
   const [id, address] = [query.first('id'), query.first('address')]
-  if (id && address) throw refusal('Must specify only one of ?id or ?address')
+  if (id && address) throw badRequest('Must specify only one of ?id or ?address')
   if (!id && !address) {
-    throw refusal("Must specify either ?id with the server's ID or ?address with IP:port of peer to remove")
+    throw badRequest(
+      "Must specify either ?id with the server's ID or ?address with IP:port of peer to remove",
+    )
   }
   const server = registry.raft().servers.find((one) => (id ? one.id === id : one.address === address))
   if (!server) {
@@ -164,8 +166,4 @@ function transferFault(servers: RaftView['servers'], id: string | undefined): st
   if (chosen?.leader) return 'cannot transfer leadership to itself'
   if (id !== undefined) return chosen ? undefined : `Could not find address for server id ${id}`
   return servers.some(({ leader, voter }) => voter && !leader) ? undefined : 'cannot find peer'
-}
-
-function refusal(reason: string): RegistryError {
-  return failure('api.bad-request', { reason })
 }

@@ -1,4 +1,5 @@
 /** Number of registered items, counted as in Consul: `/v1/operator/usage`. */
+import { compareKeys } from '../../base/order.ts'
 import { withoutCaller, type ApiReply } from '../../ports/request.ts'
 import { routedHeader } from '../../ports/route.ts'
 import { failure } from '../../base/failure.ts'
@@ -38,7 +39,7 @@ export async function readUsage(context: RegistryContext, call: Call): Promise<A
   })
   const own = [registry.datacenter, JSON.parse(reply.body.toString()) as object] as const
   const others = isGlobal ? await askOthers(context, call) : []
-  const usage = [own, ...others].toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const usage = [own, ...others].toSorted(compareKeys)
   return jsonReply({ Usage: Object.fromEntries(usage), ...metaOf(reply) }, 200, reply.headers)
 }
 

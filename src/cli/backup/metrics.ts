@@ -1,5 +1,6 @@
 /** Metrics of a snapshot agent, in the format of Prometheus. */
 import { createServer, type Server } from 'node:http'
+import { promHeading, promSample } from '../../base/prometheus.ts'
 import { Refusal } from '../refusal.ts'
 import type { BackupStatus } from './status.ts'
 
@@ -48,7 +49,7 @@ export const backupMetrics: Readonly<Record<string, BackupMetric>> = {
 export function renderMetrics(status: BackupStatus): string {
   const blocks = Object.entries(backupMetrics).map(([name, { kind, help, read }]) => {
     const value = read(status)
-    return value === undefined ? '' : `# HELP ${name} ${help}\n# TYPE ${name} ${kind}\n${name} ${value}\n`
+    return value === undefined ? '' : promHeading(name, kind, help) + promSample(name, [], value)
   })
   return blocks.join('')
 }

@@ -1,4 +1,5 @@
 import { formatDurationMs } from '../../base/duration.ts'
+import { compareText } from '../../base/order.ts'
 import { exactText } from '../../base/syntax/exact-json.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { pairLines } from '../columns.ts'
@@ -147,7 +148,7 @@ export const state = agentCommand({
 })
 
 function pretty(found: State): string {
-  const servers = Object.entries(found.Servers).toSorted(([, a], [, b]) => (a.Name < b.Name ? -1 : 1))
+  const servers = Object.entries(found.Servers).toSorted(([, a], [, b]) => compareText(a.Name, b.Name))
   const text = [
     ...pairLines(
       [

@@ -1,3 +1,4 @@
+import { compareKeys } from '../../base/order.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
@@ -107,7 +108,7 @@ export const catalogServices = agentCommand({
     const services = flags.node
       ? await servicesOf(api, flags.node)
       : await api.get<Record<string, string[]>>('/v1/catalog/services', query)
-    const rows = Object.entries(services).sort(([a], [b]) => (a < b ? -1 : 1))
+    const rows = Object.entries(services).sort(compareKeys)
     if (rows.length === 0) world.complain('No services match the given query - try expanding your search.')
     else if (flags.tags)
       world.print(

@@ -1,3 +1,4 @@
+import { compareText } from '../../base/order.ts'
 import type { TimelineJson } from '../../features/history/json.ts'
 import { serviceStates } from '../../features/history/states.ts'
 import { clusterFlags } from '../agent-api.ts'
@@ -36,7 +37,7 @@ export const healthServices = agentCommand({
     })
     if (rows.some(({ Instances }) => !Instances))
       throw new Refusal('The server that answered does not know the states of services; update it to 0.5.0')
-    rows.sort((a, b) => urgency(a) - urgency(b) || (a.ServiceName < b.ServiceName ? -1 : 1))
+    rows.sort((a, b) => urgency(a) - urgency(b) || compareText(a.ServiceName, b.ServiceName))
     if (flags.json) world.print(`${JSON.stringify(rows, undefined, 2)}\n`)
     else if (rows.length === 0) world.complain('No services match the given query.')
     else world.print(columns([['Service', 'State', 'Since', 'Healthy', 'Cause'], ...rows.map(rowOf)]))

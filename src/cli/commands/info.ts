@@ -1,3 +1,4 @@
+import { compareKeys } from '../../base/order.ts'
 import { agentCommand } from '../command.ts'
 
 type Stats = Readonly<Record<string, Readonly<Record<string, string>>>>
@@ -18,5 +19,5 @@ export const info = agentCommand({
 })
 
 function sorted<T>(record: Readonly<Record<string, T>>): [string, T][] {
-  return Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1))
+  return Object.entries(record).sort(compareKeys)
 }

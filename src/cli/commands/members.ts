@@ -1,3 +1,4 @@
+import { compareText } from '../../base/order.ts'
 import { consulReleaseOf } from '../../base/version.ts'
 import { formatAddress } from '../../base/net/address.ts'
 import { compilePattern, type Pattern } from '../../base/pattern.ts'
@@ -68,7 +69,7 @@ function compile(pattern: string): Pattern {
 const isServer = ({ Tags }: Member): boolean => Tags.role === 'consul'
 
 function serversFirst(a: Member, b: Member): number {
-  return Number(isServer(b)) - Number(isServer(a)) || (a.Name < b.Name ? -1 : 1)
+  return Number(isServer(b)) - Number(isServer(a)) || compareText(a.Name, b.Name)
 }
 
 const segmentOf = (member: Member): string =>

@@ -1,3 +1,4 @@
+import { compareText } from '../../base/order.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../config/flags.ts'
 import { listRecords, type ShownRecord } from '../../archive/list-records.ts'
 import { openArchive, type ArchiveMeta } from '../../archive/read-archive.ts'
@@ -114,7 +115,7 @@ class Tally {
 
   /** Largest first. */
   rows(): readonly Row[] {
-    return [...this.#rows.values()].toSorted((a, b) => b.Sum - a.Sum || (a.Name < b.Name ? -1 : 1))
+    return [...this.#rows.values()].toSorted((a, b) => b.Sum - a.Sum || compareText(a.Name, b.Name))
   }
 
   table(title: string): string {

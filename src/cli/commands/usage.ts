@@ -1,3 +1,4 @@
+import { compareKeys } from '../../base/order.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
@@ -36,7 +37,7 @@ export const usageInstances = agentCommand({
       '/v1/operator/usage',
       { global: isGlobal },
     )
-    const counts = Object.entries(Usage).toSorted(([a], [b]) => (a < b ? -1 : 1))
+    const counts = Object.entries(Usage).toSorted(compareKeys)
     if (!flags.connect) world.print(billable(counts, isGlobal) + nodes(counts))
     if (!flags.billable) world.print(mesh(counts, isGlobal))
   },
@@ -62,7 +63,7 @@ function nodes(counted: Counted): string {
 function mesh(counted: Counted, isGlobal: boolean): string {
   const rows = counted.flatMap(([name, { ConnectServiceInstances }]) =>
     Object.entries(ConnectServiceInstances)
-      .toSorted(([a], [b]) => (a < b ? -1 : 1))
+      .toSorted(compareKeys)
       .map(([kind, count]) => [name, kind, count]),
   )
   const total = isGlobal && ['Total', '', sum(rows, 2)]

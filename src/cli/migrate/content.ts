@@ -1,5 +1,6 @@
 /** What a snapshot contains, record by record, so that two clusters can be compared. Indexes do not count. */
 import { hash } from 'node:crypto'
+import { compareKeys } from '../../base/order.ts'
 import { exactText } from '../../base/syntax/exact-json.ts'
 import type { ListedRecord, Table } from '../../state/index.ts'
 import { commandsOf } from '../../state/schema/schema.ts'
@@ -132,9 +133,7 @@ function comparable(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(comparable)
   if (typeof value !== 'object' || value === null) return value
   const fields = Object.entries(value).filter(([name]) => !indexes.has(name))
-  return Object.fromEntries(
-    fields.toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([name, each]) => [name, comparable(each)]),
-  )
+  return Object.fromEntries(fields.toSorted(compareKeys).map(([name, each]) => [name, comparable(each)]))
 }
 
 /** As people call it, such as `key config/port`. */

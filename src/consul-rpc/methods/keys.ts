@@ -66,7 +66,11 @@ function sessionChange({ Datacenter, Op, Session }: Fields): Target {
 
 const operationOf = (operation: Value): unknown => {
   const { KV, Check, ...others } = fieldsOf(operation)
-  if (!KV) return { ...(givenOf(others) as object), Check: Check && givenOf(Check) }
+  if (!KV)
+    return {
+      ...(givenOf(others, ['Meta', 'TaggedAddresses', 'Config']) as object),
+      Check: Check && givenOf(Check),
+    }
   const { Key, Value: value, Flags, Session, ModifyIndex } = fieldsOf(fieldsOf(KV)['DirEnt'])
   return {
     KV: {

@@ -138,14 +138,16 @@ export function jsonOf({ status, headers, body }: ApiReply): unknown {
   return status === 404 || !isJson || body.length === 0 ? null : parseExact(body.toString())
 }
 
-/** Their keys and values come from users, who may mean empty text. */
-const maps = new Set(['NodeMeta', 'ServiceMeta', 'Meta', 'TaggedAddresses', 'Config'])
-
-/** The arguments as JSON for the HTTP API, without zero values: there they would count as given. */
-export function givenOf(value: Value): unknown {
+/**
+ * The arguments as JSON for the HTTP API, without zero values: there they would count as given. `maps` names the fields whose
+ * keys and values come from users, who may mean empty text.
+ */
+export function givenOf(value: Value, maps: readonly string[] = []): unknown {
   if (!isObject(value)) return jsonValueOf(value) || undefined
   const given = Object.entries(value)
-    .map(([name, member]) => [name, maps.has(name) ? jsonValueOf(member) : givenOf(member)] as const)
+    .map(
+      ([name, member]) => [name, maps.includes(name) ? jsonValueOf(member) : givenOf(member, maps)] as const,
+    )
     .filter(([, member]) => member !== undefined)
   return given.length === 0 ? undefined : Object.fromEntries(given)
 }

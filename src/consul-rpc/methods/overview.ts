@@ -1,4 +1,5 @@
 /** Counts of healthy and unhealthy nodes, services and checks. */
+import { compareKeys } from '../../base/order.ts'
 import type { Json } from './method.ts'
 import { rowsOf } from './records.ts'
 
@@ -18,7 +19,7 @@ interface Counted {
 
 /** One row for each name, sorted. */
 function summaries(all: readonly Counted[]): readonly Json[] {
-  const groups = [...Map.groupBy(all, ({ name }) => name)].toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const groups = [...Map.groupBy(all, ({ name }) => name)].toSorted(compareKeys)
   return groups.map(([Name, counted]) => {
     const row = { Name, Total: counted.length, Passing: 0, Warning: 0, Critical: 0 }
     for (const { status } of counted) row[counters[status]]++

@@ -47,7 +47,7 @@ const recordsResult = (json: unknown): readonly (Json | null)[] => rowsOf(json).
 function bodyOf(record: Fields): unknown {
   const { Hash: _hash, CreateTime: _created, CreateIndex: _index, ModifyIndex: _modified, ...given } = record
   const { ExpirationTime } = given
-  return givenOf({ ...given, ExpirationTime: ExpirationTime && decodeTime(ExpirationTime) }) ?? {}
+  return givenOf({ ...given, ExpirationTime: ExpirationTime && decodeTime(ExpirationTime) }, ['Config']) ?? {}
 }
 
 interface Kind {
@@ -204,7 +204,7 @@ export const accessMethods: Methods = {
   'ACL.ReplicationStatus': { ...read('/v1/acl/replication', () => ({})), result: recordResult },
   'ACL.Login': {
     request: ({ Datacenter, Auth }) => ({
-      ...put('/v1/acl/login', givenOf(Auth) ?? {}),
+      ...put('/v1/acl/login', givenOf(Auth, ['Meta']) ?? {}),
       method: 'POST',
       query: queryOf({ dc: textOf(Datacenter) }),
     }),

@@ -1,4 +1,5 @@
 /** Writes gauges in the text format of Prometheus, in steps and within a limit. */
+import { promHeading, promSample } from '../../base/prometheus.ts'
 import type { Steps } from '../../base/steps.ts'
 
 /** The value, then that of each label. */
@@ -35,7 +36,7 @@ export function* exposition(families: readonly Family[], seriesMax: number): Ste
   }
   const name = 'consul_catalog_metrics_omitted'
   const help = 'Number of metrics that are missing because of telemetry.catalog_metrics_max_series'
-  return [...pieces, Buffer.from(`${heading({ name, help })}${name} ${omitted}\n`)]
+  return [...pieces, Buffer.from(promHeading(name, 'gauge', help) + promSample(name, [], omitted))]
 }
 
 /** Returns undefined if the family does not fit. */
@@ -44,7 +45,7 @@ function* write(
   room: Size,
 ): Steps<(Size & { readonly pieces: readonly Buffer[] }) | undefined> {
   const pieces: Buffer[] = []
-  let [text, series, bytes] = [heading(family), 0, 0]
+  let [text, series, bytes] = [promHeading(family.name, 'gauge', family.help), 0, 0]
   for (const sample of family.samples()) {
     yield
     if (!sample) continue
@@ -58,15 +59,10 @@ function* write(
   return { series, bytes, pieces: [...pieces, Buffer.from(text)] }
 }
 
-const heading = ({ name, help }: Pick<Family, 'name' | 'help'>): string =>
-  `# HELP ${name} ${help}\n# TYPE ${name} gauge\n`
-
 function lineOf({ name, labels }: Family, [value, ...values]: Sample): string {
-  const pairs = labels.map((label, at) => `${label}="${escaped(values[at] ?? '')}"`)
-  return pairs.length === 0 ? `${name} ${value}\n` : `${name}{${pairs.join(',')}} ${value}\n`
-}
-
-/** Prometheus knows only these three escapes, and rejects the whole scrape for any other. */
-export function escaped(text: string): string {
-  return /[\\"\n]/.test(text) ? text.replaceAll(/[\\"]/g, '\\$&').replaceAll('\n', '\\n') : text
+  return promSample(
+    name,
+    labels.map((label, at) => [label, values[at] ?? '']),
+    value,
+  )
 }

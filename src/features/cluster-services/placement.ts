@@ -6,6 +6,7 @@ import { lookup } from '../../agent/local/probes/dial.ts'
 import { taggedAddressesOf } from '../../agent/membership/tagged-addresses.ts'
 import type { Clock } from '../../base/clock.ts'
 import { formatIp, parseIp } from '../../base/net/ip.ts'
+import { compareText } from '../../base/order.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
 import { guardOf } from './guard.ts'
@@ -41,7 +42,9 @@ export function chooseHost(
 ): string | undefined {
   if (addresses.some((address) => isOwn(address))) return undefined
   // Name servers rotate their answers, and every server must choose the same.
-  return addresses.toSorted((a, b) => isIP(a) - isIP(b) || (a < b ? -1 : 1)).find((address) => guard(address))
+  return addresses
+    .toSorted((a, b) => isIP(a) - isIP(b) || compareText(a, b))
+    .find((address) => guard(address))
 }
 
 /** Resolves with an empty list if the name has no address, or the name server does not answer. */

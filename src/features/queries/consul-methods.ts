@@ -16,11 +16,12 @@ function queryChange({ Datacenter, Op, Query }: Fields): Target {
   const definition = fieldsOf(Query)
   const query = queryOf({ dc: textOf(Datacenter) })
   const body = { ...definition, CreateIndex: undefined, ModifyIndex: undefined }
-  if (textOf(Op) === 'create') return { ...put('/v1/query', givenOf(body) ?? {}), method: 'POST', query }
+  if (textOf(Op) === 'create')
+    return { ...put('/v1/query', givenOf(body, ['NodeMeta', 'ServiceMeta']) ?? {}), method: 'POST', query }
   const path = pathOf('/v1/query/{ID}', definition)
   return textOf(Op) === 'delete'
     ? { method: 'DELETE', path, query }
-    : { ...put(path, givenOf(body) ?? {}), query }
+    : { ...put(path, givenOf(body, ['NodeMeta', 'ServiceMeta']) ?? {}), query }
 }
 
 /** Sorting by distance needs the node of the agent, or the address of its client. */

@@ -2,6 +2,7 @@
 import { Malformed } from '../../base/msgpack/malformed.ts'
 import type { Reader } from '../../base/msgpack/reader.ts'
 import { Writer } from '../../base/msgpack/writer.ts'
+import { compareText } from '../../base/order.ts'
 
 export interface Kind<T> {
   /** The value of an absent or nil field. */
@@ -36,7 +37,7 @@ export function optional<T>(key: string, kind: Kind<T>): Field<T> {
  */
 export function struct<F extends Fields>(fields: F): Kind<Values<F>> {
   const declared = Object.entries(fields)
-  const emitted = declared.toSorted(([, a], [, b]) => (a.key < b.key ? -1 : 1))
+  const emitted = declared.toSorted(([, a], [, b]) => compareText(a.key, b.key))
   const names = new Map(declared.map(([name, { key }]) => [key, name]))
   const zero = Object.fromEntries(declared.map(([name, { kind }]) => [name, kind.zero])) as Values<F>
 

@@ -8,12 +8,13 @@ import {
   type ServerId,
   type SnapshotMeta,
 } from './types.ts'
+import { compareText } from '../../base/order.ts'
 
 /** Encodes a configuration entry. The same servers give the same bytes, in whatever order they are listed. */
 export function encodeConfiguration(configuration: Configuration): Buffer {
   const servers = configuration.servers
     .map(({ id, address, voter }) => ({ id, address, voter }))
-    .sort((a, b) => (a.id < b.id ? -1 : 1))
+    .sort((a, b) => compareText(a.id, b.id))
   return Buffer.from(JSON.stringify({ servers }))
 }
 

@@ -198,7 +198,7 @@ export class GrpcPeerTransport implements PeerTransport {
       return undefined
     }
     this.#joinedClusterId ??= caller.clusterId
-    stream.sendMetadata(Metadata.fromHttp2Headers({ ...levelMetadata, ...urgentLane }))
+    stream.sendMetadata(Metadata.fromHttp2Headers(levelMetadata))
     return caller.from
   }
 

@@ -13,7 +13,7 @@ const openTimeoutMs = 5_000
 const retryMinMs = 50
 const retryMaxMs = 1_000
 
-/** Marks the second stream, for urgent messages. Receivers send it too, because senders of 0.3.0 wait for it. */
+/** Marks the second stream, for urgent messages. */
 export const urgentLane = { lane: 'urgent' } as const
 
 interface PeerSenderParts {

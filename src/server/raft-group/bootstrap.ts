@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import { compareText } from '../../base/order.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import { describeMissing, describeSnapshots } from '../../agent/membership/formation.ts'
@@ -44,7 +45,7 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
 
   /** Resolves with true when there is a cluster. */
   const look = async (): Promise<boolean> => {
-    const found = servers.alive().toSorted((a, b) => (a.id < b.id ? -1 : 1))
+    const found = servers.alive().toSorted((a, b) => compareText(a.id, b.id))
     const other = found.find((server) => server.expect !== 0 && server.expect !== expect)
     if (other) {
       const fields = { here: expect, [other.node]: other.expect }

@@ -1,4 +1,5 @@
 import type { Coordinate } from '../../base/coordinate.ts'
+import { compareKeys } from '../../base/order.ts'
 import { reservedFor } from '../../base/rules/check-ids.ts'
 import type { Changes, InstanceMark } from '../changes.ts'
 import type {
@@ -246,7 +247,7 @@ export class Catalog {
 
   services(): ReadonlyMap<string, readonly string[]> {
     const services = this.#groups.valuesArray().flatMap((group) => [...group.tagsByName()])
-    return new Map(services.toSorted(([a], [b]) => (a < b ? -1 : 1)))
+    return new Map(services.toSorted(compareKeys))
   }
 
   instances(service: string): readonly ServiceInstance[] {

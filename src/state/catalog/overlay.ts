@@ -1,4 +1,5 @@
 /** A record of a declared table can change how readers see a node or an instance. The registered records stay as they are. */
+import { compareText } from '../../base/order.ts'
 import type { CheckData, CheckRecord, ServiceData, ServiceRecord, Stamped } from '../records.ts'
 import { sameContent } from '../tables/same-content.ts'
 import { foldCase } from '../topics.ts'
@@ -55,7 +56,7 @@ export function overlaidChecks(
 }
 
 export function byId(a: CheckRecord, b: CheckRecord): number {
-  return a.id < b.id ? -1 : 1
+  return compareText(a.id, b.id)
 }
 
 /** The checks that only one of the lists has in this form. */

@@ -1,3 +1,4 @@
+import { compareText } from '../../base/order.ts'
 import type { InstanceMark } from '../changes.ts'
 import type { Instance } from './host.ts'
 import { KeptList, type ListSource, type Progress } from './kept-list.ts'
@@ -139,5 +140,5 @@ function* checksByNode(instances: Iterable<Instance>): Generator<readonly CheckR
 /** For instances on the same node. */
 function checksOf(instances: readonly Instance[]): readonly CheckRecord[] {
   const checks = instances.flatMap(({ host, service }) => host.shownChecksOf(service.id))
-  return instances.length > 1 ? checks.toSorted((a, b) => (a.id < b.id ? -1 : 1)) : checks
+  return instances.length > 1 ? checks.toSorted((a, b) => compareText(a.id, b.id)) : checks
 }

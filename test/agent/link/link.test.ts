@@ -193,11 +193,11 @@ test('a connection was used as long as a request waited on it', async () => {
   )
   ends.push(() => connection.close())
   const waiting = connection.request(requestFor('/'))
-  const looks = [connection.isUnused(), connection.isUnused()]
+  const looks = [connection.endIdlePeriod(), connection.endIdlePeriod()]
   const { answer } = await next()
   answer(reply('news'))
   await waiting
-  looks.push(connection.isUnused(), connection.isUnused())
+  looks.push(connection.endIdlePeriod(), connection.endIdlePeriod())
   expect(looks).toEqual([false, false, false, true])
 })
 

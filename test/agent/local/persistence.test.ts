@@ -151,6 +151,11 @@ describe('a restart', () => {
     const after = await aWorld(dataDir, { memory, wallNowMs: () => 2_000_000 })
     const output = 'TTL expired (last output before timeout follows): fine'
     expect(after.agent.checks().get('alive')).toMatchObject({ status: 'critical', output })
+    memory.writes.length = 0
+    after.agent.start()
+    await after.clock.advanceUntil(() => memory.checks.get('alive')?.['Status'] === 'critical')
+    expect(JSON.stringify(memory.writes)).not.toContain('"passing"')
+    await after.agent.stop()
   })
 })
 

@@ -104,20 +104,6 @@ describe('with servers', () => {
     host.forwarded.length = 0
     expect([nodesIn(await host.get(`${web}?stale`)), host.forwarded]).toEqual([['n1', 'n2'], []])
   })
-
-  test('a server of release 0.3.0 gets all reads, and is asked for a stream once a minute', async () => {
-    const host = await hostWithWeb()
-    const old = new TestServer(host.clock, undefined, false)
-    old.register('web', 'n5')
-    host.connect(old)
-    await host.pass(1_000)
-    host.opened.length = 0
-    expect(nodesIn(await host.get(`${web}?stale`))).toEqual(['n5'])
-    expect([host.forwarded.length, host.opened.length]).toEqual([1, 0])
-    await host.pass(60_000)
-    expect(nodesIn(await host.get(`${web}?cached`))).toEqual(['n5'])
-    expect([host.forwarded.length, host.opened.length]).toEqual([2, 1])
-  })
 })
 
 describe('without servers', () => {

@@ -11,7 +11,6 @@ import { seededRandom } from '../../../src/base/random.ts'
 import { Cache } from '../../../src/features/cache/client/cache.ts'
 import { OwnNode } from '../../../src/features/cache/client/own/own-node.ts'
 import { CachedReads } from '../../../src/features/cache/client/reads.ts'
-import { streamPath } from '../../../src/features/cache/protocol.ts'
 import { cacheRoutes } from '../../../src/features/cache/routes.ts'
 import { Publisher } from '../../../src/features/cache/server/publisher.ts'
 import { meshCatalogHandlers } from '../../../src/features/mesh/catalog/server.ts'
@@ -32,8 +31,7 @@ export class TestServer {
   readonly api: ApiHandler
   readonly gauges = new Map<string, () => number | undefined>()
 
-  /** Without `hasCache`, it has no endpoint for caches, like release 0.3.0. */
-  constructor(clock: ManualClock, access?: AccessControl, hasCache = true) {
+  constructor(clock: ManualClock, access?: AccessControl) {
     const metrics = { ...silentMetrics, gauge: this.gauges.set.bind(this.gauges) }
     const cacheHandlers: typeof queryHandlers = (core) =>
       bindFeatureRoutes(cacheRoutes, undefined, new Publisher(core, metrics))
@@ -42,9 +40,7 @@ export class TestServer {
       bindFeatureRoutes(overrideRoutes, overrideHandlers, core)
     const features = [overrides, queryHandlers, meshCatalogHandlers, cacheHandlers]
     const all = { ...parts, features, residentAt: () => undefined, defaultPolicy: 'allow' } as const
-    const api = classified(createRegistryApi(all, apiConfig))
-    this.api = (request) =>
-      api(hasCache || request.path !== streamPath ? request : { ...request, path: '/v1/unknown' })
+    this.api = classified(createRegistryApi(all, apiConfig))
   }
 
   register(name: string, node = 'n1', status: CheckStatus = 'passing'): void {

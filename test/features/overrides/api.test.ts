@@ -110,8 +110,7 @@ test('an agent that compares its node sees what is registered', async () => {
   ] as const) {
     expect((await ask(`GET /v1/${path}/host-1?stale`)).text).toContain(mark)
     expect((await ask(`GET /v1/${path}/host-1?registered`)).text).not.toContain(mark)
-    // As release 0.3.0 asks.
-    expect((await ask(`GET /v1/${path}/host-1`)).text).not.toContain(mark)
+    expect((await ask(`GET /v1/${path}/host-1`)).text).toContain(mark)
   }
 })
 

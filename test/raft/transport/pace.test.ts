@@ -8,7 +8,7 @@ test('pieces are sent at the given rate', () => {
   expect(pace.delayAfter(2_000, 105)).toBe(2)
 })
 
-test('time spent elsewhere counts towards the wait', () => {
+test('time without anything to send does not shorten the next wait', () => {
   const pace = new Pace(1_000_000)
   pace.delayAfter(4_000, 0)
   pace.resumed(4)

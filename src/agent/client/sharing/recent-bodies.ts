@@ -1,5 +1,6 @@
 /** Sends questions, and keeps the bodies of their answers, so that a server need not send the same one again. */
 import { buffer } from 'node:stream/consumers'
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Meter, Metrics } from '../../../base/metrics.ts'
 import { ownBytes } from '../../../base/own-bytes.ts'
@@ -26,14 +27,15 @@ const totalBytesMax = 16 * 1_048_576
 export class RecentBodies {
   readonly #forward: ClassifiedHandler
   readonly #unchanged: Meter
-  /** By the key of their read. The least recently used comes first. */
-  readonly #bodies = new Map<string, Buffer>()
-  #bytes = 0
+  /** By the key of their read. */
+  readonly #bodies = new BoundedMap<string, Buffer>({
+    memory: { bytesOf: sizeOf, bytesMax: () => totalBytesMax },
+  })
 
   constructor(forward: ClassifiedHandler, metrics: Metrics) {
     this.#forward = forward
     this.#unchanged = metrics.meter('client.rpc.unchanged')
-    metrics.gauge('client.rpc.kept_bytes', () => this.#bytes)
+    metrics.gauge('client.rpc.kept_bytes', () => this.#bodies.bytes)
   }
 
   /** Equal bodies are the same buffer, so the listener compresses and indents them once. */
@@ -51,7 +53,6 @@ export class RecentBodies {
     const body = this.#bodies.get(key)
     if (!body || digestOf(body) !== digest) return this.#askAgain(question)
     this.#unchanged.add(1)
-    this.#bodies.delete(key)
     this.#bodies.set(key, body)
     return { status: 200, headers: reply.headers, body }
   }
@@ -68,23 +69,12 @@ export class RecentBodies {
 
   #keep(key: string, reply: ApiReply): ApiReply {
     const older = this.#bodies.get(key)
-    if (older && isGone(reply)) this.#delete(key, older)
+    if (isGone(reply)) this.#bodies.delete(key)
     const { length } = reply.body
     if (reply.status !== 200 || length < bodyBytesMin || length > bodyBytesMax) return reply
-    // A server of 0.3.0 sends every body.
     const body = older?.equals(reply.body) ? older : ownBytes(reply.body)
     this.#bodies.set(key, body)
-    this.#bytes += sizeOf(key, body)
-    for (const [oldest, its] of this.#bodies) {
-      if (this.#bytes <= totalBytesMax) break
-      this.#delete(oldest, its)
-    }
     return { ...reply, body }
-  }
-
-  #delete(key: string, body: Buffer): void {
-    this.#bodies.delete(key)
-    this.#bytes -= sizeOf(key, body)
   }
 }
 

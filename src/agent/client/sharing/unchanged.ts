@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { Layer } from '../../../ports/route.ts'
 
-/** Holds the digest of a body. Servers of 0.3.0 ignore it, and external clients cannot set it. */
+/** Holds the digest of a body. External clients cannot set it. */
 export const digestHeader = 'x-proconsul-digest'
 
 /** Stands for status 200 with the body that the request named. The headers are those of the new answer. */

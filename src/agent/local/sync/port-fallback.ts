@@ -1,5 +1,5 @@
 /**
- * A cluster below format level 4 refuses named ports, `Proxy` and `Connect`, and so do servers of 0.3.0. The service then goes to
+ * A cluster below format level 4 refuses named ports, `Proxy` and `Connect`. The service then goes to
  * the catalog without them. The next read of the catalog finds the difference, so the agent tries again about once a minute.
  */
 import type { Logger } from '../../../base/logger.ts'

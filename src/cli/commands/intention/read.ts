@@ -1,3 +1,4 @@
+import { compareKeys } from '../../../base/order.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Command } from '../../command.ts'
@@ -45,7 +46,7 @@ export const get = agentCommand({
       )
     }
     const found = api.read<IntentionJson>(body)
-    const meta = Object.entries(found.Meta ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1))
+    const meta = Object.entries(found.Meta ?? {}).toSorted(compareKeys)
     const given = Object.entries({
       'Action:': found.Action,
       'ID:': found.ID,

@@ -4,19 +4,10 @@ import { authMethodJson, authMethodStubJson } from '../json/records.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
-import { RegistryError } from '../../../base/failure.ts'
+import { badRequest, RegistryError } from '../../../base/failure.ts'
 import type { AuthMethodData, AuthMethodRecord } from '../../../state/access.ts'
 import { newAuthMethod } from '../login/auth-methods.ts'
-import {
-  badRequest,
-  deletes,
-  isPrimary,
-  missing,
-  orNotFound,
-  refusal,
-  save,
-  type AclContext,
-} from './context.ts'
+import { deletes, isPrimary, missing, orNotFound, refusal, save, type AclContext } from './context.ts'
 import type { Call } from '../../../api/call.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll, type Visibility } from '../../../api/reading/visibility.ts'

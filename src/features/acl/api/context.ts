@@ -1,7 +1,7 @@
 /** Shared parts of the access control endpoints. */
 import type { AclSettings } from '../../../ports/acl.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import { failure, type RegistryError } from '../../../base/failure.ts'
+import { badRequest, failure, type RegistryError } from '../../../base/failure.ts'
 import type { AccessData, AccessKind, AccessRecord, ChangeAccessCommand } from '../../../state/access.ts'
 import type { Call } from '../../../api/call.ts'
 import { askInPrimary } from '../../../api/elsewhere.ts'
@@ -37,8 +37,6 @@ export function refusal(reason: string): RegistryError {
 }
 
 export const missing = (what: string): RegistryError => badRequest(`Missing ${what}`)
-
-export const badRequest = (reason: string): RegistryError => failure('api.bad-request', { reason })
 
 export async function change(
   { registry }: AclContext,

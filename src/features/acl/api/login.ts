@@ -3,20 +3,11 @@ import { withHashes } from '../../../access/new-token.ts'
 import { readLoginBody } from '../json/bodies.ts'
 import { tokenJson } from '../json/records.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import { failure } from '../../../base/failure.ts'
+import { badRequest, failure } from '../../../base/failure.ts'
 import type { TokenData } from '../../../state/access.ts'
 import { authMethodOf } from '../login/auth-methods.ts'
 import { allowsNothing, bindingsFor, matchingRules } from '../login/binding.ts'
-import {
-  askPrimary,
-  badRequest,
-  change,
-  hasLocalTokens,
-  isPrimary,
-  refusal,
-  save,
-  type AclContext,
-} from './context.ts'
+import { askPrimary, change, hasLocalTokens, isPrimary, refusal, save, type AclContext } from './context.ts'
 import { nameOf } from './names.ts'
 import type { Call } from '../../../api/call.ts'
 import { doneReply } from '../../../api/replies.ts'

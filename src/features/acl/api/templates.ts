@@ -5,9 +5,10 @@ import {
   unfitVariables,
   type PolicyTemplate,
 } from '../../../access/templates.ts'
+import { badRequest } from '../../../base/failure.ts'
 import { readVariablesBody } from '../json/bodies.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import { badRequest, type AclContext } from './context.ts'
+import { type AclContext } from './context.ts'
 import { impliedPolicy } from './token-expanded.ts'
 import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'

@@ -8,11 +8,10 @@ import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import { uuidFault } from '../../../consul-json/uuid.ts'
 import type { Authorizer } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import { anonymousAccessorId, failure } from '../../../base/failure.ts'
+import { anonymousAccessorId, badRequest, failure } from '../../../base/failure.ts'
 import type { TokenData, TokenRecord } from '../../../state/access.ts'
 import {
   askPrimary,
-  badRequest,
   cannotDelete,
   change,
   hasLocalTokens,

@@ -1,5 +1,6 @@
 import { denied } from '../../../access/authorizers.ts'
 import type { GrantedPolicy } from '../../../access/token-policies.ts'
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { codeOf, isUnconfirmed } from '../../../base/error-code.ts'
 import { failure, isFailure } from '../../../base/failure.ts'
@@ -47,7 +48,7 @@ export class RemoteCallers implements Callers {
   /** For tokens whose rights no server could return. */
   readonly #unresolved: Caller
   /** By the hash of the secret, oldest first. */
-  readonly #known = new Map<string, Known>()
+  readonly #known = new BoundedMap<string, Known>({ countMax: knownMax })
   /** Whether the log already mentions the current outage. */
   #isTold = false
   readonly #asking = new Map<string, Promise<Caller>>()
@@ -119,11 +120,8 @@ export class RemoteCallers implements Callers {
   }
 
   #remember(key: string, { caller, expiresAtMs }: Resolved): Caller {
-    this.#known.delete(key)
     const untilMs = this.#parts.clock.nowMs() + this.#settings.acl.cacheMs
     this.#known.set(key, { caller, expiresAtMs, untilMs })
-    const [oldest] = this.#known.keys()
-    if (this.#known.size > knownMax && oldest !== undefined) this.#known.delete(oldest)
     return caller
   }
 
@@ -155,7 +153,6 @@ export const isUnknownToken = (error: unknown): boolean =>
 /** Response of `/v1/internal/acl/rights`. */
 export interface TokenRights {
   readonly AccessorID: string
-  /** Servers of 0.3.0 do not send it. */
   readonly Description?: string
   /** Absent if the token does not expire. */
   readonly ExpiresAtMs?: number

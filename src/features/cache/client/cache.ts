@@ -57,8 +57,7 @@ export class Cache implements ViewOwner {
   readonly #remembered = new Map<string, number>()
   #keys = 0
   #fullUntilMs = Number.NEGATIVE_INFINITY
-  /** Set when a server has no endpoint for caches, and for good when the cache stops. */
-  #pausedUntilMs = Number.NEGATIVE_INFINITY
+  #isStopped = false
   #cancelTimer: Stop | undefined
   #ticks = 0
 
@@ -80,7 +79,7 @@ export class Cache implements ViewOwner {
    */
   use(secret: string, subject: Subject, when: 'now' | 'again' | 'pinned' = 'now'): Held | undefined {
     const nowMs = this.#parts.clock.nowMs()
-    if (nowMs < this.#pausedUntilMs || this.#parts.bytesMax() === 0) return undefined
+    if (this.#isStopped || this.#parts.bytesMax() === 0) return undefined
     const view = this.#bySecret.get(secret) ?? this.#viewFor(secret)
     if (!view || nowMs < view.refusedUntilMs) return undefined
     const entry = view.entries.get(subject) ?? this.#admit(view, subject, when)
@@ -108,7 +107,7 @@ export class Cache implements ViewOwner {
   /** This token does not exist. */
   revoke(secret: string): void {
     const view = this.#bySecret.get(secret) ?? this.#byHash.get(hashOf(secret))
-    if (view) this.onRefusal(view, 'token')
+    if (view) this.onRefusal(view)
   }
 
   /** Starts following what the file had for this token. */
@@ -122,7 +121,7 @@ export class Cache implements ViewOwner {
   }
 
   stop(): void {
-    this.#pausedUntilMs = Number.POSITIVE_INFINITY
+    this.#isStopped = true
     this.#cancelTimer?.()
     for (const held of this.held()) this.#drop(held)
   }
@@ -138,14 +137,8 @@ export class Cache implements ViewOwner {
     this.failedAtMs = this.#parts.clock.nowMs()
   }
 
-  onRefusal(view: View, what: 'token' | 'protocol'): void {
-    const { clock, log } = this.#parts
-    if (what === 'protocol') {
-      log.info('a server of an older release cannot keep the cache current, so reads are forwarded')
-      this.#pausedUntilMs = clock.nowMs() + forwardMs
-      for (const held of this.held()) this.#drop(held)
-      return
-    }
+  onRefusal(view: View): void {
+    const { clock } = this.#parts
     const hadRights = view.head !== undefined
     view.refusedUntilMs = clock.nowMs() + unknownTokenMs
     view.head = view.rightsOrigin = undefined

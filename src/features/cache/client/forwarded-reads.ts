@@ -106,7 +106,7 @@ export class ForwardedReads {
     const { reply } = last
     if (isOutage(reply) || !held.view.head) return
     const key = keyOf(held, request)
-    if (reply.status !== 200 || reply.stream) return this.#replies.delete(key)
+    if (reply.status !== 200 || reply.stream) return void this.#replies.delete(key)
     const { 'X-Cache': _, Age: __, ...headers } = reply.headers
     this.#replies.set(key, { ...last, reply: { ...reply, headers, body: ownBytes(reply.body) } })
   }

@@ -1,4 +1,5 @@
 /** The last reply to each read that no entry can answer, such as a prepared query. It only serves while servers fail. */
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { Sent } from './own/shown.ts'
 
@@ -12,35 +13,20 @@ export interface LastReply {
   sent?: Sent
 }
 
-export class LastReplies {
-  bytes = 0
+export class LastReplies extends BoundedMap<string, LastReply> {
   readonly #bytesMax: () => number
-  /** The one that was least recently renewed comes first. */
-  readonly #replies = new Map<string, LastReply>()
 
   constructor(bytesMax: () => number) {
+    super({ countMax, memory: { bytesOf, bytesMax } })
     this.#bytesMax = bytesMax
   }
 
-  get(key: string): LastReply | undefined {
-    return this.#replies.get(key)
-  }
-
-  set(key: string, last: LastReply): void {
+  /** One reply must not displace most others. */
+  override set(key: string, last: LastReply): this {
+    if (bytesOf(key, last) <= this.#bytesMax() / 4) return super.set(key, last)
     this.delete(key)
-    if (sizeOf(key, last) > this.#bytesMax() / 4) return
-    this.#replies.set(key, last)
-    this.bytes += sizeOf(key, last)
-    for (const oldest of this.#replies.keys()) {
-      if (this.bytes <= this.#bytesMax() && this.#replies.size <= countMax) return
-      this.delete(oldest)
-    }
-  }
-
-  delete(key: string): void {
-    const last = this.#replies.get(key)
-    if (last && this.#replies.delete(key)) this.bytes -= sizeOf(key, last)
+    return this
   }
 }
 
-const sizeOf = (key: string, { reply }: LastReply): number => key.length + reply.body.length
+const bytesOf = (key: string, { reply }: LastReply): number => key.length + reply.body.length

@@ -49,8 +49,8 @@ export interface StreamOwner {
   onHead(stream: Stream, head: Head): void
   onChange(entry: Entry, addedBytes: number): void
   onFailure(reason: string): void
-  /** No further attempt will help: the token does not exist, or the server has no such endpoint. */
-  onRefusal(what: 'token' | 'protocol'): void
+  /** No further attempt will help: the token does not exist. */
+  onRefusal(): void
 }
 
 /** One request, from its start to the end of its reply. */
@@ -180,8 +180,7 @@ export class Stream {
 
   async #read(attempt: Attempt, reply: ApiReply): Promise<void> {
     if (this.#attempt !== attempt) return
-    const refusal = refusalIn(reply)
-    if (refusal) return this.#owner.onRefusal(refusal)
+    if (isRevocation(reply)) return this.#owner.onRefusal()
     if (!reply.stream) throw new Error(reply.body.toString())
     const lines = new LineReader<Message>()
     for await (const chunk of reply.stream) {
@@ -273,11 +272,6 @@ function requestFor(
         : { epoch, applied: Math.max(...origins.map(({ applied }) => applied)) },
     needsLeader: needsLeader || origins.some((origin) => origin.epoch !== epoch) || undefined,
   }
-}
-
-function refusalIn(reply: ApiReply): 'token' | 'protocol' | undefined {
-  if (isRevocation(reply)) return 'token'
-  return reply.status === 404 ? 'protocol' : undefined
 }
 
 /** A server without a leader may only be too old to know the token. */

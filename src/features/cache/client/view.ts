@@ -31,7 +31,7 @@ export interface ViewOwner {
   /** Something that belongs on disk has changed. */
   onChange(addedBytes: number, entry?: Entry): void
   onFailure(reason: string): void
-  onRefusal(view: View, what: 'token' | 'protocol'): void
+  onRefusal(view: View): void
   /** The entry is about a name that does not exist, and was asked for once. */
   onAnswered(view: View, entry: Entry): void
 }
@@ -157,8 +157,8 @@ export class View implements StreamOwner {
     this.#owner.onFailure(reason)
   }
 
-  onRefusal(what: 'token' | 'protocol'): void {
-    this.#owner.onRefusal(this, what)
+  onRefusal(): void {
+    this.#owner.onRefusal(this)
   }
 
   #isExpired(): boolean {

@@ -1,5 +1,6 @@
 /** Hashes of rows. Their sum identifies the content of a list on every server, in every epoch and with any rights. */
 import { hash } from 'node:crypto'
+import { compareKeys } from '../../../base/order.ts'
 
 export interface Fingerprint {
   readonly hash: number
@@ -29,5 +30,5 @@ export function fingerprintOf(row: unknown, encode: (row: unknown) => unknown): 
 /** A record from a snapshot may have its fields in another order than the same record from the log. */
 function withSortedFields(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
-  return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  return Object.fromEntries(Object.entries(value).toSorted(compareKeys))
 }

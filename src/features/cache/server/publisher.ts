@@ -3,7 +3,7 @@ import type { Call } from '../../../api/call.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { emptyReply } from '../../../api/replies.ts'
-import { failure } from '../../../base/failure.ts'
+import { badRequest, failure } from '../../../base/failure.ts'
 import { jsonExcess } from '../../../base/syntax/json-limits.ts'
 import type { Metrics } from '../../../base/metrics.ts'
 import type { Stop } from '../../../base/stop.ts'
@@ -98,26 +98,25 @@ async function* until(stream: HostStream, close: Stop): AsyncGenerator<Buffer> {
 
 /** Throws `api.bad-request`. Ignores unknown fields, which a newer release may send. */
 export function parseStreamRequest(body: Buffer): StreamRequest {
-  const refuse = (reason: string): Error => failure('api.bad-request', { reason })
   const excess = jsonExcess(body)
-  if (excess !== undefined) throw refuse(excess)
+  if (excess !== undefined) throw badRequest(excess)
   let json: { readonly [Field in keyof StreamRequest]?: unknown } | null
   try {
     json = JSON.parse(body.toString()) as typeof json
   } catch {
-    throw refuse('the body is not JSON; expected {"subjects": [["service:web", ""]]}')
+    throw badRequest('the body is not JSON; expected {"subjects": [["service:web", ""]]}')
   }
   const { subjects, known, needsLeader } = json ?? {}
   if (!Array.isArray(subjects) || !subjects.every(isSubjectWithVersion)) {
-    throw refuse('subjects: expected a list of pairs such as ["service:web", ""]')
+    throw badRequest('subjects: expected a list of pairs such as ["service:web", ""]')
   }
   if (subjects.length > subjectsMax) {
-    throw refuse(`subjects: expected at most ${subjectsMax}, got ${subjects.length}`)
+    throw badRequest(`subjects: expected at most ${subjectsMax}, got ${subjects.length}`)
   }
   const { epoch, applied } = (known ?? {}) as Partial<NonNullable<StreamRequest['known']>>
   if (known === undefined) return { subjects, needsLeader: needsLeader === true }
   if (typeof epoch !== 'string' || typeof applied !== 'number') {
-    throw refuse('known: expected {"epoch": "…", "applied": 0}')
+    throw badRequest('known: expected {"epoch": "…", "applied": 0}')
   }
   return { subjects, known: { epoch, applied }, needsLeader: needsLeader === true }
 }

@@ -1,6 +1,7 @@
 /** The free-form `Config` of the authority: its values, their limits, and what callers may see of it. Pure. */
 import { formatDurationMs, parseDurationMs } from '../../../base/duration.ts'
 import { failure } from '../../../base/failure.ts'
+import { compareKeys } from '../../../base/order.ts'
 import { exactText } from '../../../base/syntax/exact-json.ts'
 import { parseFlag } from '../../../base/syntax/parse-flag.ts'
 import { isObject } from '../../../config/values.ts'
@@ -127,7 +128,7 @@ export function checkedConfig(given: Config): Config {
       throw invalid(`unknown field ${JSON.stringify(key.slice(0, 100))}; use ${names.slice(0, 9).join(', ')}`)
     return value === null ? [] : [[name, storedValue(name, value)] as const]
   })
-  const config = Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  const config = Object.fromEntries(entries.toSorted(compareKeys))
   const settings = settingsIn(config)
   const problem = lifetimeProblem(settings) ?? keyProblem(settings)
   if (problem !== undefined) throw invalid(problem)

@@ -4,7 +4,7 @@ import { joined } from '../../../api/reading/narrowing.ts'
 import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
 import { parseDurationMs } from '../../../base/duration.ts'
-import { failure } from '../../../base/failure.ts'
+import { badRequest, failure } from '../../../base/failure.ts'
 import { encodeJson } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { decodeBody, duration, object, text } from '../../../records/decode.ts'
@@ -20,8 +20,6 @@ import { trustDomainQuery } from './trust-domain.ts'
 
 /** Of one proxy. */
 const upstreamsMax = 10_000
-
-const badRequest = (reason: string): Error => failure('api.bad-request', { reason })
 
 export function getChain(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { query } = call
@@ -77,13 +75,13 @@ function answerChain(
   const compiled = selectEntries(state, `chain ${JSON.stringify(request)}`, (entries) =>
     chainOrError(entries, { ...request, trustDomain: trustDomain.run().value ?? '' }),
   )
-  const others = joined('', [trustDomain, virtualIpQuery(state, service)], (both) => both)
+  const names = joined('', [trustDomain, virtualIpQuery(state, service)], ([domain, ip]) => ({ domain, ip }))
   return read(context, call, {
-    query: joined('', [compiled, others], (both) => both),
+    query: joined('', [compiled, names], ([found, ofService]) => ({ found, ...ofService })),
     form: '',
     cacheable: true,
     visible: visibleToAll,
-    encode([found, [domain, ip]]) {
+    encode({ found, domain, ip }) {
       if (found instanceof ChainError) throw failure('api.failed', { reason: found.message })
       if (domain === undefined) throw failure('api.failed', { reason: 'The cluster has no trust domain yet' })
       const addresses = ip !== undefined && { AutoVirtualIPs: [ip], ManualVirtualIPs: [] }

@@ -1,5 +1,6 @@
 /** A configuration entry of any kind, and its JSON. Pure. */
 import { fieldsOf, textOf } from '../../../base/msgpack/value.ts'
+import { compareKeys } from '../../../base/order.ts'
 import { membersOf } from '../../../records/decode.ts'
 import type { RecordType, Stamped } from '../../../records/record.ts'
 import type { TypeOf } from '../../../records/types.ts'
@@ -87,7 +88,7 @@ export function entryFromJson<Kind extends EntryKind>(kind: Kind, json: unknown)
 export function entriesFrom(all: readonly ConfigEntry[]): Entries {
   const keyOf = (id: EntryId): string => entryLabel(id).toLowerCase()
   const byKey = new Map(all.map((entry) => [keyOf(entry), entry]))
-  const sorted = [...byKey].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, entry]) => entry)
+  const sorted = [...byKey].toSorted(compareKeys).map(([, entry]) => entry)
   return {
     get: <Kind extends EntryKind>(kind: Kind, name: string) =>
       byKey.get(keyOf({ kind, name })) as EntryOf<Kind> | undefined,

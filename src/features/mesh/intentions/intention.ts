@@ -1,4 +1,5 @@
 /** An intention: one source of a `service-intentions` entry, together with its destination. */
+import { compareText } from '../../../base/order.ts'
 import { membersOf } from '../../../records/decode.ts'
 import { field, record } from '../../../records/record.ts'
 import { base64, count, dictionary, list, number, text, time, type TypeOf } from '../../../records/types.ts'
@@ -59,11 +60,10 @@ export function queryName(service: string): string {
 
 /** The order in which intentions count, and in which lists have them. */
 export function byPrecedence(a: Intention, b: Intention): number {
-  const compare = (x: string, y: string): number => (x < y ? -1 : x > y ? 1 : 0)
   return (
     b.precedence - a.precedence ||
-    compare(a.sourcePeer, b.sourcePeer) ||
-    compare(a.sourceName, b.sourceName) ||
-    compare(a.destinationName, b.destinationName)
+    compareText(a.sourcePeer, b.sourcePeer) ||
+    compareText(a.sourceName, b.sourceName) ||
+    compareText(a.destinationName, b.destinationName)
   )
 }

@@ -1,5 +1,5 @@
 /** Metrics of the built-in proxy, in the format of Prometheus. */
-import { escaped } from '../../catalog-metrics/exposition.ts'
+import { promHeading, promSample } from '../../../base/prometheus.ts'
 import { isReallyHealthy } from '../watch/endpoints.ts'
 import type { SidecarState } from '../watch/proxy-state.ts'
 import { formatSocket, type UpstreamPlan } from './plan.ts'
@@ -77,13 +77,10 @@ export const proxyMetrics: Readonly<Record<string, ProxyMetric>> = {
 export function renderMetrics(status: ProxyStatus): string {
   const service = status.state?.registration.proxy.destinationServiceName ?? ''
   const blocks = Object.entries(proxyMetrics).map(([name, { kind, help, read }]) => {
-    const lines = read(status).map(([value, labels]) => {
-      const pairs = Object.entries({ service, ...labels }).map(
-        ([label, text]) => `${label}="${escaped(text)}"`,
-      )
-      return `${name}{${pairs.join(',')}} ${value}\n`
-    })
-    return `# HELP ${name} ${help}\n# TYPE ${name} ${kind}\n${lines.join('')}`
+    const lines = read(status).map(([value, labels]) =>
+      promSample(name, Object.entries({ service, ...labels }), value),
+    )
+    return promHeading(name, kind, help) + lines.join('')
   })
   return blocks.join('')
 }

@@ -69,7 +69,6 @@ export class DefaultsQuery {
   }
 }
 
-/** Servers of release 0.3.0 do not have the route. Their cluster has no entries either. */
 function decodeDefaults(reply: ApiReply): ResolvedDefaults {
-  return resolvedDefaults.fromJson(reply.status === 404 ? {} : decodeJson(reply))
+  return resolvedDefaults.fromJson(decodeJson(reply))
 }

@@ -161,13 +161,10 @@ describe('bodies', () => {
     return program.reply?.body
   }
 
-  test.each([
-    [false, 1],
-    [true, 2],
-  ])('an unchanged one is the same buffer; server of 0.3.0: %s, bodies sent: %i', async (isOld, sent) => {
-    const world = Object.assign(new World(), { isOld })
+  test('an unchanged one is the same buffer, and is sent once', async () => {
+    const world = new World()
     expect(await read(world)).toBe(await read(world))
-    expect(world.bodies).toHaveLength(sent)
+    expect(world.bodies).toHaveLength(1)
   })
 
   test('another one with the same index and length is sent', async () => {

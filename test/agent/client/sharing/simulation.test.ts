@@ -30,7 +30,6 @@ async function simulate(seed: number): Promise<Run> {
   const random = seededRandom(seed)
   const world = new World(seed)
   world.delayMs = () => random.below(4) * stepMs
-  world.isOld = seed % 5 === 0
   const run = {
     world,
     asked: [] as Asked[],

@@ -37,8 +37,6 @@ export class World {
   bodyBytes = 2_000
   /** For each direction. */
   delayMs = (): number => 0
-  /** A server of 0.3.0 ignores the digest. */
-  isOld = false
   /** The server streams its bodies, as it does with long ones. */
   streams: 'no' | 'yes' | 'broken once' = 'no'
   readonly #waiting = new Set<(status?: number) => void>()
@@ -99,7 +97,7 @@ export class World {
   readonly #forward: ClassifiedHandler = async (request) => {
     const place = this.questions.push(request) - 1
     await this.#travel()
-    const reply = await (this.isOld ? this.#serve : omitUnchanged(this.#serve))(request)
+    const reply = await omitUnchanged(this.#serve)(request)
     await this.#travel()
     if (request.cancellation.cancelled) return { status: 499, headers: {}, body: noBody }
     const headers = { ...reply.headers, Question: String(place) }

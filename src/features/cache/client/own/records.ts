@@ -1,4 +1,5 @@
 /** What the registrations of the agent change in each kind of entry that holds records. Pure. */
+import { compareText } from '../../../../base/order.ts'
 import { isMaintenanceId } from '../../../../base/rules/check-ids.ts'
 import { worstStatus } from '../../../../base/rules/traffic.ts'
 import type { Instance } from '../../../../state/catalog/host.ts'
@@ -97,7 +98,7 @@ export function withOwnChecks(
         : check
     }
     return [...host.shownChecks().filter(isListed).map(withKeptTags), ...kept].toSorted((a, b) =>
-      a.id < b.id ? -1 : 1,
+      compareText(a.id, b.id),
     )
   })
 }

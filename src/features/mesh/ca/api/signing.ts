@@ -2,7 +2,7 @@
 import { X509Certificate, createPublicKey } from 'node:crypto'
 import type { Call } from '../../../../api/call.ts'
 import { jsonReply } from '../../../../api/replies.ts'
-import { failure } from '../../../../base/failure.ts'
+import { badRequest, failure } from '../../../../base/failure.ts'
 import type { ApiReply } from '../../../../ports/request.ts'
 import * as decode from '../../../../records/decode.ts'
 import type { SigningRequest } from '../../../../rpc/signing-request.ts'
@@ -39,8 +39,6 @@ type Body = ReturnType<typeof readBody>
 const bodyBytesMax = 512 * 1024
 /** A new cluster creates its authority within this time. */
 const foundingMs = 5_000
-
-const badRequest = (reason: string): Error => failure('api.bad-request', { reason })
 
 export async function signLeaf(context: CaContext, call: Call): Promise<ApiReply> {
   const { registry, signing } = context

@@ -1,0 +1,38 @@
+/** A map that drops the entries which were set longest ago, when it has too many or they take too much memory. */
+export class BoundedMap<Key, Value> extends Map<Key, Value> {
+  bytes = 0
+  readonly #bounds: Bounds<Key, Value>
+
+  constructor(bounds: Bounds<Key, Value>) {
+    super()
+    this.#bounds = bounds
+  }
+
+  override set(key: Key, value: Value): this {
+    const { countMax = Infinity, memory } = this.#bounds
+    this.delete(key)
+    super.set(key, value)
+    this.bytes += memory?.bytesOf(key, value) ?? 0
+    for (const oldest of this.keys()) {
+      if (this.size <= countMax && this.bytes <= (memory?.bytesMax() ?? 0)) break
+      this.delete(oldest)
+    }
+    return this
+  }
+
+  override delete(key: Key): boolean {
+    if (this.has(key)) this.bytes -= this.#bounds.memory?.bytesOf(key, this.get(key) as Value) ?? 0
+    return super.delete(key)
+  }
+
+  override clear(): void {
+    this.bytes = 0
+    super.clear()
+  }
+}
+
+export interface Bounds<Key, Value> {
+  readonly countMax?: number
+  /** `bytesOf` must give the same for an entry each time. */
+  readonly memory?: { bytesOf(key: Key, value: Value): number; bytesMax(): number }
+}
