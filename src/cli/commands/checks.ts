@@ -1,10 +1,6 @@
+import type { CheckRun } from '../../../sdk/src/index.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
-
-interface CheckRun {
-  readonly Status: string
-  readonly Result: { readonly Status: string; readonly Output: string }
-}
 
 export const checksRun = agentCommand({
   purpose: 'Runs a health check of the agent now and prints the result; exits with 2 unless it passes.',

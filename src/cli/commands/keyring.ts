@@ -1,17 +1,8 @@
+import type { KeyringState } from '../../../sdk/src/index.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
 
 const path = '/v1/operator/keyring'
-
-interface Pool {
-  readonly WAN: boolean
-  readonly Datacenter: string
-  /** What single members said, by name. */
-  readonly Messages?: Readonly<Record<string, string>>
-  readonly Keys: Readonly<Record<string, number>>
-  readonly PrimaryKeys: Readonly<Record<string, number>>
-  readonly NumNodes: number
-}
 
 const changes = {
   install: { method: 'POST', doing: 'Installing new gossip encryption key' },
@@ -60,15 +51,17 @@ export const keyring = agentCommand({
     const [change] = wanted
     if (change === undefined) {
       world.print(`==> Gathering installed ${listPrimary ? 'primary ' : ''}encryption keys...\n`)
-      const pools = await api.get<Pool[]>(path, query)
-      world.print(pools.map((pool) => describe(pool, listPrimary ? pool.PrimaryKeys : pool.Keys)).join(''))
+      const pools = await api.get<KeyringState[]>(path, query)
+      world.print(
+        pools.map((pool) => describe(pool, listPrimary ? (pool.PrimaryKeys ?? {}) : pool.Keys)).join(''),
+      )
       return
     }
     const { method, doing } = changes[change]
     world.print(`==> ${doing}...\n`)
     const { body } = await api.send(method, path, { query, body: JSON.stringify({ Key: flags[change] }) })
     // Consul's agents report success only.
-    const pools = body.length === 0 ? [] : api.read<Pool[]>(body)
+    const pools = body.length === 0 ? [] : api.read<KeyringState[]>(body)
     for (const pool of pools) {
       const missed = Object.entries(pool.Messages ?? {})
       world.complain(`${nameOf(pool)}: ${pool.NumNodes - missed.length}/${pool.NumNodes} nodes`)
@@ -77,9 +70,9 @@ export const keyring = agentCommand({
   },
 })
 
-const nameOf = ({ WAN, Datacenter }: Pool): string => (WAN ? 'WAN' : `${Datacenter} (LAN)`)
+const nameOf = ({ WAN, Datacenter }: KeyringState): string => (WAN ? 'WAN' : `${Datacenter} (LAN)`)
 
-function describe(pool: Pool, keys: Pool['Keys']): string {
+function describe(pool: KeyringState, keys: KeyringState['Keys']): string {
   const lines = Object.entries(keys).map(([key, nodes]) => `  ${key} [${nodes}/${pool.NumNodes}]\n`)
   return `\n${nameOf(pool)}:\n${lines.toSorted().join('')}`
 }

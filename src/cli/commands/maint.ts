@@ -1,3 +1,4 @@
+import type { Check, Override } from '../../../sdk/src/index.ts'
 import { agentCommand } from '../command.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
@@ -74,27 +75,14 @@ export const maint = agentCommand({
 
 const noReason = 'An operator enabled maintenance mode, and gave no reason.'
 
-interface Check {
-  readonly CheckID: string
-  readonly Node: string
-  readonly ServiceID: string
-  readonly Notes: string
-}
-
-interface Drain {
-  readonly Node: string
-  readonly ServiceID: string
-  readonly Maintenance?: string
-}
-
 /**
  * The overrides that drain this agent's node, or its instances, or only `service`. The agent's own maintenance works without
  * servers and without the right to read the catalog, so a failure only leaves them out.
  */
-async function drainingOverrides(api: AgentApi, service: string | undefined): Promise<readonly Drain[]> {
+async function drainingOverrides(api: AgentApi, service: string | undefined): Promise<readonly Override[]> {
   try {
     const node = await nodeOf(api, service)
-    const all = await api.get<readonly Drain[]>('/v1/catalog/overrides', { node, stale: true })
+    const all = await api.get<readonly Override[]>('/v1/catalog/overrides', { node, stale: true })
     return all.filter(
       ({ ServiceID, Maintenance }) => Maintenance && (!service || [service, ''].includes(ServiceID)),
     )
@@ -116,10 +104,10 @@ async function nodeOf(api: AgentApi, service: string | undefined): Promise<strin
   )
 }
 
-const endCommand = ({ Node, ServiceID }: Drain): string =>
+const endCommand = ({ Node, ServiceID }: Override): string =>
   `proconsul maint -disable -node=${Node}${ServiceID ? ` -service=${ServiceID}` : ''}`
 
-function overrideBlock(drain: Drain): string {
+function overrideBlock(drain: Override): string {
   const { Node, ServiceID, Maintenance = '' } = drain
   const head = ServiceID ? `Service:\n  ID:     ${printable(ServiceID)}` : `Node:\n  Name:   ${Node}`
   return `${head}\n  Reason: ${printable(Maintenance)}\n  Set by an override; to end it, run: ${printable(endCommand(drain))}\n\n`

@@ -1,3 +1,4 @@
+import type { Member } from '../../../sdk/src/index.ts'
 import { compareText } from '../../base/order.ts'
 import { consulReleaseOf } from '../../base/version.ts'
 import { formatAddress } from '../../base/net/address.ts'
@@ -5,14 +6,6 @@ import { compilePattern, type Pattern } from '../../base/pattern.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
-
-interface Member {
-  readonly Name: string
-  readonly Addr: string
-  readonly Port: number
-  readonly Status: number
-  readonly Tags: Readonly<Record<string, string>>
-}
 
 const statuses = ['none', 'alive', 'leaving', 'left', 'failed']
 

@@ -1,3 +1,4 @@
+import type { NotificationStatus, NotificationTrial } from '../../../sdk/src/index.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
@@ -6,27 +7,7 @@ import { Refusal } from '../refusal.ts'
 
 const path = '/v1/operator/notifications'
 
-interface Watch {
-  readonly Name: string
-  readonly Format: string
-  readonly Receiver: string
-  readonly Announced: number
-  readonly Queued: number
-  readonly LastDelivery: string | null
-  readonly Error: string
-  readonly Blocked: string
-  /** A leader of release 0.4.0 lacks these. */
-  readonly Filter?: string
-  readonly Warnings?: readonly string[]
-  readonly LastSkipped?: string
-}
-
-interface Trial extends Pick<Watch, 'Name' | 'Receiver'> {
-  readonly Accepted: boolean
-  readonly Answer: string
-}
-
-function problemsOf({ Name, Error, Blocked, Warnings = [], LastSkipped }: Watch): string {
+function problemsOf({ Name, Error, Blocked, Warnings = [], LastSkipped }: NotificationStatus): string {
   const problems = [
     Error && `it cannot deliver: ${Error}`,
     Blocked && `it holds notifications back: ${Blocked}`,
@@ -44,7 +25,7 @@ export const notificationsList = agentCommand({
   trouble: 'Error listing the watches',
   async run({ args, api, world }) {
     if (args.length > 0) throw new Refusal(`Unexpected argument "${args[0]}"`)
-    const watches = await api.get<readonly Watch[]>(path)
+    const watches = await api.get<readonly NotificationStatus[]>(path)
     if (watches.length === 0) return world.print('The leader has no watch of the type health_changes\n')
     const rows = watches.map((each) => [
       each.Name,
@@ -76,13 +57,13 @@ export const notificationsTest = agentCommand({
   async run({ args, api, world }) {
     if (args.length > 1) throw new Refusal(`Expected at most one name of a watch, got ${args.length}`)
     const { body } = await api.send('POST', `${path}/test`, { query: { name: args[0] } })
-    const trials = api.read<readonly Trial[]>(body)
+    const trials = api.read<readonly NotificationTrial[]>(body)
     for (const { Name, Receiver, Accepted, Answer } of trials) {
       const outcome = Accepted ? `accepted by ${Receiver}` : 'not delivered'
       world.print(`${Name}: ${outcome}${Answer && `: ${printable(Answer)}`}\n`)
     }
     // A receiver that works is no proof that the watch will see a failure.
-    const watches = await api.get<readonly Watch[]>(path)
+    const watches = await api.get<readonly NotificationStatus[]>(path)
     const tried = watches.filter(({ Name }) => trials.some((trial) => trial.Name === Name))
     world.print(tried.map(problemsOf).join(''))
     return trials.every(({ Accepted }) => Accepted) ? 0 : 2

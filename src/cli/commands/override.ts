@@ -1,3 +1,4 @@
+import type { Override } from '../../../sdk/src/index.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
@@ -113,24 +114,6 @@ async function remove(api: AgentApi, flags: Flags): Promise<string> {
     if (api.read<boolean>(body)) isRemoved = true
   }
   return isRemoved ? 'Removed\n' : 'There was no such override\n'
-}
-
-interface Origin {
-  readonly AccessorID: string
-  readonly Description: string
-  readonly Reason: string
-  readonly SetAt: string
-  readonly ExpiresAt?: string
-}
-
-interface Override extends Target {
-  readonly ServiceName: string
-  readonly Maintenance?: string
-  readonly Weights?: { readonly Passing: number; readonly Warning: number }
-  readonly Tags?: readonly string[]
-  readonly Meta?: Readonly<Record<string, string>>
-  readonly Origins: Readonly<Record<string, Origin>>
-  readonly AbsentSince?: string
 }
 
 async function list(api: AgentApi, { node, id, name, 'with-tag': tag }: Flags): Promise<string> {

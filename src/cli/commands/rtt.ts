@@ -1,3 +1,4 @@
+import type { AgentSelf } from '../../../sdk/src/index.ts'
 import { roundTripMs } from '../../base/coordinate.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
@@ -16,10 +17,6 @@ interface NodeCoordinate {
 interface Datacenter {
   readonly Datacenter: string
   readonly Coordinates: readonly NodeCoordinate[]
-}
-
-interface Self {
-  readonly Config: { readonly NodeName: string; readonly Datacenter: string }
 }
 
 export const rtt = agentCommand({
@@ -68,6 +65,6 @@ async function serverCoordinates(api: AgentApi): Promise<Coordinates> {
 }
 
 async function ownName(api: AgentApi, inWan: boolean): Promise<string> {
-  const { Config } = await api.get<Self>('/v1/agent/self')
+  const { Config } = await api.get<AgentSelf>('/v1/agent/self')
   return inWan ? `${Config.NodeName}.${Config.Datacenter}` : Config.NodeName
 }

@@ -1,18 +1,10 @@
+import type { Silence } from '../../../sdk/src/index.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { Refusal } from '../refusal.ts'
 
 const path = '/v1/health/silence'
-
-interface Silence {
-  readonly Service: string
-  readonly Node: string
-  readonly Reason: string
-  readonly ExpiresAt: string
-  readonly AccessorID: string
-  readonly Description: string
-}
 
 export const notificationsSilence = agentCommand({
   purpose: 'Holds back new notifications about a service or a node; without a change, lists the silences.',

@@ -1,16 +1,10 @@
+import type { AgentService } from '../../../../sdk/src/index.ts'
 import type { AgentApi } from '../../agent-api.ts'
 import { Refusal } from '../../refusal.ts'
 
-interface Listed {
-  readonly ID: string
-  readonly Service: string
-  readonly Kind?: string
-  readonly Proxy?: { readonly DestinationServiceID?: string; readonly DestinationServiceName?: string }
-}
-
 /** Returns the ID of the one proxy that the agent has for this instance. */
 export async function sidecarFor(api: AgentApi, serviceId: string): Promise<string> {
-  const services = Object.values(await api.get<Record<string, Listed>>('/v1/agent/services'))
+  const services = Object.values(await api.get<Record<string, AgentService>>('/v1/agent/services'))
   const isInstance = (id = ''): boolean => id.toLowerCase() === serviceId.toLowerCase()
   const proxies = services.filter(
     ({ Kind, Proxy }) => Kind === 'connect-proxy' && isInstance(Proxy?.DestinationServiceID),
