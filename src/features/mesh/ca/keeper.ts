@@ -1,17 +1,14 @@
 /** The leader creates the authority, removes old roots, and in a secondary datacenter follows the primary one. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { InvariantViolation } from '../../../base/invariant.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { pause } from '../../../base/pause.ts'
 import type { Random } from '../../../base/random.ts'
-import type { Stop } from '../../../base/stop.ts'
 import { isObject } from '../../../config/values.ts'
 import { createFollow, decodeJson, exponentialBackoff } from '../../../follow/follow.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { apiRequest } from '../../../ports/request.ts'
-import { leaderMoved } from '../../../server/registry.ts'
-import { formatLevelTopic, metadataTopic } from '../../../state/index.ts'
+import type { LeaderTask } from '../../../server/leader/task-loop.ts'
+import { metadataTopic } from '../../../state/index.ts'
 import { tableTopic } from '../../../state/schema/table-topics.ts'
 import {
   activeRootOf,
@@ -42,7 +39,7 @@ export interface KeeperParts {
 const passMs = 60_000
 const retryDelayMs = exponentialBackoff({ min: 500, max: 15_000 })
 const answerMsMax = 30_000
-const topics = [formatLevelTopic, metadataTopic, ...tables.map(tableTopic)]
+const topics = [metadataTopic, ...tables.map(tableTopic)]
 
 export class Keeper {
   /** Why the last pass failed. Undefined on a server that does not lead. */
@@ -52,8 +49,6 @@ export class Keeper {
   #triedRootId: string | undefined
   readonly #parts: KeeperParts
   #primaryRoots: Roots | Error | undefined
-  /** Cancelled when there is a reason for another pass. */
-  #rest = new Cancellation()
 
   constructor(parts: KeeperParts) {
     this.#parts = parts
@@ -63,47 +58,29 @@ export class Keeper {
     return this.#parts.primaryDatacenter === this.#parts.registry.datacenter
   }
 
-  start(): Stop {
-    const leading = new Cancellation()
-    void this.#run(leading)
-    if (!this.#isPrimary) void this.#followPrimary(leading)
-    return () => {
-      leading.cancel()
-      this.#rest.cancel()
-      this.problem = this.#primaryRoots = this.rootProblem = this.#triedRootId = undefined
+  task(): LeaderTask {
+    return {
+      purpose: 'keep the authority of the mesh',
+      level: rootTable.level,
+      topics,
+      start: (wake) => {
+        const following = new Cancellation()
+        if (!this.#isPrimary) void this.#followPrimary(wake, following)
+        return () => {
+          following.cancel()
+          this.problem = this.#primaryRoots = this.rootProblem = this.#triedRootId = undefined
+        }
+      },
+      run: (leading) => this.#pass(leading).then(() => passMs),
+      report: (problem) => (this.problem = problem),
     }
-  }
-
-  async #run(leading: Cancellation): Promise<void> {
-    const { registry, clock } = this.#parts
-    // The election is announced by a listener of Raft, which must return before anything is written.
-    await Promise.resolve()
-    for (let failures = 0; !leading.cancelled;) {
-      const rest = (this.#rest = new Cancellation())
-      const unwatch = registry.state.watch(topics, () => rest.cancel())
-      const problem = await this.#pass(leading).then(
-        () => undefined,
-        (error: Error) => {
-          if (error instanceof InvariantViolation) throw error
-          return error
-        },
-      )
-      failures = problem ? failures + 1 : 0
-      this.#report(problem, leading)
-      await pause(clock, problem ? retryDelayMs(failures) : passMs, rest)
-      unwatch()
-    }
-  }
-
-  #report(error: Error | undefined, leading: Cancellation): void {
-    if (!leading.cancelled && !leaderMoved(error)) this.problem = error?.message
   }
 
   async #pass(leading: Cancellation): Promise<void> {
     const { registry, log } = this.#parts
     const { state } = registry
     const clusterId = state.metadata('cluster-id')
-    if (state.formatLevel < rootTable.level || clusterId === undefined) return
+    if (clusterId === undefined) return
     const [before, version] = [authorityIn(state), versionIn(state)]
     await this.#tryRoot(before, leading)
     const after = await this.#next(before, clusterId)
@@ -182,11 +159,11 @@ export class Keeper {
     return decodeJson(reply) as string
   }
 
-  async #followPrimary(cancellation: Cancellation): Promise<void> {
+  async #followPrimary(wake: () => void, cancellation: Cancellation): Promise<void> {
     const { registry, clock, random, primaryDatacenter } = this.#parts
     const take = (found: Roots | Error): void => {
       this.#primaryRoots = found
-      this.#rest.cancel()
+      wake()
     }
     const follow = createFollow({
       handler: (request) => registry.inDatacenter(primaryDatacenter, request),

@@ -67,5 +67,5 @@ export async function open({
     secondsUntil(signerOf(authorityIn(registry.state))?.certificate.validToDate.getTime()),
   )
   conditions.add(() => conditionsOf(authorityIn(registry.state), keeper, registry.nowMs()))
-  return { handlers: caHandlers(ca, metrics), whileLeader: () => keeper.start() }
+  return { handlers: caHandlers(ca, metrics), whileLeader: (repeat) => repeat(keeper.task()) }
 }

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { crossCertsMax } from '../../../../src/features/mesh/ca/authority.ts'
 import { tokens } from '../../../support/access-control.ts'
 import { handshake, verdictOf } from '../../../support/mesh-certificates.ts'
+import { repeatOn } from '../../../support/task-loop.ts'
 import { CaWorld, clusterId, hourMs } from './world.ts'
 
 const initial = { provider: 'consul', config: { leaf_cert_ttl: '1h', intermediate_cert_ttl: '10h' } }
@@ -84,7 +85,7 @@ test('its agents replace their leaves at once when the primary one has another t
   })
   secondary.registry.others.set('dc1', rebuilt.server)
   // The next leader asks the new cluster.
-  onTestFinished(secondary.keeper.start())
+  onTestFinished(repeatOn(secondary.registry.state, secondary.clock)(secondary.keeper.task()))
   await secondary.until(() => secondary.root?.id === rebuilt.root?.id)
   const startMs = secondary.nowMs()
   expect((await secondary.renewed(old, 1)).serviceUri).toContain('//rebuilt.consul/')

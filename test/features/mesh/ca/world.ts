@@ -24,6 +24,7 @@ import { LocalRegistry } from '../../../support/local-registry.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
 import type { Identity } from '../../../support/mesh-certificates.ts'
 import { classified, routes } from '../../../support/routes.ts'
+import { repeatOn } from '../../../support/task-loop.ts'
 
 export const clusterId = '11111111-2222-3333-4444-555555555555'
 export const hourMs = 3_600_000
@@ -94,7 +95,7 @@ export class CaWorld {
     )
     const bound = bindFeatureRoutes(agentRoutes, this.certificates, {} as AgentContext)
     this.agent = dispatcher(bound, { routes, log, access })
-    const stop = this.keeper.start()
+    const stop = repeatOn(registry.state, clock)(this.keeper.task())
     onTestFinished(() => {
       stop()
       this.certificates.stop()
