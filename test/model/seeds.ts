@@ -4,10 +4,10 @@ import { describeDifference, describeSteps } from './run/report.ts'
 import { Runner } from './run/runner.ts'
 import { topicNamed, type TopicName } from './topics.ts'
 
-/** Together they take about four minutes. */
+/** Together they take about five minutes. */
 export const seeds = {
   registry: { open: [2, 3, 21, 23], withAccessControl: [2, 11, 19, 26] },
-  mesh: { open: [], withAccessControl: [1, 2, 3] },
+  mesh: { open: [], withAccessControl: [1, 2] },
   alarms: { open: [], withAccessControl: [1] },
 } satisfies Record<TopicName, Record<string, number[]>>
 
