@@ -2,9 +2,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Condition } from '../../base/condition.ts'
-import { pause } from '../../base/pause.ts'
 import { runSteps } from '../../base/steps.ts'
-import { leaderMoved } from '../../server/registry.ts'
+import type { Repeat } from '../../server/leader/task-loop.ts'
 import { historyLimit, historyTimelines, limitKey } from '../history/tables.ts'
 import { deliver, receiverOf } from './deliver.ts'
 import { troublesOf, type Troubles } from './failures.ts'
@@ -55,12 +54,13 @@ export class Notifier {
   #failing: { readonly index: number; readonly troubles: Troubles } | undefined
   #removeOrphansAtMs = Infinity
 
-  constructor(watches: readonly HealthWatch[], parts: NotifierParts) {
+  constructor(watches: readonly HealthWatch[], parts: NotifierParts, repeat: Repeat) {
     this.#parts = parts
     this.#ledger = ledgerOf(parts.registry.state)
     this.#startedMs = parts.clock.nowMs()
     this.configure(watches)
-    void this.#run()
+    const run = (): Promise<number> => this.#pass().then(() => passMs)
+    this.#cancellation.onCancel(repeat({ purpose: 'queue notifications', run }))
   }
 
   /** An unchanged watch continues. A changed one starts anew with the records of its name. */
@@ -174,18 +174,6 @@ export class Notifier {
       return 'notifications begin when all servers run release 0.4.0 or newer; update them'
     if (state.table(historyLimit).rows().get(limitKey)?.bytesMax) return undefined
     return 'the cluster keeps no history of health; set limits.health_history_size above 0 on the servers'
-  }
-
-  async #run(): Promise<void> {
-    const { clock, log } = this.#parts
-    while (!this.#cancellation.cancelled) {
-      try {
-        await this.#pass()
-      } catch (error) {
-        if (!leaderMoved(error)) log.warn('could not queue notifications; retrying', { error: String(error) })
-      }
-      await pause(clock, passMs, this.#cancellation)
-    }
   }
 
   async #pass(): Promise<void> {

@@ -7,6 +7,7 @@ import { failure } from '../../base/failure.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { ApiReply } from '../../ports/request.ts'
+import type { Repeat } from '../../server/leader/task-loop.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { differences, publishWatches } from './agreement.ts'
 import type { Notifier, NotifierParts, WatchStatus } from './notifier.ts'
@@ -41,15 +42,16 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   const { registry, tools, conditions } = server
   let { watches } = settingsOf(server.config, notificationSettings)
   let pool: GossipPool | undefined
-  let isLeader = false
+  /** Only while this server leads. */
+  let repeat: Repeat | undefined
   let notifier: Notifier | undefined
   const announced = (): number => registry.state.table(announcedTable).rows().size
   const queued = (): number => registry.state.table(queueTable).rows().size
 
   async function startIfNeeded(): Promise<void> {
-    if (!isLeader || watches.length + announced() + queued() === 0) return
+    if (!repeat || watches.length + announced() + queued() === 0) return
     const { Notifier } = await import('./notifier.ts')
-    if (isLeader) notifier ??= new Notifier(watches, partsOf(server))
+    if (repeat) notifier ??= new Notifier(watches, partsOf(server), repeat)
   }
 
   tools.metrics.gauge('notifications.announced', () => notifier && announced())
@@ -62,13 +64,13 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
       publishWatches(pool, watches)
       return () => (pool = undefined)
     },
-    whileLeader() {
-      isLeader = true
+    whileLeader(ofLeader) {
+      repeat = ofLeader
       void startIfNeeded()
-      const stopExpiry = expireSilences({ registry, ...tools })
+      const stopExpiry = repeat(expireSilences(registry))
       return () => {
         stopExpiry()
-        isLeader = false
+        repeat = undefined
         notifier?.stop()
         notifier = undefined
       }

@@ -1,10 +1,10 @@
 /** The endpoints of silences, and their end. */
 import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
 import { expireSilences } from '../../../src/features/notifications/silences/expiry.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { repeatOn } from '../../support/task-loop.ts'
 
 const put = 'PUT /v1/health/silence'
 const list = 'GET /v1/health/silences'
@@ -68,13 +68,13 @@ test('the leader removes a silence at its end, and then runs no timer', async ()
     write: registry.write.bind(registry),
     nowMs: () => registry.nowMs() + clock.nowMs(),
   }
-  onTestFinished(expireSilences({ registry: leader, clock, log: silentLogger }))
+  onTestFinished(repeatOn(registry.state, clock)(expireSilences(leader)))
   await ask(put, { ...shop, TTL: '3s' })
   const counts: number[] = []
-  for (let second = 0; second < 4; second++) {
+  for (let second = 0; second < 5; second++) {
     clock.advance(1_000)
     await setImmediate()
     counts.push(((await ask(list)).json as unknown[]).length)
   }
-  expect([counts, clock.pending]).toEqual([[1, 1, 0, 0], 0])
+  expect([counts, clock.pending]).toEqual([[1, 1, 0, 0, 0], 0])
 })

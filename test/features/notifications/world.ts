@@ -12,6 +12,7 @@ import type { Authorizer } from '../../../src/ports/access.ts'
 import type { CheckStatus, Command } from '../../../src/state/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { newStore } from '../../support/new-store.ts'
+import { repeatOn } from '../../support/task-loop.ts'
 import { check, limitTo } from '../history/world.ts'
 
 export const atLevel = (level: number): Command[] => [{ type: 'raise-format-level', level }, limitTo(50_000)]
@@ -60,27 +61,31 @@ export class World {
       this.losesNextResult = false
       throw new Error('timeout')
     }
-    return new Notifier(watches, {
-      registry: {
-        state: this.state,
-        datacenter: 'dc1',
-        nowMs: this.nowMs,
-        newId: () => `id-${++this.#ids}`,
-        write,
+    return new Notifier(
+      watches,
+      {
+        registry: {
+          state: this.state,
+          datacenter: 'dc1',
+          nowMs: this.nowMs,
+          newId: () => `id-${++this.#ids}`,
+          write,
+        },
+        clock: this.clock,
+        log: silentLogger,
+        metrics: silentMetrics,
+        authorizerOf: () => this.authorizerOf(),
+        deliver: async (_watch, message, { isShort }) => {
+          this.attempts.push(message)
+          if (this.isReceiverDown) throw new Error('connection refused')
+          const error = this.answer(message, isShort)
+          if (error) throw error
+          this.#delivered.push(message)
+          return 'ok'
+        },
       },
-      clock: this.clock,
-      log: silentLogger,
-      metrics: silentMetrics,
-      authorizerOf: () => this.authorizerOf(),
-      deliver: async (_watch, message, { isShort }) => {
-        this.attempts.push(message)
-        if (this.isReceiverDown) throw new Error('connection refused')
-        const error = this.answer(message, isShort)
-        if (error) throw error
-        this.#delivered.push(message)
-        return 'ok'
-      },
-    })
+      repeatOn(this.state, this.clock),
+    )
   }
 
   elect(watches = [watchOf()]): void {

@@ -1,50 +1,30 @@
 /** The leader removes the silences that have ended. */
-import type { Stop } from '../../../base/stop.ts'
 import type { Registry } from '../../../ports/registry.ts'
-import type { Tools } from '../../../ports/tools.ts'
+import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { changeTable } from '../../../state/schema/change-table.ts'
 import { silenceKey, silenceTable } from './table.ts'
 
-export interface ExpiryParts extends Pick<Tools, 'clock' | 'log'> {
-  readonly registry: Pick<Registry, 'state' | 'write' | 'nowMs'>
-}
-
-const lookEveryMs = 1_000
+/** The wall clock may jump, so a long wait is not trusted. */
+const lookEveryMs = 60_000
 const changesMax = 500
 
 /** Runs no timer while there is no silence. */
-export function expireSilences({ registry, clock, log }: ExpiryParts): Stop {
+export function expireSilences(registry: Pick<Registry, 'state' | 'write' | 'nowMs'>): LeaderTask {
   const all = registry.state.table(silenceTable).all()
-  let isStopped = false
-  let stopWaiting: Stop = () => {}
-
-  async function removeEnded(): Promise<void> {
-    const nowMs = registry.nowMs()
-    const ended = all.run().value.filter(({ expiresAt = 0 }) => expiresAt <= nowMs)
-    // With `cas`, a silence that was renewed in between stays.
-    const changes = ended
-      .slice(0, changesMax)
-      .map((row) => ({ delete: silenceKey(row), cas: row.modifyIndex }))
-    if (changes.length > 0) await registry.write(changeTable(silenceTable, changes))
-  }
-
-  function runLater(): void {
-    stopWaiting()
-    stopWaiting = clock.after(lookEveryMs, () => void run())
-  }
-
-  async function run(): Promise<void> {
-    await removeEnded().catch((error: unknown) =>
-      log.debug('could not remove silences that have ended; retrying', { error: String(error) }),
-    )
-    if (isStopped) return
-    if (all.run().value.length > 0) runLater()
-    else stopWaiting = registry.state.watch(all.topics, runLater)
-  }
-
-  void run()
-  return () => {
-    isStopped = true
-    stopWaiting()
+  return {
+    purpose: 'remove silences that have ended',
+    topics: all.topics,
+    pauseMs: 500,
+    async run() {
+      const nowMs = registry.nowMs()
+      const ended = all.run().value.filter(({ expiresAt = 0 }) => expiresAt <= nowMs)
+      // With `cas`, a silence that was renewed in between stays.
+      const changes = ended
+        .slice(0, changesMax)
+        .map((row) => ({ delete: silenceKey(row), cas: row.modifyIndex }))
+      if (changes.length > 0) await registry.write(changeTable(silenceTable, changes))
+      const waitsMs = all.run().value.map(({ expiresAt = 0 }) => expiresAt - registry.nowMs())
+      return waitsMs.length === 0 ? Infinity : waitsMs.reduce((a, b) => Math.min(a, b), lookEveryMs)
+    },
   }
 }
