@@ -15,7 +15,7 @@ import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
 import { startDns } from './dns/index.ts'
 import type { DnsObserver } from './dns/responder.ts'
-import type { FeatureOnAgent } from './features/feature.ts'
+import type { FeatureOnAgent, XdsObserver } from './features/feature.ts'
 import { features } from './features/features.ts'
 import { openAuditFiles } from './log/audit-files.ts'
 import type { AgentTokens } from './ports/agent-tokens.ts'
@@ -37,6 +37,7 @@ interface ApiParts {
   readonly host: Host
   readonly used: readonly FeatureOnAgent[]
   readonly dnsObserver: DnsObserver | undefined
+  readonly xdsObserver: XdsObserver | undefined
 }
 
 export interface RunningApis {
@@ -83,7 +84,8 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
     return certificate === undefined ? undefined : { certificate, key }
   }
   const api = routes.classified(entrances.watches)
-  const serving = { api, tokens, callers: role.control?.callers, issuedCertificate }
+  const { xdsObserver } = parts
+  const serving = { api, tokens, callers: role.control?.callers, issuedCertificate, xdsObserver }
   for (const feature of parts.used) if (feature.serve) shutdown.push(await feature.serve(serving))
   return {
     reconfigure(next) {

@@ -2,7 +2,7 @@
 import type { DnsObserver } from './dns/responder.ts'
 import type { AgentAccess } from './features/acl/on-agent.ts'
 import { openConsumers } from './features/consumers/on-agent.ts'
-import { openFeatures, type AgentBasics, type FeatureOnAgent } from './features/feature.ts'
+import { openFeatures, type AgentBasics, type FeatureOnAgent, type XdsObserver } from './features/feature.ts'
 import { features } from './features/features.ts'
 import { openXds } from './features/mesh/xds/feature.ts'
 import type { AgentSelf } from './ports/self.ts'
@@ -13,6 +13,7 @@ export interface AgentFeatures extends Required<Pick<AgentSelf, 'selfFields'>> {
   /** Undefined if access control is disabled. */
   readonly access: AgentAccess | undefined
   readonly dnsObserver: DnsObserver | undefined
+  readonly xdsObserver: XdsObserver | undefined
 }
 
 export async function openAgentFeatures(basics: AgentBasics): Promise<AgentFeatures> {
@@ -21,5 +22,11 @@ export async function openAgentFeatures(basics: AgentBasics): Promise<AgentFeatu
   const consumers = openConsumers(basics)
   const xds = openXds(basics)
   const used = [...(access ? [access] : []), consumers, ...(await openFeatures(features, basics)), xds]
-  return { used, access, dnsObserver: consumers.dnsObserver, selfFields: xds.selfFields }
+  return {
+    used,
+    access,
+    dnsObserver: consumers.dnsObserver,
+    xdsObserver: consumers.xdsObserver,
+    selfFields: xds.selfFields,
+  }
 }

@@ -54,7 +54,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const { certificates, keyrings, servers } = network
   const routes = new RouteTable(features.flatMap((feature) => feature.routes ?? []))
   const opened = await openAgentFeatures({ config, tools, conditions: resources.conditions })
-  const { access, dnsObserver, selfFields } = opened
+  const { access, dnsObserver, xdsObserver, selfFields } = opened
   const tokens = access?.tokens
 
   const role = await openRole(
@@ -81,7 +81,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const parts = { config, nodeId, tools, pools, local, server, used }
   const self = describeSelf({ ...parts, current, certificates, resources, selfFields, leave, reload })
   const apis = await startApis(
-    { ...parts, limits, network, routes, role, tokens, self, host, dnsObserver },
+    { ...parts, limits, network, routes, role, tokens, self, host, dnsObserver, xdsObserver },
     shutdown,
   )
 

@@ -73,6 +73,18 @@ export interface FeatureOnAgent {
   readonly reconfigure?: ((config: AgentConfig) => void) | undefined
 }
 
+/** A client of xDS follows a service or a prepared query. */
+export interface XdsRead {
+  readonly kind: 'service' | 'query'
+  readonly name: string
+  /** The service that the client acts for. It and the address are empty if they are unknown. */
+  readonly caller: string
+  readonly address: string
+  readonly secret: string
+}
+
+export type XdsObserver = (read: XdsRead) => Stop
+
 export interface AgentPorts {
   readonly local: LocalServices
   /** The agents of this datacenter. */
@@ -87,6 +99,8 @@ export interface AgentPorts {
 export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
   /** The whole API of this agent, as its watches see it. Requests without a token get the default one. */
   readonly api: ApiHandler
+  /** Undefined if the agent records no consumers. */
+  readonly xdsObserver?: XdsObserver | undefined
   /** The certificate of `auto_encrypt`, once a server has issued it. */
   issuedCertificate(): Pick<TlsSettings, 'certificate' | 'key'> | undefined
 }

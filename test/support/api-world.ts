@@ -5,6 +5,7 @@ import { bindFeatureRoutes, type Handlers } from '../../src/api/routing/route.ts
 import { failure } from '../../src/base/failure.ts'
 import * as consumerHandlers from '../../src/features/consumers/handlers.ts'
 import { Inbox } from '../../src/features/consumers/inbox.ts'
+import { RecentReaders } from '../../src/features/consumers/recent-readers.ts'
 import { consumerRoutes } from '../../src/features/consumers/routes.ts'
 import { createRegistryApi } from '../../src/api/index.ts'
 import type { AclSettings } from '../../src/ports/acl.ts'
@@ -73,7 +74,13 @@ function consumersWithoutPool(clock: ManualClock): Handlers<RegistryContext> {
   const cluster = (): never => {
     throw failure('link.busy', { reason: 'this server is still starting' })
   }
-  const parts = { inbox: new Inbox(clock), recorder: undefined, cluster, authorizerOf: () => undefined }
+  const parts = {
+    inbox: new Inbox(clock),
+    recent: new RecentReaders(clock),
+    recorder: undefined,
+    cluster,
+    authorizerOf: () => undefined,
+  }
   return (core) => bindFeatureRoutes(consumerRoutes, consumerHandlers, { ...core, ...parts })
 }
 

@@ -6,7 +6,9 @@ export interface Consumer {
   /** Its token. Empty without access control. */
   readonly AccessorID: string
   /** `agent` stands for some program behind an agent that does not report its readers. */
-  readonly Via: 'http' | 'stream' | 'dns' | 'watch' | 'agent'
+  readonly Via: 'http' | 'stream' | 'dns' | 'watch' | 'xds' | 'agent'
+  /** The service that a proxy or a gRPC library acts for. Only with `xds`. */
+  readonly Caller?: string
   readonly LastSeen: string
   /** It has a blocking query or a stream open. */
   readonly Watching: boolean

@@ -41,6 +41,7 @@ export const catalogConsumers = agentCommand({
 
 const cells: Readonly<Record<string, (consumer: Consumer) => string | undefined>> = {
   Service: ({ Service }) => Service,
+  Caller: ({ Caller }) => Caller,
   Node: ({ Node }) => Node,
   Address: ({ Address }) => Address,
   Via: ({ Via }) => Via,

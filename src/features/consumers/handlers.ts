@@ -7,24 +7,30 @@ import { emptyReply, jsonReply } from '../../api/replies.ts'
 import { tokenHeaders } from '../../api/rights.ts'
 import { nameOf } from '../../api/v1/catalog.ts'
 import { requireKey } from '../../api/v1/kv.ts'
-import { failure } from '../../base/failure.ts'
+import { failure, RegistryError } from '../../base/failure.ts'
 import { foldCase } from '../../state/topics.ts'
 import { isUuid } from '../../base/rules/uuid.ts'
-import { forEachInSteps } from '../../base/steps.ts'
+import { forEachInSteps, runSteps } from '../../base/steps.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import { apiRequest, type ApiReply } from '../../ports/request.ts'
+import type { DefaultPolicy } from '../mesh/intentions/intention.ts'
+import { graphOf } from './graph/graph.ts'
 import type { Inbox } from './inbox.ts'
 import { absentDetails, consumerFields, describer, merge, type Consumer, type View } from './listing.ts'
 import { decodeReport, isTopic, nameLengthMax, type Row, type Subject } from './protocol.ts'
+import type { Collection, RecentReaders } from './recent-readers.ts'
 import type { Recorder } from './recorder.ts'
 import { recordsReaders, type Rounds } from './rounds.ts'
 import { reportsPath } from './routes.ts'
 
 export interface ConsumersContext extends RegistryContext {
   readonly inbox: Inbox
+  readonly recent: RecentReaders
   readonly authorizerOf: View['authorizerOf']
   /** Has the agents that cannot report their readers. Undefined if this server records nothing. */
   readonly recorder: Recorder | undefined
+  /** Undefined if the default of access control holds for intentions too. */
+  readonly intentionPolicy?: DefaultPolicy | undefined
   /** Throws `link.busy` until the gossip pool is open. */
   readonly cluster: () => { readonly pool: GossipPool; readonly rounds: Rounds }
 }
@@ -44,6 +50,8 @@ interface Wanted {
 }
 
 const consumersMax = 10_000
+/** A page asks for the graph of 200,000 instances only every 20 s. */
+const instancesPerPollMs = 10
 /** How long a list waits for the other servers. */
 const serversMs = 2_000
 
@@ -60,8 +68,56 @@ export function listOfMissing(context: ConsumersContext, call: Call): Promise<Ap
   return list(context, call, { topic: 'missing', name: '' })
 }
 
+/** Who calls whom. */
+export async function readGraph(context: ConsumersContext, call: Call): Promise<ApiReply> {
+  const { registry, intentionPolicy = context.defaultPolicy } = context
+  const { query, rights } = call
+  checkOptions(context, call)
+  const readers = await readersOfAll(context, call)
+  await registry.readBarrier(readOptions(call, context).mode)
+  await rights.renew()
+  const { state, datacenter } = registry
+  const { graph, hasHidden, instances } = await runSteps(
+    graphOf({
+      state,
+      datacenter,
+      rights,
+      intentionPolicy,
+      readers: readers.consumers,
+      around: query.first('service'),
+    }),
+  )
+  return jsonReply(graph, 200, {
+    ...readers.headers,
+    'X-Proconsul-Poll-Ms': String(Math.ceil(instances / instancesPerPollMs)),
+    ...((hasHidden || readers.hasHidden) && rights.omissionHeader),
+  })
+}
+
+/** While this server cannot ask the agents, the graph still has the mesh. */
+async function readersOfAll(context: ConsumersContext, call: Call): Promise<Collection> {
+  if (call.query.has('filter'))
+    throw failure('api.bad-request', { reason: 'the graph takes no filter; use ?service=NAME' })
+  const rights = call.rights.authorizer?.id ?? ''
+  const known = context.recent.get(rights)
+  if (known) return known
+  try {
+    const collection = await collect(context, call, { topic: 'services', name: '' })
+    if (rights === (call.rights.authorizer?.id ?? '')) context.recent.set(rights, collection)
+    return collection
+  } catch (error) {
+    if (!(error instanceof RegistryError && error.code === 'link.busy')) throw error
+    return { consumers: [], headers: { 'X-Proconsul-Incomplete': 'true' }, hasHidden: false }
+  }
+}
+
 async function list(context: ConsumersContext, call: Call, asked: Subject): Promise<ApiReply> {
   checkOptions(context, call)
+  const { consumers, headers, hasHidden } = await collect(context, call, asked)
+  return jsonReply(consumers, 200, { ...headers, ...(hasHidden && call.rights.omissionHeader) })
+}
+
+async function collect(context: ConsumersContext, call: Call, asked: Subject): Promise<Collection> {
   // An invalid filter must fail before all agents are asked.
   filterOf(call.query, consumerFields)
   const { pool, rounds } = context.cluster()
@@ -77,11 +133,15 @@ async function list(context: ConsumersContext, call: Call, asked: Subject): Prom
   const consumers = merge(parts.flatMap((part) => part.consumers))
   const isWhole = unreached === 0 && !round.isPartial && parts.every(({ isComplete }) => isComplete)
   const fits = consumers.length <= consumersMax && asked.name.length <= nameLengthMax
-  return jsonReply(consumers.slice(0, consumersMax), 200, {
+  const headers = {
     'X-Proconsul-Incomplete': String(!(isWhole && fits)),
     'X-Proconsul-Agents-Unreached': String(unreached),
-    ...(parts.some(({ hasHidden }) => hasHidden) && call.rights.omissionHeader),
-  })
+  }
+  return {
+    consumers: consumers.slice(0, consumersMax),
+    headers,
+    hasHidden: parts.some((part) => part.hasHidden),
+  }
 }
 
 async function otherParts(
@@ -107,8 +167,10 @@ const normalized = ({ topic, name }: Subject): Subject => ({
 export async function readPart(context: ConsumersContext, call: Call): Promise<ApiReply> {
   const [topic = '', name = ''] = [call.query.first('topic'), call.query.first('name')]
   if (!isTopic(topic))
-    throw failure('api.bad-request', { reason: `invalid topic "${topic}": use service, key or missing` })
-  if (topic !== 'missing') call.rights.require(topic, 'read', name)
+    throw failure('api.bad-request', {
+      reason: `invalid topic "${topic}": use service, services, key or missing`,
+    })
+  if (topic === 'service' || topic === 'key') call.rights.require(topic, 'read', name)
   return jsonReply(await partOf(context, call, { id: call.rest, asked: { topic, name } }))
 }
 

@@ -6,12 +6,15 @@ import type { Report } from './protocol.ts'
 
 const keptMs = 10_000
 const rowsMax = 100_000
+/** So that the readers of all services leave room for other questions. */
+const rowsOfRoundMax = rowsMax / 2
 const roundsMax = 1_024
 
 interface Round {
   /** By node, so that a repeated report counts once. */
   readonly reports: Map<string, Report>
   readonly cancelTimer: Stop
+  rows: number
 }
 
 export class Inbox {
@@ -27,15 +30,19 @@ export class Inbox {
   add(id: string, report: Report): void {
     const known = this.#rounds.get(id)
     if (report.rows.length === 0 || known?.reports.has(report.node)) return
-    if (this.#rows + report.rows.length > rowsMax || (!known && this.#rounds.size >= roundsMax))
+    const { length } = report.rows
+    const fits = this.#rows + length <= rowsMax && (known?.rows ?? 0) + length <= rowsOfRoundMax
+    if (!fits || (!known && this.#rounds.size >= roundsMax))
       throw failure('link.busy', { reason: `${this.#rows} reported consumers are already waiting` })
     const round = known ?? {
       reports: new Map(),
+      rows: 0,
       cancelTimer: this.#clock.after(keptMs, () => this.#drop(id)),
     }
     round.reports.set(report.node, report)
     this.#rounds.set(id, round)
-    this.#rows += report.rows.length
+    round.rows += length
+    this.#rows += length
   }
 
   reportsOf(id: string): readonly Report[] {
@@ -47,7 +54,7 @@ export class Inbox {
   }
 
   #drop(id: string): void {
-    for (const { rows } of this.reportsOf(id)) this.#rows -= rows.length
+    this.#rows -= this.#rounds.get(id)?.rows ?? 0
     this.#rounds.get(id)?.cancelTimer()
     this.#rounds.delete(id)
   }

@@ -12,13 +12,14 @@ export interface Consumer extends Details {
   readonly Node: string
   readonly Address: string
   readonly AccessorID: string
-  readonly Via: Via
+  readonly Via: Via | 'xds'
   readonly LastSeen: string
   readonly Watching: boolean
 }
 
 interface Details {
   readonly Service?: string
+  readonly Caller?: string
   readonly Query?: string
   readonly Prefix?: string
   readonly Index?: number
@@ -35,6 +36,7 @@ export const consumerFields: Fields = {
   LastSeen: text,
   Watching: flag,
   Service: text,
+  Caller: text,
   Query: text,
   Prefix: text,
   Index: { kind: 'number' },
@@ -44,6 +46,7 @@ export const consumerFields: Fields = {
 /** Filters need a value for each field. */
 export const absentDetails: Required<Details> = {
   Service: '',
+  Caller: '',
   Query: '',
   Prefix: '',
   Index: 0,
@@ -69,9 +72,11 @@ export function describer(view: View): (node: string, row: Row) => Consumer | 'h
     if (!details) return undefined
     if (!(node === '' ? seesAllNodes : rights.allows('node', 'read', node))) return 'hidden'
     if (details.Service !== undefined && !rights.allows('service', 'read', details.Service)) return 'hidden'
-    const { address: Address, accessorId: AccessorID, via: Via, isWatching: Watching } = row
+    const { address: Address, accessorId: AccessorID, isWatching: Watching, xdsCaller: Caller } = row
+    const Via = Caller === undefined ? row.via : 'xds'
+    const caller = Caller && rights.allows('service', 'read', Caller) ? { Caller } : {}
     const LastSeen = new Date(wallNowMs - row.ageMs).toISOString()
-    return { Node: node, Address, AccessorID, Via, LastSeen, Watching, ...details }
+    return { Node: node, Address, AccessorID, Via, LastSeen, Watching, ...caller, ...details }
   }
 }
 
@@ -100,7 +105,9 @@ function serviceDetails(view: View): (row: Row) => Details | undefined {
     if (!target) return undefined
     const { Service, ...rest } = target
     if (subject.topic === 'service') return foldCase(Service) === subject.name ? rest : undefined
-    return state.instances(Service).run().value.length === 0 ? target : undefined
+    return subject.topic === 'services' || state.instances(Service).run().value.length === 0
+      ? target
+      : undefined
   }
   return (row) => {
     const key = `${row.kind} ${row.name}`
@@ -122,8 +129,8 @@ function targetOf(asked: string, { state, rights }: View): { Service: string; Qu
 export function merge(consumers: readonly Consumer[]): readonly Consumer[] {
   const byReader = new Map<string, Consumer>()
   for (const each of consumers) {
-    const { Node, Address, AccessorID, Via, Service, Query, Prefix } = each
-    const key = JSON.stringify([Node, Address, AccessorID, Via, Service, Query, Prefix])
+    const { Node, Address, AccessorID, Via, Service, Caller, Query, Prefix } = each
+    const key = JSON.stringify([Node, Address, AccessorID, Via, Service, Caller, Query, Prefix])
     const other = byReader.get(key)
     if (!other || replaces(each, other)) byReader.set(key, each)
   }

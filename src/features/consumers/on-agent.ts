@@ -2,7 +2,7 @@
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { DnsObserver } from '../../dns/responder.ts'
 import { apiRequest, type ApiHandler } from '../../ports/request.ts'
-import type { AgentBasics, AgentPorts, FeatureOnAgent } from '../feature.ts'
+import type { AgentBasics, AgentPorts, FeatureOnAgent, XdsObserver } from '../feature.ts'
 import { decodeQuestion, gossipQueryName, reportRowsMax, type Outcome, type Report } from './protocol.ts'
 import type { Read } from './reader-table.ts'
 import { Recorder } from './recorder.ts'
@@ -16,6 +16,7 @@ const answer = (outcome: Outcome): Buffer => Buffer.from(outcome)
 
 export interface AgentConsumers extends FeatureOnAgent {
   readonly dnsObserver?: DnsObserver
+  readonly xdsObserver?: XdsObserver
 }
 
 export function openConsumers({ config, tools: { clock, log } }: AgentBasics): AgentConsumers {
@@ -51,6 +52,7 @@ export function openConsumers({ config, tools: { clock, log } }: AgentBasics): A
   return {
     fromPrograms: (next) => (request) => recorder.observe(request, next),
     dnsObserver: recorder.observeDns,
+    xdsObserver: (read) => recorder.observeXds(read),
     start(given) {
       ports = given
       return given.pool.onQuery(gossipQueryName, ({ payload }) => report(payload, given.catalog).then(answer))

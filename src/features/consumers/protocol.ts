@@ -4,7 +4,8 @@ import { jsonExcess } from '../../base/syntax/json-limits.ts'
 
 const kinds = ['service', 'query', 'key', 'prefix'] as const
 const vias = ['http', 'stream', 'dns', 'watch', 'agent'] as const
-const topics = ['service', 'key', 'missing'] as const
+/** `services` stands for all of them. */
+const topics = ['service', 'key', 'missing', 'services'] as const
 
 export type Kind = (typeof kinds)[number]
 export type Via = (typeof vias)[number]
@@ -25,6 +26,8 @@ export interface Row {
   readonly ageMs: number
   readonly isWatching: boolean
   readonly index: number
+  /** Only for a client of xDS: the service that it acts for, or empty. `via` is `watch`, which servers of 0.4 accept. */
+  readonly xdsCaller?: string | undefined
 }
 
 export interface Report {
@@ -63,7 +66,7 @@ export function mayConcern(
 ): boolean {
   const isOfKeys = kind === 'key' || kind === 'prefix'
   if (isOfKeys !== (topic === 'key')) return false
-  if (kind === 'query') return true
+  if (kind === 'query' || topic === 'services') return true
   if (topic === 'missing') return isEmpty
   if (asked.length >= askedLengthMax && name.startsWith(asked)) return true
   return kind === 'prefix' ? asked.startsWith(name) : asked === name
@@ -99,10 +102,22 @@ function isRow(value: unknown): value is Row {
     [row.name, row.address, row.accessorId].every(isText) &&
     isCount(row.ageMs, 2 ** 32) &&
     isCount(row.index, Number.MAX_SAFE_INTEGER) &&
-    typeof row.isWatching === 'boolean'
+    typeof row.isWatching === 'boolean' &&
+    isText(row.xdsCaller ?? '')
   )
 }
 
-function withoutOtherFields({ kind, name, via, address, accessorId, ageMs, isWatching, index }: Row): Row {
-  return { kind, name, via, address, accessorId, ageMs, isWatching, index }
+function withoutOtherFields(row: Row): Row {
+  const { kind, name, via, address, accessorId, ageMs, isWatching, index, xdsCaller } = row
+  return {
+    kind,
+    name,
+    via,
+    address,
+    accessorId,
+    ageMs,
+    isWatching,
+    index,
+    ...(isText(xdsCaller) && { xdsCaller }),
+  }
 }

@@ -9,6 +9,8 @@ export interface Read {
   readonly address: string
   /** It only tells readers apart, and never leaves the agent. */
   readonly secret: string
+  /** See `Row`. */
+  readonly xdsCaller?: string | undefined
 }
 
 export interface Reader extends Read {
@@ -98,13 +100,14 @@ export class ReaderTable {
   }
 }
 
-export function newReader({ kind, name, via, address, secret }: Read, nowMs: number): Reader {
+export function newReader({ kind, name, via, address, secret, xdsCaller }: Read, nowMs: number): Reader {
   return {
     kind,
     name,
     via,
     address,
     secret,
+    xdsCaller,
     firstMs: nowMs,
     lastMs: nowMs,
     index: 0,
@@ -122,8 +125,11 @@ function givesWay(resident: Reader, candidate: Reader, nowMs: number): boolean {
 }
 
 /** DNS has no time to build a text, and all its readers have the same token. */
-function keyOf({ via, address, secret }: Read): string {
-  return via === 'dns' ? address : `${via} ${address} ${secret}`
+function keyOf({ via, address, secret, xdsCaller }: Read): string {
+  if (via === 'dns') return address
+  return xdsCaller === undefined
+    ? `${via} ${address} ${secret}`
+    : JSON.stringify([address, secret, xdsCaller])
 }
 
 /** A slice of a long URL would keep all of it in memory. */

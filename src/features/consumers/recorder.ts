@@ -1,10 +1,13 @@
 /** Records the reads that pass an agent, and selects those that a request asks about. */
 import type { Clock } from '../../base/clock.ts'
+import type { Stop } from '../../base/stop.ts'
 import type { DnsObserver } from '../../dns/responder.ts'
 import { peerAddress, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
+import { foldCase } from '../../state/topics.ts'
+import type { XdsRead } from '../feature.ts'
 import { knownIndex, parseRead } from './parse-read.ts'
-import { mayConcern, type Row, type Subject } from './protocol.ts'
+import { mayConcern, nameLengthMax, type Row, type Subject } from './protocol.ts'
 import { newReader, ReaderTable, type Read, type Reader } from './reader-table.ts'
 
 interface RecorderParts {
@@ -38,6 +41,22 @@ export class Recorder {
     this.#table.note({ kind, name, via: 'dns', address, secret: '' }, nowMs).isEmpty = !isFound
   }
 
+  /** The read counts as an open watch until it is stopped. */
+  observeXds({ kind, name: given, address, secret, caller: xdsCaller }: XdsRead): Stop {
+    if ([given, secret, xdsCaller].some(({ length }) => length > nameLengthMax)) return () => {}
+    const name = kind === 'service' ? foldCase(given) : given
+    const read: Read = { kind, name, via: 'watch', address, secret, xdsCaller }
+    const watcher = newReader(read, this.#parts.clock.nowMs())
+    // Servers know whether the service has instances.
+    watcher.isEmpty = true
+    this.#open.add(watcher)
+    void this.#resolve(watcher)
+    return () => {
+      if (!this.#open.delete(watcher)) return
+      this.#note(read, 0, true)
+    }
+  }
+
   /** Passes the request on, and records it unless it fails. */
   observe(request: ClassifiedRequest, next: ClassifiedHandler): Promise<ApiReply> {
     const read = parseRead(request, this.#parts.datacenter)
@@ -57,7 +76,7 @@ export class Recorder {
     const past = this.#table.recent(nowMs).filter((reader) => mayConcern(subject, reader))
     const all = [...open, ...past.sort((a, b) => b.lastMs - a.lastMs)]
     const rows = all.slice(0, rowsMax).map(async (reader, at): Promise<Row> => {
-      const { kind, name, via, index, lastMs } = reader
+      const { kind, name, via, index, lastMs, xdsCaller } = reader
       const isWatching = at < open.length
       const address = peerAddress(reader.address, { hasPort: false })
       const accessorId = await this.#resolve(reader)
@@ -70,6 +89,7 @@ export class Recorder {
         index,
         isWatching,
         ageMs: isWatching ? 0 : nowMs - lastMs,
+        ...(xdsCaller !== undefined && { xdsCaller }),
       }
     })
     return { rows: await Promise.all(rows), isComplete: all.length <= rowsMax && !this.#table.hasLost(nowMs) }

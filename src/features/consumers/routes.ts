@@ -20,6 +20,15 @@ export const consumerRoutes: readonly FeatureRoute<ConsumersApi, handlers.Consum
       exposes: ['/v1/kv/*'],
     }),
     get('/v1/catalog/missing-services', (api) => api.listOfMissing, { exposes: ['/v1/catalog/services'] }),
+    get('/v1/internal/ui/graph', (api) => api.readGraph, {
+      exposes: [
+        '/v1/catalog/services',
+        '/v1/catalog/service/',
+        '/v1/health/service/',
+        '/v1/config/',
+        '/v1/connect/intentions',
+      ],
+    }),
     get(reportsPath, (api) => api.readPart, { exposes: ['/v1/catalog/service/', '/v1/kv/'] }),
     put(reportsPath, (api) => api.takeReport, {
       answeredBy: 'any-server',

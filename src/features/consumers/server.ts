@@ -5,9 +5,11 @@ import { settingsOf } from '../../config/feature-settings.ts'
 import { forwardedHeader, routedHeader, type ClassifiedRequest, type Layer } from '../../ports/route.ts'
 import type { Callers } from '../../ports/access.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
+import { ownDefaultPolicy } from '../mesh/intentions/settings.ts'
 import * as handlers from './handlers.ts'
 import { Inbox } from './inbox.ts'
 import type { Read } from './reader-table.ts'
+import { RecentReaders } from './recent-readers.ts'
 import { Recorder } from './recorder.ts'
 import { Rounds } from './rounds.ts'
 import { consumerRoutes } from './routes.ts'
@@ -28,19 +30,31 @@ export function openServerConsumers(
     (await callers?.of(secret))?.accessorId ?? ''
   const { datacenter } = config
   const recorder = readersMax > 0 ? new Recorder({ clock, datacenter, readersMax, accessorOf }) : undefined
-  const inbox = new Inbox(clock)
+  const [inbox, recent] = [new Inbox(clock), new RecentReaders(clock)]
   const cluster: handlers.ConsumersContext['cluster'] = () => {
     if (!joined) throw failure('link.busy', { reason: 'this server is still starting' })
     return joined
   }
   const authorizerOf = (accessorId: string) => callers?.authorizerOf?.(accessorId)
+  const intentionPolicy = ownDefaultPolicy(config)
   return {
     handlers: (core) =>
-      bindFeatureRoutes(consumerRoutes, handlers, { ...core, inbox, recorder, cluster, authorizerOf }),
+      bindFeatureRoutes(consumerRoutes, handlers, {
+        ...core,
+        inbox,
+        recent,
+        recorder,
+        cluster,
+        authorizerOf,
+        intentionPolicy,
+      }),
     fromAgents: recorder ? recording(recorder) : (next) => next,
     whileServer({ pool }) {
       joined = { pool, rounds: new Rounds(pool, () => registry.newId()) }
-      return () => inbox.clear()
+      return () => {
+        inbox.clear()
+        recent.clear()
+      }
     },
   }
 }

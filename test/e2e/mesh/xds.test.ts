@@ -66,3 +66,16 @@ test('a closed stream and a deregistered proxy leave no query behind', async () 
     await client.put(`/v1/agent/service/deregister/${service}-proxy`, {})
   await eventually('no query waits', async () => (await gauge('cache.queries_blocking')) === 0, 20_000)
 })
+
+test('a proxy is a consumer of its upstreams, with its service and address, and an edge of the graph', async () => {
+  const envoy = await startProxy(client, 'shop')
+  const readers = () => server.get<{ Watching: boolean }[]>('/v1/catalog/consumers/shop-db')
+  const Address = expect.stringMatching(/^127\.[\d.]+$/)
+  expect(await readers()).toMatchObject([
+    { Node: 'client', Via: 'xds', Caller: 'shop', Address, Watching: true },
+  ])
+  const { Edges } = await server.get<{ Edges: unknown }>('/v1/internal/ui/graph?service=shop-db')
+  expect(Edges).toMatchObject([{ From: '/shop', To: '/shop-db', Evidence: expect.arrayContaining(['xds']) }])
+  envoy.close()
+  await eventually('it has stopped watching', async () => (await readers())[0]?.Watching === false)
+})

@@ -13,6 +13,7 @@ import { systemLookup } from '../grpc/host-names.ts'
 import { grpcSource } from '../grpc/source.ts'
 import { createMeshWatch } from '../watch/mesh-watch.ts'
 import { StreamBudgets, streamLimits, type StreamLimits } from './limits/budgets.ts'
+import { addressOfPeer, recordedFor, unrecorded } from './consumers.ts'
 import { envoySource } from './envoy-source.ts'
 import { encodeResponse, methodPath } from './messages.ts'
 import type { Dialect, Response } from './protocol.ts'
@@ -37,12 +38,19 @@ const options = {
   'grpc.enable_channelz': 0,
 }
 
-export function startXds({ config, tools }: AgentBasics, { api, callers, tokens }: ServingPorts): XdsServer {
+export function startXds({ config, tools }: AgentBasics, ports: ServingPorts): XdsServer {
+  const { api, callers, tokens, xdsObserver } = ports
   const { clock, log } = tools
   const dnsDomains = [config.dns.domain, config.dns.altDomain].flatMap((domain) =>
     domain ? domain.replace(/\.$/, '') : [],
   )
-  const watch = createMeshWatch({ handler: api, log, clock, dnsDomains, agentAddress: config.advertiseHost })
+  const watch = createMeshWatch({
+    handler: unrecorded(api),
+    log,
+    clock,
+    dnsDomains,
+    agentAddress: config.advertiseHost,
+  })
   const defaultToken = (): string => tokens?.get('default') ?? ''
   const knowsRights = async (token: string | undefined): Promise<boolean> => {
     try {
@@ -52,10 +60,12 @@ export function startXds({ config, tools }: AgentBasics, { api, callers, tokens 
       return false
     }
   }
+  const watchOf = recordedFor(watch, { observer: xdsObserver, defaultToken })
+  const lookup = systemLookup()
   return createXdsServer({
     sources: [
-      grpcSource({ watch, log, clock, lookup: systemLookup(), knowsRights }),
-      envoySource({ watch, api, log, nodeName: config.nodeName }),
+      (client) => grpcSource({ watch: watchOf(client), log, clock, lookup, knowsRights })(client),
+      (client) => envoySource({ watch: watchOf(client), api, log, nodeName: config.nodeName })(client),
     ],
     encoder: new SharedEncoder(),
     callers,
@@ -117,6 +127,7 @@ function serve(call: Call, intake: Intake, dialect: Dialect, shared: Shared): vo
     {
       dialect,
       token: call.metadata.get(tokenHeader)[0]?.toString() || undefined,
+      address: addressOfPeer(call.getPeer()),
       isFull: () => call.writableNeedDrain,
       write: (response) => void call.write(response),
       assign: (accessorId) => share.assign(accessorId),

@@ -9,6 +9,8 @@ export interface Client {
   readonly node: ClientNode
   /** Undefined for the agent's default token. */
   readonly token: string | undefined
+  /** Without a port. Empty or undefined if it is unknown. */
+  readonly address?: string | undefined
   /** Cancelled when the stream ends. */
   readonly cancellation: Cancellation
 }

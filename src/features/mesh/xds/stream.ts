@@ -31,6 +31,7 @@ export interface StreamParts {
 export interface Transport {
   readonly dialect: Dialect
   readonly token: string | undefined
+  readonly address?: string
   /** While this is true, nothing is written. The transport calls `flush` when it ends. */
   isFull(): boolean
   write(response: Response): void
@@ -159,7 +160,12 @@ export class Stream {
     for (const text of [...Object.values(texts), ...Object.entries(metadata).flat()])
       this.#nodeBytes += bytesOfText(text)
     this.#log = this.#log.child({ proxy: node.id.slice(0, 256) })
-    const client = { node, token: this.#transport.token, cancellation: this.#cancellation }
+    const client = {
+      node,
+      token: this.#transport.token,
+      address: this.#transport.address,
+      cancellation: this.#cancellation,
+    }
     for (const source of this.#parts.sources) this.#feed ??= source(client)
     if (!this.#feed)
       throw new StreamError(

@@ -1,0 +1,203 @@
+/** Puts the graph of calls together from the mesh and the readers of services, with what the caller may see. */
+import { createHash } from 'node:crypto'
+import type { Steps } from '../../../base/steps.ts'
+import { foldCase } from '../../../state/topics.ts'
+import type { Consumer } from '../listing.ts'
+import type { Call, Edge, Evidence, Graph, HostsVertex, Verdict, Vertex } from './answer.ts'
+import { Places, type Attribution } from './attribution.ts'
+import { addMeshCalls, verdictOn, type MeshView } from './mesh-calls.ts'
+import { healthOf, servicesIn, type Services } from './services.ts'
+
+export interface GraphView extends MeshView {
+  /** Of all services. */
+  readonly readers: readonly Consumer[]
+  /** Only the callers of this service, and all that it depends on. */
+  readonly around: string | undefined
+}
+
+export const edgesMax = 10_000
+/** Of the whole datacenter, from which the edges around a service are chosen. */
+const edgesKnownMax = 100_000
+const namesMax = 20
+
+interface Collected {
+  readonly from: string
+  readonly to: string
+  readonly evidence: Set<Evidence>
+  readonly through: Set<string>
+  verdict: Verdict | undefined
+}
+
+interface Built {
+  readonly graph: Graph
+  readonly hasHidden: boolean
+  /** The work grows with it. */
+  readonly instances: number
+}
+
+export function* graphOf(view: GraphView): Steps<Built> {
+  const services = yield* servicesIn(view.state, view.rights)
+  const builder = new Builder(view, services)
+  yield* addMeshCalls(view, services.byName.values(), (call) => builder.add(call))
+  if (view.readers.length > 0) yield* addReaders(view, services, builder)
+  return {
+    graph: yield* builder.graph(),
+    hasHidden: services.hidden.size > 0 || builder.hasHidden,
+    instances: services.placed.length,
+  }
+}
+
+function* addReaders(view: GraphView, { placed }: Services, builder: Builder): Steps<void> {
+  const places = new Places()
+  for (const each of placed) yield places.add(each)
+  for (const [to, readers] of Map.groupBy(view.readers, ({ Service = '' }) => Service)) {
+    const unnamed = []
+    for (const reader of readers) {
+      const from = reader.Caller ?? identityOf(reader, view)
+      if (from === undefined) unnamed.push({ node: reader.Node, address: reader.Address })
+      else builder.add({ from, to, evidence: reader.Caller ? 'xds' : 'token' })
+      yield
+    }
+    const attribution = yield* places.attribute(unnamed, builder.callersOf(to))
+    for (const [from, evidence] of attribution.callers) yield builder.add({ from, to, evidence })
+    if (attribution.hosts.length > 0) builder.addHosts(attribution, to)
+  }
+}
+
+/** The token of DNS is the agent's, and a token with several identities does not say which one reads. */
+function identityOf({ AccessorID, Via }: Consumer, { state }: GraphView): string | undefined {
+  if (AccessorID === '' || Via === 'dns' || Via === 'agent') return undefined
+  const [first, second] = state.access.one('tokens', AccessorID).run().value?.serviceIdentities ?? []
+  return second ? undefined : first?.serviceName
+}
+
+const idOf = (name: string, datacenter = ''): string => `${datacenter}/${foldCase(name)}`
+
+class Builder {
+  hasHidden = false
+  readonly #view: GraphView
+  readonly #services: Services
+  readonly #vertices = new Map<string, Vertex>()
+  /** By the IDs of the destination, then of the source. */
+  readonly #into = new Map<string, Map<string, Collected>>()
+  /** Also those that the caller may not see. */
+  readonly #callers = new Map<string, Set<string>>()
+  #count = 0
+
+  constructor(view: GraphView, services: Services) {
+    this.#view = view
+    this.#services = services
+  }
+
+  /** Returns false once the graph is full. */
+  add({ evidence, datacenter, through, isGuarded, ...ends }: Call): boolean {
+    const [from, to] = [this.#spelling(ends.from), this.#spelling(ends.to)]
+    const id = idOf(to, datacenter)
+    if (evidence !== 'intention')
+      this.#callers.set(id, (this.#callers.get(id) ?? new Set<string>()).add(foldCase(from)))
+    if (!this.#sees(from) || !this.#sees(to) || idOf(from) === id) return true
+    const edge = this.#edge(this.#service(from), this.#service(to, datacenter))
+    if (!edge) return false
+    edge.evidence.add(evidence)
+    if (through !== undefined && edge.through.size < namesMax) edge.through.add(through)
+    if (isGuarded) edge.verdict ??= verdictOn({ from, to }, this.#view)
+    return true
+  }
+
+  /** The same hosts are one vertex, whatever they read. */
+  addHosts({ hosts, candidates }: Attribution, to: string): void {
+    const Candidates = candidates.map((name) => this.#spelling(name)).filter((name) => this.#sees(name))
+    const Hosts = hosts.filter((host) => this.#view.rights.allows('node', 'read', host)).slice(0, namesMax)
+    const ID = `hosts ${createHash('sha256').update(JSON.stringify(hosts)).digest('hex').slice(0, 16)}`
+    const vertex: HostsVertex = {
+      ID,
+      Kind: 'hosts',
+      Count: hosts.length,
+      Hosts,
+      Candidates: Candidates.slice(0, namesMax),
+    }
+    this.#vertices.set(ID, vertex)
+    this.#edge(ID, this.#service(this.#spelling(to)))?.evidence.add('host')
+  }
+
+  callersOf(service: string): ReadonlySet<string> {
+    return this.#callers.get(idOf(service)) ?? new Set()
+  }
+
+  *graph(): Steps<Graph> {
+    const { around } = this.#view
+    const all: Collected[] = []
+    for (const edges of this.#into.values()) {
+      for (const edge of edges.values()) all.push(edge)
+      yield
+    }
+    const wanted = around ? yield* edgesAround(idOf(around), all) : all
+    const Edges = wanted.slice(0, edgesMax).map(edgeJson)
+    const ids = new Set(Edges.flatMap(({ From, To }) => [From, To]))
+    return {
+      Vertices: [...ids].flatMap((id) => this.#vertices.get(id) ?? []),
+      Edges,
+      Truncated: wanted.length > edgesMax || this.#count >= edgesKnownMax,
+    }
+  }
+
+  #spelling(name: string): string {
+    return this.#services.byName.get(foldCase(name))?.name ?? name
+  }
+
+  #sees(service: string): boolean {
+    const isAllowed = this.#view.rights.allows('service', 'read', service)
+    this.hasHidden ||= !isAllowed
+    return isAllowed
+  }
+
+  #service(Name: string, Datacenter?: string): string {
+    const ID = idOf(Name, Datacenter)
+    if (!this.#vertices.has(ID))
+      this.#vertices.set(ID, {
+        ID,
+        Name,
+        Kind: '',
+        ...(Datacenter ? { Datacenter } : healthOf(Name, this.#services, this.#view)),
+      })
+    return ID
+  }
+
+  #edge(from: string, to: string): Collected | undefined {
+    const edges = this.#into.get(to) ?? new Map<string, Collected>()
+    if (!edges.has(from) && this.#count < edgesKnownMax) {
+      this.#count++
+      this.#into.set(
+        to,
+        edges.set(from, { from, to, evidence: new Set(), through: new Set(), verdict: undefined }),
+      )
+    }
+    return edges.get(from)
+  }
+}
+
+/** The nearest come first. What is only allowed leads no further. */
+function* edgesAround(id: string, all: readonly Collected[]): Steps<readonly Collected[]> {
+  const out = Map.groupBy(all, ({ from }) => from)
+  const found = new Set([...(out.get(id) ?? []), ...all.filter(({ to }) => to === id)])
+  const reached = new Set([id])
+  for (const from of reached) {
+    for (const edge of out.get(from) ?? []) {
+      if (edge.evidence.size === 1 && edge.evidence.has('intention')) continue
+      found.add(edge)
+      reached.add(edge.to)
+    }
+    yield
+  }
+  return [...found]
+}
+
+function edgeJson({ from, to, evidence, through, verdict }: Collected): Edge {
+  return {
+    From: from,
+    To: to,
+    Evidence: [...evidence],
+    ...(through.size > 0 && { Through: [...through] }),
+    ...(verdict && { Verdict: verdict }),
+  }
+}

@@ -1,0 +1,147 @@
+/** The calls that the mesh is configured for: upstreams and gateways through their routing, and what intentions allow. */
+import type { Rights } from '../../../api/rights.ts'
+import type { Steps } from '../../../base/steps.ts'
+import type { Upstream } from '../../../records/proxy.ts'
+import type { StateReader } from '../../../state/reader.ts'
+import { foldCase } from '../../../state/topics.ts'
+import { gatewayLinks } from '../../mesh/catalog/queries.ts'
+import type { Chain } from '../../mesh/chain/chain.ts'
+import { compileChain } from '../../mesh/chain/compile.ts'
+import { ChainError } from '../../mesh/chain/targets.ts'
+import type { Entries } from '../../mesh/entries/entry.ts'
+import { entriesOf } from '../../mesh/entries/table.ts'
+import { wildcard, type DefaultPolicy } from '../../mesh/intentions/intention.ts'
+import { findByNames } from '../../mesh/intentions/sources.ts'
+import { preparedQueryFor } from '../../queries/table.ts'
+import { rendered } from '../../queries/template.ts'
+import type { Call, Evidence, Verdict } from './answer.ts'
+import type { Service } from './services.ts'
+
+export interface MeshView {
+  readonly state: StateReader
+  readonly datacenter: string
+  readonly rights: Rights
+  readonly intentionPolicy: DefaultPolicy
+}
+
+interface Destination {
+  readonly service: string
+  readonly datacenter: string
+  readonly isFailover: boolean
+}
+
+/** Passes each call to `add`, until that returns false. */
+export function* addMeshCalls(
+  view: MeshView,
+  services: Iterable<Service>,
+  add: (call: Call) => boolean,
+): Steps<void> {
+  const routing = new Routing(view)
+  for (const service of services) {
+    for (const call of callsOf(service, routing, view)) {
+      if (!add(call)) return
+      yield
+    }
+  }
+  for (const { name: to, sources } of entriesOf(view.state).list('service-intentions')) {
+    for (const { name: from, action, peer } of to === wildcard ? [] : sources) {
+      const isShown = from !== wildcard && !peer && action !== 'deny' && seesIntentions(view.rights, from, to)
+      if (isShown && !add({ from, to, evidence: 'intention', isGuarded: true })) return
+      yield
+    }
+  }
+}
+
+function* callsOf(
+  { name: from, kind, upstreams }: Service,
+  routing: Routing,
+  view: MeshView,
+): Generator<Call> {
+  const routed = (asked: string, found: readonly Destination[], evidence: Evidence): readonly Call[] =>
+    found.map(({ service, datacenter, isFailover }) => ({
+      from,
+      to: service,
+      evidence: isFailover ? 'failover' : evidence,
+      datacenter: datacenter === view.datacenter ? undefined : datacenter,
+      through: foldCase(service) === foldCase(asked) ? undefined : asked,
+      isGuarded: true,
+    }))
+  for (const upstream of upstreams.values())
+    yield* routed(upstream.destinationName, routing.ofUpstream(upstream), 'upstream')
+  if (kind !== 'ingress-gateway' && kind !== 'terminating-gateway') return
+  for (const { service: to, gatewayKind } of gatewayLinks(view.state, from).run().value) {
+    if (gatewayKind !== kind) continue
+    if (kind === 'terminating-gateway') yield { from, to, evidence: 'gateway' }
+    else yield* routed(to, routing.ofService(to, view.datacenter), 'gateway')
+  }
+}
+
+/** Compiles each chain once. */
+class Routing {
+  readonly #view: MeshView
+  readonly #known = new Map<string, readonly Destination[]>()
+
+  constructor(view: MeshView) {
+    this.#view = view
+  }
+
+  ofUpstream({
+    destinationType,
+    destinationName: name,
+    datacenter: given,
+  }: Upstream): readonly Destination[] {
+    const { state, rights, datacenter: own } = this.#view
+    const datacenter = given || own
+    if (destinationType !== 'prepared_query') return this.ofService(name, datacenter)
+    const query =
+      datacenter === own && rights.allows('query', 'read', name) && preparedQueryFor(state, name).run().value
+    return query ? [{ service: rendered(query, name).search.service, datacenter, isFailover: false }] : []
+  }
+
+  ofService(service: string, datacenter: string): readonly Destination[] {
+    const key = `${datacenter} ${service}`
+    const found = this.#known.get(key) ?? this.#compile(service, datacenter)
+    this.#known.set(key, found)
+    return found
+  }
+
+  #compile(service: string, datacenter: string): readonly Destination[] {
+    const { state, rights } = this.#view
+    const unrouted = [{ service, datacenter, isFailover: false }]
+    if (!rights.allows('service', 'read', service)) return unrouted
+    try {
+      return destinationsOf(compileChain(entriesOf(state), { service, datacenter, trustDomain: '' }))
+    } catch (error) {
+      if (error instanceof ChainError) return unrouted
+      throw error
+    }
+  }
+}
+
+function destinationsOf({ nodes, targets }: Chain): readonly Destination[] {
+  const first = new Set(Object.values(nodes).map(({ resolver }) => resolver?.target))
+  const all = Object.values(targets).map(({ id, service, datacenter }) => ({
+    service,
+    datacenter,
+    isFailover: !first.has(id),
+  }))
+  // Subsets of one service are one destination.
+  return [...new Map(all.map((each) => [JSON.stringify(each), each])).values()]
+}
+
+const seesIntentions = (rights: Rights, source: string, destination: string): boolean =>
+  rights.allows('intention', 'read', destination) || rights.allows('intention', 'read', source)
+
+export function verdictOn({ from, to }: Pick<Call, 'from' | 'to'>, view: MeshView): Verdict {
+  if (!seesIntentions(view.rights, from, to)) return 'unknown'
+  const source = decidingSource(entriesOf(view.state), from, to)
+  if (!source) return view.intentionPolicy
+  return source.permissions.length > 0 ? 'by-request' : source.action === 'allow' ? 'allow' : 'deny'
+}
+
+function decidingSource(entries: Entries, from: string, to: string) {
+  const byPrecedence = [to, wildcard].flatMap((destination) =>
+    [from, wildcard].map((source) => ({ source, destination })),
+  )
+  return byPrecedence.map((names) => findByNames(entries, names)).find(Boolean)?.source
+}

@@ -1,0 +1,152 @@
+/** What the graph needs to know of each service in the catalog. */
+import type { Rights } from '../../../api/rights.ts'
+import { isMaintenanceId } from '../../../base/rules/check-ids.ts'
+import { worstStatus } from '../../../base/rules/traffic.ts'
+import type { Steps } from '../../../base/steps.ts'
+import type { Upstream } from '../../../records/proxy.ts'
+import type { StateReader } from '../../../state/reader.ts'
+import type { CheckRecord, ServiceInstance } from '../../../state/records.ts'
+import { foldCase } from '../../../state/topics.ts'
+import { momentaryState, serviceState, serviceStatus } from '../../history/states.ts'
+import { historyTimelines } from '../../history/tables.ts'
+import type { Timelines } from '../../history/timelines.ts'
+import type { Health, ServiceVertex, State } from './answer.ts'
+
+const reasonLengthMax = 200
+
+const firstLine = (text: string): string => text.trimStart().slice(0, reasonLengthMax).split('\n')[0] ?? ''
+
+class Tally {
+  readonly #counts = { passing: 0, warning: 0, critical: 0, starting: 0, maintenance: 0 }
+  #worst: CheckRecord | undefined
+
+  add({ node, service, checks }: ServiceInstance, timelines: Timelines): void {
+    const isStarting = timelines.on(node.name)?.get(service.id)?.status === 'starting'
+    const status = checks.some(({ id }) => isMaintenanceId(id))
+      ? 'maintenance'
+      : isStarting
+        ? 'starting'
+        : worstStatus(checks)
+    this.#counts[status]++
+    if (status !== 'warning' && status !== 'critical') return
+    // Its own checks follow those of its node, and say more about it.
+    const check = checks.findLast((each) => each.status === status)
+    if (!this.#worst || (this.#worst.status === 'warning' && status === 'critical')) this.#worst = check
+  }
+
+  get state(): State {
+    const healthy = this.#counts.passing + this.#counts.warning
+    const status = serviceStatus({ ...this.#counts, healthy, total: 0 })
+    return status === '' ? 'absent' : momentaryState({ status })
+  }
+
+  get json(): Health {
+    if (!this.#worst) return this.#counts
+    const line = firstLine(this.#worst.output)
+    return { ...this.#counts, Reason: line ? `${this.#worst.name}: ${line}` : this.#worst.name }
+  }
+}
+
+/** All of it is from the instances that the caller may see. */
+export interface Service {
+  readonly name: string
+  kind: string
+  readonly instances: Tally
+  proxies: Tally | undefined
+  /** Of its proxies, without repetitions. */
+  readonly upstreams: Map<string, Upstream>
+}
+
+export interface Services {
+  /** By case-folded name. Proxies are part of their service. */
+  readonly byName: ReadonlyMap<string, Service>
+  /** Also those that the caller may not see, or their reads would be attributed to their neighbours. */
+  readonly placed: readonly Placed[]
+  /** The case-folded names with instances that the caller may not see. */
+  readonly hidden: ReadonlySet<string>
+}
+
+export interface Placed {
+  /** Case-folded. */
+  readonly service: string
+  readonly node: string
+  readonly nodeAddress: string
+  /** Empty unless it differs from that of the node. */
+  readonly ownAddress: string
+}
+
+export function* servicesIn(state: StateReader, rights: Rights): Steps<Services> {
+  const byName = new Map<string, Service>()
+  const placed: Placed[] = []
+  const hidden = new Set<string>()
+  const named = (name: string): Service => {
+    const known = byName.get(foldCase(name))
+    if (known) return known
+    const service = { name, kind: '', instances: new Tally(), proxies: undefined, upstreams: new Map() }
+    byName.set(foldCase(name), service)
+    return service
+  }
+  for (const name of new Set(Array.from(state.services().run().value.keys(), foldCase))) {
+    const query = state.instances(name)
+    yield* query.prepare?.() ?? []
+    const timelines = state.store(historyTimelines).current()
+    for (const instance of query.run().value) {
+      const { node, service } = instance
+      const behind = service.kind === 'connect-proxy' ? service.proxy?.destinationServiceName : undefined
+      const ownAddress = service.address === node.address ? '' : service.address
+      // The servers register themselves under this name, and read nothing.
+      if (name !== 'consul')
+        placed.push({
+          service: foldCase(behind ?? name),
+          node: node.name,
+          nodeAddress: node.address,
+          ownAddress,
+        })
+      if (!rights.allows('node', 'read', node.name) || !rights.allows('service', 'read', service.name))
+        hidden.add(name)
+      else if (behind === undefined) addInstance(named(service.name), instance, timelines)
+      else addProxy(named(behind), instance, timelines)
+      yield
+    }
+  }
+  return { byName, placed, hidden }
+}
+
+/** A part of its instances must not make a service look down or absent. */
+export function healthOf(
+  name: string,
+  { byName, hidden }: Services,
+  { state, rights }: { readonly state: StateReader; readonly rights: Rights },
+): Pick<ServiceVertex, 'Kind' | 'State' | 'Instances' | 'Proxies'> {
+  const { kind: Kind = '', instances = new Tally(), proxies } = byName.get(foldCase(name)) ?? {}
+  const counted = { Kind, Instances: instances.json, ...(proxies && { Proxies: proxies.json }) }
+  if (hidden.has(foldCase(name)))
+    return instances.state === 'passing' || instances.state === 'degraded'
+      ? { ...counted, State: instances.state }
+      : { Kind }
+  const timelines = state.store(historyTimelines).current()
+  const timeline = timelines.service(name) ?? timelines.gone(name)
+  const loss = timeline?.status === '' ? timeline.loss : undefined
+  const reason =
+    loss?.output && rights.allows('node', 'read', loss.node) ? { Reason: firstLine(loss.output) } : {}
+  return {
+    ...counted,
+    State: timeline ? serviceState(timeline) : instances.state,
+    Instances: { ...counted.Instances, ...reason },
+  }
+}
+
+function addInstance(service: Service, instance: ServiceInstance, timelines: Timelines): void {
+  service.kind ||= instance.service.kind
+  service.instances.add(instance, timelines)
+}
+
+function addProxy(service: Service, instance: ServiceInstance, timelines: Timelines): void {
+  service.proxies ??= new Tally()
+  service.proxies.add(instance, timelines)
+  for (const upstream of instance.service.proxy?.upstreams ?? []) {
+    const { destinationType, destinationPeer, datacenter, destinationName } = upstream
+    if (!destinationPeer && destinationName !== '*')
+      service.upstreams.set(`${destinationType} ${datacenter} ${destinationName}`, upstream)
+  }
+}

@@ -1,0 +1,44 @@
+/** Keeps the readers of all services for a while, so that open graphs do not ask all agents at every update. */
+import type { Clock } from '../../base/clock.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import type { Consumer } from './listing.ts'
+
+export interface Collection {
+  readonly consumers: readonly Consumer[]
+  readonly headers: ApiReply['headers']
+  readonly hasHidden: boolean
+}
+
+const keptMs = 15_000
+const listsMax = 16
+
+export class RecentReaders {
+  readonly #clock: Clock
+  /** By the ID of the rights with which they were collected. */
+  readonly #kept = new Map<string, { readonly collection: Collection; readonly cancelTimer: Stop }>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  get(rights: string): Collection | undefined {
+    return this.#kept.get(rights)?.collection
+  }
+
+  set(rights: string, collection: Collection): void {
+    this.#drop(rights)
+    const [oldest = ''] = this.#kept.keys()
+    if (this.#kept.size >= listsMax) this.#drop(oldest)
+    this.#kept.set(rights, { collection, cancelTimer: this.#clock.after(keptMs, () => this.#drop(rights)) })
+  }
+
+  clear(): void {
+    for (const rights of this.#kept.keys()) this.#drop(rights)
+  }
+
+  #drop(rights: string): void {
+    this.#kept.get(rights)?.cancelTimer()
+    this.#kept.delete(rights)
+  }
+}

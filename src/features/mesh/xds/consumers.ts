@@ -1,0 +1,97 @@
+/** Lists each client as a consumer of what it calls. The queries behind them are shared, and cannot say whom they serve. */
+import type { Stop } from '../../../base/stop.ts'
+import type { ApiHandler } from '../../../ports/request.ts'
+import { observerHeader } from '../../../ports/route.ts'
+import type { XdsObserver, XdsRead } from '../../feature.ts'
+import { metadataKeys } from '../grpc/bootstrap.ts'
+import type { MeshWatch, ProxyState, UpstreamState, WatchRequest } from '../watch/proxy-state.ts'
+import type { Client } from './source.ts'
+
+type Wanted = Pick<XdsRead, 'kind' | 'name' | 'caller'>
+
+interface Parts {
+  readonly observer: XdsObserver | undefined
+  readonly defaultToken: () => string
+}
+
+export const unrecorded =
+  (api: ApiHandler): ApiHandler =>
+  (request) =>
+    api({ ...request, headers: { ...request.headers, [observerHeader]: 'true' } })
+
+/** gRPC gives `HOST:PORT`, also for IPv6, or `unknown`. */
+export const addressOfPeer = (peer: string): string => /^\[?(.+?)\]?:\d+$/.exec(peer)?.[1] ?? ''
+
+/** Returns the function that gives each client its own view of the watch. */
+export function recordedFor(
+  watch: MeshWatch,
+  { observer, defaultToken }: Parts,
+): (client: Client) => MeshWatch {
+  if (!observer) return () => watch
+  return ({ node, address = '' }) => {
+    const open = (wanted: Wanted, { token }: WatchRequest): Stop =>
+      observer({ ...wanted, address, secret: token ?? defaultToken() })
+    const caller = node.metadata[metadataKeys.service] ?? ''
+    return {
+      ...watch,
+      watchProxy: (request) =>
+        recording(watch.watchProxy(request), ofProxy, {
+          open: (wanted) => open(wanted, request),
+          cancellation: request.cancellation,
+        }),
+      watchUpstream: (request) =>
+        recording(
+          watch.watchUpstream(request),
+          (upstream) => ofUpstream(upstream, { caller, datacenter: upstream.chain?.datacenter ?? '' }),
+          { open: (wanted) => open(wanted, request), cancellation: request.cancellation },
+        ),
+    }
+  }
+}
+
+async function* recording<State>(
+  states: AsyncIterable<State>,
+  wantedIn: (state: State) => readonly Wanted[],
+  { open, cancellation }: { readonly open: (wanted: Wanted) => Stop } & Pick<WatchRequest, 'cancellation'>,
+): AsyncGenerator<State> {
+  const stops = new Map<string, Stop>()
+  const keepOnly = (wanted: readonly Wanted[]): void => {
+    const byKey = new Map(wanted.map((each) => [`${each.kind} ${each.name}`, each]))
+    for (const [key, stop] of stops) if (!byKey.has(key) && stops.delete(key)) stop()
+    for (const [key, each] of byKey) if (!stops.has(key)) stops.set(key, open(each))
+  }
+  // A reader that is cancelled may never ask for the next state.
+  const forget = cancellation.onCancel(() => keepOnly([]))
+  try {
+    for await (const state of states) {
+      if (!cancellation.cancelled) keepOnly(wantedIn(state))
+      yield state
+    }
+  } finally {
+    forget()
+    keepOnly([])
+  }
+}
+
+function ofProxy(state: ProxyState): readonly Wanted[] {
+  const { name: gateway, proxy, datacenter } = state.registration
+  const own = { caller: proxy.destinationServiceName || gateway, datacenter }
+  if (state.kind === 'terminating-gateway')
+    return state.services.map(({ name }) => ({ kind: 'service', name, caller: gateway }))
+  if (state.kind === 'ingress-gateway')
+    return [...state.upstreams.values()].flatMap((upstream) => ofUpstream(upstream, own))
+  return state.upstreams.flatMap(({ definition, state: upstream }) =>
+    upstream.chain || (definition.datacenter || datacenter) === datacenter ? ofUpstream(upstream, own) : [],
+  )
+}
+
+/** Another datacenter lists its readers itself. */
+function ofUpstream(
+  { name, chain }: UpstreamState,
+  { caller, datacenter }: { readonly caller: string; readonly datacenter: string },
+): readonly Wanted[] {
+  if (!chain) return [{ kind: 'query', name, caller }]
+  return Object.values(chain.targets)
+    .filter((target) => target.datacenter === datacenter)
+    .map(({ service }) => ({ kind: 'service', name: service, caller }))
+}

@@ -1,0 +1,210 @@
+/** The graph of calls, from a real state and given readers. */
+import { beforeEach, expect, test } from 'vitest'
+import { allRights, Rights } from '../../../src/api/rights.ts'
+import { runSteps } from '../../../src/base/steps.ts'
+import type { Graph } from '../../../src/features/consumers/graph/answer.ts'
+import { edgesMax, graphOf, type GraphView } from '../../../src/features/consumers/graph/graph.ts'
+import type { Consumer } from '../../../src/features/consumers/listing.ts'
+import type { Authorizer } from '../../../src/ports/access.ts'
+import { ask, registryWorld, type RegistryWorld } from '../../support/api-world.ts'
+
+let world: RegistryWorld
+beforeEach(() => void (world = registryWorld()))
+
+async function put(path: string, body: object): Promise<void> {
+  expect(await ask(world.api, `PUT ${path}`, { body })).toMatchObject({ status: 200 })
+}
+
+function register(Service: string, Node: string, more = {}, Status = 'passing'): Promise<void> {
+  const Check = { CheckID: Service, ServiceID: Service, Name: 'Health', Status, Output: 'refused\nagain' }
+  const Address = `10.0.0.${Node.charCodeAt(0)}`
+  return put('/v1/catalog/register', { Node, Address, Service: { Service, Port: 80, ...more }, Check })
+}
+
+async function inMesh(name: string, ...upstreams: readonly string[]): Promise<void> {
+  const Upstreams = upstreams.map((DestinationName, at) => ({ DestinationName, LocalBindPort: 1_000 + at }))
+  await register(name, 'a')
+  await register(`${name}-proxy`, 'a', {
+    Kind: 'connect-proxy',
+    Proxy: { DestinationServiceName: name, Upstreams },
+  })
+}
+
+function reader(Service: string, Node: string, more: Partial<Consumer> = {}): Consumer {
+  return {
+    Service,
+    Node,
+    Address: '127.0.0.1',
+    AccessorID: '',
+    Via: 'dns',
+    LastSeen: '',
+    Watching: false,
+    ...more,
+  }
+}
+
+async function build(view: Partial<GraphView> = {}) {
+  const { state } = world.registry
+  return runSteps(
+    graphOf({
+      state,
+      datacenter: 'dc1',
+      rights: allRights,
+      intentionPolicy: 'deny',
+      readers: [],
+      around: undefined,
+      ...view,
+    }),
+  )
+}
+
+function lines({ Vertices, Edges }: Graph): readonly string[] {
+  const nameOf = (id: string): string => {
+    const vertex = Vertices.find(({ ID }) => ID === id)
+    return vertex && 'Hosts' in vertex
+      ? `[${vertex.Hosts.join()}: ${vertex.Candidates.join()}]`
+      : id.replace(/^\//, '')
+  }
+  return Edges.map(({ From, To, Evidence, Through = [], Verdict = [] }) =>
+    [nameOf(From), nameOf(To), Evidence, Through, Verdict].flat().join(' '),
+  ).toSorted()
+}
+
+const edges = async (view?: Partial<GraphView>) => lines((await build(view)).graph)
+
+function rightsWithout(isDenied: (resource: string, name: string) => boolean): Rights {
+  const authorizer: Authorizer = {
+    id: 'x',
+    allows: (resource, _, name) => !isDenied(resource, name),
+    allowsAllBelow: () => false,
+  }
+  return new Rights(undefined, undefined, { accessorId: 'x', authorizer })
+}
+
+test('upstreams and gateways lead through their routing, with the verdict of intentions', async () => {
+  await inMesh('web', 'old-cache', 'DB', 'shop')
+  await inMesh('db')
+  await register('edge', 'a', { Kind: 'ingress-gateway' })
+  await put('/v1/config', { Kind: 'service-resolver', Name: 'old-cache', Redirect: { Service: 'cache' } })
+  await put('/v1/config', {
+    Kind: 'service-resolver',
+    Name: 'shop',
+    Failover: { '*': { Datacenters: ['west'] } },
+  })
+  await put('/v1/config', {
+    Kind: 'ingress-gateway',
+    Name: 'edge',
+    Listeners: [{ Port: 80, Services: [{ Name: 'web' }] }],
+  })
+  await put('/v1/config', {
+    Kind: 'service-intentions',
+    Name: '*',
+    Sources: [{ Name: 'web', Action: 'allow' }],
+  })
+  const Sources = [
+    { Name: '*', Action: 'deny' },
+    { Name: 'backup', Action: 'allow' },
+    { Name: 'cron', Action: 'deny' },
+  ]
+  await put('/v1/config', { Kind: 'service-intentions', Name: 'db', Sources })
+  expect(await edges()).toEqual([
+    'backup db intention allow',
+    'edge web gateway deny',
+    'web cache upstream old-cache allow',
+    'web db upstream deny',
+    'web shop upstream allow',
+    'web west/shop failover allow',
+  ])
+})
+
+test('a vertex has the state of its service, its counts, and the reason', async () => {
+  await inMesh('web', 'db', 'typo')
+  await register('db', 'a', {}, 'critical')
+  const { json } = await ask(world.api, 'GET /v1/internal/ui/graph')
+  expect((json as Graph).Vertices).toMatchObject([
+    { Name: 'web', State: 'passing', Instances: { passing: 1 }, Proxies: { passing: 1 } },
+    { Name: 'db', State: 'down', Instances: { critical: 1, Reason: 'Health: refused' } },
+    { Name: 'typo', State: 'absent' },
+  ])
+})
+
+test('a reader counts as a service only if no other one on its host fits', async () => {
+  for (const [service, nodes] of Object.entries({
+    web: 'ab',
+    cron: 'a',
+    api: 'bcd',
+    mail: 'c',
+    solo: 'e',
+    db: 'f',
+  }))
+    for (const node of nodes) await register(service, node)
+  await register('pod', 'a', { Address: '172.17.0.2' })
+  const readers = [
+    // On b, only web fits, because most nodes of api do not read. That explains a too.
+    reader('db', 'a'),
+    reader('db', 'b'),
+    reader('db', 'f'),
+    reader('web', 'a', { Address: '172.17.0.2' }),
+    reader('api', 'a'),
+    // The host e asks the agent of another one.
+    reader('mail', 'a', { Address: `10.0.0.${'e'.charCodeAt(0)}` }),
+    reader('mail', 'a', { Address: '192.0.2.1' }),
+    reader('solo', 'c', { Via: 'xds', Caller: 'api' }),
+  ]
+  expect(await edges({ readers })).toEqual([
+    '[192.0.2.1: ] mail host',
+    '[a: cron,pod] api host',
+    'api solo xds',
+    'pod web address',
+    'solo mail host',
+    'web db host',
+  ])
+})
+
+test('the reads of a proxy are no calls of the neighbours on its host', async () => {
+  await inMesh('web', 'db')
+  await register('cron', 'a')
+  expect(await edges({ readers: [reader('db', 'a', { Via: 'http' })] })).toEqual(['web db upstream deny'])
+})
+
+test('around a service are its callers, and all that it depends on', async () => {
+  for (const [name, ...upstreams] of [
+    ['a', 'b', 'x'],
+    ['b', 'c'],
+    ['c', 'd'],
+    ['d', 'b'],
+    ['y', 'c'],
+    ['z', 'a'],
+  ])
+    await inMesh(name ?? '', ...upstreams)
+  expect((await edges({ around: 'B' })).map((line) => line.slice(0, 3))).toEqual(['a b', 'b c', 'c d', 'd b'])
+})
+
+test('a caller learns nothing about services, nodes and intentions that it may not read', async () => {
+  await inMesh('web', 'db', 'secret')
+  await inMesh('secret', 'db')
+  await register('db', 'b')
+  await register('db', 'c', {}, 'critical')
+  await register('secret-job', 'd')
+  await put('/v1/config', {
+    Kind: 'service-intentions',
+    Name: 'db',
+    Sources: [{ Name: 'cron', Action: 'allow' }],
+  })
+  const rights = rightsWithout(
+    (resource, name) => resource === 'intention' || name === 'b' || name.startsWith('secret'),
+  )
+  const { graph, hasHidden } = await build({ rights, readers: [reader('db', 'd')] })
+  expect([lines(graph), hasHidden]).toEqual([['web db upstream unknown'], true])
+  // Its only healthy instance is hidden, and it must not look down.
+  expect(graph.Vertices[1]).toEqual({ ID: '/db', Name: 'db', Kind: '' })
+  expect(JSON.stringify(graph)).not.toMatch(/secret|cron/)
+})
+
+test('a graph with too many edges is cut, and says so', async () => {
+  const readers = Array.from({ length: edgesMax + 1 }, (_, at) =>
+    reader(`s${at % 100}`, 'a', { Via: 'xds', Caller: `c${at}` }),
+  )
+  const { graph } = await build({ readers })
+  expect([graph.Edges.length, graph.Truncated]).toEqual([edgesMax, true])
+})
