@@ -139,12 +139,38 @@ export interface Chain {
   Nodes: Record<
     string,
     {
-      Routes?: { Definition: { Match?: { HTTP?: HttpMatch } }; NextNode: string }[]
+      Routes?: {
+        Definition: { Match?: { HTTP?: HttpMatch }; Destination?: RouteDestination }
+        NextNode: string
+      }[]
       Splits?: { Weight?: number; NextNode: string }[]
-      Resolver?: { Target: string; Failover?: { Targets: string[] } }
+      Resolver?: {
+        Target: string
+        Failover?: { Targets: string[] }
+        ConnectTimeout?: string
+        RequestTimeout?: number | string
+      }
     }
   >
-  Targets: Record<string, { Service: string; ServiceSubset?: string; Datacenter: string }>
+  Targets: Record<
+    string,
+    {
+      Service: string
+      ServiceSubset?: string
+      Datacenter: string
+      Subset?: { Filter?: string; OnlyPassing?: boolean }
+    }
+  >
+}
+
+export interface RouteDestination {
+  PrefixRewrite?: string
+  RequestTimeout?: string
+  IdleTimeout?: string
+  NumRetries?: number
+  RetryOnConnectFailure?: boolean
+  RetryOn?: string[]
+  RetryOnStatusCodes?: number[]
 }
 
 /** A row of `/v1/catalog/gateway-services/:name`. */
@@ -341,6 +367,7 @@ export interface Consumer {
   Address: string
   AccessorID: string
   Via: string
+  Caller?: string
   LastSeen: string
   Watching: boolean
   Query?: string

@@ -33,7 +33,8 @@ const tabs = [
   { section: 'timeline', name: say('timeline') },
   { section: 'services', name: say('services') },
   { section: 'nodes', name: say('nodes') },
-  { section: 'intentions', name: say('intentions') },
+  { section: 'graph', name: say('graph') },
+  { section: 'intentions', name: say('mesh') },
   { section: 'kv', name: say('keys') },
 ]
 
@@ -100,8 +101,12 @@ function viewHere() {
     case 'nodes':
       if (item === '') return nodeList(page, cluster)
       return later(async (there) => (await import('./catalog/node.js')).nodeDetail(there, item))
+    case 'graph':
+      return later(async (there) => (await import('./graph/cluster-graph.js')).clusterGraph(there))
     case 'intentions':
-      return later(async (there) => (await import('./mesh/intentions.js')).intentionList(there))
+    case 'entries':
+      section = 'intentions'
+      return later(async (there) => (await import('./mesh/views.js')).meshView(there, first, rest))
     case 'kv':
       return later(async (there) =>
         key === '' || key.endsWith('/')

@@ -85,7 +85,7 @@ test('a canary goes from 5 % to 100 % and back', async () => {
   pool.close()
 })
 
-test('with a splitter, the page shows its shares, and says for whom those of the weights hold', async () => {
+test('with a splitter, the page shows and changes its shares, and says for whom those of the weights hold', async () => {
   const Subsets = { v1: { Filter: '"v1" in Service.Tags' }, v2: { Filter: '"v2" in Service.Tags' } }
   const Splits = [
     { Weight: 90, ServiceSubset: 'v1' },
@@ -98,11 +98,32 @@ test('with a splitter, the page shows its shares, and says for whom those of the
   ]
   for (const entry of entries) await agent.put('/v1/config', entry)
   await open('services/shop')
+  const weights = async () =>
+    (await agent.get<{ Splits: unknown }>('/v1/config/service-splitter/shop')).Splits
+  const rollBack = async (): Promise<void> => {
+    await button('Shift traffic').click()
+    await page.getByLabel('Share of v2 in percent').fill('0')
+    await expect.poll(() => page.getByLabel('Share of v1 in percent').inputValue()).toBe('100')
+  }
+  await page.locator('.split li', { hasText: 'v21 healthy instance10%' }).waitFor()
+  await rollBack()
+  await agent.put('/v1/config', { ...entries[2], Meta: { by: 'somebody else' } })
+  await confirm('Shift traffic')
+  await page.getByText('somebody changed the splitter').waitFor()
+  expect(await weights()).toEqual(Splits)
+  await open('services/shop')
+  await page.locator('.split').waitFor()
+  await rollBack()
+  await confirm('Shift traffic')
+  await page.locator('.split li', { hasText: 'v12 healthy instances100%' }).waitFor()
+  expect(await weights()).toMatchObject([{ Weight: 100 }, { Weight: 0 }])
+  expect(await client.catalog.overrides()).toEqual([])
+
   await button('Shift traffic').click()
-  await page.getByRole('dialog').locator('.notice li', { hasText: 'shop · v210%' }).waitFor()
+  await button('Shift their traffic by weights').click()
+  await page.getByRole('dialog').locator('.notice li', { hasText: 'shop · v1100%' }).waitFor()
   await page.getByLabel('Their share in percent').fill('0')
   await confirm('Shift traffic')
-  await page.locator('.traffic .notice li', { hasText: 'shop · v190%' }).waitFor()
   await page.locator('.traffic').getByText('Shares for DNS and the SDK').waitFor()
   await page.locator('.share', { hasText: /^Weight 0$/ }).waitFor()
   await button('Reset weights').click()

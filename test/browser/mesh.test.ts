@@ -61,7 +61,12 @@ async function start(): Promise<void> {
     {
       Kind: 'service-router',
       Name: 'shop',
-      Routes: [{ Match: { HTTP: { PathExact: '/admin' } }, Destination: { Service: 'admin' } }],
+      Routes: [
+        {
+          Match: { HTTP: { PathExact: '/admin' } },
+          Destination: { Service: 'admin', RequestTimeout: '15s', NumRetries: 2, RetryOnStatusCodes: [503] },
+        },
+      ],
     },
     {
       Kind: 'ingress-gateway',
@@ -179,11 +184,11 @@ test('the page overwrites no intention that the reader has not seen', async () =
 test('a service shows its callers, its upstreams through their routing, and its proxies', async () => {
   await open('services/web')
   await shows(`${part('Whom it may call')} .call`, [
-    'db upstream by * → db Denied This upstream is configured, but its calls are denied.',
-    'admin upstream shop by web → * Allowed',
-    /^shop upstream by web → shop Depends on the request Allowed GET/,
-    'cache upstream old-cache by web → * Allowed',
-    'All other services by web → * Allowed',
+    'db proxies down · 0/1 upstream Denied by * → db Explain This upstream is configured, but its calls are denied.',
+    'admin no instances upstream shop Allowed by web → * Explain',
+    'cache no instances upstream old-cache Allowed by web → * Explain',
+    /^shop passing · 1\/1 upstream Depends on the request by web → shop Explain Allowed GET/,
+    'All other services Allowed by web → *',
   ])
   await shows(`${part('Proxies')} .call`, [
     'web-sidecar-proxy proxy 1 of 1 healthy',
@@ -192,19 +197,19 @@ test('a service shows its callers, its upstreams through their routing, and its 
   await page.locator(part('Proxies')).getByRole('link', { name: 'edge' }).click()
   await shows('.call', [
     'web port 8080, http',
-    /^web upstream by default Denied This/,
-    /^db by \* → db Denied$/,
-    'All other services by default Denied',
+    /^web passing · 1\/1 upstream Denied by default Explain This/,
+    /^db .*Denied by \* → db Explain$/,
+    'All other services Denied by default',
   ])
   await open('services/db')
   await shows(`${part('Who may call it')} .call`, [
-    `${odd} by ${odd} → db Allowed`,
-    'web by * → db Denied',
-    'All other services by * → db Denied',
+    `${odd} no instances Allowed by ${odd} → db Explain`,
+    'web passing · 1/1 Denied by * → db Explain',
+    'All other services Denied by * → db',
   ])
   await open('services/shop')
   await shows('.routes > li', [
-    'path is /admin → admin',
+    /^path is \/admin → admin timeout 15\s?s, 2 retries on 503$/,
     'other requests → 90% shop 10% shop, subset v2, fails over to shop, subset v2 in west',
   ])
 })
@@ -232,7 +237,7 @@ test('what the token cannot read is unknown, and a refusal is shown', async () =
     await tokenWith('blind', `${nodes}service_prefix "web" { policy = "read", intentions = "deny" }`),
   )
   await shows(`${part('Who may call it')} p`, [/^Unknown: .*Permission denied/])
-  await shows('.verdict', ['Unknown', 'Unknown', 'Unknown', 'Unknown'])
+  await shows('.mesh .verdict', ['Unknown', 'Unknown', 'Unknown', 'Unknown'])
   await shows('.call .why', [/routing is unknown/, /routing is unknown/, /routing is unknown/])
   // As older servers answer: without the default.
   await page.route('**/match?*', (route) => route.fulfill({ json: { '*': [] } }))

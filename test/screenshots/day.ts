@@ -87,11 +87,18 @@ async function lookUp(agent: AgentProcess): Promise<void> {
     orders: ['postgres-orders', 'kafka'],
     'order-export': ['orders', 'minio'],
     storefront: ['redis-cache', 'recomendations'],
+    'user-profile': ['postgres-users', 'redis-cache'],
+    'catalog-search': ['elasticsearch'],
+    'returns-portal': ['orders', 'mailer'],
+    mailer: ['invoice-renderer', 'rabbitmq'],
+    kibana: ['elasticsearch'],
   }
   for (const [ServiceName, names] of Object.entries(wanted)) {
     const token = await tokenFor(agent, ServiceName, { ServiceIdentities: [{ ServiceName }] })
     for (const name of names) await agent.get(`/v1/health/service/${name}?passing&${token}`)
   }
+  // A token that names no service.
+  await agent.get('/v1/health/service/kafka?passing')
 }
 
 export async function liveThroughDay(stage: Stage): Promise<void> {

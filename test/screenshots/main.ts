@@ -17,7 +17,11 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   gone: { path: 'services/invoice-renderer' },
   nodes: { path: 'nodes' },
   node: { path: 'nodes/app-07' },
+  graph: { path: 'graph' },
   intentions: { path: 'intentions' },
+  rules: { path: 'intentions/rules?source=checkout&destination=payments' },
+  entries: { path: 'entries' },
+  entry: { path: 'entries/service-splitter/checkout', steps: ['button.main'] },
   folder: { path: 'kv/config/' },
   key: { path: 'kv/config/orders/application.yaml' },
   access: { path: 'access' },
@@ -30,6 +34,7 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
 /** The files of docs/pictures/. */
 const pictures: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   'web-ui': { path: '', height: 900 },
+  graph: { path: 'graph?show=all&service=checkout', height: 1_000 },
   timeline: { path: 'timeline?range=1', height: 860 },
 }
 

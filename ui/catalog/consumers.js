@@ -15,7 +15,7 @@ import { ask } from '../parts/session.js'
  */
 
 const rowsAtOnce = 10
-const ways = /** @type {Readonly<Record<string, string>>} */ ({ http: 'HTTP', dns: 'DNS' })
+const ways = /** @type {Readonly<Record<string, string>>} */ ({ http: 'HTTP', dns: 'DNS', xds: 'xDS' })
 
 /** Descriptions of tokens by accessor ID. Empty if the reader may not know. @type {Map<string, string>} */
 const descriptions = new Map()
@@ -100,6 +100,10 @@ export class Consumers {
       {
         title: say('service'),
         cell: ({ Service }) => Service && h('a', { href: serviceLink(Service) }, h('b', verbatim(Service))),
+      },
+      {
+        title: say('caller'),
+        cell: ({ Caller }) => Caller && h('a', { href: serviceLink(Caller) }, verbatim(Caller)),
       },
       { title: say('node'), cell: ({ Node }) => Node && h('a', { href: nodeLink(Node) }, verbatim(Node)) },
       { title: say('address'), cell: ({ Address }) => Address && h('span.mono', verbatim(Address)) },

@@ -12,7 +12,7 @@ import { dashboardOf } from '../parts/self.js'
 import { absence } from '../parts/visibility.js'
 import { Consumers } from './consumers.js'
 import { InstanceRows, addressOf, textOfInstance } from './instances.js'
-import { meshPart } from './mesh-part.js'
+import { meshParts } from './mesh-part.js'
 import { Overrides, targetOf } from './overrides.js'
 import { protectionNotice } from './protection.js'
 import { dismissButton, lossOf } from './service-health.js'
@@ -50,7 +50,7 @@ export function serviceDetail(page, name) {
   const silences = new Silences(page)
   const ofInstances = new Timelines(page, { of: 'instances', service: name })
   const consumers = new Consumers(page, `consumers/${encodeURIComponent(name)}`)
-  const drawMesh = meshPart(page, name, instances)
+  const { drawCauses, drawGraph, drawMesh } = meshParts(page, name, instances)
   const drawHistory = ownHistory(page, { service: name })
   return {
     title: name,
@@ -76,6 +76,7 @@ export function serviceDetail(page, name) {
         loss && goneNotice(name, loss, actions),
         lastDay(timeline),
         silences.drawOne('service', name, actions),
+        drawCauses(),
         traffic.draw(),
         protectionNotice(found),
         instances.known &&
@@ -86,6 +87,7 @@ export function serviceDetail(page, name) {
         found.length > 0 && listing.rows(found, instanceRows(rows, ofInstances, { shared: tags, traffic })),
         instances.known &&
           overrides.drawAbsent(found.map(({ Node, Service }) => targetOf(Node.Node, Service))),
+        drawGraph(),
         drawMesh(),
         consumers.draw(),
         drawHistory(),

@@ -2,12 +2,14 @@
 import { h } from '../parts/dom.js'
 import { percent, say, sentence, verbatim } from '../parts/language.js'
 import { optional } from '../parts/live.js'
+import { Lazy } from './mesh-part.js'
 import { originFields, originLine, removeOverride, setOverrides } from './overrides.js'
 import { byTag, sharesOf, sumOf, weightOf, weightsFor, withWeight } from './shares.js'
 
 /**
  * @import { Chain, Instance } from '../answers.d.ts'
  * @import { Actions } from '../parts/actions.js'
+ * @import { SplitterEntry } from '../mesh/answers.d.ts'
  * @import { Child } from '../parts/dom.js'
  * @import { Live, Page } from '../parts/live.js'
  * @import { Overrides } from './overrides.js'
@@ -22,6 +24,10 @@ export class Traffic {
   #parts
   /** @type {Live<{ Chain: Chain }> | undefined} */
   #chain
+  /** @type {Live<SplitterEntry>} */
+  #entry
+  /** @type {Lazy<import('../mesh/splitter.js').Splitter>} */
+  #splitter
   /** @type {{ of?: readonly Instance[], shares: ReadonlyMap<Instance, number>, tags: ReadonlyMap<string, Instance[]>, isEven: boolean }} */
   #known = { shares: new Map(), tags: new Map(), isEven: true }
 
@@ -29,6 +35,11 @@ export class Traffic {
   constructor(name, parts) {
     this.#name = name
     this.#parts = parts
+    this.#entry = optional(`/v1/config/service-splitter/${encodeURIComponent(name)}`, parts.page, 2_000)
+    this.#splitter = new Lazy(
+      parts.page,
+      async () => new (await import('../mesh/splitter.js')).Splitter(name, parts),
+    )
   }
 
   get #now() {
@@ -70,7 +81,11 @@ export class Traffic {
   }
 
   shiftButton() {
-    return this.#now.tags.size > 0 && h('button', { onclick: () => this.#askToShift() }, say('shiftTraffic'))
+    const entry = this.#entry.value
+    const splitter = entry && this.#splitter.get()
+    const byWeights = this.#now.tags.size > 0 ? () => this.#askToShift() : undefined
+    const onclick = entry ? splitter && (() => splitter.ask(entry, byWeights)) : byWeights
+    return onclick && h('button', { onclick }, say('shiftTraffic'))
   }
 
   /** For the line of an instance, if weights differ. @param {Instance} instance */
@@ -89,8 +104,13 @@ export class Traffic {
     return h('button', { onclick: () => this.#askForWeight(instance) }, say('setWeight'))
   }
 
-  /** The share of each tag, while weights are overridden. */
   draw() {
+    const entry = this.#entry.value
+    return [entry && (this.#splitter.get()?.draw(entry) ?? this.#splitter.failure()), this.#weights()]
+  }
+
+  /** The share of each tag, while weights are overridden. */
+  #weights() {
     const origins = this.#parts.overrides.all.flatMap(({ Origins }) => Origins.Weights ?? [])
     const [latest] = origins.toSorted((a, b) => Date.parse(b.SetAt) - Date.parse(a.SetAt))
     if (!latest) return false
@@ -106,7 +126,10 @@ export class Traffic {
         h('div', h('b', say('weightsOverridden', { count: origins.length })), originLine(latest)),
         h('button', { onclick: () => this.#askToReset() }, say('resetWeights')),
       ),
-      rows.length > 0 && [h('div', this.#routingNotice()), h('ul.shares', rows)],
+      rows.length > 0 && [
+        h('div', this.#entry.value ? h('b', say('sharesOutsideMesh')) : this.#routingNotice()),
+        h('ul.shares', rows),
+      ],
     )
   }
 
@@ -243,6 +266,6 @@ function save(groups, valueOf) {
 }
 
 /** @param {Child} name @param {number} share */
-function shareRow(name, share) {
+export function shareRow(name, share) {
   return h('li', h('span', name), h('i', { 'aria-hidden': 'true', '--share': share }), h('b', percent(share)))
 }

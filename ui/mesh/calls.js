@@ -11,6 +11,7 @@ import { linkTo, permissionList, verdictMark } from './wording.js'
  * @import { Child } from '../parts/dom.js'
  * @import { Live, Page } from '../parts/live.js'
  * @import { Decision, Verdict } from './decision.js'
+ * @typedef {(source: string, destination: string, other: string) => { health: Child, explain: Child, isDead: boolean }} About what a row adds to a call with the service `other`
  * @typedef {{ name: string, via: Set<string>, isUnresolved?: boolean }} Target a service, and the upstreams that lead to it
  */
 
@@ -30,11 +31,12 @@ export function unknown({ refusal, headers }) {
 
 /** The first rows of a list, and more on request. */
 export class Rows {
-  #max = rowsAtOnce
+  #max
   #redraw
 
   /** @param {() => void} redraw */
-  constructor(redraw) {
+  constructor(redraw, atOnce = rowsAtOnce) {
+    this.#max = atOnce
     this.#redraw = redraw
   }
 
@@ -52,8 +54,8 @@ export class Rows {
   }
 }
 
-/** @param {Page} page @param {string} service */
-export function callers(page, service) {
+/** @param {Page} page @param {string} service @param {About} about */
+export function callers(page, service, about) {
   const matches = new Matches(page, 'destination', service)
   const rows = new Rows(page.redraw)
   return () => {
@@ -65,14 +67,14 @@ export function callers(page, service) {
     )
     return rows.draw(
       [...names],
-      (name) => callRow(name, linkTo(name), decide(name, service), policy),
+      (name) => callRow(name, linkTo(name), decide(name, service), policy, about(name, service, name)),
       callRow('*', say(names.size > 0 ? 'allOtherServices' : 'allServices'), decide('*', service), policy),
     )
   }
 }
 
-/** @param {Page} page @param {string} service */
-export function callees(page, service) {
+/** @param {Page} page @param {string} service @param {About} about */
+export function callees(page, service, about) {
   const matches = new Matches(page, 'source', service)
   const rows = new Rows(page.redraw)
   const targetsOf = upstreamTargets(page)
@@ -88,15 +90,19 @@ export function callees(page, service) {
       ...target,
       decision: decide(service, target.name),
     }))
-    const urgency = (/** @type {(typeof decided)[number]} */ { via, decision }) =>
-      via.size === 0 ? 0 : decision.verdict === 'deny' ? 2 : 1
+    const urgency = (/** @type {(typeof decided)[number]} */ { name, via, decision }) =>
+      via.size === 0 ? 0 : decision.verdict === 'deny' || about(service, name, name).isDead ? 2 : 1
     const others = new Map(
       upstreams.filter((each) => !isLocalService(each)).map((each) => [each.DestinationName, each]),
     )
     return [
       rows.draw(
         decided.toSorted((a, b) => urgency(b) - urgency(a)),
-        (target) => callRow(target.name, linkTo(target.name), target.decision, policy, target),
+        (target) =>
+          callRow(target.name, linkTo(target.name), target.decision, policy, {
+            ...about(service, [...target.via][0] ?? target.name, target.name),
+            target,
+          }),
         [
           [...others.values()].map(foreignRow),
           callRow(
@@ -140,8 +146,8 @@ function upstreamTargets(page) {
   }
 }
 
-/** @param {string} key @param {Child} title @param {Decision} decision @param {Verdict} policy @param {Target} [target] */
-function callRow(key, title, { verdict, intention }, policy, target) {
+/** @param {string} key @param {Child} title @param {Decision} decision @param {Verdict} policy @param {Partial<ReturnType<About>> & { target?: Target }} [more] */
+function callRow(key, title, { verdict, intention }, policy, { health, explain, target } = {}) {
   const via = [...(target?.via ?? [])]
   const cause = intention
     ? sentence('decidedBy', {
@@ -152,14 +158,19 @@ function callRow(key, title, { verdict, intention }, policy, target) {
     'li',
     { key },
     h(
-      'div.row.plain.call',
+      'div.link.call',
       h('b', title),
+      health,
       h(
-        'span.tags',
-        via.map((name) => h('span', name === key ? say('upstream') : sentence('upstreamVia', { name }))),
+        'span.how',
+        h(
+          'span.tags',
+          via.map((name) => h('span', name === key ? say('upstream') : sentence('upstreamVia', { name }))),
+        ),
+        verdictMark(verdict),
+        verdict !== 'unknown' && h('small', cause),
       ),
-      verdict !== 'unknown' && h('small', cause),
-      verdictMark(verdict),
+      explain,
       via.length > 0 && verdict === 'deny' && h('span.why.critical', say('upstreamDenied')),
       target?.isUnresolved === true && h('span.why', say('upstreamUnresolved')),
       permissionList(intention, policy),
@@ -172,10 +183,13 @@ function foreignRow({ DestinationName: name, DestinationPeer: peer }) {
   return h(
     'li',
     h(
-      'div.row.plain.call',
+      'div.link.call',
       h('b', peer ? sentence('ofPeer', { name, peer }) : verbatim(name)),
-      h('span.tags', h('span', say('upstream')), !peer && h('span', say('preparedQuery'))),
-      verdictMark('unknown'),
+      h(
+        'span.how',
+        h('span.tags', h('span', say('upstream')), !peer && h('span', say('preparedQuery'))),
+        verdictMark('unknown'),
+      ),
     ),
   )
 }

@@ -2,11 +2,12 @@
 import { command, inDatacenter, otherDatacenter } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
-import { Outage, reasonOf, send } from '../parts/live.js'
+import { Outage, reasonOf } from '../parts/live.js'
 import { ask } from '../parts/session.js'
 import { queryName } from './decision.js'
 import { root } from './reads.js'
-import { endsOf } from './wording.js'
+import { endsOf, rulesLink } from './wording.js'
+import { write } from './writes.js'
 
 /**
  * @import { Intention } from '../answers.d.ts'
@@ -16,7 +17,7 @@ import { endsOf } from './wording.js'
  */
 
 /** @param {Ends} ends */
-const pathOf = ({ SourceName, DestinationName }) =>
+export const pathOf = ({ SourceName, DestinationName }) =>
   `${root}/exact?${new URLSearchParams({ source: queryName(SourceName), destination: queryName(DestinationName) })}`
 
 /** @param {string} verb @param {Ends} ends @param {readonly string[]} flags */
@@ -28,11 +29,11 @@ export function intentionCommand(verb, { SourceName, DestinationName }, ...flags
 }
 
 /** @param {string} line */
-const commandBlock = (line, title = say('sameCommand')) =>
+export const commandBlock = (line, title = say('sameCommand')) =>
   h('div.command', h('small', title), h('pre', { translate: 'no', tabindex: 0 }, line))
 
 /** As the leader has it. The API has no check-and-set for one intention. @param {Ends} ends @returns {Promise<Intention | undefined>} */
-async function stored(ends) {
+export async function stored(ends) {
   const response = await ask(inDatacenter(pathOf(ends))).catch(() => {
     throw new Outage(say('noResponse'))
   })
@@ -41,11 +42,13 @@ async function stored(ends) {
   throw new Error(say('changeRejected', { reason: reasonOf(response, await response.text()) }))
 }
 
+/** What it does, for comparisons. @param {Intention | undefined} intention */
+export const effectOf = (intention) => JSON.stringify([intention?.Action, intention?.Permissions])
+
 /** Rejects unless it still does what the reader saw. @param {Intention} seen */
 async function unchanged(seen) {
   const now = await stored(seen)
-  const effect = (/** @type {Intention} */ { Action, Permissions }) => JSON.stringify([Action, Permissions])
-  if (!now || effect(now) !== effect(seen)) throw new Error(say('intentionChanged'))
+  if (!now || effectOf(now) !== effectOf(seen)) throw new Error(say('intentionChanged'))
   return now
 }
 
@@ -64,7 +67,7 @@ export function reversal(intention) {
       const { ID, SourceName, DestinationName, Description, Meta } = await unchanged(intention)
       // By its ends, it would lose its ID and metadata.
       const path = ID ? `${root}/${ID}` : pathOf(intention)
-      await send('PUT', path, JSON.stringify({ SourceName, DestinationName, Action, Description, Meta }))
+      await write('PUT', path, JSON.stringify({ SourceName, DestinationName, Action, Description, Meta }))
     },
   }
 }
@@ -75,7 +78,7 @@ export function deletion(intention) {
     title: say('deleteIntention'),
     about: [endsOf(intention), say('deletionApplies'), commandBlock(intentionCommand('delete', intention))],
     name: say('delete'),
-    run: async () => send('DELETE', pathOf(await unchanged(intention))),
+    run: async () => write('DELETE', pathOf(await unchanged(intention))),
   }
 }
 
@@ -85,17 +88,18 @@ const emptyDraft = () => ({ SourceName: '', DestinationName: '', Action: 'allow'
 /** Keeps what was typed until it is saved, so that the reader can correct it after a refusal. */
 export class Creation {
   #draft = emptyDraft()
-  #redraw
+  #page
 
-  /** @param {() => void} redraw */
-  constructor(redraw) {
-    this.#redraw = redraw
+  /** @param {import('../parts/live.js').Page} page */
+  constructor(page) {
+    this.#page = page
   }
 
   /** @param {readonly Intention[]} all @param {readonly string[]} services to suggest @returns {Action} */
   action(all, services) {
     const { SourceName, DestinationName, Action } = this.#wanted()
     const ends = { SourceName: SourceName || 'SOURCE', DestinationName: DestinationName || 'DESTINATION' }
+    const hasRules = Action === 'rules'
     const name = {
       list: 'services',
       required: true,
@@ -127,17 +131,18 @@ export class Creation {
             /** @type {const} */ (['allow', 'deny']).map((value) =>
               h('option', { value, selected: value === Action }, say(value)),
             ),
+            h('option', { value: 'rules', selected: hasRules }, say('byRequest')),
           ),
         ),
-        h('label.field', say('description'), h('input', this.#bound('Description'))),
-        takesIds(all, DestinationName)
+        !hasRules && h('label.field', say('description'), h('input', this.#bound('Description'))),
+        !hasRules && takesIds(all, DestinationName)
           ? commandBlock(intentionCommand('create', ends, `-${Action}`))
           : commandBlock(
               command('config read', '-kind=service-intentions', `-name=${DestinationName}`),
               say('editEntry'),
             ),
       ],
-      name: say('create'),
+      name: say(hasRules ? 'goOnToRules' : 'create'),
       isHarmless: true,
       run: () => this.#create(all),
     }
@@ -152,7 +157,7 @@ export class Creation {
   #bound(field) {
     const oninput = (/** @type {{ target: HTMLInputElement }} */ { target }) => {
       this.#draft[field] = target.value
-      this.#redraw()
+      this.#page.redraw()
     }
     return { value: this.#draft[field], oninput }
   }
@@ -162,8 +167,9 @@ export class Creation {
     const wanted = this.#wanted()
     const { SourceName: source, DestinationName: destination } = wanted
     if (await stored(wanted)) throw new Error(say('intentionExists', { source, destination }))
-    if (takesIds(all, destination)) await send('POST', root, JSON.stringify(wanted))
-    else await send('PUT', pathOf(wanted), JSON.stringify(wanted))
+    if (wanted.Action === 'rules') this.#page.go(rulesLink(wanted))
+    else if (takesIds(all, destination)) await write('POST', root, JSON.stringify(wanted))
+    else await write('PUT', pathOf(wanted), JSON.stringify(wanted))
     this.#draft = emptyDraft()
   }
 }

@@ -1,5 +1,4 @@
 /** The list of all intentions. */
-import './resources.js'
 import { Actions } from '../parts/actions.js'
 import { h } from '../parts/dom.js'
 import { heading } from '../parts/heading.js'
@@ -10,7 +9,8 @@ import { absence, loginLink, mayOmit } from '../parts/visibility.js'
 import { Creation, deletion, intentionCommand, reversal } from './changes.js'
 import { verdictOf } from './decision.js'
 import { Matches, root } from './reads.js'
-import { endsOf, linkTo, permissionList, verdictMark, verdictText } from './wording.js'
+import { endsOf, linkTo, meshTabs, permissionList, rulesLink, verdictMark, verdictText } from './wording.js'
+import { warningsNotice } from './writes.js'
 
 /**
  * @import { Intention } from '../answers.d.ts'
@@ -25,7 +25,7 @@ export function intentionList(page) {
   const defaults = new Matches(page, 'destination', '*', 10_000)
   const listing = new Listing(say('searchIntentions'), page.redraw)
   const actions = new Actions(page.redraw)
-  const creation = new Creation(page.redraw)
+  const creation = new Creation(page)
   /** @type {Live<Record<string, unknown>> | undefined} */
   let services
   const askToCreate = () => {
@@ -42,12 +42,14 @@ export function intentionList(page) {
       const { policy } = defaults
       const hidden = say('intentionsHidden')
       return [
+        meshTabs('intentions'),
         heading(
           [say('intentions'), ' ', h('small', all.length > 0 && written(all.length))],
           listing.field(),
           h('button.main', { onclick: askToCreate }, say('newIntention')),
         ),
         actions.draw(),
+        warningsNotice(),
         h('p.policy', defaults.live.headers ? policyText(policy) : say('loading')),
         all.length > 0 &&
           listing.rows(all, {
@@ -104,6 +106,18 @@ function row(intention, policy, actions) {
         h(
           'span.actions',
           Action && button(say(Action === 'allow' ? 'deny' : 'allow'), reversal),
+          DestinationName !== '*' &&
+            h(
+              'a.button',
+              {
+                href: rulesLink(intention),
+                'aria-label': say('isNow', {
+                  name: say('httpRules'),
+                  state: `${SourceName} → ${DestinationName}`,
+                }),
+              },
+              say('httpRules'),
+            ),
           button(say('delete'), deletion),
         ),
       Description && h('span.why', verbatim(Description)),

@@ -1,12 +1,14 @@
 /** A discovery chain in a few lines. */
 import { h } from '../parts/dom.js'
-import { list, percent, say, sentence } from '../parts/language.js'
+import { duration, list, percent, say, sentence } from '../parts/language.js'
 import { arrow, conditionsOf, linkTo } from './wording.js'
 
 /**
- * @import { Chain } from '../answers.d.ts'
+ * @import { Chain, RouteDestination } from '../answers.d.ts'
  * @import { Child } from '../parts/dom.js'
  */
+
+const usualConnectTimeout = '5s'
 
 /** @param {Chain} chain */
 export function routingOf(chain) {
@@ -18,12 +20,34 @@ export function routingOf(chain) {
       say(at > 0 ? 'otherRequests' : 'everyRequest'),
     arrow(),
     destination(chain, NextNode),
+    treatment(Definition.Destination),
   ])
   const all = lines.length > 0 ? lines : [[say('everyRequest'), arrow(), destination(chain, chain.StartNode)]]
   return h(
     'ol.card.rules.routes',
     all.map((line) => h('li', line)),
   )
+}
+
+/** What a route does besides choosing a service. @param {RouteDestination} [route] */
+function treatment(route = {}) {
+  const { PrefixRewrite: prefix, RequestTimeout: request, IdleTimeout: idle, NumRetries: count = 0 } = route
+  const reasons = [
+    ...new Set([
+      ...(route.RetryOnConnectFailure ? ['connect-failure'] : []),
+      ...(route.RetryOn ?? []),
+      ...(route.RetryOnStatusCodes ?? []).map(String),
+    ]),
+  ]
+  const facts = list([
+    prefix && sentence('prefixBecomes', { prefix }),
+    request && say('requestTimeout', { time: duration(request) }),
+    idle && say('idleTimeout', { time: duration(idle) }),
+    reasons.length > 0
+      ? sentence('retriesOn', { count: count || 1, reasons: reasons.join(' | ') })
+      : count > 0 && say('retriesNever', { count }),
+  ])
+  return facts.length > 0 && h('small.treatment', facts)
 }
 
 /** @param {Chain} chain @param {string} node a splitter or a resolver @returns {Child} */
@@ -38,8 +62,13 @@ function destination(chain, node) {
     )
   }
   const others = (resolver.Failover?.Targets ?? []).map((id) => target(chain, id))
+  const { ConnectTimeout: connect = usualConnectTimeout, RequestTimeout: request } = resolver
+  // The resolver has nanoseconds.
+  const timeout = typeof request === 'number' ? `${request / 1e9}s` : request
   return list([
     target(chain, resolver.Target),
+    connect !== usualConnectTimeout && say('connectTimeout', { time: duration(connect) }),
+    timeout && say('requestTimeout', { time: duration(timeout) }),
     others.length > 0 && sentence('failsOver', { targets: list(others) }),
   ])
 }

@@ -1,5 +1,5 @@
 /** Intentions and conditions on requests, in words. */
-import { serviceLink } from '../parts/addresses.js'
+import { serviceLink, viewLink, withParameters } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { list, say, sentence, verbatim } from '../parts/language.js'
 
@@ -10,25 +10,43 @@ import { list, say, sentence, verbatim } from '../parts/language.js'
  */
 
 const verdicts = /** @type {const} */ ({
-  allow: ['passing', 'allowed'],
-  deny: ['critical', 'denied'],
-  'by-request': ['warning', 'byRequest'],
-  unknown: ['unknown', 'verdictUnknown'],
+  allow: 'allowed',
+  deny: 'denied',
+  'by-request': 'byRequest',
+  unknown: 'verdictUnknown',
 })
 
 /** @param {Verdict} verdict */
-export const verdictText = (verdict) => say(verdicts[verdict][1])
+export const verdictText = (verdict) => say(verdicts[verdict])
 
-/** A colour, a shape and a word. @param {Verdict} verdict */
-export function verdictMark(verdict) {
-  const [look] = verdicts[verdict]
-  return h('span.verdict', { class: look }, h('i.mark', { class: look }), verdictText(verdict))
+/** A sign and a word. A denial is often what was meant, so it has neither the colours nor the shapes of health. @param {Verdict} verdict */
+export const verdictMark = (verdict) =>
+  h('span.verdict', { class: verdict }, h('i.sign', { class: verdict }), verdictText(verdict))
+
+/** @param {{ Kind: string, Name: string }} entry */
+export const entryLink = ({ Kind, Name }) =>
+  viewLink(`entries/${encodeURIComponent(Kind)}/${encodeURIComponent(Name)}`)
+
+/** The form for its HTTP permissions. @param {Pick<Intention, 'SourceName' | 'DestinationName'>} intention */
+export const rulesLink = ({ SourceName: source, DestinationName: destination }) =>
+  withParameters(viewLink('intentions/rules'), { source, destination })
+
+/** @param {'intentions' | 'entries'} current */
+export function meshTabs(current) {
+  const tab = (/** @type {string} */ path, /** @type {string} */ name) =>
+    h('a', { href: viewLink(path), 'aria-current': path === current && 'page' }, name)
+  return h(
+    'nav.mesh-tabs',
+    { 'aria-label': say('serviceMesh') },
+    tab('intentions', say('intentions')),
+    tab('entries', say('configEntries')),
+  )
 }
 
 /** @param {string} name */
 export const linkTo = (name) => h('a', { href: serviceLink(name) }, verbatim(name))
 
-/** @param {Intention} intention @param {(name: string) => Child} [named] */
+/** @param {Pick<Intention, 'SourceName' | 'SourcePeer' | 'DestinationName'>} intention @param {(name: string) => Child} [named] */
 export function endsOf(
   { SourceName: source, SourcePeer: peer, DestinationName: destination },
   named = verbatim,

@@ -12,7 +12,7 @@ const views = {
   intentions: () => ['intentions'],
   peers: () => [],
 }
-const own = new Set(['', 'timeline', 'services', 'nodes', 'intentions', 'kv', 'access'])
+const own = new Set(['', 'timeline', 'services', 'nodes', 'graph', 'intentions', 'entries', 'kv', 'access'])
 
 /** @param {readonly string[]} parts */
 function keyOf(parts) {

@@ -110,7 +110,7 @@ function drawNode(old, child) {
   // The very same object was rendered before.
   if (old && before === child) return old
   const same = before?.tag === child.tag && before.props['key'] === child.props['key']
-  const element = same ? /** @type {HTMLElement} */ (old) : document.createElement(child.tag)
+  const element = same ? /** @type {HTMLElement} */ (old) : create(child.tag)
   setProps(element, same ? before.props : {}, child.props)
   draw(element, child.children)
   drawn.set(element, child)
@@ -119,8 +119,14 @@ function drawNode(old, child) {
   return element
 }
 
+/** @param {string} tag @returns {HTMLElement | SVGElement} */
+function create(tag) {
+  const isSvg = tag === 'svg' || tag === 'g' || tag === 'path'
+  return isSvg ? document.createElementNS('http://www.w3.org/2000/svg', tag) : document.createElement(tag)
+}
+
 /**
- * @param {HTMLElement} element
+ * @param {HTMLElement | SVGElement} element
  * @param {Props} before
  * @param {Props} after
  */

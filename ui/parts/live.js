@@ -123,7 +123,7 @@ export class Live {
 
   /** Expensive responses are requested less often. @param {number} everyMs */
   #pause(everyMs) {
-    const shareOfWork = 10 * this.#workMs
+    const shareOfWork = 10 * this.#workMs + Number(this.headers?.get('X-Proconsul-Poll-Ms') ?? 0)
     if (this.#index > 0 && ownTurn().aborted) return turnlessMs + shareOfWork
     return this.#index > 0 ? this.#pace.pause(performance.now(), restMs + shareOfWork) : everyMs + shareOfWork
   }
@@ -269,14 +269,15 @@ export async function change(method, path, body) {
   return (await send(method, path, body)) === 'true'
 }
 
-/** Resolves with the response. @type {(method: 'PUT' | 'POST' | 'DELETE', path: string, body?: string | Uint8Array<ArrayBuffer>) => Promise<string>} */
-export async function send(method, path, body) {
+/** Resolves with the response. @type {(method: 'PUT' | 'POST' | 'DELETE', path: string, body?: string | Uint8Array<ArrayBuffer>, onHeaders?: (headers: Headers) => void) => Promise<string>} */
+export async function send(method, path, body, onHeaders) {
   const sent = ask(inDatacenter(path), { method, ...(body === undefined ? {} : { body }) })
   const response = await sent.catch(() => {
     throw new Outage(say('noResponseToChange'))
   })
   const answer = await response.text()
   if (isForeign(response)) throw new Error(say('noResponseToChange'))
+  onHeaders?.(response.headers)
   if (response.ok) return answer
   const message = say('changeRejected', { reason: reasonOf(response, answer) })
   if (response.status === 409) throw new Conflict(message, answer)

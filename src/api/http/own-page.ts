@@ -4,9 +4,14 @@ import { createRequire } from 'node:module'
 import { dirname, join, sep } from 'node:path'
 
 const folder = join(import.meta.dirname, '../../../ui')
+const placeOf = (name: string): string =>
+  dirname(createRequire(import.meta.url).resolve(`${name}/package.json`))
 /** Libraries that the page loads when it needs them. */
 export const pageLibraries = {
-  yaml: dirname(createRequire(import.meta.url).resolve('yaml/package.json')),
+  yaml: placeOf('yaml'),
+  dagre: placeOf('@dagrejs/dagre'),
+  /** The file of dagre contains it, so releases need its licence. */
+  graphlib: placeOf('@dagrejs/graphlib'),
 }
 
 /** By path. Files for developers in the same folder are excluded. */
@@ -14,6 +19,7 @@ export function readOwnPage(): ReadonlyMap<string, Buffer> {
   return new Map([
     ...filesIn(folder, '**/*.{html,css,js,svg,txt}'),
     ...filesIn(join(pageLibraries.yaml, 'browser'), '**/*.js', 'yaml/'),
+    ...filesIn(join(pageLibraries.dagre, 'dist'), 'dagre.esm.js', 'dagre/'),
   ])
 }
 

@@ -14,12 +14,13 @@ function referencesOf(path: string, text: string): string[] {
 
 test('every file that the page refers to is served', async () => {
   const files = await loadUiFiles()
-  const own = [...files].filter(([path]) => !path.startsWith('/ui/yaml/'))
+  const own = [...files].filter(([path]) => !/^\/ui\/(yaml|dagre)\//.test(path))
   const wanted = own
     .flatMap(([path, { body }]) => referencesOf(path, body.toString()))
     .flatMap((path) => ['en', 'zh'].map((language) => path.replace(/\$.*\.js$/, `${language}.js`)))
     .filter((path) => !path.endsWith('.ts'))
   expect(files.has('/ui/yaml/index.js')).toBe(true)
+  expect(files.has('/ui/dagre/dagre.esm.js')).toBe(true)
   expect(new Set(wanted).size).toBeGreaterThan(10)
   expect(wanted.filter((path) => !files.has(path))).toEqual([])
   expect(

@@ -1,0 +1,293 @@
+/** Who calls whom in the whole datacenter. The URL keeps the search, the filter, the selection and the focus. */
+import '../mesh/resources.js'
+import { Rows } from '../mesh/calls.js'
+import { Explainer } from '../mesh/explain.js'
+import { arrow, verdictMark } from '../mesh/wording.js'
+import { parameter, withParameter } from '../parts/addresses.js'
+import { h } from '../parts/dom.js'
+import { heading } from '../parts/heading.js'
+import { list, say, sentence, verbatim } from '../parts/language.js'
+import { Live } from '../parts/live.js'
+import { callsOf } from './calls.js'
+import { CallLists, aboutHosts, gapsOf, questionOf, waysOf } from './lists.js'
+import { Picture } from './picture.js'
+import { around, finder, overview } from './selection.js'
+import { healthMark, linkOf, nameOf, reasonOf } from './wording.js'
+
+/**
+ * @import { Edge, Graph, Vertex } from '../mesh/answers.d.ts'
+ * @import { Page } from '../parts/live.js'
+ * @import { Calls, Cause } from './calls.js'
+ * @import { Part } from './selection.js'
+ */
+
+/** A larger graph opens with what is in trouble, if anything is. */
+const verticesAtOnceMax = 30
+const causesMax = 6
+const affectedShownMax = 3
+
+/** @param {Page} page */
+export function clusterGraph(page) {
+  const view = new ClusterGraph(page)
+  return { title: say('whoCallsWhom'), draw: () => view.draw() }
+}
+
+class ClusterGraph {
+  #page
+  /** @type {Live<Graph>} */
+  #live
+  #picture
+  #explainer
+  #lists
+  #rows
+  /** What the view opened with. It stays, so that the picture does not change by itself. @type {string | undefined} */
+  #usualFilter
+  /** @type {{ calls: Calls, subject: string, part: Part } | undefined} */
+  #last
+
+  /** @param {Page} page */
+  constructor(page) {
+    this.#page = page
+    this.#live = new Live('/v1/internal/ui/graph', page, 3_000)
+    this.#picture = new Picture(page)
+    this.#explainer = new Explainer(page, this.#live)
+    this.#lists = new CallLists(page.redraw, this.#explainer, this.#selector)
+    this.#rows = new Rows(page.redraw, 100)
+  }
+
+  /** @param {Readonly<Record<string, string>>} parameters */
+  #set(parameters) {
+    for (const [name, value] of Object.entries(parameters))
+      history.replaceState(null, '', withParameter(name, value))
+    this.#page.redraw()
+  }
+
+  /** @param {string} id */
+  #select(id) {
+    // Services of this datacenter have their names in the URL.
+    this.#set({ service: id.replace(/^more /, '').replace(/^\//, '') })
+  }
+
+  /** @param {Vertex} vertex */
+  #selector = (vertex) => {
+    const onclick = () => {
+      this.#select(vertex.ID)
+      this.#picture.reveal(vertex.ID)
+      requestAnimationFrame(focusPanel)
+    }
+    return h('button.name', { onclick }, verbatim(nameOf(vertex)))
+  }
+
+  draw() {
+    const graph = this.#live.value
+    const calls = graph && callsOf(graph)
+    const hasCalls = Boolean(calls?.edges.length)
+    return [
+      heading(say('whoCallsWhom'), hasCalls && this.#searchField()),
+      calls && hasCalls
+        ? this.#content(calls)
+        : this.#live.known && h('div.empty', h('p', say(graph ? 'noCalls' : 'graphUnsupported'))),
+      this.#live.known && gapsOf(this.#live),
+      this.#explainer.draw(),
+    ]
+  }
+
+  #searchField() {
+    return h('input.search', {
+      type: 'search',
+      placeholder: say('searchGraph'),
+      'aria-label': say('searchGraph'),
+      'aria-keyshortcuts': '/',
+      value: parameter('search'),
+      // A search looks at all services.
+      oninput: ({ target }) => this.#set({ search: target.value, focus: '', show: 'all' }),
+    })
+  }
+
+  /** @param {Calls} calls */
+  #content(calls) {
+    const find = (/** @type {string} */ name) =>
+      calls.named(name) ?? (calls.has(name) ? calls.vertex(name) : undefined)
+    const [selected, focus] = [find(parameter('service')), find(parameter('focus'))]
+    const hasTrouble = calls.vertices.some(calls.isInTrouble) || calls.causes.length > 0
+    this.#usualFilter ??=
+      hasTrouble && calls.vertices.length > verticesAtOnceMax && !selected ? 'trouble' : 'all'
+    const wanted = {
+      words: parameter('search'),
+      onlyTrouble: (parameter('show') || this.#usualFilter) === 'trouble',
+    }
+    const subject = focus ? focus.ID : JSON.stringify(wanted)
+    if (this.#last?.calls !== calls || this.#last.subject !== subject)
+      this.#last = { calls, subject, part: focus ? around(calls, focus.ID) : overview(calls, wanted) }
+    return h(
+      'div.calls.whole',
+      this.#causes(calls),
+      this.#choices(calls, wanted.onlyTrouble, focus),
+      h(
+        'div.stage',
+        this.#main(this.#last, { words: focus ? '' : wanted.words, selected, focus }),
+        selected && this.#panel(calls, selected, selected === focus),
+      ),
+    )
+  }
+
+  /** @param {Calls} calls @param {boolean} onlyTrouble @param {Vertex | undefined} focus */
+  #choices(calls, onlyTrouble, focus) {
+    const isList = parameter('as') === 'list'
+    /** @param {string} text @param {boolean} isOn @param {Record<string, string>} to @param {readonly Vertex[]} [counted] */
+    const choice = (text, isOn, to, counted) =>
+      h(
+        'button',
+        { 'aria-pressed': String(isOn), onclick: () => this.#set(to) },
+        text,
+        counted && [' ', h('small', counted.length)],
+      )
+    return h(
+      'div.choices',
+      { role: 'group', 'aria-label': say('filter') },
+      choice(
+        say('allWithCalls'),
+        !focus && !onlyTrouble,
+        { show: 'all', focus: '' },
+        calls.vertices.filter(({ Name }) => Name),
+      ),
+      choice(
+        say('onlyTrouble'),
+        !focus && onlyTrouble,
+        { show: 'trouble', focus: '' },
+        calls.vertices.filter(calls.isInTrouble),
+      ),
+      focus && choice(say('aroundService', { name: nameOf(focus) }), true, { focus: '' }),
+      choice(say('asList'), isList, { as: isList ? '' : 'list' }),
+    )
+  }
+
+  /** @param {{ calls: Calls, subject: string, part: Part }} shown @param {{ words: string, selected: Vertex | undefined, focus: Vertex | undefined }} chosen */
+  #main({ calls, part, subject }, { words, selected, focus }) {
+    if (part.vertices.length === 0)
+      return h(
+        'p.empty',
+        { role: 'status' },
+        words.trim() ? sentence('noServiceInGraph', { words }) : say('noTroubledCalls'),
+      )
+    if (parameter('as') === 'list') return this.#list(calls, part.vertices.filter(finder(words)))
+    return this.#picture.draw({
+      calls,
+      part,
+      subject,
+      dims: !focus,
+      ...(selected && { selected: selected.ID }),
+      targetOf:
+        ({ ID }) =>
+        () =>
+          this.#select(ID),
+      onEdge: (edge) => this.#openEdge(calls, edge),
+    })
+  }
+
+  /** @param {Calls} calls @param {Edge} edge */
+  #openEdge(calls, edge) {
+    const question = questionOf(calls, edge)
+    if (question) this.#explainer.open(question)
+    else this.#select(edge.From)
+  }
+
+  /** @param {Calls} calls */
+  #causes(calls) {
+    const { causes } = calls
+    const card = (/** @type {Cause} */ { vertex, denied, affected }) => {
+      const subject = denied ? calls.vertex(denied.From) : vertex
+      const id = subject.ID.replace(/^\//, '')
+      const names = [
+        list(affected.slice(0, affectedShownMax).map((each) => verbatim(nameOf(each)))),
+        affected.length > affectedShownMax && ' …',
+      ]
+      return h(
+        'li',
+        { key: `${denied?.From} ${vertex.ID}` },
+        h(
+          'button',
+          { onclick: () => this.#set({ service: id, focus: id }) },
+          h('b', denied && [verbatim(nameOf(subject)), arrow()], verbatim(nameOf(vertex))),
+          denied ? verdictMark('deny') : healthMark(calls, vertex),
+          h('span.why', denied ? say('deniedByIntention') : reasonOf(vertex)),
+          h('small', sentence('affectsCallers', { count: affected.length, names })),
+        ),
+      )
+    }
+    return (
+      causes.length > 0 &&
+      h(
+        'section.root-causes',
+        h(
+          'h2',
+          say('whereCallsFail'),
+          ' ',
+          h('small', causes.length > causesMax && say('moreCauses', { count: causes.length - causesMax })),
+        ),
+        h('ul', causes.slice(0, causesMax).map(card)),
+      )
+    )
+  }
+
+  /** @param {Calls} calls @param {readonly Vertex[]} vertices */
+  #list(calls, vertices) {
+    const rank = (/** @type {Vertex} */ vertex) =>
+      ['critical', 'warning', 'passing', 'unknown'].indexOf(calls.lookOf(vertex))
+    const sorted = vertices
+      .filter(({ ID }) => calls.has(ID))
+      .toSorted((a, b) => rank(a) - rank(b) || a.ID.localeCompare(b.ID))
+    const row = (/** @type {Vertex} */ vertex) => {
+      const [into, outOf] = [calls.into(vertex.ID), calls.outOf(vertex.ID)]
+      const failing = outOf.filter(calls.fails).map(({ To }) => verbatim(nameOf(calls.vertex(To))))
+      return h(
+        'li',
+        { key: vertex.ID },
+        h(
+          'div.link',
+          h('b', this.#selector(vertex)),
+          healthMark(calls, vertex),
+          h('small', say('countsOfCalls', { callers: into.length, upstreams: outOf.length })),
+          failing.length > 0 && h('span.why.critical', sentence('callsFailTo', { names: list(failing) })),
+        ),
+      )
+    }
+    return h('div', this.#rows.draw(sorted, row))
+  }
+
+  /** @param {Calls} calls @param {Vertex} vertex @param {boolean} isFocus */
+  #panel(calls, vertex, isFocus) {
+    const close = () => {
+      /** @type {HTMLElement | null} */
+      const origin = document.querySelector('.vertex[tabindex="0"]') ?? document.querySelector('h1')
+      origin?.focus()
+      this.#set({ service: '' })
+    }
+    const onkeydown = (/** @type {KeyboardEvent} */ { key }) => {
+      if (key === 'Escape') close()
+    }
+    return h(
+      'section.panel',
+      { 'aria-labelledby': 'selected', onkeydown },
+      h('h2', { id: 'selected', tabindex: -1 }, linkOf(vertex)),
+      h('p', { role: 'status' }, healthMark(calls, vertex)),
+      h('p.why', vertex.Kind === 'hosts' ? aboutHosts(vertex) : reasonOf(vertex)),
+      h(
+        'div.actions',
+        h(
+          'button',
+          {
+            'aria-pressed': String(isFocus),
+            onclick: () => this.#set({ focus: isFocus ? '' : parameter('service') }),
+          },
+          say('focusOnIt'),
+        ),
+        h('button', { onclick: close }, say('close')),
+      ),
+      waysOf(calls, vertex.ID, this.#selector),
+      this.#lists.draw(calls, vertex.ID),
+    )
+  }
+}
+
+const focusPanel = () => document.getElementById('selected')?.focus()

@@ -1,0 +1,48 @@
+/** Lays a graph out with dagre, which can take seconds, in a thread of its own. */
+
+/** @import { Layout, Task } from './layout.js' */
+
+// The agent serves it as `dagre/`; there is no such folder here.
+const library = '../dagre/dagre.esm.js'
+/** @type {Promise<typeof import('@dagrejs/dagre')>} */
+const loading = import(library)
+
+addEventListener('message', (/** @type {MessageEvent<Task>} */ { data }) => {
+  layOut(data).then(
+    (layout) => postMessage(layout),
+    () => postMessage(undefined),
+  )
+})
+
+/** dagre gets numbers for names, because it keeps them in plain objects. @param {Task} task @returns {Promise<Layout>} */
+async function layOut({ ids, pairs, size }) {
+  const { Graph, layout } = await loading
+  const graph = new Graph()
+  graph.setGraph({ rankdir: 'LR', nodesep: 14, edgesep: 8, ranksep: size.gap, marginx: 20, marginy: 20 })
+  const numbers = new Map(ids.map((id, at) => [id, String(at)]))
+  const numberOf = (/** @type {string} */ id) => numbers.get(id) ?? ''
+  for (const id of ids) graph.setNode(numberOf(id), { width: size.width, height: size.height })
+  for (const [from, to] of pairs) graph.setEdge(numberOf(from), numberOf(to), {})
+  layout(graph)
+  const pointOf = (/** @type {{ x: number, y: number }} */ { x, y }) => ({
+    x: Math.round(x),
+    y: Math.round(y),
+  })
+  // Every second point lies in a gap between columns, and the first and the last on a vertex.
+  const inColumns = (/** @type {{ x: number, y: number }[]} */ points) =>
+    points
+      .slice(1, -1)
+      .filter((_, at) => at % 2 === 1)
+      .map(pointOf)
+  return {
+    width: graph.graph().width,
+    height: graph.graph().height,
+    places: new Map(ids.map((id) => [id, pointOf(graph.node(numberOf(id)))])),
+    bends: new Map(
+      pairs.map(([from, to]) => [
+        `${from}\n${to}`,
+        inColumns(graph.edge(numberOf(from), numberOf(to)).points),
+      ]),
+    ),
+  }
+}

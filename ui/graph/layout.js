@@ -1,0 +1,94 @@
+/** Where vertices and lines go. Health does not move anything: only other calls lead to a new layout. */
+
+/**
+ * @import { Edge } from '../mesh/answers.d.ts'
+ * @import { Page } from '../parts/live.js'
+ * @import { Part } from './selection.js'
+ * @typedef {{ x: number, y: number }} Point
+ * @typedef {{ ids: string[], pairs: [string, string][], size: typeof size }} Task
+ * @typedef {{ width: number, height: number, places: Map<string, Point>, bends: Map<string, Point[]> }} Layout places are centres
+ */
+
+/** A phone has room for two narrow columns. `gap` lies between them. */
+export const size =
+  innerWidth < 720 ? { width: 156, height: 52, gap: 44 } : { width: 184, height: 52, gap: 84 }
+const keptMax = 8
+
+export class Layouts {
+  hasFailed = false
+  /** @type {Map<string, Layout>} */
+  #kept = new Map()
+  /** @type {Worker | undefined} */
+  #worker
+  /** What the worker is busy with. */
+  #pending = ''
+  #redraw
+
+  /** @param {Page} page */
+  constructor({ signal, redraw }) {
+    this.#redraw = redraw
+    signal.addEventListener('abort', () => this.#worker?.terminate())
+  }
+
+  /** Undefined until it is ready. @param {Part} part */
+  of({ vertices, edges }) {
+    /** @type {Task} */
+    const task = { ids: vertices.map(({ ID }) => ID), pairs: edges.map(({ From, To }) => [From, To]), size }
+    const key = JSON.stringify(task)
+    if (!this.#kept.has(key) && key !== this.#pending) this.#start(key, task)
+    return this.#kept.get(key)
+  }
+
+  /** @param {string} key @param {Task} task */
+  #start(key, task) {
+    if (this.#pending !== '') this.#worker?.terminate()
+    if (this.#pending !== '' || !this.#worker)
+      this.#worker = new Worker('/ui/graph/layout-worker.js', { type: 'module' })
+    this.#pending = key
+    this.hasFailed = false
+    const take = (/** @type {Layout | undefined} */ layout) => {
+      this.hasFailed = !layout
+      if (layout) this.#keep(key, layout)
+      this.#redraw()
+    }
+    Object.assign(this.#worker, {
+      onmessage: (/** @type {MessageEvent} */ { data }) => take(data),
+      onerror: () => take(undefined),
+    })
+    this.#worker.postMessage(task, [])
+  }
+
+  /** @param {string} key @param {Layout} layout */
+  #keep(key, layout) {
+    const [oldest = ''] = this.#kept.keys()
+    if (this.#kept.size >= keptMax) this.#kept.delete(oldest)
+    this.#kept.set(key, layout)
+    this.#pending = ''
+  }
+}
+
+/**
+ * Straight through columns, and curved between them. `middle` is that of the last curve.
+ *
+ * @param {Layout} layout
+ * @param {Edge} edge
+ */
+export function lineOf({ places, bends }, { From, To }) {
+  const [from, to, between] = [places.get(From), places.get(To), bends.get(`${From}\n${To}`)]
+  if (!from || !to || !between) return undefined
+  const way = Math.sign(to.x - from.x) || 1
+  const half = (way * size.width) / 2
+  // A call back does not hide the call forth.
+  const shift = way < 0 ? 12 : 0
+  let [x, y] = [from.x + half, from.y + shift]
+  let path = `M${x} ${y}`
+  let middle = { x, y }
+  for (const next of [...between, { x: to.x - 2 * way, y: to.y + shift }]) {
+    const end = next.x - half
+    middle = { x: (x + end) / 2, y: (y + next.y) / 2 }
+    path += `C${middle.x} ${y} ${middle.x} ${next.y} ${end} ${next.y}`
+    ;[x, y] = [between.includes(next) ? next.x + half : end, next.y]
+    path += `H${x}`
+  }
+  return { path, head: `M${x - 7 * way} ${y - 4}L${x} ${y}L${x - 7 * way} ${y + 4}Z`, middle }
+}

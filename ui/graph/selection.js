@@ -1,0 +1,69 @@
+/** Which part of the graph is drawn. Pure. */
+
+/**
+ * @import { Edge, Vertex } from '../mesh/answers.d.ts'
+ * @import { Calls } from './calls.js'
+ * @typedef {{ vertices: readonly Vertex[], edges: readonly Edge[] }} Part
+ */
+
+/** More lines into one service cannot be told apart. */
+const callersMax = { around: 10, overview: 6 }
+/** Up to this many calls, all are drawn. */
+const edgesUnfoldedMax = 30
+
+/** Its callers, its upstreams, and the ways to the causes of its failing calls. @param {Calls} calls @param {string} id @returns {Part} */
+export function around(calls, id) {
+  const edges = new Set([...calls.into(id), ...calls.outOf(id), ...calls.waysToCauses(id).flat()])
+  return partOf(calls, folded(calls, [...edges], callersMax.around), [calls.vertex(id)])
+}
+
+/** @param {Calls} calls @param {{ words: string, onlyTrouble: boolean }} wanted @returns {Part} */
+export function overview(calls, { words, onlyTrouble }) {
+  const isFound = finder(words)
+  const isTroubled = (/** @type {Edge} */ edge) => calls.lookOfEdge(edge) !== 'passing'
+  const edges = calls.edges.filter(
+    (edge) =>
+      (!onlyTrouble || isTroubled(edge)) &&
+      (isFound(calls.vertex(edge.From)) || isFound(calls.vertex(edge.To))),
+  )
+  const kept = calls.vertices.filter(
+    (vertex) => isFound(vertex) && (!onlyTrouble || calls.isInTrouble(vertex)),
+  )
+  return partOf(
+    calls,
+    edges.length > edgesUnfoldedMax ? folded(calls, edges, callersMax.overview) : { edges, more: [] },
+    kept,
+  )
+}
+
+/** Any of the words, so that several services can be seen together. @param {string} words */
+export function finder(words) {
+  const wanted = words.toLowerCase().split(/\s+/).filter(Boolean)
+  return (/** @type {Vertex} */ { Name, Hosts = [] }) =>
+    wanted.length === 0 || wanted.some((word) => (Name ?? Hosts.join(' ')).toLowerCase().includes(word))
+}
+
+/** One vertex stands for the callers beyond the first, of which those in trouble come first. @param {Calls} calls @param {readonly Edge[]} all @param {number} max */
+function folded(calls, all, max) {
+  /** @type {Vertex[]} */
+  const more = []
+  const edges = [...Map.groupBy(all, ({ To }) => To)].flatMap(([to, into]) => {
+    if (into.length <= max + 1) return into
+    const sorted = calls.sorted(into, 'From')
+    const ID = `more ${to}`
+    more.push({ ID, Kind: 'more', Count: into.length - max })
+    return [...sorted.slice(0, max), { .../** @type {Edge} */ (sorted[max]), From: ID }]
+  })
+  return { edges, more }
+}
+
+/** @param {Calls} calls @param {ReturnType<typeof folded>} drawn @param {readonly Vertex[]} kept @returns {Part} */
+function partOf(calls, { edges, more }, kept) {
+  const ends = edges.flatMap(({ From, To }) => [From, To]).filter(calls.has)
+  const vertices = [...new Set([...kept, ...ends.map(calls.vertex)]), ...more]
+  // The same calls get the same layout, in whatever order they come.
+  return {
+    vertices: vertices.toSorted((a, b) => a.ID.localeCompare(b.ID)),
+    edges: edges.toSorted((a, b) => a.From.localeCompare(b.From) || a.To.localeCompare(b.To)),
+  }
+}

@@ -1,0 +1,77 @@
+/** The responses that only the mesh and the graph use. */
+
+/** A row of `/v1/config/`. */
+export interface Entry {
+  Kind: string
+  Name: string
+  ModifyIndex: number
+  [field: string]: unknown
+}
+
+export interface SplitterEntry extends Entry {
+  Splits: { Weight: number; Service?: string; ServiceSubset?: string }[]
+}
+
+/** `/v1/agent/connect/explain` */
+export interface Explanation {
+  Verdict: 'yes' | 'partly' | 'no' | 'unknown'
+  Findings: { Topic: string; Status: string; Message: string; Remedy: string }[]
+}
+
+/** `/v1/internal/ui/graph`. src/features/consumers/graph/answer.ts explains the fields. */
+export interface Graph {
+  Vertices: Vertex[]
+  Edges: Edge[]
+  Truncated: boolean
+}
+
+export type State =
+  | 'passing'
+  | 'starting'
+  | 'degraded'
+  | 'down'
+  | 'gone'
+  | 'flapping'
+  | 'maintenance'
+  | 'absent'
+
+/** The kind `more` exists only in the page, and stands for callers that are not drawn. */
+export interface Vertex {
+  ID: string
+  Kind: string
+  Name?: string
+  Datacenter?: string
+  State?: State
+  Instances?: Health
+  Proxies?: Health
+  Count?: number
+  Hosts?: string[]
+  Candidates?: string[]
+}
+
+export interface Health {
+  passing: number
+  warning: number
+  critical: number
+  starting: number
+  maintenance: number
+  Reason?: string
+}
+
+export type Evidence =
+  | 'upstream'
+  | 'failover'
+  | 'gateway'
+  | 'xds'
+  | 'token'
+  | 'address'
+  | 'host'
+  | 'intention'
+
+export interface Edge {
+  From: string
+  To: string
+  Evidence: Evidence[]
+  Through?: string[]
+  Verdict?: 'allow' | 'deny' | 'by-request' | 'unknown'
+}
