@@ -57,6 +57,13 @@ function anchorsOf(page: string): string[] {
   )
 }
 
+test('the index of the manual has every English page', () => {
+  const folder = join(import.meta.dirname, '../docs')
+  const index = readFileSync(join(folder, 'README.md'), 'utf8')
+  const unlisted = globSync(['*.md', 'mesh/*.md'], { cwd: folder }).filter((page) => !index.includes(`](${page})`))
+  expect(unlisted).toEqual(['README.md'])
+})
+
 test('every link between the documents leads somewhere', () => {
   const documents = execFileSync('git', ['ls-files', '*.md'], { cwd: root, encoding: 'utf8' })
     .trim()
