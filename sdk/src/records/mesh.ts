@@ -184,4 +184,14 @@ export interface XdsStream extends MeshRecord {
   /** Why upstreams or linked services are left out or lack endpoints. */
   readonly Missing?: readonly string[]
   readonly LastRejection: (MeshRecord & { readonly Message: string; readonly Current: boolean }) | null
+  /** Agents of 0.4.0 send none of the following. */
+  readonly State?: 'following' | 'waiting' | 'outdated' | 'refused' | 'deregistered' | 'disconnected'
+  /** Why it does not follow, and since when; or empty. */
+  readonly Reason?: string
+  readonly Since?: string
+  readonly Connected?: boolean
+  /** The services whose calls it refuses, because it rejected a rule for access or TLS. */
+  readonly Closed?: readonly string[]
+  /** The services for which it keeps an older route or certificate. */
+  readonly HeldBack?: readonly { readonly Service: string; readonly Reason: string }[]
 }

@@ -4,8 +4,8 @@
  */
 import type { ServerHttp2Stream } from 'node:http2'
 import {
+  Metadata,
   status,
-  type Metadata,
   type ServerInterceptingCall,
   type ServerInterceptingCallInterface,
   type ServerInterceptor,
@@ -58,7 +58,7 @@ export class Intake {
     const { stream } = this.#call
     const hasResponses = stream.headersSent
     this.#stop()
-    this.#call.sendStatus({ code, details })
+    this.#call.sendStatus({ code, details, metadata: readable(details) })
     if (hasResponses) setTimeout(() => stream.destroy(), partingMs).unref()
     else setImmediate(() => stream.close())
   }
@@ -103,6 +103,14 @@ export class Intake {
     this.#arrivedBytes = this.heldBytes = this.announcedBytes = 0
     this.onChange()
   }
+}
+
+/** grpc-js escapes even spaces and quotes, and Envoy logs the text as it arrives. This replaces its header. */
+function readable(details: string): Metadata {
+  const metadata = new Metadata()
+  const escaped = details.toWellFormed().trim().replace(/[^ -$&-~]+/gu, (part) => encodeURIComponent(part))
+  metadata.set('grpc-message', escaped)
+  return metadata
 }
 
 /** For the option `interceptors` of a server, as the first one. `begin` runs before the handler. */

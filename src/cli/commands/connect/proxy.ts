@@ -4,6 +4,7 @@ import { pause } from '../../../base/pause.ts'
 import { followState } from '../../../features/mesh/proxy/follow-state.ts'
 import { renderMetrics } from '../../../features/mesh/proxy/metrics.ts'
 import { Proxy } from '../../../features/mesh/proxy/proxy.ts'
+import { Reporter } from '../../../features/mesh/proxy/reporter.ts'
 import { createMeshWatch } from '../../../features/mesh/watch/mesh-watch.ts'
 import { WatchEnded } from '../../../features/mesh/watch/proxy-state.ts'
 import { systemTimers } from '../../../follow/follow.ts'
@@ -45,8 +46,9 @@ export const proxy = agentCommand({
       metricsAddress && (await serveMetrics(metricsAddress, () => renderMetrics(running.status)))
     const [serving, following] = [new Cancellation(), new Cancellation()]
     const watch = createMeshWatch({ handler: api.handler, log })
+    const reporter = new Reporter(api.handler, following)
     // It goes on during the drain, so that a new intention still closes connections.
-    const states = followState(source, { watch, proxy: running, log, cancellation: following })
+    const states = followState(source, { watch, proxy: running, reporter, log, cancellation: following })
     const heartbeat =
       flags.register && typeof source !== 'string'
         ? running.started.then(() => keepRegistered(source, { api, log, cancellation: serving }))

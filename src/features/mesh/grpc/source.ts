@@ -11,7 +11,8 @@ import {
   type Feed,
   type ResourceSource,
 } from '../xds/source.ts'
-import { metadataKeys } from './bootstrap.ts'
+import { isGrpc } from '../xds/status/proxy-status.ts'
+import { metadataKeys, serverListenerPrefix } from './bootstrap.ts'
 import { subjectOf, type Caller, type SubjectParts, type Update } from './subjects.ts'
 
 interface Parts extends SubjectParts {
@@ -27,7 +28,7 @@ const listenerBytes = 8_192
 export const retryMs = 2_000
 
 export function grpcSource(parts: Parts): ResourceSource {
-  return (client) => (/^grpc/i.test(client.node.userAgent) ? new GrpcFeed(client, parts) : undefined)
+  return (client) => (isGrpc(client) ? new GrpcFeed(client, parts) : undefined)
 }
 
 function absentIn(resources: readonly Resource[]): Configuration['isLoading'] {
@@ -42,6 +43,8 @@ interface Listener {
   readonly cancellation: Cancellation
   /** Undefined while it is loading. */
   update: Update | undefined
+  /** Why the token is refused for it, after it was accepted. */
+  refusal: string | undefined
 }
 
 class GrpcFeed implements Feed {
@@ -83,7 +86,7 @@ class GrpcFeed implements Feed {
     }
     for (const name of names) {
       if (this.#listeners.has(name)) continue
-      const listener: Listener = { cancellation: new Cancellation(), update: undefined }
+      const listener: Listener = { cancellation: new Cancellation(), update: undefined, refusal: undefined }
       this.#listeners.set(name, listener)
       this.#keepUpdated(name, listener).catch((error: unknown) => this.#fail(error))
     }
@@ -100,13 +103,17 @@ class GrpcFeed implements Feed {
       this.#changed = Promise.withResolvers()
       if (cancellation.cancelled) return
       if (this.#failure) throw this.#failure.error
-      const resources = [...this.#listeners.values()].flatMap(
+      const listeners = [...this.#listeners.values()]
+      const resources = listeners.flatMap(
         ({ update }): readonly Resource[] => update?.resources ?? [],
       )
       // Nothing is withdrawn: a client uses an old cluster until the new one is ready, and then drops it by itself.
       yield {
         service: this.#caller.service ?? '',
         isAuthorized: this.#isAuthorized,
+        isServer: [...this.#listeners.keys()].some((name) => name.startsWith(serverListenerPrefix)),
+        refusal: listeners.find(({ refusal }) => refusal)?.refusal,
+        heldBack: listeners.flatMap(({ update }) => update?.heldBack ?? []),
         resources: () => resources,
         isLoading: absentIn(resources),
       }
@@ -128,17 +135,22 @@ class GrpcFeed implements Feed {
     }
     if ('problems' in subject) return take(subject)
     const isKnown = (): Promise<boolean> => this.#parts.knowsRights(this.token)
+    let wasAccepted = false
     while (!cancellation.cancelled) {
       try {
         if (await isKnown())
           for await (const update of subject.follow(cancellation)) {
-            this.#isAuthorized = true
+            this.#isAuthorized = wasAccepted = true
+            listener.refusal = undefined
             take(update)
           }
       } catch (error) {
         if (!(error instanceof WatchEnded)) throw error
         // The other channels of the program go on, and this one recovers when the token gets the right.
-        if (await isKnown()) take({ resources: subject.denied, problems: [error.message] })
+        if (await isKnown()) {
+          if (wasAccepted) listener.refusal = error.message
+          take({ resources: subject.denied, problems: [error.message] })
+        }
       }
       await pause(this.#parts.clock, retryMs, cancellation)
     }

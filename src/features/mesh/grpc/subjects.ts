@@ -3,7 +3,7 @@ import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
 import { serviceNameProblem } from '../ca/records.ts'
-import type { MeshWatch, Registration } from '../watch/proxy-state.ts'
+import type { HeldBack, MeshWatch, Registration } from '../watch/proxy-state.ts'
 import type { Resource } from '../xds/resource.ts'
 import { serverListenerPrefix } from './bootstrap.ts'
 import { channelResources, failingChannel } from './client.ts'
@@ -26,6 +26,7 @@ export interface Caller {
 export interface Update {
   readonly resources: readonly Resource[]
   readonly problems: readonly string[]
+  readonly heldBack?: readonly HeldBack[] | undefined
 }
 
 interface Subject {
@@ -68,7 +69,7 @@ function channel(name: string, { token, service }: Caller, parts: SubjectParts):
             (host) => `the host name ${JSON.stringify(host)} has no address, so its instances are left out`,
           ),
         ]
-        yield { resources: channelResources(upstream, name, isMutual), problems }
+        yield { resources: channelResources(upstream, name, isMutual), problems, heldBack: upstream.heldBack }
       }
     },
   }

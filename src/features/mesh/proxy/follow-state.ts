@@ -5,10 +5,12 @@ import { pause } from '../../../base/pause.ts'
 import { systemTimers } from '../../../follow/follow.ts'
 import { WatchEnded, type MeshWatch, type ProxyState, type Registration } from '../watch/proxy-state.ts'
 import type { Proxy } from './proxy.ts'
+import type { Reporter } from './reporter.ts'
 
 export interface Following {
   readonly watch: MeshWatch
   readonly proxy: Proxy
+  readonly reporter?: Pick<Reporter, 'update'>
   readonly log: Logger
   readonly cancellation: Cancellation
 }
@@ -20,7 +22,7 @@ const overdueShare = 0.92
 
 /** Resolves after the cancellation. Throws `WatchEnded` if the proxy cannot start, or has become another kind of service. */
 export async function followState(source: string | Registration, following: Following): Promise<void> {
-  const { watch, proxy, log, cancellation } = following
+  const { watch, proxy, reporter, log, cancellation } = following
   void warnOfExpiry(following)
   let standIn: Cancellation | undefined
   let reported = ''
@@ -31,7 +33,7 @@ export async function followState(source: string | Registration, following: Foll
         standIn?.cancel()
         standIn = undefined
         reported = ''
-        take(proxy, state)
+        take(following, state)
       }
     } catch (error) {
       const last = proxy.state
@@ -47,14 +49,18 @@ export async function followState(source: string | Registration, following: Foll
         log.error('the token is refused, and so are new connections', { reason: error.message })
       reported = error.message
       proxy.suspend(error.message)
+      reporter?.update(last, error.message)
       await pause(systemTimers, retryMs, cancellation)
     }
   }
   forget()
 }
 
-function take(proxy: Proxy, state: ProxyState): void {
-  if (state.kind === 'connect-proxy') return proxy.update(state)
+function take({ proxy, reporter }: Following, state: ProxyState): void {
+  if (state.kind === 'connect-proxy') {
+    proxy.update(state)
+    return reporter?.update(state)
+  }
   const is = `${JSON.stringify(state.registration.id)} is of the kind ${state.kind}`
   throw new WatchEnded('unsupported', `${is}, which the built-in proxy cannot run; use 'connect envoy'`)
 }

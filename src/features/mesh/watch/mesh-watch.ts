@@ -16,7 +16,7 @@ import {
 } from './proxy-state.ts'
 import { chainQuery, entryQuery, leafQuery, registrationQuery, rootsQuery } from './queries.ts'
 import { readSidecar } from './sidecar.ts'
-import { keepIfSame } from './unchanged.ts'
+import { keepIfSame, keepUnchanged } from './unchanged.ts'
 import { Reading, readUpstream } from './upstream.ts'
 
 export function createMeshWatch(parts: WatchParts): MeshWatch {
@@ -60,6 +60,7 @@ function readProxy(read: Read, wanted: Wanted, previous: ProxyState | undefined)
     mesh: mesh.value,
     proxyDefaults: proxyDefaults.value,
     problems: keepIfSame(previous?.problems, [...reading.problems]),
+    heldBack: keepUnchanged(previous?.heldBack, reading.heldBack),
     isPartial,
     lacksServices: isPartial && reading.lacksServices,
   })
@@ -115,5 +116,8 @@ function readOne(
   if (own === undefined) return undefined
   const chain = datacenter && datacenter !== own ? read(chainQuery(name, { datacenter })) : local
   required(chain)
-  return readUpstream(new Reading(read), { name, chain, seeker: { datacenter: own, instances }, previous })
+  const reading = new Reading(read)
+  const state = readUpstream(reading, { name, chain, seeker: { datacenter: own, instances }, previous })
+  if (!state || (reading.heldBack.length === 0 && !state.heldBack)) return state
+  return keepIfSame(previous, { ...state, heldBack: keepUnchanged(previous?.heldBack, reading.heldBack) })
 }

@@ -22,10 +22,17 @@ export interface CommonState {
   readonly proxyDefaults: EntryOf<'proxy-defaults'> | undefined
   /** One sentence for each upstream or service that is left out or lacks endpoints, because it could not be read. */
   readonly problems: readonly string[]
+  /** What keeps an older route or certificate, because the newer one cannot be read. */
+  readonly heldBack?: readonly HeldBack[]
   /** True until every answer has arrived once. Until then, a proxy from before the watch may know more. */
   readonly isPartial?: boolean
   /** A partial state may lack whole upstreams or linked services, and not only endpoints. */
   readonly lacksServices?: boolean
+}
+
+export interface HeldBack {
+  readonly service: string
+  readonly reason: string
 }
 
 export interface SidecarState extends CommonState {
@@ -101,6 +108,8 @@ export interface UpstreamState {
   readonly chain: Chain | undefined
   /** Every target of the chain, by its ID. */
   readonly targets: ReadonlyMap<string, TargetState>
+  /** Only from `watchUpstream`, while `chain` is not the newest. */
+  readonly heldBack?: readonly HeldBack[]
 }
 
 export interface TargetState {

@@ -2,7 +2,7 @@
 import type { Chain } from '../chain/chain.ts'
 import type { Read } from './derive.ts'
 import type { Answer } from './live-queries.ts'
-import type { TargetState, UpstreamState } from './proxy-state.ts'
+import type { HeldBack, TargetState, UpstreamState } from './proxy-state.ts'
 import { targetQuery, targetState, type Seeker } from './queries.ts'
 import { keepIfSame } from './unchanged.ts'
 
@@ -10,6 +10,7 @@ import { keepIfSame } from './unchanged.ts'
 export class Reading {
   readonly read: Read
   readonly problems = new Set<string>()
+  readonly heldBack: HeldBack[] = []
   /** An answer is missing that may still come in time. */
   isPending = false
   /** An answer did not come in time. */
@@ -19,6 +20,10 @@ export class Reading {
 
   constructor(read: Read) {
     this.read = read
+  }
+
+  holdBack(service: string, reason: string): void {
+    if (!this.heldBack.some((each) => each.service === service)) this.heldBack.push({ service, reason })
   }
 
   optional<T>(answer: Answer<T>): { readonly value: T } | undefined {
@@ -63,6 +68,7 @@ function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamSt
   const { name, seeker, previous } = wanted
   const targets = new Map<string, TargetState>()
   const unreachable = new Set<string>()
+  let problem = ''
   let isPending = false
   for (const [id, target] of Object.entries(chain.targets)) {
     const answer = reading.read(targetQuery(target, seeker))
@@ -76,11 +82,15 @@ function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamSt
     const before = previous?.targets.get(id)
     if (answer.is === 'pending') isPending = true
     if (!known && (!before || before.endpoints.length > 0)) unreachable.add(id)
+    if (unreachable.has(id) && 'problem' in answer) problem ||= answer.problem
     const empty = (): TargetState => ({ ...targetState(target, []), isUnknown: answer.is === 'late' })
     targets.set(id, known ?? (before?.endpoints.length === 0 ? before : empty()))
   }
   if (isPending) return undefined
-  if (previous && previous.chain !== chain && leadsNowhere(chain, unreachable)) return undefined
+  if (previous && previous.chain !== chain && leadsNowhere(chain, unreachable)) {
+    reading.holdBack(name, `its new route cannot be followed: ${problem}`)
+    return undefined
+  }
   const isCurrent = (known: UpstreamState | undefined): boolean =>
     known !== undefined && known.chain === chain && keepIfSame(known.targets, targets) === known.targets
   const state = [previous, newest.get(chain)].find(isCurrent) ?? { name, chain, targets }

@@ -10,7 +10,7 @@ import { messageNames, typeUrl, type Resource, type ResourceType } from './resou
 export interface EncodedResource {
   readonly type: ResourceType
   readonly name: string
-  /** A hash of the bytes, so it is the same on every agent and after a restart. */
+  /** A hash of the bytes and one of its rules, so it is the same on every agent and after a restart. */
   readonly version: string
   readonly bytes: Uint8Array
 }
@@ -26,13 +26,22 @@ export function messageType(name: string): protobuf.Type {
   return found
 }
 
-export function encodeResource({ type, name, json }: Resource): EncodedResource {
+/** A client that returns tells its versions, and so whether it has the current rules of a resource that it rejects. */
+export function versionSuffixOf({ fallback }: Resource): string {
+  const rules = fallback?.kind === 'withdraw' ? fallback.rules : ''
+  return rules && `-${hash('sha256', rules, 'hex').slice(0, 16)}`
+}
+
+export const rulesVersionOf = (version: string): string => version.split('-')[1] ?? ''
+
+export function encodeResource(resource: Resource): EncodedResource {
+  const { type, name, json } = resource
   const { '@type': declared = typeUrl(messageNames[type]), ...fields } = json
   const path = `${type} ${JSON.stringify(name)}`
   if (declared !== typeUrl(messageNames[type])) throw invalid(path, declared, messageNames[type])
   // The writer's buffer is a part of a pool, which a resource would keep alive.
   const bytes = new Uint8Array(encodeMessage(messageNames[type], fields, path))
-  return { type, name, version: hash('sha256', bytes, 'hex').slice(0, 24), bytes }
+  return { type, name, version: hash('sha256', bytes, 'hex').slice(0, 24) + versionSuffixOf(resource), bytes }
 }
 
 /** `path` names the message in errors. */

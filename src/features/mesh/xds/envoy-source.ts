@@ -12,6 +12,7 @@ import {
   type ResourceSource,
   type StatusName,
 } from './source.ts'
+import { envoyVersions, isOlderThanTested } from './versions.ts'
 
 interface Parts {
   readonly watch: Pick<MeshWatch, 'watchProxy'>
@@ -38,11 +39,12 @@ async function* follow(client: Client, parts: Parts): AsyncGenerator<Configurati
     throw new StreamError('FAILED_PRECONDITION', reason)
   }
   await noteIfUnknown(client, parts)
-  let logged: readonly string[] = []
+  let logged: readonly string[] | undefined
   try {
     for await (const state of parts.watch.watchProxy({ proxy: node.id, token, cancellation })) {
+      if (!logged) warnIfOld(client, parts)
       for (const problem of state.problems)
-        if (!logged.includes(problem))
+        if (!logged?.includes(problem))
           parts.log.warn('the configuration of a proxy is incomplete', { proxy: node.id, problem })
       logged = state.problems
       yield configurationOf(state)
@@ -61,12 +63,29 @@ function configurationOf(state: ProxyState): Configuration {
     resources: () => envoyResources(state),
     isLoading: state.isPartial ? lazyLoadingIn(state) : undefined,
     missing: state.problems,
+    heldBack: state.heldBack,
+    validUntilMs: lastExpiryIn(state),
   }
+}
+
+function lastExpiryIn(state: ProxyState): number | undefined {
+  const leaves = state.kind === 'terminating-gateway' ? state.services.map(({ leaf }) => leaf) : [state.leaf]
+  return leaves.length > 0 ? leaves.reduce((lastMs, leaf) => Math.max(lastMs, leaf.validBeforeMs), 0) : undefined
 }
 
 function lazyLoadingIn(state: ProxyState): Configuration['isLoading'] {
   let isLoading: Configuration['isLoading']
   return (type, name) => (isLoading ??= loadingIn(state))(type, name)
+}
+
+/** An Envoy that ran under Consul connects without our command, which would have warned. */
+function warnIfOld({ node }: Client, { log }: Parts): void {
+  if (!isOlderThanTested(node.version)) return
+  log.warn('this Envoy is older than any that was tested with Proconsul; upgrade it', {
+    proxy: node.id,
+    version: node.version.slice(0, 64),
+    oldest: envoyVersions.at(-1) ?? '',
+  })
 }
 
 async function noteIfUnknown({ node, token }: Client, { api, log }: Parts): Promise<void> {

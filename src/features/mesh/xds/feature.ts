@@ -1,10 +1,11 @@
 /** The xDS server for Envoy and gRPC. */
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { AgentSelf } from '../../../ports/self.ts'
-import type { AgentBasics, Feature, FeatureOnAgent } from '../../feature.ts'
+import type { AgentBasics, AgentPorts, Feature, FeatureOnAgent } from '../../feature.ts'
 import type { XdsListeners } from './listeners.ts'
 import { xdsRoutes } from './routes.ts'
 import { xdsSettings } from './settings.ts'
+import type { Proxies } from './status/open.ts'
 import { envoyVersions } from './versions.ts'
 
 export const xds: Feature = {
@@ -17,13 +18,28 @@ export function openXds(agent: AgentBasics): FeatureOnAgent & Required<Pick<Agen
   let listeners: XdsListeners | undefined
   const { config } = agent
   const { plain, secure } = settingsOf(config, xdsSettings)
-  const context = { nodeName: config.nodeName, streams: () => listeners?.streams() ?? [] }
+  const started = Promise.withResolvers<AgentPorts>()
+  let proxies: Proxies | undefined
+  let loading: Promise<Proxies> | undefined
+  const load = async (): Promise<Proxies> => {
+    const [{ openProxies }, ports] = await Promise.all([import('./status/open.ts'), started.promise])
+    return (proxies = openProxies(agent, ports, () => listeners?.streams() ?? []))
+  }
+  const loaded = (): Promise<Proxies> => (loading ??= load())
   return {
     handlers: () =>
       xdsRoutes.map((route) => [
         route,
-        async (call) => route.handler(await import('./handlers.ts'))(context, call),
+        async (call) => route.handler(await import('./handlers.ts'))({ nodeName: config.nodeName, ...(await loaded()) }, call),
       ]),
+    start(ports) {
+      started.resolve(ports)
+      return () => proxies?.reports.stop()
+    },
+    stats() {
+      const counts = proxies?.counts() ?? {}
+      return Object.keys(counts).length > 0 ? { proxies: counts } : {}
+    },
     selfFields() {
       const Ports = listeners?.ports ?? { Plaintext: plain.port, TLS: secure.port }
       const Port = Ports.TLS > 0 ? Ports.TLS : Ports.Plaintext
@@ -31,7 +47,7 @@ export function openXds(agent: AgentBasics): FeatureOnAgent & Required<Pick<Agen
     },
     async serve(ports) {
       if (plain.port > 0 || secure.port > 0)
-        listeners = await (await import('./listeners.ts')).openListeners(agent, ports)
+        listeners = await (await import('./listeners.ts')).openListeners(agent, ports, loaded)
       return () => listeners?.stop()
     },
     reconfigure: (next) => listeners?.reconfigure(next),

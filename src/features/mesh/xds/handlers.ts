@@ -1,21 +1,28 @@
 import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'
+import { tokenOf } from '../../../api/rights.ts'
+import { failure } from '../../../base/failure.ts'
+import { decodeBody, object, onlyDefault, text } from '../../../records/decode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import type { StreamStatus } from './stream.ts'
+import { proxyReport } from '../proxy/report.ts'
+import type { ProxyRow, ProxyStateName, ProxyStatus } from './status/proxy-status.ts'
+import type { Reports } from './status/reports.ts'
+import type { Roster } from './status/roster.ts'
 
 export interface XdsContext {
   readonly nodeName: string
-  streams(): readonly StreamStatus[]
+  readonly roster: Pick<Roster, 'rows'>
+  readonly reports: Pick<Reports, 'take'>
 }
 
-/** One row of `GET /v1/agent/connect/xds`. */
+/** One row of `GET /v1/agent/connect/xds`. Agents of 0.4.0 send no field after `LastRejection`. */
 export interface StreamJson {
   readonly ProxyID: string
   /** The destination of a sidecar, or the name of a gateway. Empty until the stream has a configuration. */
   readonly Service: string
   readonly Client: string
   readonly Version: string
-  readonly Protocol: StreamStatus['dialect']
+  readonly Protocol: ProxyStatus['dialect']
   readonly ConnectedAt: string
   readonly Configured: boolean
   /** Why the agent could not build the newest configuration, or empty. */
@@ -30,10 +37,22 @@ export interface StreamJson {
     /** False once the rejected resources have been replaced or removed. */
     readonly Current: boolean
   } | null
+  readonly State: ProxyStateName
+  /** Why it does not follow, and since when. Both are empty otherwise. */
+  readonly Reason: string
+  readonly Since: string
+  readonly Connected: boolean
+  /** The services whose calls it refuses, because it rejected a rule for access or TLS. */
+  readonly Closed: readonly string[]
+  /** The services for which it keeps an older route or certificate. */
+  readonly HeldBack: readonly { readonly Service: string; readonly Reason: string }[]
+  /** Only for a gRPC program that is an xDS server. */
+  readonly Serves?: true
 }
 
-export function listStreams({ nodeName, streams }: XdsContext, { rights }: Call): ApiReply {
-  const { rows, headers } = rights.shown(streams(), ({ service }) =>
+export function listStreams({ nodeName, roster }: Omit<XdsContext, 'reports'>, { rights, query }: Call): ApiReply {
+  const all = query.has('all') ? roster.rows() : roster.rows().flatMap(asStream)
+  const { rows, headers } = rights.shown(all, ({ status: { service } }) =>
     service === ''
       ? { resource: 'agent', access: 'read', name: nodeName }
       : { resource: 'service', access: 'read', name: service },
@@ -41,7 +60,27 @@ export function listStreams({ nodeName, streams }: XdsContext, { rights }: Call)
   return jsonReply(rows.map(streamJson), 200, headers)
 }
 
-function streamJson({ node, rejection, ...status }: StreamStatus): StreamJson {
+/** Programs for 0.4.0 take each row for an open stream of xDS, which has a service only with its configuration. */
+function asStream(row: ProxyRow): ProxyRow[] {
+  const { status, isConnected } = row
+  if (!isConnected || status.dialect === 'http') return []
+  return [status.isConfigured || status.problem ? row : { ...row, status: { ...status, service: '' } }]
+}
+
+const reportBytesMax = 65_536
+
+export async function takeReport({ reports }: XdsContext, { request }: Call): Promise<ApiReply> {
+  if (request.body.length > reportBytesMax)
+    throw failure('api.bad-request', { reason: `a report may have ${reportBytesMax} bytes, not ${request.body.length}` })
+  const report = decodeBody(request.body, (json) => proxyReport.fromJson(json))
+  if (report.instance.length < 16 || report.proxyId === '' || report.service === '')
+    throw failure('api.bad-request', { reason: 'a report needs a ProxyID, a Service, and an Instance of at least 16 characters' })
+  await reports.take(report, tokenOf(request), request.cancellation)
+  return jsonReply(true)
+}
+
+function streamJson({ status, state, trouble, isConnected }: ProxyRow): StreamJson {
+  const { node, rejection } = status
   return {
     ProxyID: node.id,
     Service: status.service,
@@ -61,5 +100,12 @@ function streamJson({ node, rejection, ...status }: StreamStatus): StreamJson {
           Current: rejection.isCurrent,
         }
       : null,
+    State: state,
+    Reason: trouble?.reason ?? '',
+    Since: trouble ? new Date(trouble.sinceMs).toISOString() : '',
+    Connected: isConnected,
+    Closed: status.closed,
+    HeldBack: status.heldBack.map(({ service, reason }) => ({ Service: service, Reason: reason })),
+    ...(status.isServer && { Serves: true }),
   }
 }

@@ -10,13 +10,14 @@ import { Refusals } from '../../../rpc/refusals.ts'
 import type { AgentBasics, ServingPorts } from '../../feature.ts'
 import type { XdsServer } from './server.ts'
 import { exposureOf, xdsSettings, type GrpcPort } from './settings.ts'
-import type { StreamStatus } from './stream.ts'
+import type { Proxies } from './status/open.ts'
+import type { ProxyStatus } from './status/proxy-status.ts'
 import { openTlsPort } from './tls-port.ts'
 
 export interface XdsListeners {
   /** -1 for a port that is not open, so that no proxy is sent to another program. */
   readonly ports: { readonly Plaintext: number; readonly TLS: number }
-  streams(): readonly StreamStatus[]
+  streams(): readonly ProxyStatus[]
   reconfigure(config: AgentConfig): void
   stop(): void
 }
@@ -24,7 +25,7 @@ export interface XdsListeners {
 const connectionsMax = 16_384
 
 /** Never rejects: a port that cannot be opened had no effect in 0.3.0, and must not stop the agent now. */
-export async function openListeners(agent: AgentBasics, ports: ServingPorts): Promise<XdsListeners> {
+export async function openListeners(agent: AgentBasics, ports: ServingPorts, proxies: () => Promise<Proxies>): Promise<XdsListeners> {
   const { config, tools } = agent
   const log = tools.log.child({ area: 'xds' })
   const { plain, secure } = settingsOf(config, xdsSettings)
@@ -35,8 +36,8 @@ export async function openListeners(agent: AgentBasics, ports: ServingPorts): Pr
   let loading: Promise<XdsServer> | undefined
 
   const serve = (socket: Socket): void => {
-    loading ??= import('./server.ts').then(
-      ({ startXds }) => (server = startXds({ ...agent, tools: { ...tools, log } }, ports)),
+    loading ??= Promise.all([import('./server.ts'), proxies()]).then(
+      ([{ startXds }, { roster }]) => (server = startXds({ ...agent, tools: { ...tools, log } }, ports, roster)),
     )
     loading
       .then((loaded) => loaded.take(socket))

@@ -43,17 +43,29 @@ export interface Rejection {
   readonly message: string
 }
 
-type Versioned = Pick<EncodedResource, 'name' | 'version'>
+export type Versioned = Pick<EncodedResource, 'name' | 'version'>
+
+/** The resources of a response that the client has certainly rejected. */
+export interface Blame {
+  readonly resources: readonly Versioned[]
+  readonly message: string
+}
 
 interface Subscription {
   isWildcard: boolean
   readonly names: Set<string>
   /** What was sent, accepted or not: a rejected version is not sent again. */
   readonly sent: Map<string, Versioned | EncodedResource>
+  /** What the client has acknowledged, or began with. */
+  readonly held: Map<string, Versioned>
   /** The client waits for these names, even if they are unchanged or do not exist. */
   readonly awaited: Set<string>
   readonly rejected: Set<string>
   unanswered: Response | undefined
+  /** Those of its resources that were due. In the state of the world, it may have more. */
+  changed: readonly EncodedResource[]
+  /** Limits responses while we search for the resource that the client rejects. */
+  resourcesMax: number
   hasResponse: boolean
   /** The memory of `names`, and of the versions that the client began with. */
   bytes: number
@@ -90,16 +102,16 @@ export class Protocol {
   }
 
   /** Throws `TooManyNames`. */
-  receive(request: Request): Rejection | undefined {
+  receive(request: Request): Blame | undefined {
     const count = Math.max(request.subscribe.length, Object.keys(request.initialVersions).length)
     refuseMoreNames(count, request.type)
     const known = this.#subscriptions.get(request.type)
     const subscription = known ?? this.#begin(request)
-    const rejection = settle(subscription, request)
+    const blame = settle(subscription, request, this.#dialect)
     if (this.#dialect === 'delta') changeNames(subscription, request, { isFirst: !known })
     else replaceNames(subscription, request)
     refuseMoreNames(subscription.names.size, request.type)
-    return rejection
+    return blame
   }
 
   /**
@@ -125,14 +137,39 @@ export class Protocol {
     return (this.#subscriptions.get(type)?.rejected.size ?? 0) > 0
   }
 
+  heldVersionOf(type: ResourceType, name: string): Versioned | undefined {
+    return this.#subscriptions.get(type)?.held.get(name)
+  }
+
+  /** Sends a resource again that the client has rejected. */
+  offerAgain(type: ResourceType, name: string): void {
+    const subscription = this.#subscriptions.get(type)
+    if (subscription?.rejected.has(name)) subscription.awaited.add(name)
+  }
+
+  /** Removes a resource that the snapshot lacks at once, also if others still refer to it. */
+  withdraw(type: ResourceType, name: string): void {
+    const subscription = this.#subscriptions.get(type)
+    if (subscription?.sent.delete(name)) subscription.awaited.add(name)
+  }
+
+  /** The responses that the client has neither acknowledged nor rejected. */
+  unanswered(): Response[] {
+    return [...this.#subscriptions.values()].flatMap(({ unanswered }) => unanswered ?? [])
+  }
+
   #begin({ type, subscribe, initialVersions }: Request): Subscription {
+    const held = new Map(Object.entries(initialVersions).map(([name, version]) => [name, { name, version }]))
     const subscription: Subscription = {
       isWildcard: isListed(type) && subscribe.length === 0,
       names: new Set(),
-      sent: new Map(Object.entries(initialVersions).map(([name, version]) => [name, { name, version }])),
+      sent: new Map(held),
+      held,
       awaited: new Set(),
       rejected: new Set(),
       unanswered: undefined,
+      changed: [],
+      resourcesMax: Infinity,
       hasResponse: false,
       bytes: 0,
     }
@@ -185,7 +222,10 @@ export class Protocol {
     )
     // A changed cluster may aggregate new ones. It is in use at once, and would fail while they are incomplete.
     const added = type === 'cluster' ? due.filter(({ name }) => !sent.has(name)) : []
-    const changed = added.length > 0 ? added : due
+    // Envoy acknowledges a secret that it has rejected before, so a second attempt would tell nothing.
+    const countMax = type === 'secret' ? 1 : subscription.resourcesMax
+    const changed = (added.length > 0 ? added : due).slice(0, countMax)
+    if (changed.length === due.length) subscription.resourcesMax = Infinity
     // A client that waits for an absent resource would hold back its acknowledgements until a timeout.
     const candidates = removes ? [...awaited, ...sent.keys()] : [...awaited].filter((name) => !sent.has(name))
     const removed = [...new Set(candidates)].filter(
@@ -203,6 +243,7 @@ export class Protocol {
     const resources =
       isDelta || !isListed(type) ? changed : [...sent.values()].filter((each) => 'bytes' in each)
     subscription.hasResponse = true
+    subscription.changed = changed
     subscription.unanswered = { type, nonce: String(++this.#nonces), resources, removed }
     return subscription.unanswered
   }
@@ -237,16 +278,39 @@ function isUpToDate(
   return true
 }
 
-function settle(subscription: Subscription, { type, nonce, error }: Request): Rejection | undefined {
-  const { unanswered } = subscription
+function settle(subscription: Subscription, { nonce, error }: Request, dialect: Dialect): Blame | undefined {
+  const { unanswered, changed, held, sent, awaited, rejected } = subscription
   if (unanswered?.nonce !== nonce) return undefined
   subscription.unanswered = undefined
-  if (error === undefined) return undefined
-  // Clients apply the valid listeners and clusters of a response, and name the others.
-  const named = unanswered.resources.filter(({ name }) => error.includes(name))
-  const names = (named.length > 0 ? named : unanswered.resources).map(({ name }) => name)
-  for (const name of names) subscription.rejected.add(name)
-  return { type, names, message: error }
+  if (error !== undefined && dialect === 'delta' && changed.length > 0) {
+    // Envoy may have dropped any part of the response. It gets them again in halves, until the culprit is alone.
+    const again = changed.length > 1 ? changed.map(({ name }) => name) : []
+    for (const name of again) if (sent.has(name)) awaited.add(name)
+    for (const name of unanswered.removed) if (held.has(name)) awaited.add(name)
+    subscription.resourcesMax = changed.length > 1 ? Math.ceil(changed.length / 2) : Infinity
+    if (changed.length > 1) return undefined
+  } else for (const name of unanswered.removed) held.delete(name)
+  const blamed = new Set(error === undefined ? [] : blamedFor(error, unanswered, changed))
+  for (const resource of changed.filter(({ name }) => sent.has(name))) {
+    if (blamed.has(resource)) rejected.add(resource.name)
+    else held.set(resource.name, resource)
+  }
+  return error === undefined ? undefined : { resources: [...blamed], message: error }
+}
+
+/** The libraries of gRPC apply the valid resources of a response, and name the others. */
+function blamedFor(error: string, response: Response, changed: readonly EncodedResource[]): readonly EncodedResource[] {
+  if (response.resources.length === 1) return changed
+  const named = new Set(response.resources.filter(({ name }) => mentions(error, name)))
+  return named.size > 0 ? changed.filter((each) => named.has(each)) : changed
+}
+
+/** As a whole word, because the name of one listener may begin with that of another. */
+function mentions(text: string, name: string): boolean {
+  const isInWord = (at: number): boolean => /[\w-]/.test(text.charAt(at))
+  for (let at = text.indexOf(name); at >= 0 && name !== ''; at = text.indexOf(name, at + 1))
+    if (!isInWord(at - 1) && !isInWord(at + name.length)) return true
+  return false
 }
 
 function changeNames(subscription: Subscription, request: Request, { isFirst }: { isFirst: boolean }): void {
@@ -276,9 +340,9 @@ function add(subscription: Subscription, name: string, type: ResourceType): void
 }
 
 function drop(subscription: Subscription, name: string): void {
-  const { names, sent, awaited, rejected } = subscription
+  const { names, sent, held, awaited, rejected } = subscription
   if (names.has(name)) subscription.bytes -= bytesOfText(name)
-  for (const set of [names, sent, awaited, rejected]) set.delete(name)
+  for (const set of [names, sent, held, awaited, rejected]) set.delete(name)
   if (name !== '*' || !subscription.isWildcard) return
   subscription.isWildcard = false
   for (const other of sent.keys()) if (!names.has(other)) drop(subscription, other)

@@ -21,6 +21,27 @@ export interface Resource {
   readonly name: string
   /** Needs no `@type`. Fields that are undefined are left out. */
   readonly json: EnvoyJson
+  /** What a client gets if it rejects this. Without one, it keeps the version that it has. */
+  readonly fallback?: Fallback | undefined
+}
+
+/** `by-host` is for routes with a virtual host for each service: only those that are rejected stay as they were. */
+export type Fallback = Denial | Withdrawal | { readonly kind: 'by-host' }
+
+/** For access rules. `denial` has their name and allows nothing. It also replaces them if one of the `secrets` is rejected. */
+export interface Denial {
+  readonly kind: 'deny'
+  readonly service: string
+  readonly denial: Resource
+  readonly secrets: readonly string[]
+}
+
+/** For listeners and clusters. The client's version is removed if it has other `rules`, which closes the `services`. */
+export interface Withdrawal {
+  readonly kind: 'withdraw'
+  readonly services: readonly string[]
+  /** The settings that protect, as a text. Empty if all have their defaults. */
+  readonly rules: string
 }
 
 /** The value of `@type` for a message. */

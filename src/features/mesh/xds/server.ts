@@ -19,11 +19,13 @@ import { encodeResponse, methodPath } from './messages.ts'
 import type { Dialect, Response } from './protocol.ts'
 import { readRequests, requestBytesMax } from './limits/requests.ts'
 import { SharedEncoder } from './shared-encoder.ts'
-import { Stream, type StreamParts, type StreamStatus } from './stream.ts'
+import type { ProxyStatus } from './status/proxy-status.ts'
+import type { Roster } from './status/roster.ts'
+import { Stream, type StreamParts } from './stream.ts'
 
 export interface XdsServer {
   take(socket: Socket): void
-  streams(): readonly StreamStatus[]
+  streams(): readonly ProxyStatus[]
   stop(): void
 }
 
@@ -38,7 +40,7 @@ const options = {
   'grpc.enable_channelz': 0,
 }
 
-export function startXds({ config, tools }: AgentBasics, ports: ServingPorts): XdsServer {
+export function startXds({ config, tools }: AgentBasics, ports: ServingPorts, roster: Roster): XdsServer {
   const { api, callers, tokens, xdsObserver } = ports
   const { clock, log } = tools
   const dnsDomains = [config.dns.domain, config.dns.altDomain].flatMap((domain) =>
@@ -72,6 +74,7 @@ export function startXds({ config, tools }: AgentBasics, ports: ServingPorts): X
     defaultToken,
     tools,
     wallNowMs: Date.now,
+    roster,
   })
 }
 

@@ -1,6 +1,6 @@
 /** Encodes each distinct resource once, however many streams need it, and forgets it when none does. */
 import { hash } from 'node:crypto'
-import { encodeResource, type EncodedResource } from './encode.ts'
+import { encodeResource, versionSuffixOf, type EncodedResource } from './encode.ts'
 import type { Snapshot } from './protocol.ts'
 import { messageNames, type Resource, type ResourceType } from './resource.ts'
 
@@ -11,15 +11,25 @@ export class SharedEncoder {
     if (!this.#byContent.get(key)?.deref()) this.#byContent.delete(key)
   })
 
-  /** Throws if a resource is invalid, or if two different ones have the same name. */
-  encodeAll(resources: readonly Resource[]): Snapshot['resources'] {
+  /** Throws if two different resources have the same name, and without `onInvalid` also if one is invalid. */
+  encodeAll(
+    resources: readonly Resource[],
+    onInvalid?: (resource: Resource, error: Error) => void,
+  ): Snapshot['resources'] {
     const all = Object.fromEntries(Object.keys(messageNames).map((type) => [type, new Map()])) as Record<
       ResourceType,
       Map<string, EncodedResource>
     >
     for (const resource of resources) {
       const { type, name } = resource
-      const encoded = this.#byIdentity.get(resource) ?? this.#encode(resource)
+      let encoded
+      try {
+        encoded = this.encode(resource)
+      } catch (error) {
+        if (!onInvalid) throw error
+        onInvalid(resource, error as Error)
+        continue
+      }
       if ((all[type].get(name) ?? encoded).version !== encoded.version)
         throw new Error(`two resources of the type ${type} have the name ${JSON.stringify(name)}`)
       all[type].set(name, encoded)
@@ -27,8 +37,13 @@ export class SharedEncoder {
     return all
   }
 
+  encode(resource: Resource): EncodedResource {
+    return this.#byIdentity.get(resource) ?? this.#encode(resource)
+  }
+
   #encode(resource: Resource): EncodedResource {
-    const key = hash('sha256', JSON.stringify([resource.type, resource.name, resource.json]), 'base64')
+    const { type, name, json } = resource
+    const key = hash('sha256', JSON.stringify([type, name, json, versionSuffixOf(resource)]), 'base64')
     let encoded = this.#byContent.get(key)?.deref()
     if (!encoded) {
       encoded = encodeResource(resource)

@@ -1,6 +1,7 @@
 /** Where the resources of a stream come from. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Permission } from '../../../ports/access.ts'
+import type { HeldBack } from '../watch/proxy-state.ts'
 import type { ClientNode } from './messages.ts'
 import type { Snapshot } from './protocol.ts'
 import type { Resource, ResourceType } from './resource.ts'
@@ -38,7 +39,14 @@ export interface Configuration extends Pick<Snapshot, 'isLoading'> {
   readonly isAuthorized?: boolean
   /** One sentence for each part that is left out or lacks endpoints. */
   readonly missing?: readonly string[]
-  /** If it throws, the client keeps what it has. A resource that is the same object as before costs nothing. */
+  readonly heldBack?: readonly HeldBack[] | undefined
+  /** Why the token no longer gets something that it got before. */
+  readonly refusal?: string | undefined
+  /** The client is a gRPC server. */
+  readonly isServer?: boolean
+  /** When the certificate of the client expires. */
+  readonly validUntilMs?: number | undefined
+  /** If it throws, the client keeps what it has, but closes its services. A resource that is the same object as before costs nothing. */
   resources(): readonly Resource[]
 }
 

@@ -1,7 +1,9 @@
 /** One ADS stream: connects a client to its source of resources, for as long as its token allows that. */
+import { hash } from 'node:crypto'
 import { Cancellation } from '../../../base/cancellation.ts'
 import { anonymousAccessorId, failure, isFailure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { ownText } from '../../../base/own-text.ts'
 import type { Caller, Callers, Permission } from '../../../ports/access.ts'
 import type { Tools } from '../../../ports/tools.ts'
 import { decodeRequest, type ClientNode } from './messages.ts'
@@ -9,13 +11,18 @@ import {
   bytesOfText,
   Protocol,
   TooManyNames,
+  type Blame,
   type Dialect,
-  type Rejection,
   type Response,
   type Snapshot,
 } from './protocol.ts'
+import { Fallbacks } from './rejections/fallbacks.ts'
+import type { ResourceType } from './resource.ts'
 import type { SharedEncoder } from './shared-encoder.ts'
 import { StreamError, type Configuration, type Feed, type ResourceSource } from './source.ts'
+import { continued, type ProxyStatus, type Trouble } from './status/proxy-status.ts'
+import { Progress } from './status/progress.ts'
+import type { Ending, Roster } from './status/roster.ts'
 
 export interface StreamParts {
   readonly sources: readonly ResourceSource[]
@@ -25,6 +32,8 @@ export interface StreamParts {
   readonly defaultToken: () => string
   readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics'>
   readonly wallNowMs: () => number
+  /** Learns of each stream that ends. */
+  readonly roster?: Pick<Roster, 'noteEnd' | 'noteAttempt'>
 }
 
 /** The way to the client. */
@@ -40,35 +49,29 @@ export interface Transport {
   end(error: StreamError): void
 }
 
-export interface StreamStatus {
-  readonly node: ClientNode
-  readonly dialect: Dialect
-  readonly startMs: number
-  /** Empty until the first configuration. */
-  readonly service: string
-  readonly isConfigured: boolean
-  /** Why the newest configuration could not be built. */
-  readonly problem: string | undefined
-  readonly missing: readonly string[]
-  readonly rejection: (Rejection & { readonly atMs: number; readonly isCurrent: boolean }) | undefined
-}
-
 /** A check only reads the agent's cache of tokens, unless the entry has expired. */
 export const tokenCheckEveryMs = 5_000
 /** Until then, a stream must have sent a request, and have a token's budget. */
 export const deadlineMs = 30_000
+/** How often a client gets a listener or cluster again that it has rejected. */
+export const retryEveryMs = 5_000
 const messageLengthMax = 4_096
 
 export class Stream {
   readonly #parts: StreamParts
   readonly #transport: Transport
   readonly #protocol: Protocol
+  readonly #fallbacks: Fallbacks
+  readonly #progress: Progress
   readonly #cancellation = new Cancellation()
   readonly #startMs: number
   #log: Logger
   readonly #cancelDeadline: () => void
   #cancelTimer = (): void => {}
+  #cancelRetry: (() => void) | undefined
   #isAssigned = false
+  #isResumed = false
+  #tokenHash: string
   #nodeBytes = 0
   #node: ClientNode | undefined
   #feed: Feed | undefined
@@ -76,13 +79,15 @@ export class Stream {
   /** The newest configuration that the token was allowed to get. */
   #admitted: Configuration | undefined
   #snapshot: Snapshot | undefined
-  #problem: string | undefined
-  #rejection: (Rejection & { readonly atMs: number }) | undefined
+  #refused: Trouble | undefined
 
   constructor(transport: Transport, parts: StreamParts) {
     this.#parts = parts
     this.#transport = transport
     this.#protocol = new Protocol(transport.dialect)
+    this.#fallbacks = new Fallbacks(this.#protocol, parts.encoder)
+    this.#progress = new Progress(this.#protocol, this.#fallbacks, parts.wallNowMs)
+    this.#tokenHash = hashOf(transport.token)
     this.#startMs = parts.wallNowMs()
     this.#log = parts.tools.log
     this.#cancelDeadline = parts.tools.clock.after(deadlineMs, () => {
@@ -107,18 +112,24 @@ export class Stream {
   }
 
   /** Undefined before the first request. */
-  get status(): StreamStatus | undefined {
-    const rejection = this.#rejection
+  get status(): ProxyStatus | undefined {
+    const admitted = this.#admitted
     return (
       this.#node && {
         node: this.#node,
         dialect: this.#transport.dialect,
         startMs: this.#startMs,
-        service: this.#admitted?.service ?? '',
+        tokenHash: this.#tokenHash,
+        isIdentified: this.#isAssigned,
+        isAuthorized: Boolean(admitted?.permission ?? admitted?.isAuthorized),
+        service: admitted?.service ?? '',
+        isServer: admitted?.isServer ?? false,
         isConfigured: this.#snapshot !== undefined,
-        problem: this.#problem,
-        missing: this.#admitted?.missing ?? [],
-        rejection: rejection && { ...rejection, isCurrent: this.#protocol.isRejecting(rejection.type) },
+        isResumed: this.#isResumed,
+        validUntilMs: admitted?.validUntilMs,
+        missing: admitted?.missing ?? [],
+        refused: this.#refused,
+        ...this.#progress.status(admitted?.heldBack ?? []),
       }
     )
   }
@@ -129,8 +140,10 @@ export class Stream {
       const { node, request } = decodeRequest(this.#transport.dialect, bytes)
       if (!this.#node) this.#begin(node)
       if (!request) return
-      const rejection = this.#protocol.receive(request)
-      if (rejection) this.#noteRejection(rejection)
+      this.#isResumed ||= Object.keys(request.initialVersions).length > 0
+      const blame = this.#protocol.receive(request)
+      if (blame) this.#noteRejection(request.type, blame)
+      this.#snapshot = this.#fallbacks.snapshot()
       this.#feed?.subscribe?.(request.type, this.#protocol.namesOf(request.type))
       this.flush()
     } catch (error) {
@@ -143,11 +156,18 @@ export class Stream {
       const response = this.#protocol.next(this.#snapshot)
       if (!response) return
       this.#parts.tools.metrics.meter('xds.server.responses').add(1)
+      this.#progress.noteSent(response)
       this.#transport.write(response)
     }
   }
 
-  close(): void {
+  /** Without an error, the client or the network has ended the stream. */
+  close(error?: StreamError): void {
+    if (this.#cancellation.cancelled) return
+    const { status } = this
+    if (status) this.#parts.roster?.noteEnd(status, endingOf(error))
+    else if (error?.status === 'UNAUTHENTICATED') this.#parts.roster?.noteAttempt(this.#tokenHash)
+    this.#cancelRetry?.()
     this.#cancelDeadline()
     this.#cancelTimer()
     this.#cancellation.cancel()
@@ -172,6 +192,7 @@ export class Stream {
         'INVALID_ARGUMENT',
         'set node.id to the ID of a proxy that is registered with this agent',
       )
+    if (this.#feed.token) this.#tokenHash = hashOf(this.#feed.token)
     this.#follow(this.#feed).catch((error: unknown) => this.fail(error))
   }
 
@@ -197,20 +218,27 @@ export class Stream {
   /** Sends the newest configuration if the token allows it. While its rights are unknown, the client keeps what it has. */
   async #admit(): Promise<void> {
     const configuration = this.#newest
-    if (!(await this.#isAllowed(configuration))) return
+    const isAllowed = await this.#isAllowed(configuration)
+    this.#progress.noteWithheld(!isAllowed && configuration !== this.#admitted)
+    if (!isAllowed) return
     if (!configuration || configuration !== this.#newest || configuration === this.#admitted) return
     this.#admitted = configuration
-    try {
-      const resources = this.#parts.encoder.encodeAll(configuration.resources())
-      this.#snapshot = { resources, isLoading: configuration.isLoading }
-      this.#problem = undefined
-    } catch (error) {
-      this.#problem = (error as Error).message
-      this.#log.error('cannot build the configuration of a proxy; it keeps the last one', {
-        error: this.#problem,
-      })
-    }
+    const refusal = configuration.refusal && `its token is refused: ${configuration.refusal}`
+    this.#refused = continued(this.#refused, refusal, this.#parts.wallNowMs())
+    const problem = this.#build(configuration)
+    if (this.#progress.noteProblem(problem))
+      this.#log.error('cannot build the whole configuration of a proxy', { error: problem ?? '' })
+    this.#snapshot = this.#fallbacks.snapshot()
     this.flush()
+  }
+
+  #build(configuration: Configuration): string | undefined {
+    try {
+      return this.#fallbacks.update(configuration.resources(), configuration.isLoading)
+    } catch (error) {
+      this.#fallbacks.closeAll()
+      return (error as Error).message
+    }
   }
 
   /** False if no server can tell. Throws if the token is unknown or lacks the permission. */
@@ -238,31 +266,47 @@ export class Stream {
     this.#transport.assign(accessorId)
   }
 
-  #noteRejection({ type, names, message }: Rejection): void {
-    this.#rejection = {
-      type,
-      names,
-      // A part of the message would keep all of it in memory.
-      message: structuredClone(message.slice(0, messageLengthMax)),
-      atMs: this.#parts.wallNowMs(),
-    }
+  #noteRejection(type: ResourceType, blame: Blame): void {
+    const message = ownText(blame.message.slice(0, messageLengthMax))
+    const names = this.#fallbacks.noteRejected(type, blame.resources, message)
+    if (this.#transport.dialect === 'delta' && (type === 'listener' || type === 'cluster')) this.#retryLater()
+    if (names.length === 0) return
+    this.#progress.noteRejection({ type, names, message })
     this.#parts.tools.metrics.meter('xds.server.rejections').add(1)
     this.#log.error('a proxy rejected its configuration', {
       type,
       resources: names.slice(0, 10).join(', '),
-      error: this.#rejection.message,
+      error: message,
+    })
+  }
+
+  #retryLater(): void {
+    this.#cancelRetry ??= this.#parts.tools.clock.after(retryEveryMs, () => {
+      this.#cancelRetry = undefined
+      this.#fallbacks.retry()
+      this.flush()
     })
   }
 
   /** Ends the stream, and tells the client why. */
   fail(error: unknown): void {
     if (this.#cancellation.cancelled) return
-    this.close()
     const { message } = error as Error
     const status = error instanceof TooManyNames ? 'RESOURCE_EXHAUSTED' : 'INTERNAL'
     const reason = error instanceof StreamError ? error : new StreamError(status, message)
+    this.close(reason)
     this.#transport.end(reason)
   }
+}
+
+const hashOf = (token = ''): string => hash('sha256', token, 'base64')
+
+function endingOf(error: StreamError | undefined): Ending {
+  if (!error) return { cause: 'closed', reason: 'its stream has ended' }
+  const { status, message } = error
+  if (status === 'UNAUTHENTICATED' || status === 'PERMISSION_DENIED')
+    return { cause: 'refused', reason: `it keeps its last configuration, because its token is refused: ${message}` }
+  return { cause: status === 'ABORTED' ? 'deregistered' : 'failed', reason: `the agent ended its stream: ${message}` }
 }
 
 function requirePermission({ authorizer, accessorId }: Caller, { resource, access, name }: Permission): void {

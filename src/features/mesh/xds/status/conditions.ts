@@ -1,0 +1,31 @@
+/** One condition for each kind of trouble, which names the proxy that has had it longest. Pure. */
+import type { Condition } from '../../../../base/condition.ts'
+import type { ProxyRow } from './proxy-status.ts'
+
+const remedies = {
+  'proxy-rejected': 'correct the entry or the registration that causes it',
+  'proxy-outdated': 'remove the cause, or restart the proxy if it hangs',
+  'proxy-refused': 'give its token the rights back, or restart it with another token',
+  'proxy-deregistered': 'stop it, or register it again',
+  'proxy-disconnected': 'start it again, or deregister it',
+} as const
+
+type Code = keyof typeof remedies
+
+function codeOf({ state, status }: ProxyRow): Code {
+  if (state === 'refused' || state === 'deregistered' || state === 'disconnected') return `proxy-${state}`
+  return status.rejection?.isCurrent ? 'proxy-rejected' : 'proxy-outdated'
+}
+
+export function proxyConditions(rows: readonly ProxyRow[]): Condition<Code>[] {
+  const alarming = rows
+    .filter(({ isAlarming }) => isAlarming)
+    .toSorted((a, b) => (a.trouble?.sinceMs ?? 0) - (b.trouble?.sinceMs ?? 0))
+  return [...Map.groupBy(alarming, codeOf)].map(([code, group]) => {
+    const { status, trouble } = group[0] as ProxyRow
+    const name = `the proxy ${JSON.stringify(status.node.id.slice(0, 256))}`
+    const reason = (trouble?.reason ?? '').slice(0, 1_024).replace(/[\s\p{Cc}]+/gu, ' ').trim()
+    const more = group.length > 1 ? `. /v1/agent/connect/xds?all lists ${group.length - 1} more` : ''
+    return { code, message: `${name} does not follow the agent: ${reason}; ${remedies[code]}${more}` }
+  })
+}

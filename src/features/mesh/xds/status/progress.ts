@@ -1,0 +1,89 @@
+/** How far the client of one stream is behind, and why. Pure. */
+import type { HeldBack } from '../../watch/proxy-state.ts'
+import type { Protocol, Rejection, Response } from '../protocol.ts'
+import type { Fallbacks } from '../rejections/fallbacks.ts'
+import { continued, whyHeldBack, type ProxyStatus, type Trouble } from './proxy-status.ts'
+
+/** Envoy acknowledges a cluster only when it has its endpoints, for which it waits up to 15 s. */
+export const answerMsMax = 30_000
+
+type Dated = Rejection & { readonly atMs: number }
+
+export class Progress {
+  readonly #protocol: Pick<Protocol, 'unanswered'>
+  readonly #fallbacks: Pick<Fallbacks, 'isRejected' | 'closed' | 'heldBack'>
+  readonly #wallNowMs: () => number
+  readonly #sentAtMs = new WeakMap<Response, number>()
+  /** The last one, and all before it that still count. */
+  #rejections: readonly Dated[] = []
+  #problem: string | undefined
+  #isWithheld = false
+  #outdated: Trouble | undefined
+
+  constructor(protocol: Protocol, fallbacks: Fallbacks, wallNowMs: () => number) {
+    this.#protocol = protocol
+    this.#fallbacks = fallbacks
+    this.#wallNowMs = wallNowMs
+  }
+
+  noteSent(response: Response): void {
+    this.#sentAtMs.set(response, this.#wallNowMs())
+  }
+
+  /** Whether an update waits because the rights of the token are unknown. */
+  noteWithheld(isWithheld: boolean): void {
+    this.#isWithheld = isWithheld
+  }
+
+  /** Returns true for a new problem. */
+  noteProblem(problem: string | undefined): boolean {
+    const isNew = problem !== undefined && problem !== this.#problem
+    this.#problem = problem
+    return isNew
+  }
+
+  noteRejection(rejection: Rejection): void {
+    const isRepeated = ({ type, names }: Dated): boolean =>
+      type === rejection.type && names.every((name) => rejection.names.includes(name))
+    const earlier = this.#rejections.filter((each) => this.#isCurrent(each) && !isRepeated(each))
+    this.#rejections = [...earlier.slice(0, rejectionsMax - 1), { ...rejection, atMs: this.#wallNowMs() }]
+  }
+
+  status(waiting: readonly HeldBack[]): Pick<ProxyStatus, 'problem' | 'heldBack' | 'closed' | 'rejection' | 'outdated'> {
+    const { closed } = this.#fallbacks
+    const heldBack = [...this.#fallbacks.heldBack, ...waiting]
+    const current = this.#rejections.findLast((each) => this.#isCurrent(each))
+    const last = current ?? this.#rejections.at(-1)
+    const cause = (current?.type === 'route' ? whyHeldBack(this.#fallbacks.heldBack) : undefined) ?? this.#causeOf(current)
+    const closure = closed.length > 0 ? `it refuses all calls to ${some(closed)}, because ` : ''
+    const reason = cause === undefined ? whyHeldBack(heldBack) : closure + cause
+    this.#outdated = continued(this.#outdated, reason, this.#wallNowMs())
+    return {
+      problem: this.#problem,
+      heldBack,
+      closed,
+      rejection: last && { ...last, isCurrent: current !== undefined },
+      outdated: this.#outdated,
+    }
+  }
+
+  #isCurrent({ type, names }: Rejection): boolean {
+    return names.some((name) => this.#fallbacks.isRejected(type, name))
+  }
+
+  #causeOf(rejection: Rejection | undefined): string | undefined {
+    if (rejection) return `it rejected the ${rejection.type} ${some(rejection.names)}: ${rejection.message}`
+    if (this.#problem !== undefined) return `the agent cannot build its configuration: ${this.#problem}`
+    if (this.#isWithheld) return 'an update waits until a server can tell the rights of its token'
+    const latestMs = this.#wallNowMs() - answerMsMax
+    const late = this.#protocol.unanswered().find((each) => (this.#sentAtMs.get(each) ?? Infinity) <= latestMs)
+    return late && `it has not acknowledged an update of the type ${late.type} for more than ${answerMsMax / 1_000} s`
+  }
+}
+
+const rejectionsMax = 64
+
+function some(names: readonly string[]): string {
+  const shown = names.slice(0, 3).map((name) => JSON.stringify(name.slice(0, 256)))
+  return shown.join(', ') + (names.length > 3 ? ` and ${names.length - 3} more` : '')
+}

@@ -1,0 +1,175 @@
+/** The proxies of an agent, including those that have stopped following it. Absence is not health. Pure. */
+import { ownText } from '../../../../base/own-text.ts'
+import { isGrpc, type ProxyRow, type ProxyStatus, type Trouble } from './proxy-status.ts'
+
+export interface RosterParts {
+  /** The open streams, and the built-in proxies that report. */
+  connected(): readonly ProxyStatus[]
+  /** The service for which a proxy with this ID is registered with the agent. */
+  serviceOf(proxyId: string): string | undefined
+  hasNativeInstance(service: string): boolean
+  wallNowMs(): number
+}
+
+export interface Ending {
+  /** `closed`: by the proxy or the network. `failed`: by the agent for another reason, so the proxy will return. */
+  readonly cause: 'refused' | 'deregistered' | 'failed' | 'closed'
+  readonly reason: string
+}
+
+interface Lost extends Trouble {
+  readonly status: ProxyStatus
+  readonly cause: Ending['cause']
+  /** When it last tried to connect. */
+  seenMs: number
+}
+
+/** A deployment stops and deregisters a proxy, in either order, within this time. */
+export const graceMs = 60_000
+/** How long a proxy may wait for its first configuration. */
+export const waitingMsMax = 30_000
+/** A proxy that runs tries again within this time: Envoy pauses for at most 30 s, and gRPC for about two minutes. */
+export const silenceMsMax = { envoy: 60_000, grpc: 180_000 } as const
+export const lostMax = 4_096
+const validMsUsual = 72 * 3_600_000
+
+export class Roster {
+  readonly #parts: RosterParts
+  /** Oldest first. */
+  readonly #lost = new Map<string, Lost>()
+
+  constructor(parts: RosterParts) {
+    this.#parts = parts
+  }
+
+  /** A token was refused before its stream said who it is. Those that lost this token are the likely senders. */
+  noteAttempt(tokenHash: string): void {
+    const nowMs = this.#parts.wallNowMs()
+    for (const lost of this.#lost.values()) if (lost.status.tokenHash === tokenHash) lost.seenMs = nowMs
+  }
+
+  noteEnd(status: ProxyStatus, { cause, reason }: Ending): void {
+    const [key, nowMs] = [keyOf(status), this.#parts.wallNowMs()]
+    const known = this.#lost.get(key)
+    if (status.isAuthorized) {
+      // Clients of gRPC come and go.
+      if (isGrpc(status) && cause !== 'refused' && !status.isServer) return
+      return this.#add(key, { status: remembered(status), cause, reason, sinceMs: nowMs, seenMs: nowMs })
+    }
+    if (known?.status.tokenHash === status.tokenHash) {
+      if (cause === 'closed' && known.cause === 'deregistered') this.#lost.delete(key)
+      known.seenMs = nowMs
+    }
+    // A stranger gets a row only in the place of a registered proxy about which nothing is known.
+    const service = known || isGrpc(status) ? undefined : this.#parts.serviceOf(status.node.id)
+    if (cause !== 'refused' || service === undefined || this.#lost.size >= lostMax) return
+    const stranger = remembered({ ...status, service })
+    this.#add(key, { status: stranger, cause, reason, sinceMs: nowMs, seenMs: nowMs })
+  }
+
+  /** Also forgets what is over. */
+  rows(): ProxyRow[] {
+    const nowMs = this.#parts.wallNowMs()
+    const connected = this.#parts.connected()
+    const byId = Map.groupBy(connected, ({ node }) => node.id)
+    const returned = new Map<ProxyStatus, ProxyRow>()
+    const absent: ProxyRow[] = []
+    for (const [key, lost] of this.#lost) {
+      const namesakes = byId.get(lost.status.node.id) ?? []
+      const again = namesakes.find((each) => !each.isAuthorized && each.tokenHash === lost.status.tokenHash)
+      if (again) lost.seenMs = nowMs
+      const row = namesakes.some((each) => replaces(each, lost)) ? undefined : this.#lostRow(lost, nowMs)
+      if (!row) this.#lost.delete(key)
+      else if (!again) absent.push(row)
+      else if (row.state !== 'disconnected')
+        returned.set(again, { ...row, status: { ...again, service: row.status.service }, isConnected: true })
+    }
+    return [...absent, ...connected.map((each) => returned.get(each) ?? this.#connectedRow(each, nowMs))]
+  }
+
+  #add(key: string, lost: Lost): void {
+    this.#lost.delete(key)
+    if (!this.#lostRow(lost, lost.seenMs)) return
+    this.#lost.set(ownText(key), { ...lost, reason: ownText(lost.reason.slice(0, 1_024)) })
+    if (this.#lost.size <= lostMax) return
+    const all = [...this.#lost]
+    const [oldest] = all.find(([, { status }]) => !status.isAuthorized || !this.#isRegistered(status)) ?? all[0] ?? []
+    this.#lost.delete(oldest ?? key)
+  }
+
+  #isRegistered(status: ProxyStatus): boolean {
+    if (isGrpc(status)) return status.isServer && this.#parts.hasNativeInstance(status.service)
+    return this.#parts.serviceOf(status.node.id) !== undefined
+  }
+
+  /** Undefined if there is nothing more to tell. */
+  #lostRow(lost: Lost, nowMs: number): ProxyRow | undefined {
+    const { status, cause, reason, sinceMs, seenMs } = lost
+    const base = { status, isConnected: false }
+    const isRegistered = this.#isRegistered(status)
+    const isRunning = nowMs - seenMs < silenceMsMax[isGrpc(status) ? 'grpc' : 'envoy']
+    if (isRunning && cause === 'refused' && (isRegistered || isGrpc(status)))
+      return { ...base, state: 'refused', trouble: { reason, sinceMs }, isAlarming: status.isAuthorized }
+    if (!status.isAuthorized) return undefined
+    if (isRunning && !isRegistered && (cause === 'refused' || cause === 'deregistered')) {
+      const trouble = { reason: notRegistered, sinceMs }
+      return { ...base, state: 'deregistered', trouble, isAlarming: seenMs - sinceMs >= graceMs }
+    }
+    const hasExpired = nowMs >= (status.validUntilMs ?? sinceMs + validMsUsual)
+    if (!isRegistered || cause === 'deregistered' || hasExpired) return undefined
+    const trouble = { reason, sinceMs }
+    return { ...base, state: 'disconnected', trouble, isAlarming: nowMs - sinceMs >= graceMs }
+  }
+
+  #connectedRow(status: ProxyStatus, nowMs: number): ProxyRow {
+    const { refused, outdated, startMs, isIdentified } = status
+    const base = { status, isConnected: true, isAlarming: status.isAuthorized }
+    if (refused) return { ...base, state: 'refused', trouble: refused }
+    if (status.isConfigured && !outdated)
+      return { ...base, state: 'following', trouble: undefined, isAlarming: false }
+    if (status.isConfigured) return { ...base, state: 'outdated', trouble: outdated }
+    const waiting: ProxyRow = { ...base, state: 'waiting', trouble: undefined, isAlarming: false }
+    if (isGrpc(status) || !isIdentified) return waiting
+    const waitedMs = nowMs - startMs
+    if (this.#isRegistered(status)) {
+      const reason = status.problem ?? "it has not got a configuration; the agent's log says what cannot be read"
+      return waitedMs < waitingMsMax ? waiting : { ...waiting, trouble: { reason, sinceMs: startMs }, isAlarming: true }
+    }
+    // After a restart of the agent, only the resources that it holds show that it was registered once.
+    if (!status.isResumed) return waiting
+    const trouble = { reason: notRegistered, sinceMs: startMs }
+    return { ...base, state: 'deregistered', trouble, isAlarming: waitedMs >= graceMs }
+  }
+}
+
+const notRegistered = 'it is no longer registered, and keeps its last configuration'
+
+/** Programs with gRPC share their ID, so only the token tells them apart. */
+const keyOf = (status: ProxyStatus): string =>
+  isGrpc(status)
+    ? `grpc ${status.tokenHash} ${status.node.id.slice(0, 256)}`
+    : `proxy ${status.node.id.slice(0, 1_024)}`
+
+function replaces(successor: ProxyStatus, { status, cause }: Lost): boolean {
+  if (!successor.isAuthorized || isGrpc(successor) !== isGrpc(status)) return false
+  if (!isGrpc(status)) return true
+  return cause === 'refused' ? successor.tokenHash === status.tokenHash : successor.isServer
+}
+
+/** Without the lists and texts whose size the client or its configuration decides. */
+function remembered(status: ProxyStatus): ProxyStatus {
+  const short = (text: string, length = 256): string => ownText(text.slice(0, length))
+  const { id, userAgent, version } = status.node
+  return {
+    ...status,
+    node: { id: short(id, 1_024), userAgent: short(userAgent), version: short(version) },
+    service: short(status.service, 1_024),
+    problem: undefined,
+    missing: [],
+    heldBack: [],
+    closed: [],
+    rejection: undefined,
+    outdated: undefined,
+    refused: undefined,
+  }
+}
