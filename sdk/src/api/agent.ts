@@ -228,9 +228,9 @@ export class Agent extends Endpoints {
     return this.read(path`/v1/agent/connect/ca/leaves`, options)
   }
 
-  /** The proxies that get their configuration from this agent. Not in Consul. */
-  xdsStreams(options?: ReadOptions): Read<readonly XdsStream[]> {
-    return this.read(path`/v1/agent/connect/xds`, options)
+  /** The open xDS streams of this agent. `all` adds built-in proxies, and those that have lost their stream. Not in Consul. */
+  xdsStreams({ all, ...options }: ReadOptions & { readonly all?: boolean } = {}): Read<readonly XdsStream[]> {
+    return this.read(path`/v1/agent/connect/xds`, { ...options, query: { all, ...options.query } })
   }
 
   /** Whether one service can reach another through the mesh, and why. Not in Consul. */

@@ -108,7 +108,10 @@ export class Intake {
 /** grpc-js escapes even spaces and quotes, and Envoy logs the text as it arrives. This replaces its header. */
 function readable(details: string): Metadata {
   const metadata = new Metadata()
-  const escaped = details.toWellFormed().trim().replace(/[^ -$&-~]+/gu, (part) => encodeURIComponent(part))
+  const escaped = details
+    .toWellFormed()
+    .trim()
+    .replace(/[^ -$&-~]+/gu, (part) => encodeURIComponent(part))
   metadata.set('grpc-message', escaped)
   return metadata
 }

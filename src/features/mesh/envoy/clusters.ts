@@ -3,7 +3,7 @@ import type { UpstreamLimits } from '../entries/kinds/service-defaults.ts'
 import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
 import type { PassiveHealthCheck } from '../entries/kinds/shared.ts'
 import type { Endpoint } from '../watch/proxy-state.ts'
-import type { EnvoyJson, Resource } from '../xds/resource.ts'
+import type { EnvoyJson, Resource, Withdrawal } from '../xds/resource.ts'
 import {
   distinctEndpoints,
   endpointsResource,
@@ -21,21 +21,26 @@ export interface Cluster {
   readonly fields: EnvoyJson
   /** Balances over all addresses of a single host name. Otherwise each new connection takes the first. */
   readonly isStrictDns?: boolean
+  readonly fallback?: Withdrawal
 }
 
-export const edsCluster: (cluster: Cluster) => Resource = memoized(({ name, fields }: Cluster) =>
-  resource('cluster', name, { ...fields, type: 'EDS', eds_cluster_config: { eds_config: ads } }),
-)
+export const edsCluster: (cluster: Cluster) => Resource = memoized(({ name, fields, fallback }: Cluster) => ({
+  ...resource('cluster', name, { ...fields, type: 'EDS', eds_cluster_config: { eds_config: ads } }),
+  fallback,
+}))
 
-const dnsCluster = memoized((endpoints: readonly Endpoint[], { name, fields, isStrictDns }: Cluster) => {
-  const healthy = distinctEndpoints(endpoints).filter((each) => each.isHealthy)
-  return resource('cluster', name, {
-    ...fields,
-    type: healthy.length === 1 && !isStrictDns ? 'LOGICAL_DNS' : 'STRICT_DNS',
-    dns_lookup_family: 'V4_PREFERRED',
-    load_assignment: loadAssignment(name, healthy.map(lbEndpoint)).json,
-  })
-})
+const dnsCluster = memoized(
+  (endpoints: readonly Endpoint[], { name, fields, isStrictDns, fallback }: Cluster): Resource => {
+    const healthy = distinctEndpoints(endpoints).filter((each) => each.isHealthy)
+    const built = resource('cluster', name, {
+      ...fields,
+      type: healthy.length === 1 && !isStrictDns ? 'LOGICAL_DNS' : 'STRICT_DNS',
+      dns_lookup_family: 'V4_PREFERRED',
+      load_assignment: loadAssignment(name, healthy.map(lbEndpoint)).json,
+    })
+    return { ...built, fallback }
+  },
+)
 
 /** The cluster and its endpoints. Only addresses get the `metadata`: with host names, it would change the cluster. */
 export function withEndpoints(

@@ -6,13 +6,14 @@ import type { Roots } from '../ca/records.ts'
 import { isHttpLike } from '../chain/chain.ts'
 import type { MeshEntry } from '../entries/kinds/mesh.ts'
 import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
-import { serviceUri, uriSegment } from '../names.ts'
+import { serviceUri } from '../names.ts'
 import type { Intentions } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from '../xds/resource.ts'
-import { ads, escapeRegex, extension, extensionType, regex, resource } from './json.ts'
+import { allowedNames } from './callers.ts'
+import { ads, extension, extensionType, regex, resource, rulesText } from './json.ts'
 import { httpManager, tcpProxy, type FilterOptions } from './listeners.ts'
 import { memoized } from './memo.ts'
-import { connectionRule, connectionRules, requestRules, serviceUriStart } from './rbac.ts'
+import { connectionRule, connectionRules, denyAll, requestRules, serviceUriStart } from './rbac.ts'
 import {
   alpnProtocols,
   leafReference,
@@ -37,13 +38,19 @@ export const intentionResources: (
   service: string,
 ) => readonly Resource[] = memoized((intentions: Intentions, roots: Roots, service: string) => {
   const { trustDomain } = roots
-  const rules = (layer: Layer, fields: EnvoyJson): Resource => {
+  const filter = (layer: Layer, rules: EnvoyJson): Resource => {
     const name = rulesName(layer, service)
+    const fields = layer === 'network' ? { stat_prefix: 'connect_authz', rules } : { rules }
     return resource('extension', name, extension(name, rbacMessage(layer), fields))
   }
+  const guarded = (layer: Layer, rules: EnvoyJson): Resource => {
+    const denial = filter(layer, connectionRules(denyAll, trustDomain))
+    const secrets = [rootsName, callersName(service)]
+    return { ...filter(layer, rules), fallback: { kind: 'deny', service, denial, secrets } }
+  }
   return [
-    rules('network', { stat_prefix: 'connect_authz', rules: connectionRules(intentions, trustDomain) }),
-    rules('http', { rules: requestRules(intentions, trustDomain) }),
+    guarded('network', connectionRules(intentions, trustDomain)),
+    guarded('http', requestRules(intentions, trustDomain)),
     resource('secret', callersName(service), {
       validation_context: { ...trustedCa(roots), ...peerUris(allowedUris(intentions, trustDomain)) },
     }),
@@ -55,22 +62,8 @@ export const intentionResources: (
  * receive what the service sends, so the handshake already accepts only those that are allowed.
  */
 function allowedUris(intentions: Intentions, trustDomain: string): EnvoyJson[] {
-  const { isOpen, exceptions } = connectionRule(intentions)
-  const names = exceptions.map(uriSegment)
-  if (!isOpen && names.length === 0) return []
-  const pattern = isOpen ? anyNameBut(names) : names.map(escapeRegex).join('|')
-  return [regex(`${serviceUriStart(trustDomain)}(?:${pattern})`)]
-}
-
-/** RE2 has no negation. A name differs from all listed ones if it ends, or goes on, where none of them does. */
-function anyNameBut(names: readonly string[], isStart = true): string {
-  const byFirst = Map.groupBy(names.filter(Boolean), (name) => name.charAt(0))
-  const firsts = [...byFirst.keys()].map((first) => (first === '-' ? '\\-' : first)).join('')
-  const longer = [...byFirst].map(([first, group]) => {
-    const rests = group.map((name) => name.slice(1))
-    return `${escapeRegex(first)}(?:${anyNameBut(rests, false)})`
-  })
-  return [`[^/${firsts}][^/]*`, ...longer, ...(isStart || names.includes('') ? [] : [''])].join('|')
+  const start = serviceUriStart(trustDomain)
+  return allowedNames(connectionRule(intentions)).map((pattern) => regex(`${start}(?:${pattern})`))
 }
 
 const metadataKey = 'intentions'
@@ -124,6 +117,10 @@ function rulesFilter(layer: Layer, service: string): EnvoyJson {
     config_discovery: { config_source: ads, type_urls: [extensionType(rbacMessage(layer))] },
   }
 }
+
+/** The settings of the chain that protect its service. */
+export const inboundRules = (mesh: MeshEntry | undefined): string =>
+  rulesText([tlsParameters(mesh?.tls?.incoming), mesh?.http?.incoming?.requestNormalization])
 
 export interface Inbound extends FilterOptions {
   readonly service: string

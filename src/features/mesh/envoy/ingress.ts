@@ -7,7 +7,7 @@ import { listenerTls } from '../entries/validation/tls.ts'
 import type { IngressState, Registration } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from '../xds/resource.ts'
 import { limitFields, outlierFields } from './clusters.ts'
-import { distinct, unlessZero } from './json.ts'
+import { distinct, rulesText, unlessZero, withdrawal } from './json.ts'
 import { chainTcpProxy, gatewayAddresses, httpManager, listener } from './listeners.ts'
 import { memoized, memoizedList } from './memo.ts'
 import { chainRoutes, headerChanges, routeConfiguration } from './routes.ts'
@@ -105,24 +105,48 @@ const callerOf = memoized(
 function listeners(
   registration: Registration,
   label: string,
-  port: number,
+  [port, entry]: readonly [IngressListener, IngressGateway],
   chains: readonly EnvoyJson[],
 ): Resource[] {
+  // A service that gets its own certificate leaves the routes of the others, so its TLS need not close them.
+  const tls = outsideTls(
+    registration.name,
+    entry,
+    port,
+    isHttpLike(port.protocol) ? undefined : port.services[0],
+  )
+  const fallback = withdrawal(
+    port.services.map(({ name }) => name),
+    rulesText([tls]),
+  )
   const readsSni = chains.some((chain) => chain['filter_chain_match'])
   const logs = registration.proxy.accessLogs
   return distinct(gatewayAddresses(registration), ({ address }) => address).map(({ address }) =>
-    listener({ label, bind: { address, port }, direction: 'OUTBOUND', logs, chains, readsSni }),
+    listener({
+      label,
+      bind: { address, port: port.port },
+      direction: 'OUTBOUND',
+      logs,
+      chains,
+      readsSni,
+      fallback,
+    }),
   )
 }
 
 const tcpListeners = memoized(
   (chain: Chain, port: IngressListener, entry: IngressGateway, registration: Registration) =>
-    listeners(registration, chain.serviceName, port.port, [
-      {
-        filters: [chainTcpProxy(chain, registration.proxy.accessLogs)],
-        transport_socket: outsideTls(registration.name, entry, port, port.services[0]),
-      },
-    ]),
+    listeners(
+      registration,
+      chain.serviceName,
+      [port, entry],
+      [
+        {
+          filters: [chainTcpProxy(chain, registration.proxy.accessLogs)],
+          transport_socket: outsideTls(registration.name, entry, port, port.services[0]),
+        },
+      ],
+    ),
 )
 
 const hasOwnCertificate = (settings: IngressService): boolean => Boolean(settings.tls?.sds?.certResource)
@@ -151,7 +175,7 @@ const httpListeners = memoized((port: IngressListener, entry: IngressGateway, re
     return names.length > 0 ? [{ ...chainFor(settings), filter_chain_match: { server_names: names } }] : []
   })
   const needsDefault = bySni.length === 0 || !port.services.every(hasOwnCertificate)
-  return listeners(registration, port.protocol, port.port, needsDefault ? [...bySni, chainFor()] : bySni)
+  return listeners(registration, port.protocol, [port, entry], needsDefault ? [...bySni, chainFor()] : bySni)
 })
 
 /** A filter that lets each host name pass once. */
@@ -166,9 +190,10 @@ const routesOf = memoizedList(
     const served = chains.flatMap((chain) => withSettings(port, chain))
     const groups = Map.groupBy(served, ({ settings }) => routesName(port, settings))
     const names = new Set([routesName(port), ...port.services.map((settings) => routesName(port, settings))])
-    return [...names].map((name) =>
-      routeConfiguration(name, virtualHosts(port, groups.get(name) ?? []), mesh?.validateClusters),
-    )
+    return [...names].map((name): Resource => ({
+      ...routeConfiguration(name, virtualHosts(port, groups.get(name) ?? []), mesh?.validateClusters),
+      fallback: { kind: 'by-host' },
+    }))
   },
 )
 

@@ -1,5 +1,11 @@
 /** Small pieces of Envoy's JSON form. */
-import { typeUrl, type EnvoyJson, type Resource, type ResourceType } from '../xds/resource.ts'
+import {
+  typeUrl,
+  type EnvoyJson,
+  type Resource,
+  type ResourceType,
+  type Withdrawal,
+} from '../xds/resource.ts'
 
 /** The source of every resource that another one names: the stream that delivered the other one. */
 export const ads: EnvoyJson = { ads: {}, resource_api_version: 'V3' }
@@ -14,6 +20,21 @@ export function extension(name: string, message: string, fields: EnvoyJson = {})
 export function resource(type: ResourceType, name: string, fields: EnvoyJson): Resource {
   return { type, name, json: { [type === 'endpoints' ? 'cluster_name' : 'name']: name, ...fields } }
 }
+
+/** Settings that protect, as the `rules` of a `Withdrawal`. Those that are unset or empty do not count. */
+export function rulesText(settings: readonly unknown[]): string {
+  const isEmpty = (value: unknown): boolean =>
+    !value || (typeof value === 'object' && Object.values(value).every(isEmpty))
+  return isEmpty(settings)
+    ? ''
+    : JSON.stringify(settings, (_, value: unknown) => (isEmpty(value) ? undefined : value))
+}
+
+export const withdrawal = (services: readonly string[], rules: string): Withdrawal => ({
+  kind: 'withdraw',
+  services,
+  rules,
+})
 
 /** A negative duration turns a timeout off, as 0 does. */
 export function duration(ms: number | undefined): string | undefined {

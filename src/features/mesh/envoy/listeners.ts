@@ -3,7 +3,7 @@ import type { AccessLogs } from '../../../records/proxy.ts'
 import type { Chain } from '../chain/chain.ts'
 import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
 import type { Registration } from '../watch/proxy-state.ts'
-import type { EnvoyJson, Resource } from '../xds/resource.ts'
+import type { EnvoyJson, Resource, Withdrawal } from '../xds/resource.ts'
 import { accessLogs, listenerLogs } from './access-logs.ts'
 import { ads, distinct, extension, resource, socketAddress } from './json.ts'
 import { asObject, flagSetting, numberSetting, objectSetting, textSetting, usesHttp2 } from './settings.ts'
@@ -25,6 +25,7 @@ export interface ListenerOptions {
   readonly balance?: string
   /** Whether a chain is chosen by the server name. */
   readonly readsSni?: boolean
+  readonly fallback?: Withdrawal
 }
 
 export function listener({
@@ -35,13 +36,14 @@ export function listener({
   chains,
   balance,
   readsSni,
+  fallback,
 }: ListenerOptions): Resource {
   const isPipe = 'path' in bind
   const inspector = extension(
     'envoy.filters.listener.tls_inspector',
     'filters.listener.tls_inspector.v3.TlsInspector',
   )
-  return resource('listener', `${label}:${isPipe ? bind.path : `${bind.address}:${bind.port}`}`, {
+  const built = resource('listener', `${label}:${isPipe ? bind.path : `${bind.address}:${bind.port}`}`, {
     address: isPipe
       ? { pipe: bind }
       : socketAddress(bind.address.replace(/^localhost$/, '127.0.0.1'), bind.port),
@@ -51,6 +53,7 @@ export function listener({
     listener_filters: readsSni ? [inspector] : [],
     filter_chains: chains,
   })
+  return { ...built, fallback }
 }
 
 export interface FilterOptions {

@@ -8,6 +8,20 @@ import { distinct, escapeRegex, regex } from './json.ts'
 import { ambiguousPath, hiddenParent, spellingsOf } from '../intentions/paths.ts'
 import { headerMatchers } from './routes.ts'
 
+export const denyAll: Intentions = { list: [], defaultAllow: false }
+
+type Http = NonNullable<IntentionPermission['http']>
+
+/** The matchers in which Envoy and the libraries of gRPC differ. */
+export interface Matchers {
+  /** For the URI of any service of the mesh. */
+  anyService(trustDomain: string): EnvoyJson
+  /** Undefined if the permission names no path. */
+  path(http: Http, isAllowed: boolean): EnvoyJson | undefined
+  /** Requests whose path might evade the permissions. They are denied if any permission names a path. */
+  readonly evasive: EnvoyJson
+}
+
 interface Callers {
   /** The intention that counts for each caller that is named. */
   readonly named: readonly Intention[]
@@ -46,9 +60,9 @@ export function serviceUriStart(trustDomain: string): string {
 }
 
 /** Only services pass, whatever else the authority has signed. A name in a URI has no slash, so its end is exact. */
-function principals(trustDomain: string, { isOpen, exceptions }: ConnectionRule): EnvoyJson[] {
+function principals(service: EnvoyJson, { isOpen, exceptions }: ConnectionRule): EnvoyJson[] {
   const uri = (matcher: EnvoyJson): EnvoyJson => ({ authenticated: { principal_name: matcher } })
-  const anyService = uri(regex(`${serviceUriStart(trustDomain)}[^/]+`))
+  const anyService = uri(service)
   if (exceptions.length === 0) return isOpen ? [anyService] : []
   const listed = { or_ids: { ids: exceptions.map((name) => uri({ suffix: `/svc/${uriSegment(name)}` })) } }
   return [{ and_ids: { ids: [isOpen ? { not_id: listed } : listed, anyService] } }]
@@ -72,10 +86,17 @@ function allowing(
 const layer4 = 'consul-intentions-layer4'
 
 export function connectionRules(intentions: Intentions, trustDomain: string): EnvoyJson {
-  return allowing([[layer4, principals(trustDomain, connectionRule(intentions)), anything]])
+  return allowing([
+    [layer4, principals(envoyMatchers.anyService(trustDomain), connectionRule(intentions)), anything],
+  ])
 }
 
-export function requestRules(intentions: Intentions, trustDomain: string): EnvoyJson {
+export function requestRules(
+  intentions: Intentions,
+  trustDomain: string,
+  matchers: Matchers = envoyMatchers,
+): EnvoyJson {
+  const service = matchers.anyService(trustDomain)
   const { named, others } = callersOf(intentions)
   const who = ({ sourceName }: Intention): ConnectionRule =>
     sourceName === wildcard
@@ -83,13 +104,13 @@ export function requestRules(intentions: Intentions, trustDomain: string): Envoy
       : { isOpen: false, exceptions: [sourceName] }
   const layer7 = [...named, ...(others ? [others] : [])].filter((each) => each.permissions.length > 0)
   return allowing([
-    [layer4, principals(trustDomain, connectionRule(intentions)), anything],
+    [layer4, principals(service, connectionRule(intentions)), anything],
     ...layer7.map(
       (each, index) =>
         [
           `consul-intentions-layer7-${index}`,
-          principals(trustDomain, who(each)),
-          allowedBy(stepsOf(each.permissions, intentions.defaultAllow)),
+          principals(service, who(each)),
+          allowedBy(stepsOf(each.permissions, intentions.defaultAllow, matchers)),
         ] as const,
     ),
   ])
@@ -101,39 +122,46 @@ interface Step {
   readonly match: EnvoyJson
 }
 
-const urlPath = (matcher: EnvoyJson): EnvoyJson => ({ url_path: { path: matcher } })
+export const urlPath = (matcher: EnvoyJson): EnvoyJson => ({ url_path: { path: matcher } })
 const both = (rules: readonly EnvoyJson[]): EnvoyJson =>
   rules.length > 1 ? { and_rules: { rules } } : (rules[0] ?? anything)
 const either = (rules: readonly EnvoyJson[]): EnvoyJson | undefined =>
   rules.length > 1 ? { or_rules: { rules } } : rules[0]
 
-function stepsOf(permissions: readonly IntentionPermission[], defaultAllow: boolean): Step[] {
+function stepsOf(
+  permissions: readonly IntentionPermission[],
+  defaultAllow: boolean,
+  matchers: Matchers,
+): Step[] {
   const hasPaths = permissions.some(
     ({ http }) => http && (http.pathExact || http.pathPrefix || http.pathRegex),
   )
   const steps = permissions.map(({ action, http }) => {
     const isAllowed = action === 'allow'
-    const path = http && pathMatch(http, isAllowed)
+    const path = http && matchers.path(http, isAllowed)
     const headers = http ? headerMatchers(http).map((header) => ({ header })) : []
     return { isAllowed, match: both(path ? [path, ...headers] : headers) }
   })
   return [
-    ...(hasPaths ? [{ isAllowed: false, match: urlPath(regex(hiddenParent)) }] : []),
+    ...(hasPaths ? [{ isAllowed: false, match: matchers.evasive }] : []),
     ...steps,
     { isAllowed: defaultAllow, match: anything },
   ]
 }
 
 /** An allow matches its path as written. A deny also matches what an application might take for its path. */
-function pathMatch(
-  http: NonNullable<IntentionPermission['http']>,
-  isAllowed: boolean,
-): EnvoyJson | undefined {
+function pathMatch(http: Http, isAllowed: boolean): EnvoyJson | undefined {
   const { pathExact: exact, pathPrefix: prefix, pathRegex } = http
   if (exact !== '') return urlPath(isAllowed ? { exact } : regex(spellingsOf(exact, 'exact')))
   if (prefix !== '') return urlPath(isAllowed ? { prefix } : regex(spellingsOf(prefix, 'prefix')))
   if (pathRegex === '') return undefined
   return either([pathRegex, ...(isAllowed ? [] : [ambiguousPath])].map((pattern) => urlPath(regex(pattern))))
+}
+
+const envoyMatchers: Matchers = {
+  anyService: (trustDomain) => regex(`${serviceUriStart(trustDomain)}[^/]+`),
+  path: pathMatch,
+  evasive: urlPath(regex(hiddenParent)),
 }
 
 /**

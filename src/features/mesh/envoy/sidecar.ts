@@ -14,8 +14,8 @@ import {
   type Cluster,
 } from './clusters.ts'
 import { loadAssignment } from './endpoints.ts'
-import { inboundChain, intentionResources, revocationMetadata } from './inbound.ts'
-import { distinct, duration, extension, uint32, unlessZero } from './json.ts'
+import { inboundChain, inboundRules, intentionResources, revocationMetadata } from './inbound.ts'
+import { distinct, duration, extension, uint32, unlessZero, withdrawal } from './json.ts'
 import { chainTcpProxy, httpManager, listener, tcpProxy, upstreamStats } from './listeners.ts'
 import { memoized } from './memo.ts'
 import { anyHost, chainRoutes, everyPath, routeConfiguration } from './routes.ts'
@@ -125,6 +125,7 @@ const publicListener = memoized((registration: Registration, mesh: MeshEntry | u
     logs,
     balance: textSetting(config, 'balance_inbound_connections'),
     chains: [chain],
+    fallback: withdrawal([service], inboundRules(mesh)),
   })
 })
 

@@ -1,6 +1,5 @@
 /** A terminating gateway: it answers in the mesh for services outside, with their leaves and their intentions. */
 import { isIP } from 'node:net'
-import type { AccessLogs } from '../../../records/proxy.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import { isHttpLike } from '../chain/chain.ts'
 import type { MeshEntry } from '../entries/kinds/mesh.ts'
@@ -9,8 +8,8 @@ import { serviceSni } from '../names.ts'
 import type { LinkedService, Registration, TerminatingState } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from '../xds/resource.ts'
 import { balancerFields, connectionFields, outlierFields, withEndpoints, type Cluster } from './clusters.ts'
-import { inboundChain, intentionResources, revocationMetadata } from './inbound.ts'
-import { distinct, duration, uint32, unlessZero } from './json.ts'
+import { inboundChain, inboundRules, intentionResources, revocationMetadata } from './inbound.ts'
+import { distinct, duration, rulesText, uint32, unlessZero, withdrawal } from './json.ts'
 import { gatewayAddresses, listener, upstreamStats } from './listeners.ts'
 import { memoized, memoizedList } from './memo.ts'
 import { anyHost, everyPath, hashPolicies, routeConfiguration } from './routes.ts'
@@ -38,7 +37,7 @@ export function terminatingResources(state: TerminatingState): Resource[] {
       ? undefined
       : revocationMetadata(intentions, trustDomain, datacenter)
     return {
-      chain: way.chain,
+      way,
       resources: [...way.routes, ...withEndpoints(way.cluster, endpoints, metadata)],
     }
   })
@@ -50,8 +49,8 @@ export function terminatingResources(state: TerminatingState): Resource[] {
     ...ways.flatMap(({ resources }) => resources),
     ...listeners(
       registration,
-      registration.proxy.accessLogs,
-      ways.map(({ chain }) => chain),
+      mesh,
+      ways.map(({ way }) => way),
     ),
   ]
 }
@@ -61,17 +60,31 @@ function protocolOfService({ defaults }: LinkedService, { proxyDefaults }: Termi
 }
 
 const listeners = memoizedList(
-  (registration: Registration, logs: AccessLogs, known: readonly EnvoyJson[]) => {
+  (registration: Registration, mesh: MeshEntry | undefined, ways: readonly Way[]) => {
     // The last chain closes connections for any other name, and lets a gateway without services listen.
-    const chains = [...known, { filters: [] }]
+    const chains = [...ways.map(({ chain }) => chain), { filters: [] }]
+    const logs = registration.proxy.accessLogs
+    const fallback = withdrawal(
+      ways.map(({ service }) => service),
+      inboundRules(mesh),
+    )
     return gatewayAddresses(registration).map(({ name, address, port }) =>
-      listener({ label: name, bind: { address, port }, direction: 'INBOUND', logs, chains, readsSni: true }),
+      listener({
+        label: name,
+        bind: { address, port },
+        direction: 'INBOUND',
+        logs,
+        chains,
+        readsSni: true,
+        fallback,
+      }),
     )
   },
 )
 
 /** From one server name to its instances. The cluster and the routes have that name too. */
 interface Way {
+  readonly service: string
   readonly protocol: string
   readonly chain: EnvoyJson
   readonly routes: readonly Resource[]
@@ -118,6 +131,7 @@ const wayTo = memoized(
       transport_socket: outsideTls(link, protocol),
     }
     return {
+      service,
       protocol,
       chain: { ...chain, filter_chain_match: { server_names: [sni] } },
       routes: isHttpLike(protocol)
@@ -127,6 +141,7 @@ const wayTo = memoized(
         name: sni,
         fields,
         isStrictDns: textSetting(config, 'envoy_dns_discovery_type').toLowerCase() === 'strict_dns',
+        fallback: withdrawal([service], rulesText([fields.transport_socket])),
       },
     }
   },

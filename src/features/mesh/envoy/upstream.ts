@@ -6,9 +6,9 @@ import { inFailoverOrder } from '../watch/endpoints.ts'
 import type { Endpoint, TargetState, UpstreamState } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from '../xds/resource.ts'
 import { balancerFields, connectionFields, withEndpoints, type Cluster } from './clusters.ts'
-import { extension, resource } from './json.ts'
+import { extension, resource, rulesText, withdrawal } from './json.ts'
 import { memoized } from './memo.ts'
-import { meshClientTls } from './tls.ts'
+import { meshClientTls, tlsParameters } from './tls.ts'
 
 /** The cluster that routes name for one resolver. */
 export interface ResolverCluster {
@@ -83,6 +83,10 @@ const meshCluster = memoized(
         identities: uris.split(' ').filter(Boolean),
       }),
     },
+    fallback: withdrawal(
+      chain ? [chain.serviceName] : [],
+      rulesText([tlsParameters(caller.mesh?.tls?.outgoing)]),
+    ),
   }),
 )
 

@@ -2,8 +2,8 @@
 import { isIP } from 'node:net'
 import { parseAddress, type Address } from '../../../base/net/address.ts'
 import type { IntentionPermission } from '../entries/kinds/service-intentions.ts'
-import { extension, resource, socketAddress } from '../envoy/json.ts'
-import { requestRules } from '../envoy/rbac.ts'
+import { extension, regex, resource, socketAddress } from '../envoy/json.ts'
+import { denyAll, requestRules, urlPath, type Matchers } from '../envoy/rbac.ts'
 import { anyHost, everyPath } from '../envoy/routes.ts'
 import type { Intentions } from '../watch/proxy-state.ts'
 import type { Resource } from '../xds/resource.ts'
@@ -11,25 +11,45 @@ import { serverListenerPrefix } from './bootstrap.ts'
 import { isHiddenByGrpc } from '../intentions/hidden-headers.ts'
 import { connectionManager, portable, tlsFromFiles } from './json.ts'
 
-export const denyAll: Intentions = { list: [], defaultAllow: false }
-
 /** Undefined unless the name ends in an IP address and a port. */
 export function listeningAddress(name: string): Address | undefined {
   const address = parseAddress(name.slice(serverListenerPrefix.length), -1)
   return address && address.port >= 0 && isIP(address.host) !== 0 ? address : undefined
 }
 
+/**
+ * These have no pattern that the user did not write, because the library for Node.js compiles each one at every update
+ * and never frees it. A library finds a method by its exact path, so a deny needs no other spellings.
+ */
+const matchers: Matchers = {
+  anyService: (trustDomain) => ({ prefix: `spiffe://${trustDomain}/ns/default/dc/` }),
+  path({ pathExact: exact, pathPrefix: prefix, pathRegex }) {
+    if (exact !== '') return urlPath({ exact })
+    if (prefix !== '') return urlPath({ prefix })
+    return pathRegex === '' ? undefined : urlPath(regex(pathRegex))
+  },
+  // Some releases of grpc-go also find a method without the first slash.
+  evasive: { not_rule: urlPath({ prefix: '/' }) },
+}
+
 interface Guard {
+  readonly service: string
   readonly intentions: Intentions
   readonly trustDomain: string
 }
 
-export function serverListener(name: string, { host, port }: Address, guard: Guard): Resource {
+export function serverListener(name: string, address: Address, guard: Guard): Resource {
+  const denial = listenerWith(name, address, { ...guard, intentions: denyAll })
+  const fallback = { kind: 'deny', service: guard.service, denial, secrets: [] } as const
+  return { ...listenerWith(name, address, guard), fallback }
+}
+
+function listenerWith(name: string, { host, port }: Address, guard: Guard): Resource {
   const list = guard.intentions.list.map((each) => ({
     ...each,
-    permissions: each.permissions.map(enforceable),
+    permissions: each.permissions.map(enforceable).map(withoutMethods),
   }))
-  const rules = portable(requestRules({ ...guard.intentions, list }, guard.trustDomain))
+  const rules = portable(requestRules({ ...guard.intentions, list }, guard.trustDomain, matchers))
   const routes = { name, virtual_hosts: [anyHost(name, [{ match: everyPath, non_forwarding_action: {} }])] }
   const manager = connectionManager({ route_config: routes }, [
     extension('intentions', 'filters.http.rbac.v3.RBAC', { rules }),
@@ -39,6 +59,14 @@ export function serverListener(name: string, { host, port }: Address, guard: Gua
     traffic_direction: 'INBOUND',
     filter_chains: [{ name: 'mesh', filters: [manager], transport_socket: tlsFromFiles('Downstream') }],
   })
+}
+
+/** Every call is a POST. A permission for other methods gets a path that no call has, and stays one that counts. */
+function withoutMethods(permission: IntentionPermission): IntentionPermission {
+  const { http } = permission
+  if (!http || http.methods.length === 0) return permission
+  const never = http.methods.includes('POST') ? {} : { pathExact: 'not-a-call' }
+  return { ...permission, http: { ...http, ...never, methods: [] } }
 }
 
 /** A permission that cannot be checked denies all the calls that it might be about. */

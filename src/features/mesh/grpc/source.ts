@@ -104,9 +104,7 @@ class GrpcFeed implements Feed {
       if (cancellation.cancelled) return
       if (this.#failure) throw this.#failure.error
       const listeners = [...this.#listeners.values()]
-      const resources = listeners.flatMap(
-        ({ update }): readonly Resource[] => update?.resources ?? [],
-      )
+      const resources = listeners.flatMap(({ update }): readonly Resource[] => update?.resources ?? [])
       // Nothing is withdrawn: a client uses an old cluster until the new one is ready, and then drops it by itself.
       yield {
         service: this.#caller.service ?? '',

@@ -3,13 +3,14 @@ import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
 import { serviceNameProblem } from '../ca/records.ts'
+import { denyAll } from '../envoy/rbac.ts'
 import type { HeldBack, MeshWatch, Registration } from '../watch/proxy-state.ts'
 import type { Resource } from '../xds/resource.ts'
 import { serverListenerPrefix } from './bootstrap.ts'
 import { channelResources, failingChannel } from './client.ts'
 import { withAddresses, type Lookup } from './host-names.ts'
 import { ignoredSettings } from './routes.ts'
-import { denyAll, listeningAddress, serverListener } from './server-listener.ts'
+import { listeningAddress, serverListener } from './server-listener.ts'
 
 export interface SubjectParts {
   readonly watch: Pick<MeshWatch, 'watchProxy' | 'watchUpstream'>
@@ -84,11 +85,15 @@ function server(name: string, { token, service }: Caller, { watch }: SubjectPart
   const problem = serviceNameProblem(service)
   if (problem !== undefined) return refused(problem)
   return {
-    denied: [serverListener(name, address, { intentions: denyAll, trustDomain: '' })],
+    denied: [serverListener(name, address, { service, intentions: denyAll, trustDomain: '' })],
     async *follow(cancellation) {
       for await (const state of watch.watchProxy({ proxy: asSidecar(service), token, cancellation })) {
         const intentions = state.kind === 'connect-proxy' ? state.intentions : denyAll
-        const listener = serverListener(name, address, { intentions, trustDomain: state.roots.trustDomain })
+        const listener = serverListener(name, address, {
+          service,
+          intentions,
+          trustDomain: state.roots.trustDomain,
+        })
         yield { resources: [listener], problems: state.problems }
       }
     },

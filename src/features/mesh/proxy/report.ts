@@ -15,7 +15,10 @@ export const proxyReport = record({
   /** Why the agent refuses its token, or empty. */
   refusal: field('Refusal', text),
   missing: field('Missing', texts),
-  heldBack: field('HeldBack', list(record({ service: field('Service', text), reason: field('Reason', text) }))),
+  heldBack: field(
+    'HeldBack',
+    list(record({ service: field('Service', text), reason: field('Reason', text) })),
+  ),
 })
 
 export type ProxyReport = TypeOf<typeof proxyReport>

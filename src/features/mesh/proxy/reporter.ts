@@ -35,7 +35,9 @@ export class Reporter {
       validUntilMs: state.leaf.validBeforeMs,
       refusal: short(refusal),
       missing: state.problems.slice(0, itemsMax).map(short),
-      heldBack: (state.heldBack ?? []).slice(0, itemsMax).map((each) => ({ ...each, reason: short(each.reason) })),
+      heldBack: (state.heldBack ?? [])
+        .slice(0, itemsMax)
+        .map((each) => ({ ...each, reason: short(each.reason) })),
     })
     if (isDeepStrictEqual(report, this.#newest)) return
     this.#newest = report

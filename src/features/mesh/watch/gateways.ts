@@ -38,9 +38,7 @@ export function readIngress(
   const entry = required(reading.read(entryQuery('ingress-gateway', own)))
   const links = required(reading.read(gatewayServicesQuery(own)))
   if (!entry || !links) return undefined
-  const leafAnswer = reading.read(leafQuery(own, dnsNamesOf(entry.value, gateway)))
-  // A certificate for new hosts must not hold up the endpoints.
-  const leaf = required(leafAnswer)?.value ?? reading.optional(leafAnswer)?.value ?? previous?.leaf
+  const certificate = readGatewayLeaf(reading, own, dnsNamesOf(entry.value, gateway), previous)
   const upstreams = new Map<string, UpstreamState>()
   const seeker = { datacenter, instances: 'connect' } as const
   for (const name of new Set(links.value.map(({ service }) => service))) {
@@ -48,7 +46,7 @@ export function readIngress(
     const state = readUpstream(reading, { name, chain, seeker, previous: previous?.upstreams.get(name) })
     if (state) upstreams.set(name, state)
   }
-  if (!leaf) return undefined
+  if (!certificate) return undefined
   const services = links.value.filter(({ service }) => upstreams.has(service))
   if (previous && reading.isPending && services.length < links.value.length) {
     // A listener that gets another service stays open in between.
@@ -56,7 +54,7 @@ export function readIngress(
     const kept = [...previous.upstreams].map(([name, state]) => [name, upstreams.get(name) ?? state] as const)
     return {
       kind: 'ingress-gateway',
-      leaf,
+      ...certificate,
       entry: last,
       services: served,
       upstreams: keepIfSame(previous.upstreams, new Map(kept)),
@@ -64,11 +62,28 @@ export function readIngress(
   }
   return {
     kind: 'ingress-gateway',
-    leaf,
+    ...certificate,
     entry: entry.value,
     services: keepIfSame(previous?.services, services),
     upstreams: keepIfSame(previous?.upstreams, upstreams),
   }
+}
+
+/** A certificate for new hosts must not hold up the endpoints. Until it is there, the one before is still renewed. */
+function readGatewayLeaf(
+  reading: Reading,
+  gateway: string,
+  leafNames: readonly string[],
+  previous: IngressState | undefined,
+): Pick<IngressState, 'leaf' | 'leafNames'> | undefined {
+  const answer = reading.read(leafQuery(gateway, leafNames))
+  const wanted = required(answer) ?? reading.optional(answer)
+  if (wanted) return { leaf: wanted.value, leafNames: keepIfSame(previous?.leafNames, leafNames) }
+  if ('problem' in answer)
+    reading.holdBack(gateway, `it gets no certificate for its hosts: ${answer.problem}`)
+  if (!previous) return undefined
+  const renewed = reading.read(leafQuery(gateway, previous.leafNames))
+  return { leaf: renewed.is === 'known' ? renewed.value : previous.leaf, leafNames: previous.leafNames ?? [] }
 }
 
 function dnsNamesOf(
@@ -144,10 +159,11 @@ function readSubsets(
   const endpoints = new Map<string, readonly Endpoint[]>()
   for (const [name, subset] of subsets) {
     const selection = { service: link.service, datacenter, subset }
-    const known = reading.optional(
-      reading.read(endpointsQuery(selection, { datacenter, instances: 'service' })),
-    )
+    const answer = reading.read(endpointsQuery(selection, { datacenter, instances: 'service' }))
+    const known = reading.optional(answer)
     if (known) endpoints.set(name, known.value)
+    else if (answer.is === 'late' && resolver)
+      reading.holdBack(link.service, `its resolver cannot be followed: ${answer.problem}`)
   }
   return endpoints.size === subsets.length ? { resolver, endpoints } : undefined
 }

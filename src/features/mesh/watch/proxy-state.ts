@@ -54,6 +54,8 @@ export interface IngressState extends CommonState {
   readonly kind: 'ingress-gateway'
   /** If a listener has TLS, it also has the DNS names of the listeners' hosts. */
   readonly leaf: Leaf
+  /** The DNS names that `leaf` was requested with. */
+  readonly leafNames?: readonly string[]
   readonly entry: EntryOf<'ingress-gateway'> | undefined
   /** One for each listener and service, with wildcards expanded. Each has its upstream. */
   readonly services: readonly GatewayService[]

@@ -70,7 +70,9 @@ function configurationOf(state: ProxyState): Configuration {
 
 function lastExpiryIn(state: ProxyState): number | undefined {
   const leaves = state.kind === 'terminating-gateway' ? state.services.map(({ leaf }) => leaf) : [state.leaf]
-  return leaves.length > 0 ? leaves.reduce((lastMs, leaf) => Math.max(lastMs, leaf.validBeforeMs), 0) : undefined
+  return leaves.length > 0
+    ? leaves.reduce((lastMs, leaf) => Math.max(lastMs, leaf.validBeforeMs), 0)
+    : undefined
 }
 
 function lazyLoadingIn(state: ProxyState): Configuration['isLoading'] {

@@ -30,7 +30,11 @@ export function openXds(agent: AgentBasics): FeatureOnAgent & Required<Pick<Agen
     handlers: () =>
       xdsRoutes.map((route) => [
         route,
-        async (call) => route.handler(await import('./handlers.ts'))({ nodeName: config.nodeName, ...(await loaded()) }, call),
+        async (call) =>
+          route.handler(await import('./handlers.ts'))(
+            { nodeName: config.nodeName, ...(await loaded()) },
+            call,
+          ),
       ]),
     start(ports) {
       started.resolve(ports)

@@ -2,7 +2,7 @@ import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { tokenOf } from '../../../api/rights.ts'
 import { failure } from '../../../base/failure.ts'
-import { decodeBody, object, onlyDefault, text } from '../../../records/decode.ts'
+import { decodeBody } from '../../../records/decode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { proxyReport } from '../proxy/report.ts'
 import type { ProxyRow, ProxyStateName, ProxyStatus } from './status/proxy-status.ts'
@@ -50,7 +50,10 @@ export interface StreamJson {
   readonly Serves?: true
 }
 
-export function listStreams({ nodeName, roster }: Omit<XdsContext, 'reports'>, { rights, query }: Call): ApiReply {
+export function listStreams(
+  { nodeName, roster }: Omit<XdsContext, 'reports'>,
+  { rights, query }: Call,
+): ApiReply {
   const all = query.has('all') ? roster.rows() : roster.rows().flatMap(asStream)
   const { rows, headers } = rights.shown(all, ({ status: { service } }) =>
     service === ''
@@ -71,10 +74,14 @@ const reportBytesMax = 65_536
 
 export async function takeReport({ reports }: XdsContext, { request }: Call): Promise<ApiReply> {
   if (request.body.length > reportBytesMax)
-    throw failure('api.bad-request', { reason: `a report may have ${reportBytesMax} bytes, not ${request.body.length}` })
+    throw failure('api.bad-request', {
+      reason: `a report may have ${reportBytesMax} bytes, not ${request.body.length}`,
+    })
   const report = decodeBody(request.body, (json) => proxyReport.fromJson(json))
   if (report.instance.length < 16 || report.proxyId === '' || report.service === '')
-    throw failure('api.bad-request', { reason: 'a report needs a ProxyID, a Service, and an Instance of at least 16 characters' })
+    throw failure('api.bad-request', {
+      reason: 'a report needs a ProxyID, a Service, and an Instance of at least 16 characters',
+    })
   await reports.take(report, tokenOf(request), request.cancellation)
   return jsonReply(true)
 }

@@ -25,7 +25,11 @@ export interface XdsListeners {
 const connectionsMax = 16_384
 
 /** Never rejects: a port that cannot be opened had no effect in 0.3.0, and must not stop the agent now. */
-export async function openListeners(agent: AgentBasics, ports: ServingPorts, proxies: () => Promise<Proxies>): Promise<XdsListeners> {
+export async function openListeners(
+  agent: AgentBasics,
+  ports: ServingPorts,
+  proxies: () => Promise<Proxies>,
+): Promise<XdsListeners> {
   const { config, tools } = agent
   const log = tools.log.child({ area: 'xds' })
   const { plain, secure } = settingsOf(config, xdsSettings)
@@ -37,7 +41,8 @@ export async function openListeners(agent: AgentBasics, ports: ServingPorts, pro
 
   const serve = (socket: Socket): void => {
     loading ??= Promise.all([import('./server.ts'), proxies()]).then(
-      ([{ startXds }, { roster }]) => (server = startXds({ ...agent, tools: { ...tools, log } }, ports, roster)),
+      ([{ startXds }, { roster }]) =>
+        (server = startXds({ ...agent, tools: { ...tools, log } }, ports, roster)),
     )
     loading
       .then((loaded) => loaded.take(socket))

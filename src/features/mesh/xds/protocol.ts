@@ -299,7 +299,11 @@ function settle(subscription: Subscription, { nonce, error }: Request, dialect: 
 }
 
 /** The libraries of gRPC apply the valid resources of a response, and name the others. */
-function blamedFor(error: string, response: Response, changed: readonly EncodedResource[]): readonly EncodedResource[] {
+function blamedFor(
+  error: string,
+  response: Response,
+  changed: readonly EncodedResource[],
+): readonly EncodedResource[] {
   if (response.resources.length === 1) return changed
   const named = new Set(response.resources.filter(({ name }) => mentions(error, name)))
   return named.size > 0 ? changed.filter((each) => named.has(each)) : changed

@@ -305,8 +305,14 @@ function endingOf(error: StreamError | undefined): Ending {
   if (!error) return { cause: 'closed', reason: 'its stream has ended' }
   const { status, message } = error
   if (status === 'UNAUTHENTICATED' || status === 'PERMISSION_DENIED')
-    return { cause: 'refused', reason: `it keeps its last configuration, because its token is refused: ${message}` }
-  return { cause: status === 'ABORTED' ? 'deregistered' : 'failed', reason: `the agent ended its stream: ${message}` }
+    return {
+      cause: 'refused',
+      reason: `it keeps its last configuration, because its token is refused: ${message}`,
+    }
+  return {
+    cause: status === 'ABORTED' ? 'deregistered' : 'failed',
+    reason: `the agent ended its stream: ${message}`,
+  }
 }
 
 function requirePermission({ authorizer, accessorId }: Caller, { resource, access, name }: Permission): void {

@@ -13,9 +13,11 @@ import { listStreams } from '../../../../src/features/mesh/xds/handlers.ts'
 import { methodPath } from '../../../../src/features/mesh/xds/messages.ts'
 import type { Dialect } from '../../../../src/features/mesh/xds/protocol.ts'
 import { messageNames, typeUrl, type Resource } from '../../../../src/features/mesh/xds/resource.ts'
-import { createXdsServer } from '../../../../src/features/mesh/xds/server.ts'
+import { createXdsServer, type XdsServer } from '../../../../src/features/mesh/xds/server.ts'
 import { SharedEncoder } from '../../../../src/features/mesh/xds/shared-encoder.ts'
 import type { Configuration, ResourceSource } from '../../../../src/features/mesh/xds/source.ts'
+import { answerMsMax } from '../../../../src/features/mesh/xds/status/progress.ts'
+import { Roster, silenceMsMax } from '../../../../src/features/mesh/xds/status/roster.ts'
 import { deadlineMs, tokenCheckEveryMs } from '../../../../src/features/mesh/xds/stream.ts'
 import type { Caller } from '../../../../src/ports/access.ts'
 import { apiRequest } from '../../../../src/ports/request.ts'
@@ -61,13 +63,20 @@ async function world() {
     return caller
   }
   const tools = { clock, log, metrics: silentMetrics }
-  const server = createXdsServer({
+  const roster = new Roster({
+    connected: () => server.streams(),
+    serviceOf: (id) => (id === 'web-proxy' ? 'web' : undefined),
+    hasNativeInstance: () => false,
+    wallNowMs: () => clock.nowMs(),
+  })
+  const server: XdsServer = createXdsServer({
     sources: [source],
     encoder: new SharedEncoder(),
     callers: { of },
     defaultToken: () => 'db',
     tools,
-    wallNowMs: () => 0,
+    wallNowMs: () => clock.nowMs(),
+    roster,
   })
   const listener = createServer((socket) => server.take(socket)).listen(0, '127.0.0.1')
   await once(listener, 'listening')
@@ -94,7 +103,7 @@ async function world() {
     await eventually('the stream has begun', () => counts.begun > before || token === 'unknown')
     return stream
   }
-  return { server, client, clock, tokens, errors, counts, publish, connect }
+  return { server, roster, client, clock, tokens, errors, counts, publish, connect }
 }
 
 interface Reply {
@@ -207,29 +216,33 @@ test('while no server can tell the rights, the stream stays and its update waits
   expect((await envoy.next()).resources).toMatchObject([{ name: 'a' }])
 })
 
-test('an invalid configuration is reported, and nothing of it is sent', async () => {
+test('an invalid configuration is reported, and costs no other resource its update', async () => {
   const { connect, publish, server, errors } = await world()
   const envoy = await connect('web')
   publish(cluster('a'), cluster('b', { typo: 1 }))
   await eventually('the problem shows', () => server.streams()[0]?.problem?.includes('no field typo'))
   expect(errors).toEqual([expect.stringContaining('cannot build')])
-  publish(cluster('c'))
+  const first = await envoy.next()
+  expect(first.resources).toMatchObject([{ name: 'a' }])
+  envoy.send({ response_nonce: first.nonce })
+  publish(cluster('a'), cluster('c'))
   expect((await envoy.next()).resources).toMatchObject([{ name: 'c' }])
   expect(server.streams()[0]?.problem).toBeUndefined()
 })
 
 test('a rejection is logged, and listed for those who may read the service', async () => {
-  const { connect, publish, server, errors } = await world()
+  const { connect, publish, roster, errors } = await world()
   const envoy = await connect('web')
   publish(cluster('first'), cluster('second'))
-  envoy.send({ response_nonce: (await envoy.next()).nonce, error_detail: { message: 'second: no good' } })
+  for (const error_detail of [{ message: 'no good' }, undefined, { message: 'second: no good' }])
+    envoy.send({ response_nonce: (await envoy.next()).nonce, error_detail })
   await eventually('it is logged', () => errors.includes('a proxy rejected its configuration'))
   const listFor = (service: string): unknown => {
     const request = apiRequest('GET', '/v1/agent/connect/xds') as ClassifiedRequest
     const rights = new Rights(undefined, request, callerFor(service))
     return JSON.parse(
       listStreams(
-        { nodeName: 'n1', streams: () => server.streams() },
+        { nodeName: 'n1', roster },
         callOf(
           { ...request, route: { pattern: request.path, isWrite: false, answeredBy: 'this-agent' } },
           rights,
@@ -242,6 +255,35 @@ test('a rejection is logged, and listed for those who may read the service', asy
     { ProxyID: 'web-proxy', Service: 'web', Client: 'envoy', Missing: ['no db'], LastRejection: rejection },
   ])
   expect(listFor('db')).toEqual([])
+})
+
+test('a proxy whose token was deleted is listed as refused for as long as it tries again', async () => {
+  const { connect, publish, tokens, clock, roster, client } = await world()
+  const envoy = await connect('web')
+  publish(cluster('a'))
+  await envoy.next()
+  tokens.delete('web')
+  clock.advance(tokenCheckEveryMs)
+  await envoy.ended
+  clock.advance(silenceMsMax.envoy - 1)
+  await open(client, 'web', 'delta').ended
+  clock.advance(silenceMsMax.envoy - 1)
+  expect(roster.rows()).toMatchObject([{ state: 'refused', isConnected: false, isAlarming: true }])
+  await open(client, 'unknown', 'delta').ended
+  clock.advance(1)
+  expect(roster.rows()).toMatchObject([{ state: 'disconnected' }])
+})
+
+test('a proxy that does not acknowledge an update is outdated until it does', async () => {
+  const { connect, publish, clock, roster } = await world()
+  const envoy = await connect('web')
+  publish(cluster('a'))
+  const { nonce } = await envoy.next()
+  expect(roster.rows()).toMatchObject([{ state: 'following' }])
+  clock.advance(answerMsMax)
+  expect(roster.rows()).toMatchObject([{ state: 'outdated', isAlarming: true }])
+  envoy.send({ response_nonce: nonce })
+  await eventually('it follows', () => roster.rows()[0]?.state === 'following')
 })
 
 test('a stream that the client ends releases its source', async () => {

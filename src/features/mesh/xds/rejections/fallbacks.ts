@@ -95,7 +95,10 @@ export class Fallbacks {
       if (resources[type] === wanted.resources[type]) resources[type] = new Map(resources[type])
       return resources[type] as Map<string, EncodedResource>
     }
-    const substitutes = [...rejected.map((each) => each.offer()), ...this.#denials().map(({ denial }) => denial)]
+    const substitutes = [
+      ...rejected.map((each) => each.offer()),
+      ...this.#denials().map(({ denial }) => denial),
+    ]
     for (const each of substitutes) own(each.type).set(each.name, each)
     const withdrawn = this.#withdrawOutdatedRules()
     for (const { type, name } of withdrawn.values()) own(type).delete(name)
@@ -119,7 +122,9 @@ export class Fallbacks {
   get closed(): string[] {
     if (this.#refused.size === 0 && !this.#isBroken) return []
     const denied = this.#denials()
-      .filter(({ denial }) => this.#client.heldVersionOf(denial.type, denial.name)?.version === denial.version)
+      .filter(
+        ({ denial }) => this.#client.heldVersionOf(denial.type, denial.name)?.version === denial.version,
+      )
       .map(({ service }) => service)
     const withdrawn = this.#resources.flatMap((resource) => {
       const { type, name, fallback } = resource
@@ -184,6 +189,7 @@ export class Fallbacks {
     const joined = [...new Set(rules)].toSorted().join()
     if (joined === this.#tlsRules) return
     this.#tlsRules = joined
-    for (const { type, name } of this.#refused.values()) if (type === 'secret') this.#client.offerAgain(type, name)
+    for (const { type, name } of this.#refused.values())
+      if (type === 'secret') this.#client.offerAgain(type, name)
   }
 }

@@ -42,8 +42,8 @@ export class SharedRoutes {
   }
 
   noteHeld(held: Versioned | undefined): void {
-    if (held === this.#held) return
     const isWhole = held?.version === this.#whole.version
+    if (held === this.#held && !isWhole) return
     this.#held = held
     this.#heldHosts = held ? this.#contents.get(isWhole ? this.#whole : held) : []
     this.#offer = undefined

@@ -86,14 +86,21 @@ export class HostSearch {
   }
 
   #forgetErrorsBut(wanted: readonly VirtualHost[]): void {
-    const digests = new Set(wanted.flatMap((host) => [host, withoutRoutes(host)]).map((host) => digestOf(host)))
+    const digests = new Set(
+      wanted.flatMap((host) => [host, withoutRoutes(host)]).map((host) => digestOf(host)),
+    )
     this.#errors = new Map([...this.#errors].filter(([digest]) => digests.has(digest)))
   }
 }
 
 /** An older virtual host may have a domain that another service has got since. */
-export function withDistinctDomains(hosts: readonly VirtualHost[], wanted: readonly VirtualHost[]): VirtualHost[] {
-  const owners = new Map(wanted.flatMap(({ name, domains }) => domains.map((each) => [each.toLowerCase(), name])))
+export function withDistinctDomains(
+  hosts: readonly VirtualHost[],
+  wanted: readonly VirtualHost[],
+): VirtualHost[] {
+  const owners = new Map(
+    wanted.flatMap(({ name, domains }) => domains.map((each) => [each.toLowerCase(), name])),
+  )
   return hosts.flatMap((host) => {
     const domains = host.domains.filter((each) => (owners.get(each.toLowerCase()) ?? host.name) === host.name)
     return domains.length > 0 ? { ...host, domains } : []

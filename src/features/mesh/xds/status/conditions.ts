@@ -24,7 +24,10 @@ export function proxyConditions(rows: readonly ProxyRow[]): Condition<Code>[] {
   return [...Map.groupBy(alarming, codeOf)].map(([code, group]) => {
     const { status, trouble } = group[0] as ProxyRow
     const name = `the proxy ${JSON.stringify(status.node.id.slice(0, 256))}`
-    const reason = (trouble?.reason ?? '').slice(0, 1_024).replace(/[\s\p{Cc}]+/gu, ' ').trim()
+    const reason = (trouble?.reason ?? '')
+      .slice(0, 1_024)
+      .replace(/[\s\p{Cc}]+/gu, ' ')
+      .trim()
     const more = group.length > 1 ? `. /v1/agent/connect/xds?all lists ${group.length - 1} more` : ''
     return { code, message: `${name} does not follow the agent: ${reason}; ${remedies[code]}${more}` }
   })

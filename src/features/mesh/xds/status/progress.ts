@@ -49,12 +49,16 @@ export class Progress {
     this.#rejections = [...earlier.slice(0, rejectionsMax - 1), { ...rejection, atMs: this.#wallNowMs() }]
   }
 
-  status(waiting: readonly HeldBack[]): Pick<ProxyStatus, 'problem' | 'heldBack' | 'closed' | 'rejection' | 'outdated'> {
+  status(
+    waiting: readonly HeldBack[],
+  ): Pick<ProxyStatus, 'problem' | 'heldBack' | 'closed' | 'rejection' | 'outdated'> {
     const { closed } = this.#fallbacks
     const heldBack = [...this.#fallbacks.heldBack, ...waiting]
     const current = this.#rejections.findLast((each) => this.#isCurrent(each))
     const last = current ?? this.#rejections.at(-1)
-    const cause = (current?.type === 'route' ? whyHeldBack(this.#fallbacks.heldBack) : undefined) ?? this.#causeOf(current)
+    const cause =
+      (current?.type === 'route' ? whyHeldBack(this.#fallbacks.heldBack) : undefined) ??
+      this.#causeOf(current)
     const closure = closed.length > 0 ? `it refuses all calls to ${some(closed)}, because ` : ''
     const reason = cause === undefined ? whyHeldBack(heldBack) : closure + cause
     this.#outdated = continued(this.#outdated, reason, this.#wallNowMs())
@@ -76,8 +80,13 @@ export class Progress {
     if (this.#problem !== undefined) return `the agent cannot build its configuration: ${this.#problem}`
     if (this.#isWithheld) return 'an update waits until a server can tell the rights of its token'
     const latestMs = this.#wallNowMs() - answerMsMax
-    const late = this.#protocol.unanswered().find((each) => (this.#sentAtMs.get(each) ?? Infinity) <= latestMs)
-    return late && `it has not acknowledged an update of the type ${late.type} for more than ${answerMsMax / 1_000} s`
+    const late = this.#protocol
+      .unanswered()
+      .find((each) => (this.#sentAtMs.get(each) ?? Infinity) <= latestMs)
+    return (
+      late &&
+      `it has not acknowledged an update of the type ${late.type} for more than ${answerMsMax / 1_000} s`
+    )
   }
 }
 

@@ -76,5 +76,7 @@ export function continued(
 
 export function whyHeldBack([first, ...others]: readonly HeldBack[]): string | undefined {
   const more = others.length > 0 ? ` and ${others.length} more` : ''
-  return first && `it keeps an older configuration for ${JSON.stringify(first.service)}${more}: ${first.reason}`
+  return (
+    first && `it keeps an older configuration for ${JSON.stringify(first.service)}${more}: ${first.reason}`
+  )
 }

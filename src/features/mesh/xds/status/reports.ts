@@ -72,7 +72,9 @@ export class Reports {
   }
 
   #requireRoom(tokenHash: string): void {
-    const own = this.#parts.callers ? this.statuses().filter((each) => each.tokenHash === tokenHash).length : 0
+    const own = this.#parts.callers
+      ? this.statuses().filter((each) => each.tokenHash === tokenHash).length
+      : 0
     if (this.#reporters.size < reportersMax && own < tokenReportersMax) return
     const reason = `an agent lists at most ${reportersMax} built-in proxies, and ${tokenReportersMax} for one token`
     throw failure('api.failed', { reason })
@@ -95,7 +97,8 @@ export class Reports {
       stops.push(clock.after(gapMsMax, () => end('it has stopped reporting to the agent')))
     }
     this.#reporters.set(instance, { status, release })
-    stops.push(clock.after(holdMs, answer), cancellation.onCancel(() => end('its connection to the agent has ended')))
+    stops.push(clock.after(holdMs, answer))
+    stops.push(cancellation.onCancel(() => end('its connection to the agent has ended')))
     return promise
   }
 }
@@ -124,6 +127,10 @@ function statusOf(
     closed: [],
     rejection: undefined,
     outdated: continued(before?.outdated, whyHeldBack(report.heldBack), nowMs),
-    refused: continued(before?.refused, report.refusal ? `its token is refused: ${report.refusal}` : undefined, nowMs),
+    refused: continued(
+      before?.refused,
+      report.refusal ? `its token is refused: ${report.refusal}` : undefined,
+      nowMs,
+    ),
   }
 }

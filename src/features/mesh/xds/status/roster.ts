@@ -93,7 +93,8 @@ export class Roster {
     this.#lost.set(ownText(key), { ...lost, reason: ownText(lost.reason.slice(0, 1_024)) })
     if (this.#lost.size <= lostMax) return
     const all = [...this.#lost]
-    const [oldest] = all.find(([, { status }]) => !status.isAuthorized || !this.#isRegistered(status)) ?? all[0] ?? []
+    const [oldest] =
+      all.find(([, { status }]) => !status.isAuthorized || !this.#isRegistered(status)) ?? all[0] ?? []
     this.#lost.delete(oldest ?? key)
   }
 
@@ -132,8 +133,11 @@ export class Roster {
     if (isGrpc(status) || !isIdentified) return waiting
     const waitedMs = nowMs - startMs
     if (this.#isRegistered(status)) {
-      const reason = status.problem ?? "it has not got a configuration; the agent's log says what cannot be read"
-      return waitedMs < waitingMsMax ? waiting : { ...waiting, trouble: { reason, sinceMs: startMs }, isAlarming: true }
+      const reason =
+        status.problem ?? "it has not got a configuration; the agent's log says what cannot be read"
+      return waitedMs < waitingMsMax
+        ? waiting
+        : { ...waiting, trouble: { reason, sinceMs: startMs }, isAlarming: true }
     }
     // After a restart of the agent, only the resources that it holds show that it was registered once.
     if (!status.isResumed) return waiting
