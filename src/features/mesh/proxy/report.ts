@@ -2,7 +2,7 @@
 import { field, record } from '../../../records/record.ts'
 import { count, list, text, texts, type TypeOf } from '../../../records/types.ts'
 
-export const reportPath = '/v1/agent/connect/proxy-report'
+export const reportPath = '/v1/internal/connect/proxy-report'
 
 export const proxyReport = record({
   /** Random, and secret. By it the agent knows a process whose token it no longer accepts. */

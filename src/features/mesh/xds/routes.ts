@@ -9,7 +9,7 @@ export const xdsRoutes: readonly FeatureRoute<typeof handlers, handlers.XdsConte
     exposes: ['/v1/agent/services'],
   }),
   // The handler checks the token itself, because a proxy that has reported before may also report that it lost it.
-  put('/v1/agent/connect/proxy-report', (api) => api.takeReport, {
+  put('/v1/internal/connect/proxy-report', (api) => api.takeReport, {
     permission: 'none',
     exposes: ['/v1/agent/connect/ca/leaf/'],
   }),

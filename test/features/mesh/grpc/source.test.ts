@@ -172,7 +172,8 @@ test('a server denies all calls while its token is refused', async () => {
   const match = '/v1/connect/intentions/match?by=destination&name=web'
   const setIntentions = (): void =>
     agent.set(match, { web: [] }, { headers: { [defaultPolicyHeader]: 'allow' } })
-  const isAllowed = (): boolean => allows(rulesIn(all('listener')), { uri: uriOf('api'), path: '/a/b' })
+  const isAllowed = (): boolean =>
+    allows(rulesIn(all('listener')[0]?.json), { uri: uriOf('api'), path: '/a/b' })
   agent.set('/v1/agent/connect/ca/roots', { TrustDomain: trustDomain, Roots: [{ RootCert: 'root' }] })
   agent.set('/v1/agent/connect/ca/leaf/web', { ServiceURI: uriOf('web') })
   for (const entry of ['mesh/mesh', 'proxy-defaults/global'])

@@ -8,6 +8,7 @@ import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { silentLogger, type Logger } from '../../../../src/base/logger.ts'
 import { silentMetrics } from '../../../../src/base/metrics.ts'
 import type { AgentConfig } from '../../../../src/config/config.ts'
+import type { Proxies } from '../../../../src/features/mesh/xds/status/open.ts'
 import type { AgentBasics } from '../../../../src/features/feature.ts'
 import { openListeners } from '../../../../src/features/mesh/xds/listeners.ts'
 import { client, load, write } from '../../../config/loading.ts'
@@ -40,12 +41,16 @@ async function open(config: AgentConfig) {
     config,
     tools: { clock: new ManualClock(), log, metrics: silentMetrics },
   } as unknown as AgentBasics
-  const listeners = await openListeners(agent, {
-    api: () => Promise.reject(new Error('no stream begins in these tests')),
-    tokens: undefined,
-    callers: undefined,
-    issuedCertificate: () => ({ certificate: pem(second).cert, key: pem(second).key }),
-  })
+  const listeners = await openListeners(
+    agent,
+    {
+      api: () => Promise.reject(new Error('no stream begins in these tests')),
+      tokens: undefined,
+      callers: undefined,
+      issuedCertificate: () => ({ certificate: pem(second).cert, key: pem(second).key }),
+    },
+    () => Promise.resolve({} as Proxies),
+  )
   onTestFinished(() => listeners.stop())
   return { listeners, errors }
 }
