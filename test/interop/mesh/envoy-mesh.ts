@@ -31,6 +31,7 @@ export class EnvoyMesh {
   readonly agent: AgentProcess
   readonly envoys: Map<string, EnvoyProcess> = new Map()
   readonly #servers: Server[] = []
+  #adminPort = 19_000
 
   constructor(net: string) {
     this.host = `${net}.1`
@@ -89,22 +90,21 @@ export class EnvoyMesh {
     await this.agent.put(`/v1/agent/check/${status}/${id}`)
   }
 
-  /** A replaced filter chain closes its connections after a second, so that tests notice it. */
   async startEnvoys(...ids: readonly string[]): Promise<void> {
-    for (const id of ids) {
-      const admin = `${this.host}:${19000 + this.envoys.size}`
-      const options = ['--drain-time-s', '1', '--disable-hot-restart']
-      this.envoys.set(
-        id,
-        new EnvoyProcess({
-          agent: this.host,
-          admin,
-          flags: [`-proxy-id=${id}`, `-grpc-addr=${this.host}:8502`],
-          options,
-        }),
-      )
-    }
+    for (const id of ids) this.startEnvoy(id)
     await Promise.all([...this.envoys.values()].map((envoy) => envoy.ready()))
+  }
+
+  /** A replaced filter chain closes its connections after a second, so that tests notice it. */
+  startEnvoy(id: string): EnvoyProcess {
+    const envoy = new EnvoyProcess({
+      agent: this.host,
+      admin: `${this.host}:${this.#adminPort++}`,
+      flags: [`-proxy-id=${id}`, `-grpc-addr=${this.host}:8502`],
+      options: ['--drain-time-s', '1', '--disable-hot-restart'],
+    })
+    this.envoys.set(id, envoy)
+    return envoy
   }
 
   async stat(id: string, pattern: string): Promise<number> {

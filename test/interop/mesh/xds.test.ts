@@ -4,13 +4,14 @@ import { mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from '
 import { createServer, get } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import type { StreamJson } from '../../../src/features/mesh/xds/handlers.ts'
 import { AgentProcess, run } from '../../support/agent-process.ts'
 import { EnvoyProcess } from '../../support/envoy.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
 import { OpensslAuthority } from '../../support/openssl.ts'
+import { ProxyProcess } from '../../support/proxy-process.ts'
 import { need } from '../program.ts'
 
 const host = `${await claimNet()}.1`
@@ -55,6 +56,15 @@ async function ask<T>(method: string, path: string, json?: object): Promise<T> {
 }
 
 const streams = (): Promise<StreamJson[]> => ask('GET', 'agent/connect/xds')
+
+const hasState = (service: string, state: string): Promise<StreamJson> =>
+  eventually(`the proxy of ${service} is ${state}`, async () =>
+    (await ask<StreamJson[]>('GET', 'agent/connect/xds?all')).find(
+      ({ Service, State }) => Service === service && State === state,
+    ),
+  )
+const info = async (): Promise<Record<string, Record<string, string> | undefined>> =>
+  (await ask<{ Stats: Record<string, Record<string, string>> }>('GET', 'agent/self')).Stats
 
 function register(name: string, port: number, upstreamPorts: readonly number[] = []): Promise<unknown> {
   const Upstreams = upstreamPorts.map((LocalBindPort) => ({
@@ -128,7 +138,7 @@ test('sidecars get their configuration over TLS and over a Unix socket', async (
     Version,
     LastRejection,
   ])
-  expect(listed).toEqual(expect.arrayContaining(['db', 'web'].map((name) => [name, 'envoy', '1.40.2', null])))
+  expect(listed).toEqual(expect.arrayContaining(['db', 'web'].map((name) => [name, 'envoy', expect.stringMatching(/^1\.\d+\.\d+$/), null])))
   expect(await ask('GET', 'agent/self')).toMatchObject({
     xDS: { Ports: { Plaintext: 8502, TLS: 8503 } },
     DebugConfig: { GRPCPort: 8502, GRPCTLSPort: 8503, GRPCAddrs: [`unix://${socket}`] },
@@ -185,6 +195,7 @@ test('a proxy that is deregistered keeps running, and waits for its registration
     agent.output.includes('Envoy waits for a proxy that is not registered'),
   )
   expect(await call()).toBe('200')
+  await hasState('web', 'deregistered')
   await register('web', 8081, [9191])
   await eventually('it is configured', async () => (await streams()).some(({ Service }) => Service === 'web'))
 })
@@ -198,6 +209,30 @@ test("another service's token gets nothing, and a deleted token loses its stream
   )
   expect(await other.admin('/config_dump')).not.toContain('private_key')
   expect((await streams()).filter(({ Configured }) => Configured)).toMatchObject([{ Service: 'web' }])
+  expect(db.output).toContain('unauthenticated: ACL not found')
+  expect(await hasState('db', 'refused')).toMatchObject({ Reason: expect.stringContaining('token is refused') })
+  expect((await info())['conditions']?.['proxy-refused']).toContain('"db-sidecar-proxy"')
+  const { Gauges } = await ask<{ Gauges: { Name: string; Value: number }[] }>('GET', 'agent/metrics')
+  expect(Gauges.find(({ Name }) => Name.endsWith('mesh.proxies.refused'))?.Value).toBe(1)
+})
+
+test('a built-in proxy is listed while it follows, when its token is deleted, and when it is gone', async () => {
+  await register('cache', 8082)
+  const token = await ask<{ AccessorID: string; SecretID: string }>('PUT', 'acl/token', {
+    ServiceIdentities: [{ ServiceName: 'cache' }],
+  })
+  const proxy = new ProxyProcess(host, ['-sidecar-for=cache', `-token=${token.SecretID}`])
+  onTestFinished(async () => void (await proxy.kill()))
+  expect(await hasState('cache', 'following')).toMatchObject({ Client: 'proconsul', Connected: true })
+  expect((await info())['proxies']).toMatchObject({ following: '2' })
+  expect((await streams()).map(({ Service }) => Service)).not.toContain('cache')
+  await ask('DELETE', `acl/token/${token.AccessorID}`)
+  await ask('PUT', 'connect/intentions/exact?source=web&destination=cache', { Action: 'deny' })
+  await hasState('cache', 'refused')
+  await proxy.kill()
+  await hasState('cache', 'disconnected')
+  await ask('PUT', 'agent/service/deregister/cache')
+  expect((await info())['proxies']).not.toHaveProperty('disconnected')
 })
 
 test("signals and the exit code are Envoy's, and an unknown version is only a warning", async () => {

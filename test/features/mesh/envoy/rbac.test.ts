@@ -1,7 +1,9 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { allowedNames } from '../../../../src/features/mesh/envoy/callers.ts'
 import { intentionResources, revocationMetadata } from '../../../../src/features/mesh/envoy/inbound.ts'
 import { connectionRules, requestRules } from '../../../../src/features/mesh/envoy/rbac.ts'
+import { serverListener } from '../../../../src/features/mesh/grpc/server-listener.ts'
 import { decideConnection, decideRequest } from '../../../../src/features/mesh/intentions/decision.ts'
 import type { Intentions } from '../../../../src/features/mesh/watch/proxy-state.ts'
 import { encodeResource } from '../../../../src/features/mesh/xds/encode.ts'
@@ -101,6 +103,29 @@ function isRevoked(given: Intentions, uri: string): boolean {
   ).intentions
   return uri.startsWith(prefix) && uri in exceptions === open
 }
+
+test.each([true, false])('a long list of callers becomes small patterns that decide alike (open: %s)', (isOpen) => {
+  const names = fc.sample(fc.string({ unit: fc.constantFrom('a', 'b', '-', '.'), minLength: 1, maxLength: 9 }), {
+    seed: 1,
+    numRuns: 3_000,
+  })
+  const listed = new Set(names.slice(0, 1_500).filter((each) => each.length > 2))
+  const patterns = allowedNames({ isOpen, exceptions: [...listed] }).map((each) => new RegExp(`^(?:${each})$`))
+  const passes = (caller: string): boolean => patterns.some((pattern) => pattern.test(caller))
+  expect(patterns.length).toBeGreaterThan(10)
+  expect(names.filter((each) => passes(each) !== (listed.has(each) !== isOpen))).toEqual([])
+})
+
+test('a gRPC server gets only the patterns that the user wrote', () => {
+  fc.assert(
+    fc.property(intentions, (given) => {
+      const { json } = serverListener('l', { host: '::', port: 1 }, { service: 'db', intentions: given, trustDomain })
+      const patterns = [...JSON.stringify(json).matchAll(/"regex":"\(\?:(.*?)\)"/g)].map(([, pattern]) => pattern)
+      expect(['/a.*', '/a|/b', 'x.?']).toEqual(expect.arrayContaining([...new Set(patterns)]))
+    }),
+    { ...options, numRuns: 100 },
+  )
+})
 
 test('the handshake, the rules and the revocation of connections decide like the plain intentions', () => {
   fc.assert(

@@ -226,8 +226,10 @@ test('a redirect to a datacenter that does not answer leaves the old target, whi
   await settle()
   expect(portsOf(seen.last().upstreams[0]?.state)).toEqual([[2]])
   expect(seen.last().problems).toEqual(['cannot read the instances of "db" in dc2: no answer'])
+  expect(seen.last().heldBack).toEqual([{ service: 'db', reason: expect.stringContaining('in dc2: no answer') }])
   agent.set('/v1/health/connect/db?dc=dc2', [rowJson(3)])
   await settle()
+  expect(seen.last().heldBack).toEqual([])
   const [target] = seen.last().upstreams[0]?.state.targets.values() ?? []
   expect([target?.endpoints, seen.last().problems]).toMatchObject([[{ address: '192.0.2.1', port: 3 }], []])
 })
@@ -327,6 +329,31 @@ test('an ingress gateway gets its hosts into its certificate, and a service toge
     services.map(({ service }) => [service, portsOf(upstreams.get(service))]),
   )
   expect(summary).toEqual([[['db', [[1]]]], [['cache', [[2]]]]])
+})
+
+test('an ingress gateway that gets no certificate for a new host says so, and its old one is still renewed', async () => {
+  const setHosts = (...Hosts: string[]): void =>
+    agent.set('/v1/config/ingress-gateway/edge', {
+      Kind: 'ingress-gateway',
+      TLS: { Enabled: true },
+      Listeners: [{ Port: 80, Services: [{ Name: 'db', Hosts }] }],
+    })
+  const names = '?dns-san=*.ingress.consul&dns-san=*.ingress.dc1.consul'
+  register('edge', 'ingress-gateway')
+  setHosts()
+  agent.set('/v1/catalog/gateway-services/edge', [])
+  setLeaf('edge', names)
+  const seen = await follow<IngressState>('edge')
+  agent.set(`/v1/agent/connect/ca/leaf/edge${names}&dns-san=new.example.com`, 'not that name', { status: 400 })
+  setHosts('new.example.com')
+  await settle()
+  await pass(patienceMs)
+  agent.set(`/v1/agent/connect/ca/leaf/edge${names}`, { Service: 'edge', CertPEM: 'renewed' })
+  await settle()
+  expect(seen.last()).toMatchObject({
+    leaf: { certPem: 'renewed' },
+    heldBack: [{ service: 'edge', reason: expect.stringContaining('not that name') }],
+  })
 })
 
 test('a terminating gateway has the subsets of its services, and leaves out those that it may not stand for', async () => {

@@ -1,0 +1,176 @@
+/** Real Envoy rejects something. Writes refuse such patterns now, so they come from a snapshot of release 0.4.0. */
+import { copyFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFailed, test } from 'vitest'
+import type { StreamJson } from '../../../src/features/mesh/xds/handlers.ts'
+import { proconsul } from '../../support/agent-process.ts'
+import { eventually } from '../../support/eventually.ts'
+import { findProgram } from '../../support/find-program.ts'
+import { claimNet } from '../../support/loopback-net.ts'
+import { oldRelease } from '../../support/old-release.ts'
+import { OpensslAuthority } from '../../support/openssl.ts'
+import { call, EnvoyMesh, greetingOf, httpApplication, tcpApplication } from './envoy-mesh.ts'
+
+describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
+  const PathRegex = String.raw`/users/[\x{4e00}-\x{9fa5}]+`
+  const outside = ['a', 'b', 'c', 'd']
+  let mesh: EnvoyMesh
+  let snapshot: Buffer
+
+  const statusOf = async (name: string, path = '/'): Promise<number> =>
+    (await call({ host: mesh.host, port: 8080, path, headers: { host: `${name}.ingress.consul` } })).status
+  const answers = (wanted: Readonly<Record<string, number>>): Promise<void> =>
+    eventually(`the calls get ${JSON.stringify(wanted)}`, async () => {
+      const seen = await Promise.all(Object.keys(wanted).map(async (name) => [name, await statusOf(name)]))
+      expect(Object.fromEntries(seen)).toEqual(wanted)
+      return true
+    }).then(() => undefined)
+  const shows = (id: string, fields: Partial<StreamJson>): Promise<boolean> =>
+    eventually(`${id} has ${JSON.stringify(fields)}`, async () => {
+      const rows = await mesh.agent.get<StreamJson[]>('/v1/agent/connect/xds?all')
+      expect(rows.filter(({ ProxyID }) => ProxyID === id)).toMatchObject([fields])
+      return true
+    })
+  const conditions = async (): Promise<Record<string, string>> =>
+    (await mesh.agent.get<{ Stats: { conditions?: Record<string, string> } }>('/v1/agent/self')).Stats
+      .conditions ?? {}
+  const restart = async (id: string): Promise<void> => {
+    await mesh.envoys.get(id)?.kill()
+    await mesh.startEnvoy(id).ready()
+  }
+  const route = (Name: string, HTTP: object, Service = Name): Promise<void> =>
+    mesh.write({ Kind: 'service-router', Name, Routes: [{ Match: { HTTP }, Destination: { Service } }] })
+  const link = (settings: object = {}): Promise<void> =>
+    mesh.write({
+      Kind: 'terminating-gateway',
+      Name: 'exit',
+      Services: [...outside, 'mail'].map((Name) => ({ Name, ...(Name === 'd' && settings) })),
+    })
+  const listen = (more: object = {}): Promise<void> =>
+    mesh.write({
+      Kind: 'ingress-gateway',
+      Name: 'door',
+      Listeners: [
+        { Port: 8080, Protocol: 'http', Services: [...outside, 'shop'].map((Name) => ({ Name })) },
+        { Port: 2525, Protocol: 'tcp', Services: [{ Name: 'mail' }], ...more },
+      ],
+    })
+  const greets = (text: string): Promise<boolean> =>
+    eventually(`mail answers ${text}`, async () => (await greetingOf({ host: mesh.host, port: 2525 })) === text)
+  const allowAll = async (): Promise<void> => {
+    for (const name of [...outside, 'shop', 'mail']) await mesh.intend(name, { door: 'allow' })
+    for (const name of ['c', 'd']) await mesh.remove('service-router', name)
+  }
+
+  beforeAll(async () => {
+    mesh = new EnvoyMesh(await claimNet())
+    mesh.agent.program = oldRelease('0.4.0')
+    await mesh.start()
+    for (const [index, Name] of [...outside, 'shop'].entries()) {
+      await mesh.serve(httpApplication(Name), 9000 + index)
+      await mesh.register(Name, { Port: 9000 + index })
+      await mesh.write({ Kind: 'service-defaults', Name, Protocol: 'http' })
+    }
+    await mesh.serve(tcpApplication('220'), 9025)
+    await mesh.register('mail', { Port: 9025 })
+    await mesh.sidecar('shop-proxy', 'shop', 21_000, { LocalServicePort: 9004 })
+    await mesh.register('exit', { Kind: 'terminating-gateway', Port: 21_001 })
+    await mesh.register('door', { Kind: 'ingress-gateway', Port: 21_002 })
+    await link()
+    await listen()
+    await allowAll()
+    for (const name of ['a', 'shop'])
+      await mesh.intend(name, { door: 'allow', web: [{ Action: 'allow', HTTP: { PathRegex } }] })
+    await mesh.intend('b', { door: 'deny' })
+    await route('c', { PathRegex })
+    await eventually('the catalog has all', async () => (await mesh.agent.get<[]>('/v1/catalog/service/door')).length)
+    snapshot = (await mesh.agent.api.request('GET', '/v1/snapshot')).body
+    await allowAll()
+    await mesh.agent.kill()
+    mesh.agent.program = proconsul
+    await mesh.start()
+    await mesh.startEnvoys('door', 'exit', 'shop-proxy')
+    await answers({ a: 200, b: 200, c: 200, d: 200, shop: 200 })
+  })
+
+  beforeEach(() => onTestFailed(() => console.error(mesh.output())))
+  afterAll(() => mesh.stop())
+
+  test('rejected access rules close their own service, and a rejected route keeps the last one', async () => {
+    expect((await mesh.agent.api.request('PUT', '/v1/snapshot', { body: snapshot })).status).toBe(200)
+    await shows('exit', { State: 'outdated', Closed: ['a'] })
+    await shows('shop-proxy', { State: 'outdated', Closed: ['shop'] })
+    await shows('door', { Closed: [], HeldBack: [{ Service: 'c', Reason: expect.stringContaining('4e00') }] })
+    await answers({ a: 403, b: 403, c: 200, d: 200, shop: 403 })
+    expect((await conditions())['proxy-rejected']).toMatch(/"(exit|door|shop-proxy)".*4e00.*2 more/)
+  })
+
+  test('the other services get their updates meanwhile', async () => {
+    await mesh.intend('b', { door: 'allow' })
+    await mesh.intend('d', { door: 'deny' })
+    await answers({ a: 403, b: 200, c: 200, d: 403 })
+    await route('d', { PathPrefix: '/' }, 'b')
+    await answers({ c: 200, d: 200 })
+  })
+
+  test('a restart of the agent changes none of that', async () => {
+    await mesh.agent.kill()
+    await mesh.start()
+    await shows('exit', { State: 'outdated', Closed: ['a'] })
+    await shows('door', { State: 'outdated' })
+    await answers({ a: 403, b: 200, c: 200, d: 200, shop: 403 })
+  })
+
+  test('after a restart of Envoy, only the service with the bad route has none', async () => {
+    await Promise.all(['door', 'exit'].map(restart))
+    await answers({ a: 403, b: 200, c: 404, d: 200, shop: 403 })
+  })
+
+  test('all heals when the causes are removed', async () => {
+    await allowAll()
+    await answers({ a: 200, b: 200, c: 200, d: 200, shop: 200 })
+    for (const id of mesh.envoys.keys()) await shows(id, { State: 'following', Closed: [], HeldBack: [] })
+    expect(Object.keys(await conditions())).not.toContain('proxy-rejected')
+  })
+
+  test('a service whose TLS is rejected is not called in plain text, and heals when its file exists', async () => {
+    const CAFile = join(mesh.folder, 'later.pem')
+    await link({ CAFile })
+    await shows('exit', { State: 'outdated', Closed: ['d'] })
+    await answers({ c: 200, d: 503 })
+    copyFileSync(new OpensslAuthority(join(mesh.folder, 'outside')).file, CAFile)
+    await shows('exit', { State: 'following', Closed: [] })
+  })
+
+  test('a listener whose TLS is rejected does not stay open in plain text', async () => {
+    await greets('220')
+    await listen({ TLS: { SDS: { ClusterName: 'absent', CertResource: 'mail' } } })
+    await shows('door', { State: 'outdated', Closed: ['mail'] })
+    await greets('closed')
+    await answers({ a: 200 })
+    await listen()
+    await greets('220')
+  })
+
+  test('a listener starts when its port becomes free', async () => {
+    const squatter = createServer()
+    await mesh.serve(squatter, 2526)
+    await listen({ Port: 2526 })
+    await shows('door', { State: 'outdated', Closed: [] })
+    squatter.close()
+    await shows('door', { State: 'following' })
+    expect(await greetingOf({ host: mesh.host, port: 2526 })).toBe('220')
+    await listen()
+  })
+
+  test('the longest list of denies takes effect', async () => {
+    const names = Array.from({ length: 5_000 }, (_, at) => `${((at * 2_654_435_761) % 2 ** 32).toString(36)}-billing`)
+    const denies = Object.fromEntries(names.map((name) => [name, 'deny']))
+    await mesh.intend('mail', { ...denies, door: 'deny', '*': 'allow' })
+    await greets('closed')
+    await mesh.intend('mail', { ...denies, doors: 'deny', doo: 'deny', '*': 'allow' })
+    await greets('220')
+    await shows('exit', { State: 'following' })
+  })
+})
