@@ -342,7 +342,10 @@ test('a server enforces a deny after 1,000 changes of intentions with 30 denied 
   for (let at = 0; at < 1_000; at++) await change(at, 'allow')
   await change(0, 'deny')
   await reaches(meshed, 'web', ['PERMISSION_DENIED'])
-  await intend({ Name: '*', Permissions: [...denies, { Action: 'allow', HTTP: { PathPrefix: '/shop.Shop/' } }] })
+  await intend({
+    Name: '*',
+    Permissions: [...denies, { Action: 'allow', HTTP: { PathPrefix: '/shop.Shop/' } }],
+  })
   await reaches(meshed, 'web', languages)
   await reaches(meshed, 'web', ['PERMISSION_DENIED'], 'Admin')
   expect(agent.output).not.toContain('rejected its configuration')

@@ -57,7 +57,10 @@ describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
       ],
     })
   const greets = (text: string): Promise<boolean> =>
-    eventually(`mail answers ${text}`, async () => (await greetingOf({ host: mesh.host, port: 2525 })) === text)
+    eventually(
+      `mail answers ${text}`,
+      async () => (await greetingOf({ host: mesh.host, port: 2525 })) === text,
+    )
   const allowAll = async (): Promise<void> => {
     for (const name of [...outside, 'shop', 'mail']) await mesh.intend(name, { door: 'allow' })
     for (const name of ['c', 'd']) await mesh.remove('service-router', name)
@@ -84,7 +87,10 @@ describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
       await mesh.intend(name, { door: 'allow', web: [{ Action: 'allow', HTTP: { PathRegex } }] })
     await mesh.intend('b', { door: 'deny' })
     await route('c', { PathRegex })
-    await eventually('the catalog has all', async () => (await mesh.agent.get<[]>('/v1/catalog/service/door')).length)
+    await eventually(
+      'the catalog has all',
+      async () => (await mesh.agent.get<[]>('/v1/catalog/service/door')).length,
+    )
     snapshot = (await mesh.agent.api.request('GET', '/v1/snapshot')).body
     await allowAll()
     await mesh.agent.kill()
@@ -165,7 +171,10 @@ describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
   })
 
   test('the longest list of denies takes effect', async () => {
-    const names = Array.from({ length: 5_000 }, (_, at) => `${((at * 2_654_435_761) % 2 ** 32).toString(36)}-billing`)
+    const names = Array.from(
+      { length: 5_000 },
+      (_, at) => `${((at * 2_654_435_761) % 2 ** 32).toString(36)}-billing`,
+    )
     const denies = Object.fromEntries(names.map((name) => [name, 'deny']))
     await mesh.intend('mail', { ...denies, door: 'deny', '*': 'allow' })
     await greets('closed')

@@ -138,7 +138,11 @@ test('sidecars get their configuration over TLS and over a Unix socket', async (
     Version,
     LastRejection,
   ])
-  expect(listed).toEqual(expect.arrayContaining(['db', 'web'].map((name) => [name, 'envoy', expect.stringMatching(/^1\.\d+\.\d+$/), null])))
+  expect(listed).toEqual(
+    expect.arrayContaining(
+      ['db', 'web'].map((name) => [name, 'envoy', expect.stringMatching(/^1\.\d+\.\d+$/), null]),
+    ),
+  )
   expect(await ask('GET', 'agent/self')).toMatchObject({
     xDS: { Ports: { Plaintext: 8502, TLS: 8503 } },
     DebugConfig: { GRPCPort: 8502, GRPCTLSPort: 8503, GRPCAddrs: [`unix://${socket}`] },
@@ -210,7 +214,9 @@ test("another service's token gets nothing, and a deleted token loses its stream
   expect(await other.admin('/config_dump')).not.toContain('private_key')
   expect((await streams()).filter(({ Configured }) => Configured)).toMatchObject([{ Service: 'web' }])
   expect(db.output).toContain('unauthenticated: ACL not found')
-  expect(await hasState('db', 'refused')).toMatchObject({ Reason: expect.stringContaining('token is refused') })
+  expect(await hasState('db', 'refused')).toMatchObject({
+    Reason: expect.stringContaining('token is refused'),
+  })
   expect((await info())['conditions']?.['proxy-refused']).toContain('"db-sidecar-proxy"')
   const { Gauges } = await ask<{ Gauges: { Name: string; Value: number }[] }>('GET', 'agent/metrics')
   expect(Gauges.find(({ Name }) => Name.endsWith('mesh.proxies.refused'))?.Value).toBe(1)
@@ -222,7 +228,9 @@ test('a built-in proxy is listed while it follows, when its token is deleted, an
     ServiceIdentities: [{ ServiceName: 'cache' }],
   })
   const proxy = new ProxyProcess(host, ['-sidecar-for=cache', `-token=${token.SecretID}`])
-  onTestFinished(async () => void (await proxy.kill()))
+  onTestFinished(async () => {
+    await proxy.kill()
+  })
   expect(await hasState('cache', 'following')).toMatchObject({ Client: 'proconsul', Connected: true })
   expect((await info())['proxies']).toMatchObject({ following: '2' })
   expect((await streams()).map(({ Service }) => Service)).not.toContain('cache')

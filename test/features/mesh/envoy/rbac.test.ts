@@ -104,23 +104,37 @@ function isRevoked(given: Intentions, uri: string): boolean {
   return uri.startsWith(prefix) && uri in exceptions === open
 }
 
-test.each([true, false])('a long list of callers becomes small patterns that decide alike (open: %s)', (isOpen) => {
-  const names = fc.sample(fc.string({ unit: fc.constantFrom('a', 'b', '-', '.'), minLength: 1, maxLength: 9 }), {
-    seed: 1,
-    numRuns: 3_000,
-  })
-  const listed = new Set(names.slice(0, 1_500).filter((each) => each.length > 2))
-  const patterns = allowedNames({ isOpen, exceptions: [...listed] }).map((each) => new RegExp(`^(?:${each})$`))
-  const passes = (caller: string): boolean => patterns.some((pattern) => pattern.test(caller))
-  expect(patterns.length).toBeGreaterThan(10)
-  expect(names.filter((each) => passes(each) !== (listed.has(each) !== isOpen))).toEqual([])
-})
+test.each([true, false])(
+  'a long list of callers becomes small patterns that decide alike (open: %s)',
+  (isOpen) => {
+    const names = fc.sample(
+      fc.string({ unit: fc.constantFrom('a', 'b', '-', '.'), minLength: 1, maxLength: 9 }),
+      {
+        seed: 1,
+        numRuns: 3_000,
+      },
+    )
+    const listed = new Set(names.slice(0, 1_500).filter((each) => each.length > 2))
+    const patterns = allowedNames({ isOpen, exceptions: [...listed] }).map(
+      (each) => new RegExp(`^(?:${each})$`),
+    )
+    const passes = (caller: string): boolean => patterns.some((pattern) => pattern.test(caller))
+    expect(patterns.length).toBeGreaterThan(10)
+    expect(names.filter((each) => passes(each) !== (listed.has(each) !== isOpen))).toEqual([])
+  },
+)
 
 test('a gRPC server gets only the patterns that the user wrote', () => {
   fc.assert(
     fc.property(intentions, (given) => {
-      const { json } = serverListener('l', { host: '::', port: 1 }, { service: 'db', intentions: given, trustDomain })
-      const patterns = [...JSON.stringify(json).matchAll(/"regex":"\(\?:(.*?)\)"/g)].map(([, pattern]) => pattern)
+      const { json } = serverListener(
+        'l',
+        { host: '::', port: 1 },
+        { service: 'db', intentions: given, trustDomain },
+      )
+      const patterns = [...JSON.stringify(json).matchAll(/"regex":"\(\?:(.*?)\)"/g)].map(
+        ([, pattern]) => pattern,
+      )
       expect(['/a.*', '/a|/b', 'x.?']).toEqual(expect.arrayContaining([...new Set(patterns)]))
     }),
     { ...options, numRuns: 100 },

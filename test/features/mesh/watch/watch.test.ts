@@ -226,7 +226,9 @@ test('a redirect to a datacenter that does not answer leaves the old target, whi
   await settle()
   expect(portsOf(seen.last().upstreams[0]?.state)).toEqual([[2]])
   expect(seen.last().problems).toEqual(['cannot read the instances of "db" in dc2: no answer'])
-  expect(seen.last().heldBack).toEqual([{ service: 'db', reason: expect.stringContaining('in dc2: no answer') }])
+  expect(seen.last().heldBack).toEqual([
+    { service: 'db', reason: expect.stringContaining('in dc2: no answer') },
+  ])
   agent.set('/v1/health/connect/db?dc=dc2', [rowJson(3)])
   await settle()
   expect(seen.last().heldBack).toEqual([])
@@ -344,7 +346,9 @@ test('an ingress gateway that gets no certificate for a new host says so, and it
   agent.set('/v1/catalog/gateway-services/edge', [])
   setLeaf('edge', names)
   const seen = await follow<IngressState>('edge')
-  agent.set(`/v1/agent/connect/ca/leaf/edge${names}&dns-san=new.example.com`, 'not that name', { status: 400 })
+  agent.set(`/v1/agent/connect/ca/leaf/edge${names}&dns-san=new.example.com`, 'not that name', {
+    status: 400,
+  })
   setHosts('new.example.com')
   await settle()
   await pass(patienceMs)

@@ -48,7 +48,14 @@ class Client {
         this.history.push(this.held.set(each.name, each).get(each.name) as EncodedResource)
       for (const name of error ? [] : removed) this.held.delete(name)
       const subscribe = isDelta ? [] : (this.#names[type] ?? [])
-      const blame = this.#protocol.receive({ type, nonce, error, subscribe, unsubscribe: [], initialVersions: {} })
+      const blame = this.#protocol.receive({
+        type,
+        nonce,
+        error,
+        subscribe,
+        unsubscribe: [],
+        initialVersions: {},
+      })
       if (blame) this.fallbacks.noteRejected(type, blame.resources, blame.message)
     }
     throw new Error('the updates never end')
@@ -71,21 +78,28 @@ const rules = (name: string, text: string): Resource =>
 const withTls = (text: string, tls: string): Resource =>
   listener('in', text, { kind: 'withdraw', services: ['db'], rules: tls })
 
-test.each(['delta', 'state-of-the-world'] as const)('%s: only the services with bad rules are closed', (dialect) => {
-  const names = ['a', 'ab', 'c', 'd', 'e']
-  const states = fc.array(fc.array(fc.constantFrom('1', '2', 'bad', 'bad2'), { minLength: 5, maxLength: 5 }))
-  fc.assert(
-    fc.property(states, (all) => {
-      const client = new Client({ listener: names }, dialect)
-      for (const texts of all) {
-        client.follow(...names.map((name, at) => rules(name, texts[at] ?? '')))
-        expect(names.map((name) => client.has(name))).toEqual(texts.map((text) => text.replace(/bad.*/, 'closed')))
-        expect(client.fallbacks.closed).toEqual(names.filter((name) => client.has(name) === 'closed'))
-      }
-    }),
-    { seed: 1, numRuns: 20 },
-  )
-})
+test.each(['delta', 'state-of-the-world'] as const)(
+  '%s: only the services with bad rules are closed',
+  (dialect) => {
+    const names = ['a', 'ab', 'c', 'd', 'e']
+    const states = fc.array(
+      fc.array(fc.constantFrom('1', '2', 'bad', 'bad2'), { minLength: 5, maxLength: 5 }),
+    )
+    fc.assert(
+      fc.property(states, (all) => {
+        const client = new Client({ listener: names }, dialect)
+        for (const texts of all) {
+          client.follow(...names.map((name, at) => rules(name, texts[at] ?? '')))
+          expect(names.map((name) => client.has(name))).toEqual(
+            texts.map((text) => text.replace(/bad.*/, 'closed')),
+          )
+          expect(client.fallbacks.closed).toEqual(names.filter((name) => client.has(name) === 'closed'))
+        }
+      }),
+      { seed: 1, numRuns: 20 },
+    )
+  },
+)
 
 test('rejected roots, rules that cannot be encoded, and a configuration that cannot be built close a service', () => {
   const client = new Client({ listener: [], secret: ['roots'] })
@@ -102,7 +116,9 @@ test('rejected roots, rules that cannot be encoded, and a configuration that can
   expect(client.has('db')).toBe('closed')
   client.follow(rules('db', '2'), roots('good'))
   client.fallbacks.closeAll()
-  expect(textOf(client.fallbacks.snapshot()?.resources.listener.get('db') as EncodedResource)).toContain('closed')
+  expect(textOf(client.fallbacks.snapshot()?.resources.listener.get('db') as EncodedResource)).toContain(
+    'closed',
+  )
 })
 
 test('a rejected listener is removed only if its rules for TLS have changed, also across streams', () => {
@@ -122,7 +138,11 @@ const routes = (paths: readonly string[]): Resource => ({
   type: 'route',
   name: '80',
   json: {
-    virtual_hosts: paths.map((path, at) => ({ name: `s${at}`, domains: [`s${at}`], routes: [{ match: { path } }] })),
+    virtual_hosts: paths.map((path, at) => ({
+      name: `s${at}`,
+      domains: [`s${at}`],
+      routes: [{ match: { path } }],
+    })),
   },
   fallback: { kind: 'by-host' },
 })
@@ -135,7 +155,9 @@ function pathsIn(resource: EncodedResource | undefined): string[] {
 }
 
 test('each service of a listener has its newest routes, or else its last good ones, and never loses them', () => {
-  const states = fc.array(fc.array(fc.constantFrom('1', '2', '3', 'bad', 'bad2'), { minLength: 6, maxLength: 6 }))
+  const states = fc.array(
+    fc.array(fc.constantFrom('1', '2', '3', 'bad', 'bad2'), { minLength: 6, maxLength: 6 }),
+  )
   fc.assert(
     fc.property(states, (all) => {
       const client = new Client({ route: ['80'] })
@@ -161,7 +183,10 @@ test('on a new stream, the search takes no working route away', () => {
   client.follow(routes(['1', 'bad', '1']))
   client.connect()
   client.follow(routes(['1', 'bad', '1']))
-  expect([pathsIn(client.held.get('80')), client.fallbacks.isRejected('route', '80')]).toEqual([['1', '1', '1'], true])
+  expect([pathsIn(client.held.get('80')), client.fallbacks.isRejected('route', '80')]).toEqual([
+    ['1', '1', '1'],
+    true,
+  ])
   client.history.length = 0
   client.follow(routes(['2', 'bad', '2']))
   expect(new Set(client.history.map((each) => pathsIn(each).join()))).toEqual(new Set(['2,none,2']))

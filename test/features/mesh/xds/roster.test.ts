@@ -4,7 +4,13 @@ import { failure } from '../../../../src/base/failure.ts'
 import { proxyConditions } from '../../../../src/features/mesh/xds/status/conditions.ts'
 import type { ProxyStatus } from '../../../../src/features/mesh/xds/status/proxy-status.ts'
 import { gapMsMax, holdMs, Reports } from '../../../../src/features/mesh/xds/status/reports.ts'
-import { graceMs, lostMax, Roster, silenceMsMax, waitingMsMax } from '../../../../src/features/mesh/xds/status/roster.ts'
+import {
+  graceMs,
+  lostMax,
+  Roster,
+  silenceMsMax,
+  waitingMsMax,
+} from '../../../../src/features/mesh/xds/status/roster.ts'
 import type { Caller } from '../../../../src/ports/access.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
 
@@ -119,13 +125,16 @@ test('after a restart of the agent, a proxy that waits too long raises a conditi
 
 test("a stranger's refused streams raise nothing, and take no place of a real proxy", () => {
   const { roster, proxy, waiting, seen } = world()
-  for (const id of ['db-proxy', 'db-proxy', 'other']) roster.noteEnd(waiting({ tokenHash: 'foreign' }, id), refused)
+  for (const id of ['db-proxy', 'db-proxy', 'other'])
+    roster.noteEnd(waiting({ tokenHash: 'foreign' }, id), refused)
   expect(seen()).toEqual(['refused'])
   roster.noteEnd(proxy(), { ...refused, reason: 'real' })
   roster.noteEnd(waiting({ tokenHash: 'foreign' }), refused)
   for (let at = 0; at < lostMax + 10; at++) roster.noteEnd(proxy({}, `program-${at}`, 'gRPC Go'), refused)
   expect(roster.rows()).toHaveLength(lostMax)
-  expect(proxyConditions(roster.rows())).toMatchObject([{ message: expect.stringMatching(/"db-proxy".*real/) }])
+  expect(proxyConditions(roster.rows())).toMatchObject([
+    { message: expect.stringMatching(/"db-proxy".*real/) },
+  ])
 })
 
 test('of gRPC programs, only a registered server is missed, and a refused one until it stops trying', () => {
@@ -145,7 +154,10 @@ test('a built-in proxy follows while it reports, and only one that was accepted 
   const base = { instance: 'one', proxyId: 'db-proxy', service: 'db', version: '', refusal: '' }
   const report = { ...base, validUntilMs: clock.nowMs() + hourMs, missing: [], heldBack: [] }
   const send = async (changes: object = {}, cancellation = new Cancellation()): Promise<void> => {
-    await Promise.race([reports.take({ ...report, ...changes }, 'secret', cancellation), new Promise(setImmediate)])
+    await Promise.race([
+      reports.take({ ...report, ...changes }, 'secret', cancellation),
+      new Promise(setImmediate),
+    ])
   }
   await expect(send({ service: 'web' })).rejects.toThrow('service:write')
   await send()
