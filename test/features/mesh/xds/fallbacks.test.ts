@@ -13,6 +13,7 @@ class Client {
   readonly held = new Map<string, EncodedResource>()
   /** Every version that it has accepted. */
   readonly history: EncodedResource[] = []
+  beforeAnswer: (() => unknown) | undefined
   fallbacks!: Fallbacks
   #protocol!: Protocol
   readonly #names: Partial<Record<ResourceType, string[]>>
@@ -47,6 +48,7 @@ class Client {
       for (const each of error && isDelta ? [] : response.resources.filter((one) => !bad.includes(one)))
         this.history.push(this.held.set(each.name, each).get(each.name) as EncodedResource)
       for (const name of error ? [] : removed) this.held.delete(name)
+      this.beforeAnswer?.()
       const subscribe = isDelta ? [] : (this.#names[type] ?? [])
       const blame = this.#protocol.receive({
         type,
@@ -119,6 +121,16 @@ test('rejected roots, rules that cannot be encoded, and a configuration that can
   expect(textOf(client.fallbacks.snapshot()?.resources.listener.get('db') as EncodedResource)).toContain(
     'closed',
   )
+})
+
+test('rules that are rejected while the configuration briefly lacks them still close their service', () => {
+  const client = new Client({ listener: ['db'] })
+  client.follow(rules('db', '1'))
+  client.beforeAnswer = () => client.fallbacks.update([], () => true)
+  client.follow(rules('db', 'bad'))
+  client.beforeAnswer = undefined
+  client.follow(rules('db', 'bad'))
+  expect(client.has('db')).toBe('closed')
 })
 
 test('a rejected listener is removed only if its rules for TLS have changed, also across streams', () => {

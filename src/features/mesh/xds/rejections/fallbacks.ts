@@ -70,7 +70,8 @@ export class Fallbacks {
         return isKnown ? [] : name
       }
       const key = keyOf({ type, name })
-      if (version !== this.#wanted?.resources[type].get(name)?.version || this.#refused.has(key)) return []
+      const known = this.#refused.get(key)
+      if (known && (known.version === version || !known.isEncoded)) return []
       this.#refused.set(key, { type, name, version, isEncoded: true, isWithdrawn: false })
       return name
     })
@@ -143,7 +144,10 @@ export class Fallbacks {
     for (const [key, { type, name, version, isEncoded }] of this.#refused) {
       const isReplaced = resources[type].get(name)?.version !== version
       const isAccepted = this.#client.heldVersionOf(type, name)?.version === version
-      if (isEncoded && (isReplaced || isAccepted)) this.#refused.delete(key)
+      if (!isEncoded || !(isReplaced || isAccepted)) continue
+      this.#refused.delete(key)
+      // The same version may return before any other was sent, and must then be rejected again.
+      this.#client.offerAgain(type, name)
     }
   }
 
