@@ -93,15 +93,25 @@ describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
     )
     snapshot = (await mesh.agent.api.request('GET', '/v1/snapshot')).body
     await allowAll()
-    await mesh.agent.kill()
-    mesh.agent.program = proconsul
-    await mesh.start()
     await mesh.startEnvoys('door', 'exit', 'shop-proxy')
     await answers({ a: 200, b: 200, c: 200, d: 200, shop: 200 })
   })
 
   beforeEach(() => onTestFailed(() => console.error(mesh.output())))
   afterAll(() => mesh.stop())
+
+  test('rules that a running Envoy has rejected under 0.4.0 close their service after the upgrade', async () => {
+    await mesh.intend('shop', { door: [{ Action: 'allow', HTTP: { PathRegex } }] })
+    await eventually('Envoy rejects them', () => mesh.agent.output.includes('rejected its configuration'))
+    await mesh.agent.kill()
+    mesh.agent.program = proconsul
+    await mesh.start()
+    await shows('shop-proxy', { Closed: ['shop'] })
+    await answers({ a: 200, shop: 403 })
+    await allowAll()
+    for (const id of mesh.envoys.keys()) await shows(id, { State: 'following' })
+    await answers({ shop: 200 })
+  })
 
   test('rejected access rules close their own service, and a rejected route keeps the last one', async () => {
     expect((await mesh.agent.api.request('PUT', '/v1/snapshot', { body: snapshot })).status).toBe(200)

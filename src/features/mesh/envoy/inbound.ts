@@ -13,7 +13,7 @@ import { allowedNames } from './callers.ts'
 import { ads, extension, extensionType, regex, resource, rulesText } from './json.ts'
 import { httpManager, tcpProxy, type FilterOptions } from './listeners.ts'
 import { memoized } from './memo.ts'
-import { connectionRule, connectionRules, denyAll, requestRules, serviceUriStart } from './rbac.ts'
+import { connectionRule, connectionRules, denyAll, requestRules, withMark, serviceUriStart } from './rbac.ts'
 import {
   alpnProtocols,
   leafReference,
@@ -22,7 +22,7 @@ import {
   secretReference,
   serverTls,
   tlsParameters,
-  trustedCa,
+  trustSecret,
 } from './tls.ts'
 
 type Layer = 'network' | 'http'
@@ -46,14 +46,13 @@ export const intentionResources: (
   const guarded = (layer: Layer, rules: EnvoyJson): Resource => {
     const denial = filter(layer, connectionRules(denyAll, trustDomain))
     const secrets = [rootsName, callersName(service)]
-    return { ...filter(layer, rules), fallback: { kind: 'deny', service, denial, secrets } }
+    const variant = (mark: string): EnvoyJson => filter(layer, withMark(rules, mark)).json
+    return { ...filter(layer, rules), variant, fallback: { kind: 'deny', service, denial, secrets } }
   }
   return [
     guarded('network', connectionRules(intentions, trustDomain)),
     guarded('http', requestRules(intentions, trustDomain)),
-    resource('secret', callersName(service), {
-      validation_context: { ...trustedCa(roots), ...peerUris(allowedUris(intentions, trustDomain)) },
-    }),
+    trustSecret(callersName(service), roots, peerUris(allowedUris(intentions, trustDomain))),
   ]
 })
 

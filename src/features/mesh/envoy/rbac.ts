@@ -83,6 +83,12 @@ function allowing(
   }
 }
 
+/** Adds a policy that matches nobody. */
+export function withMark(rules: EnvoyJson, mark: string): EnvoyJson {
+  const nobody = { principals: [{ not_id: anything }], permissions: [anything] }
+  return { ...rules, policies: { ...(rules['policies'] as EnvoyJson), [`update-${mark}`]: nobody } }
+}
+
 const layer4 = 'consul-intentions-layer4'
 
 export function connectionRules(intentions: Intentions, trustDomain: string): EnvoyJson {

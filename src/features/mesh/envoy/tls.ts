@@ -19,11 +19,16 @@ export const leafSecret: (leaf: Leaf, service: string) => Resource = memoized((l
   }),
 )
 
-export const trustedCa = (roots: Roots): EnvoyJson => ({ trusted_ca: { inline_string: trustedPem(roots) } })
+/** Its variant has a line after the certificates, which readers of PEM skip. */
+export function trustSecret(name: string, roots: Roots, fields: EnvoyJson = {}): Resource {
+  const secret = (end: string): Resource =>
+    resource('secret', name, {
+      validation_context: { trusted_ca: { inline_string: trustedPem(roots) + end }, ...fields },
+    })
+  return { ...secret(''), variant: (mark) => secret(`\nupdate ${mark}\n`).json }
+}
 
-export const rootsSecret: (roots: Roots) => Resource = memoized((roots: Roots) =>
-  resource('secret', rootsName, { validation_context: trustedCa(roots) }),
-)
+export const rootsSecret: (roots: Roots) => Resource = memoized((roots: Roots) => trustSecret(rootsName, roots))
 
 /** Accepts a peer whose URI matches one of `matchers`. Envoy would read an empty list as "any peer". */
 export function peerUris(matchers: readonly EnvoyJson[]): EnvoyJson {

@@ -222,7 +222,7 @@ export class Protocol {
     )
     // A changed cluster may aggregate new ones. It is in use at once, and would fail while they are incomplete.
     const added = type === 'cluster' ? due.filter(({ name }) => !sent.has(name)) : []
-    // Envoy acknowledges a secret that it has rejected before, so a second attempt would tell nothing.
+    // Envoy acknowledges a secret that it has rejected before, so halving would tell nothing.
     const countMax = type === 'secret' ? 1 : subscription.resourcesMax
     const changed = (added.length > 0 ? added : due).slice(0, countMax)
     if (changed.length === due.length) subscription.resourcesMax = Infinity

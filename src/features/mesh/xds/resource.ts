@@ -23,6 +23,8 @@ export interface Resource {
   readonly json: EnvoyJson
   /** What a client gets if it rejects this. Without one, it keeps the version that it has. */
   readonly fallback?: Fallback | undefined
+  /** Returns `json` with a mark that changes its bytes, and not its meaning. */
+  readonly variant?: (mark: string) => EnvoyJson
 }
 
 /** `by-host` is for routes with a virtual host for each service: only those that are rejected stay as they were. */

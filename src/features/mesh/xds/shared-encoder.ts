@@ -41,6 +41,10 @@ export class SharedEncoder {
     return this.#byIdentity.get(resource) ?? this.#encode(resource)
   }
 
+  isEncodingOf(resource: Resource, { version }: EncodedResource): boolean {
+    return this.#byIdentity.get(resource)?.version === version
+  }
+
   #encode(resource: Resource): EncodedResource {
     const { type, name, json } = resource
     const key = hash('sha256', JSON.stringify([type, name, json, versionSuffixOf(resource)]), 'base64')

@@ -17,6 +17,7 @@ import {
   type Snapshot,
 } from './protocol.ts'
 import { Fallbacks } from './rejections/fallbacks.ts'
+import { Variants } from './rejections/variants.ts'
 import type { ResourceType } from './resource.ts'
 import type { SharedEncoder } from './shared-encoder.ts'
 import { StreamError, type Configuration, type Feed, type ResourceSource } from './source.ts'
@@ -62,6 +63,7 @@ export class Stream {
   readonly #transport: Transport
   readonly #protocol: Protocol
   readonly #fallbacks: Fallbacks
+  readonly #variants: Variants
   readonly #progress: Progress
   readonly #cancellation = new Cancellation()
   readonly #startMs: number
@@ -86,6 +88,7 @@ export class Stream {
     this.#transport = transport
     this.#protocol = new Protocol(transport.dialect)
     this.#fallbacks = new Fallbacks(this.#protocol, parts.encoder)
+    this.#variants = new Variants(this.#protocol, parts.encoder)
     this.#progress = new Progress(this.#protocol, this.#fallbacks, parts.wallNowMs)
     this.#tokenHash = hashOf(transport.token)
     this.#startMs = parts.wallNowMs()
@@ -141,6 +144,7 @@ export class Stream {
       if (!this.#node) this.#begin(node)
       if (!request) return
       this.#isResumed ||= Object.keys(request.initialVersions).length > 0
+      this.#variants.noteRequest(request)
       const blame = this.#protocol.receive(request)
       if (blame) this.#noteRejection(request.type, blame)
       this.#snapshot = this.#fallbacks.snapshot()
@@ -157,7 +161,7 @@ export class Stream {
       if (!response) return
       this.#parts.tools.metrics.meter('xds.server.responses').add(1)
       this.#progress.noteSent(response)
-      this.#transport.write(response)
+      this.#transport.write(this.#variants.varied(response, `${this.#startMs}-${response.nonce}`))
     }
   }
 
@@ -234,7 +238,9 @@ export class Stream {
 
   #build(configuration: Configuration): string | undefined {
     try {
-      return this.#fallbacks.update(configuration.resources(), configuration.isLoading)
+      const resources = configuration.resources()
+      this.#variants.update(resources)
+      return this.#fallbacks.update(resources, configuration.isLoading)
     } catch (error) {
       this.#fallbacks.closeAll()
       return (error as Error).message

@@ -1,0 +1,45 @@
+/**
+ * Envoy notes the hash of access rules and secrets before it applies them. If it has rejected one, it acknowledges the same
+ * bytes later, and keeps its older rules. So where that may have happened, it gets other bytes with the same meaning. Pure.
+ */
+import { encodeResource, type EncodedResource } from '../encode.ts'
+import type { Protocol, Request, Response } from '../protocol.ts'
+import type { Resource } from '../resource.ts'
+import type { SharedEncoder } from '../shared-encoder.ts'
+
+export class Variants {
+  readonly #protocol: Pick<Protocol, 'heldVersionOf'>
+  readonly #encoder: SharedEncoder
+  #resources: readonly Resource[] = []
+  #hasRejectedRules = false
+
+  constructor(protocol: Protocol, encoder: SharedEncoder) {
+    this.#protocol = protocol
+    this.#encoder = encoder
+  }
+
+  update(resources: readonly Resource[]): void {
+    this.#resources = resources.filter(({ variant }) => variant)
+  }
+
+  noteRequest({ type, error }: Request): void {
+    this.#hasRejectedRules ||= type === 'extension' && error !== undefined
+  }
+
+  /** `mark` differs from that of any earlier response to this client. */
+  varied(response: Response, mark: string): Response {
+    const { type, resources } = response
+    if (type !== 'extension' && type !== 'secret') return response
+    return { ...response, resources: resources.map((each) => this.#variantOf(each, mark)) }
+  }
+
+  #variantOf(encoded: EncodedResource, mark: string): EncodedResource {
+    const { type, name, version } = encoded
+    const held = this.#protocol.heldVersionOf(type, name)
+    const isFromEarlierStream = held !== undefined && !('bytes' in held)
+    if (!isFromEarlierStream && !(type === 'extension' && this.#hasRejectedRules)) return encoded
+    const resource = this.#resources.find((each) => each.type === type && each.name === name)
+    if (!resource?.variant || !this.#encoder.isEncodingOf(resource, encoded)) return encoded
+    return { ...encodeResource({ type, name, json: resource.variant(mark) }), version }
+  }
+}
