@@ -117,7 +117,10 @@ describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
     expect((await mesh.agent.api.request('PUT', '/v1/snapshot', { body: snapshot })).status).toBe(200)
     await shows('exit', { State: 'outdated', Closed: ['a'] })
     await shows('shop-proxy', { State: 'outdated', Closed: ['shop'] })
-    await shows('door', { Closed: [], HeldBack: [{ Service: 'c', Reason: expect.stringContaining('invalid escape') }] })
+    await shows('door', {
+      Closed: [],
+      HeldBack: [{ Service: 'c', Reason: expect.stringContaining('invalid escape') }],
+    })
     await answers({ a: 403, b: 403, c: 200, d: 200, shop: 403 })
     expect((await conditions())['proxy-rejected']).toMatch(/"(exit|door|shop-proxy)".*invalid escape.*2 more/)
   })

@@ -28,7 +28,9 @@ export function trustSecret(name: string, roots: Roots, fields: EnvoyJson = {}):
   return { ...secret(''), variant: (mark) => secret(`\nupdate ${mark}\n`).json }
 }
 
-export const rootsSecret: (roots: Roots) => Resource = memoized((roots: Roots) => trustSecret(rootsName, roots))
+export const rootsSecret: (roots: Roots) => Resource = memoized((roots: Roots) =>
+  trustSecret(rootsName, roots),
+)
 
 /** Accepts a peer whose URI matches one of `matchers`. Envoy would read an empty list as "any peer". */
 export function peerUris(matchers: readonly EnvoyJson[]): EnvoyJson {
