@@ -123,7 +123,7 @@ export const nodeSettings = {
       primary: setting('primary_datacenter', {
         kind: 'text',
         defaultMeans: 'datacenter',
-        help: 'Datacenter that stores the policies, roles and global tokens of all datacenters',
+        help: 'Datacenter that stores the policies, roles and global tokens of all datacenters, and the authority and entries of their mesh',
         example: '"eu-west"',
       }),
       older: aclDatacenter,

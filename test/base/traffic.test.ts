@@ -95,6 +95,7 @@ describe.each(cases)('%s', (_, instances, percent) => {
   test('in connect explain', () => {
     const all = instancesOf(instances).map(({ node, service, checks, protectedAs }) => ({
       ...service,
+      service: service.name,
       node: node.name,
       proxy: emptyProxy,
       checks,

@@ -7,6 +7,7 @@ import { runWith, type Outcome } from '../../cli/fake-world.ts'
 import { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
+import { ProxyProcess } from '../../support/proxy-process.ts'
 
 const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-explain-'))
@@ -16,6 +17,7 @@ const agent = (number: number, name: string, ...flags: readonly string[]): Agent
   new AgentProcess(`${net}.${number}`, name, [`-data-dir=${join(folder, name)}`, acl, ...flags])
 const server = agent(1, 'server', '-server', '-bootstrap-expect=1')
 const here = agent(2, 'here', `-retry-join=${net}.1`, '-hcl=performance { rpc_hold_timeout = "100ms" }')
+let proxy: ProxyProcess | undefined
 
 const signed = (path: string): string => `${path}?token=${root}`
 const put = (path: string, body: object | string = ''): Promise<string> => here.put(signed(path), body)
@@ -47,7 +49,13 @@ function onOtherHost(Service: object, Checks: readonly object[] = []): Promise<s
 function sidecar(name: string, check: object = { Status: 'passing' }, Meta: object = {}): Promise<string> {
   const ID = `${name}-proxy`
   return onOtherHost(
-    { ID, Service: ID, Kind: 'connect-proxy', Meta, Proxy: { DestinationServiceName: name } },
+    {
+      ID,
+      Service: ID,
+      Kind: 'connect-proxy',
+      Meta,
+      Proxy: { DestinationServiceName: name, LocalServicePort: 80, Config: { protocol: 'http' } },
+    },
     [{ CheckID: ID, Name: 'up', ServiceID: ID, ...check }],
   )
 }
@@ -58,11 +66,13 @@ beforeAll(async () => {
   await entry('service-defaults', 'shop', { Protocol: 'http' })
   const Upstreams = ['db', 'shop', 'old', 'bare', 'ghost', 'mail', 'bank'].map((DestinationName, at) => ({
     DestinationName,
+    LocalBindAddress: here.host,
     LocalBindPort: 9_000 + at,
   }))
   const Checks = [{ TTL: '1h', Status: 'passing' }]
   await put('/v1/agent/service/register', {
     Name: 'web',
+    Address: here.host,
     Port: 80,
     Connect: { SidecarService: { Checks, Proxy: { Upstreams } } },
   })
@@ -71,33 +81,37 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  await Promise.all([server.kill(), here.kill()])
+  await Promise.all([server.kill(), here.kill(), proxy?.kill()])
   rmSync(folder, { recursive: true })
 })
 
 test('it names the default and its origin, and signs no leaf', async () => {
   const text = await explain('web db')
-  expect(text).toMatch(/^1 No: web cannot reach db/)
+  expect(text).toMatch(/^2 Unknown: whether web can reach db/)
   expect(text).toContain(
-    'none matches web => db, so the default denies it (acl.default_policy of this agent)',
+    'none matches web => db, so the default denies it (acl.default_policy of this agent), but it is unknown whether db-proxy on other has that rule',
   )
   expect(text).toContain('UNKNOWN certificates this agent holds no leaf of web')
   expect(await here.get(signed('/v1/agent/connect/ca/leaves'))).toEqual([])
 })
 
 test('its remedy works, and it says what only another host knows', async () => {
-  await here.get(signed('/v1/agent/connect/ca/leaf/web'))
+  proxy = new ProxyProcess(here.host, ['-sidecar-for=web', `-token=${root}`])
+  await eventually('the proxy reports', async () =>
+    (await explain('web db')).includes('ok envoy the built-in'),
+  )
   const [, remedy = ''] = /-> proconsul (intention .*)/.exec(await explain('web db')) ?? []
   expect(await proconsul(remedy)).toMatchObject({ code: 0 })
   const text = await explain('web db')
   expect(text).toMatch(/^0 Yes: web can reach db, as far as this agent knows\./)
   expect(text).toContain('the leaf of web is valid for 71 hours')
-  expect(text).toContain('unchecked elsewhere db on other: its leaf; what Envoy rejected')
+  expect(text).toContain('unchecked elsewhere db on other: nothing is known of what runs there')
   const json = JSON.parse((await proconsul('connect explain -format=json web db')).stdout) as Record<
     string,
     unknown
   >
   expect(json).toMatchObject({ Source: 'web', Destination: 'db', Verdict: 'yes' })
+  expect(await here.get(`${signed('/v1/agent/connect/explain')}&source=web&destination=db`)).toEqual(json)
   expect(json.Findings).toContainEqual({
     Topic: 'intention',
     Status: 'ok',
@@ -113,13 +127,18 @@ test('the list of leaves has no keys, and only the services that a token may rea
 })
 
 test.each([
-  ['web nothing', 'FAILED caller web has no upstream nothing, only db, shop, old and 4 more'],
-  ['bare db', 'FAILED caller bare has no sidecar'],
-  ['ghost db', 'FAILED caller ghost is not in the catalog'],
+  [
+    'web nothing',
+    'FAILED caller no upstream nothing in web-sidecar-proxy on here, only db, shop, old and 4 more',
+  ],
+  ['bare db', 'UNKNOWN caller bare has no sidecar'],
+  ['ghost db', 'UNKNOWN caller ghost is not in the catalog'],
   ['web bare', 'FAILED instances bare in dc1 is registered without a sidecar'],
   ['web ghost', 'FAILED instances ghost in dc1 is not in the catalog'],
 ])('%s: %s', async (args, line) => {
-  expect(await explain(args)).toMatch(new RegExp(`^1 No[^]*${line}\n`))
+  expect(await explain(args)).toMatch(
+    new RegExp(`^${line.startsWith('FAILED') ? '1 No' : '2 Unknown'}[^]*${line}\n`),
+  )
 })
 
 test('it names the failing check, without passing on its control characters', async () => {
@@ -156,11 +175,11 @@ test('an intention with permissions needs a request', async () => {
   expect(await explain('web shop')).toMatch(/^2 [^]*web => shop decides for each HTTP request/)
   const allowed = await explain('-path=/cart/1?a=b -header=x-user:ann web shop')
   expect(allowed).toMatch(
-    /^0 [^]*15s for a request \(Envoy's default\)[^]*permission 1 of web => shop allows GET \/cart\/1/,
+    /^2 [^]*15s for a request \(Envoy's default\)[^]*permission 1 of web => shop allows GET \/cart\/1/,
   )
-  expect(allowed).toContain('whether it runs Envoy, as an intention with Permissions needs')
+  expect(allowed).toContain('it depends on what runs as shop-proxy on other')
   expect(await explain('-method=put -path=/cart web shop')).toMatch(
-    /^1 [^]*no permission of web => shop matches PUT \/cart/,
+    /^2 [^]*no permission of web => shop matches PUT \/cart/,
   )
 })
 
@@ -238,10 +257,29 @@ test.each([
   expect(await proconsul(line)).toEqual({ code, stdout: '', stderr: expect.stringContaining(text) })
 })
 
+test('the remedy for maintenance ends an override', async () => {
+  await put('/v1/catalog/override', { Node: 'other', ServiceID: 'db-proxy', Maintenance: 'moving' })
+  const [, remedy = ''] = /^1 [^]*'proconsul (maint .*?)'/.exec(await explain('web db')) ?? []
+  expect(await proconsul(remedy)).toMatchObject({ code: 0 })
+  expect(await explain('web db')).toMatch(/^0 /)
+})
+
+test.each([
+  ['source=web', 'destination=: expected the name of a service'],
+  ['source=*&destination=db', '* is no service'],
+  [`source=web&destination=db&path=/${'a'.repeat(5_000)}`, 'may have 4096 characters'],
+])('the endpoint refuses a bad question: %#', async (query, text) => {
+  const { status, body } = await here.api.request('GET', '/v1/agent/connect/explain', { query })
+  expect([status, body.toString()]).toEqual([400, expect.stringContaining(text)])
+})
+
 test('without servers the answer is unknown, and without the agent an error', async () => {
   await server.kill()
-  const text = await explain('web db')
-  expect(text).toMatch(/^2 Unknown/)
+  const text = await eventually('the cache is unconfirmed', async () => {
+    const answer = await explain('web db')
+    return answer.includes('WARNING servers') && answer
+  })
+  expect(text).toMatch(/^2 Unknown[^]*the leaf of web is valid[^]*runs as web-sidecar-proxy/)
   expect(text).not.toContain('FAILED')
   await here.kill()
   expect(await explain('web db')).toMatch(/^2 Error explaining the connection: no answer from an agent/)

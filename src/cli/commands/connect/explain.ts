@@ -12,7 +12,7 @@ import {
 import { questionOf, type Asked } from '../../../features/mesh/explain/question.ts'
 import { explain as explainFacts } from '../../../features/mesh/explain/verdict.ts'
 import { systemTimers } from '../../../follow/follow.ts'
-import { clusterFlags, tokenOf, type AgentApi, type reachFlags } from '../../agent-api.ts'
+import { tokenOf, type AgentApi, type reachFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Command } from '../../command.ts'
 import { Refusal } from '../../refusal.ts'
@@ -30,7 +30,6 @@ const ownFlags = {
     help: 'Ask about an HTTP request with this header; repeat for more',
   },
   format: { kind: 'text', value: 'FORMAT', help: 'pretty (default) or json' },
-  stale: clusterFlags.stale,
 } as const
 
 const exitCodes = { yes: 0, no: 1, partly: 1, unknown: 2 } as const

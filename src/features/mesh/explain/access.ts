@@ -1,7 +1,18 @@
 /** Which intention decides about a call, or which default. */
 import { decideRequest, decidingIntention } from '../intentions/decision.ts'
 import { wildcard, type DefaultPolicy, type Intention } from '../intentions/intention.ts'
-import { about, type AgentFacts, type Fact, type Finding, type Request, type TargetFacts } from './facts.ts'
+import { unstatedHeader } from './branches.ts'
+import {
+  about,
+  valueOf,
+  type AgentFacts,
+  type Fact,
+  type Finding,
+  type Instance,
+  type Request,
+  type TargetFacts,
+} from './facts.ts'
+import type { Program } from './running.ts'
 import { shellWord } from './words.ts'
 
 const say = about('intention')
@@ -11,38 +22,39 @@ export interface Call {
   /** The service of the target, which after a redirect is not the one that was called. */
   readonly destination: string
   readonly request: Request | undefined
-  readonly agent: Fact<AgentFacts>
 }
 
-export interface Access {
-  readonly finding: Finding
-  /** Only Envoy can apply the intention. */
-  readonly hasPermissions: boolean
-  /** The default decides, which each agent may set. */
-  readonly isByDefault: boolean
+/** What enforces the intentions. */
+export interface Guard {
+  readonly program: Program
+  /** Why it sees only connections, and what to do about that. Undefined if it sees requests. */
+  readonly blindness: { readonly reason: string; readonly remedy: string } | undefined
+  readonly fallback: Fallback
 }
 
-export function explainAccess(call: Call, intentions: TargetFacts['intentions']): Access {
-  const plain = { hasPermissions: false, isByDefault: false }
+/** The default of the receiver's agent, and its origin. Without a policy, why that is unknown. */
+export interface Fallback {
+  readonly policy: DefaultPolicy | undefined
+  readonly origin: string
+  /** That agent may have a default of its own. */
+  readonly isAssumed?: boolean
+}
+
+export function explainAccess(call: Call, guard: Guard, intentions: TargetFacts['intentions']): Finding {
   if ('problem' in intentions)
-    return {
-      ...plain,
-      finding: say('unknown', `the intentions of ${call.destination}: ${intentions.problem}`),
-    }
-  const { list, policy } = intentions.value
+    return say('unknown', `the intentions of ${call.destination}: ${intentions.problem}`)
+  const { list } = intentions.value
   const intention = decidingIntention(call, list)
-  if (!intention) {
-    const finding = byDefault(`none matches ${call.source} => ${call.destination}`, call, policy)
-    const remedy = finding.status === 'failed' ? allowing(call, list) : undefined
-    return { ...plain, isByDefault: true, finding: { ...finding, remedy } }
-  }
-  if (intention.permissions.length > 0)
-    return { hasPermissions: true, ...byPermissions(call, intention, policy) }
-  const finding =
-    intention.action === 'allow'
-      ? say('ok', `${nameOf(intention)} allows it`)
-      : say('failed', `${nameOf(intention)} denies it`, allowing(call, list))
-  return { ...plain, finding }
+  if (!intention)
+    return byDefault(
+      `none matches ${call.source} => ${call.destination}`,
+      guard.fallback,
+      allowing(call, list),
+    )
+  if (intention.permissions.length > 0) return byPermissions(call, guard, intention)
+  return intention.action === 'allow'
+    ? say('ok', `${nameOf(intention)} allows it`)
+    : say('failed', `${nameOf(intention)} denies it`, allowing(call, list))
 }
 
 const nameOf = ({ sourceName, destinationName }: Intention): string => `${sourceName} => ${destinationName}`
@@ -50,44 +62,72 @@ const nameOf = ({ sourceName, destinationName }: Intention): string => `${source
 /** Envoy resolves and decodes these in ways that depend on the `mesh` entry and on the permission. */
 const hasSeveralReadings = (requested: string): boolean => /\/\/|[%;\\]|\/\.\.?(?:\/|$)/.test(requested)
 
-function byPermissions(
-  call: Call,
-  intention: Intention,
-  policy: DefaultPolicy | undefined,
-): Omit<Access, 'hasPermissions'> {
+function byPermissions(call: Call, { program, blindness, fallback }: Guard, intention: Intention): Finding {
   const { request } = call
   const name = nameOf(intention)
-  const decided = (finding: Finding) => ({ finding, isByDefault: false })
-  if (!request)
-    return decided(say('unknown', `${name} decides for each HTTP request`, 'give -method, -path and -header'))
-  const hasPaths = intention.permissions.some(
-    ({ http }) => http && (http.pathExact || http.pathPrefix || http.pathRegex),
-  )
-  if (hasPaths && hasSeveralReadings(request.path))
-    return decided(
-      say(
-        'unknown',
-        `${name} has rules for paths, and ${request.path} has several readings`,
-        'give a plain path',
-      ),
+  if (blindness)
+    return say(
+      'failed',
+      `${name} has Permissions, which deny all calls where ${blindness.reason}`,
+      blindness.remedy,
     )
-  const { permission, isAllowed } = decideRequest({ ...call, ...request }, [intention], policy ?? 'deny')
+  if (!request)
+    return say('unknown', `${name} decides for each HTTP request`, 'give -method, -path and -header')
+  const matches = intention.permissions.flatMap(({ http }) => http ?? [])
+  if (
+    matches.some((http) => http.pathExact || http.pathPrefix || http.pathRegex) &&
+    hasSeveralReadings(request.path)
+  )
+    return say(
+      'unknown',
+      `${name} has rules for paths, and ${request.path} has several readings`,
+      'give a plain path',
+    )
+  const headers = matches.flatMap(({ header }) => header.map((each) => each.name))
+  const hidden = program === 'grpc' && headers.find((header) => /^grpc-|^:scheme$|-bin$/i.test(header))
+  if (hidden)
+    return say('unknown', `${name} looks at the header ${hidden}, which a gRPC server hides from it`)
+  const unstated = unstatedHeader(headers, request)
+  if (unstated)
+    return say(
+      'unknown',
+      `${name} looks at the header ${unstated}, which is added on the way`,
+      'give it with -header',
+    )
+  const { permission, isAllowed } = decideRequest(
+    { ...call, ...request },
+    [intention],
+    fallback.policy ?? 'deny',
+  )
   const what = `${request.method} ${request.path}`
   const remedy = `change the Permissions in the entry service-intentions/${intention.destinationName}`
-  if (!permission) {
-    const finding = byDefault(`no permission of ${name} matches ${what}`, call, policy)
-    return { finding: finding.status === 'failed' ? { ...finding, remedy } : finding, isByDefault: true }
-  }
+  if (!permission) return byDefault(`no permission of ${name} matches ${what}`, fallback, remedy)
   const which = `permission ${intention.permissions.indexOf(permission) + 1} of ${name}`
-  return decided(
-    isAllowed ? say('ok', `${which} allows ${what}`) : say('failed', `${which} denies ${what}`, remedy),
-  )
+  return isAllowed ? say('ok', `${which} allows ${what}`) : say('failed', `${which} denies ${what}`, remedy)
 }
 
-function byDefault(reason: string, { agent }: Call, policy: DefaultPolicy | undefined): Finding {
-  if (!policy) return say('unknown', `${reason}, and this agent does not state its default`)
-  const message = `${reason}, so the default ${policy === 'allow' ? 'allows' : 'denies'} it (${originOf(agent, policy)})`
-  return say(policy === 'allow' ? 'ok' : 'failed', message)
+function byDefault(reason: string, { policy, origin, isAssumed }: Fallback, remedy: string): Finding {
+  if (!policy) return say('unknown', `${reason}, and ${origin}`)
+  if (policy === 'deny') return say('failed', `${reason}, so the default denies it (${origin})`, remedy)
+  const unless = isAssumed ? ', unless the agent of the called host has its own' : ''
+  return say(isAssumed ? 'unchecked' : 'ok', `${reason}, so the default allows it (${origin})${unless}`)
+}
+
+/** `stated` is the default in the answers of this agent, which is its own if it has one. */
+export function fallbackAt(
+  { isLocal, node, report }: Pick<Instance, 'isLocal' | 'node' | 'report'>,
+  stated: DefaultPolicy | undefined,
+  agent: Fact<AgentFacts>,
+): Fallback {
+  if (report?.ownPolicy) return { policy: report.ownPolicy, origin: `a setting of the agent on ${node}` }
+  if (!stated) return { policy: undefined, origin: 'this agent does not state its default' }
+  const own = valueOf(agent)
+  if (report && own?.policySetting && !own.isServer)
+    return {
+      policy: undefined,
+      origin: `${node} takes the default of the servers, which that of this agent hides`,
+    }
+  return { policy: stated, origin: originOf(agent, stated), isAssumed: !isLocal && !report }
 }
 
 function originOf(agent: Fact<AgentFacts>, policy: DefaultPolicy): string {

@@ -4,9 +4,12 @@ import { isHttpLike, type Chain, type ChainRoute, type ChainTarget } from '../ch
 import type { HttpMatch } from '../entries/kinds/service-router.ts'
 import type { HeaderModifiers } from '../entries/kinds/shared.ts'
 import { matchesRequest, matchesWhole } from '../intentions/decision.ts'
-import type { Question, Request } from './facts.ts'
+import type { Request } from './facts.ts'
 
-export type Target = Pick<ChainTarget, 'id' | 'service' | 'serviceSubset' | 'datacenter' | 'subset'>
+export type Target = Pick<
+  ChainTarget,
+  'id' | 'service' | 'serviceSubset' | 'datacenter' | 'subset' | 'external'
+>
 
 /** From the start of a chain to one resolver. */
 export interface Branch {
@@ -22,28 +25,49 @@ export function nameOf({ service, serviceSubset, datacenter }: Target): string {
   return `${service}${serviceSubset && ` (subset ${serviceSubset})`}${datacenter && ` in ${datacenter}`}`
 }
 
-/** With a request, only those that it can take. Without a chain, the one to the destination itself. */
-export function branchesOf(chain: Chain | undefined, { destination, request }: Question): Branch[] {
-  if (!chain) {
-    const subset = { filter: '', onlyPassing: false }
-    const targets = [{ id: destination, service: destination, serviceSubset: '', datacenter: '', subset }]
-    return [{ targets, request, description: undefined }]
-  }
+/** Where a caller without a chain looks for instances. */
+export function plainTarget(service: string): Target {
+  const subset = { filter: '', onlyPassing: false }
+  return { id: service, service, serviceSubset: '', datacenter: '', subset, external: false }
+}
+
+/** With a request, only those that it can take. gRPC's libraries send each call as a POST, and change nothing in it. */
+export function branchesOf(chain: Chain, given: Request | undefined, isGrpc: boolean): Branch[] {
+  if (!isGrpc) return branchesFor(chain, given, () => true)
+  const request = given && { ...given, method: 'POST', query: '' }
+  const fitsCalls = ({ queryParam, methods }: HttpMatch): boolean =>
+    queryParam.length === 0 && (methods.length === 0 || methods.includes('POST'))
+  return branchesFor(chain, request, fitsCalls).map((branch) => ({ ...branch, request }))
+}
+
+const matchesAll = (match: HttpMatch | undefined): boolean =>
+  !match ||
+  (match.pathExact + match.pathRegex === '' &&
+    match.pathPrefix.length <= 1 &&
+    match.header.length + match.queryParam.length + match.methods.length === 0)
+
+function branchesFor(
+  chain: Chain,
+  request: Request | undefined,
+  canMatch: (match: HttpMatch) => boolean,
+): Branch[] {
   const routes = chain.nodes[chain.startNode]?.routes ?? []
   if (routes.length === 0) return splitsOf(chain, { next: chain.startNode, steps: [], request })
   const steps = routes.map((route, at) => {
     const name = at === routes.length - 1 ? 'the default route' : `route ${at + 1}`
     const timeoutMs = route.definition.destination?.requestTimeoutMs
     return {
-      route,
+      match: route.definition.match?.http,
       next: route.nextNode,
       steps: [name],
       timeoutMs,
       request: request && routed(request, route),
     }
   })
-  const taken = request && steps.find(({ route }) => matches(route.definition.match?.http, request))
-  return (taken ? [taken] : steps).flatMap((step) => splitsOf(chain, step))
+  const possible = steps.filter(({ match }) => !match || canMatch(match))
+  const last = possible.findIndex(({ match }) => (request ? matches(match, request) : matchesAll(match)))
+  const taken = last < 0 ? possible : possible.slice(request ? last : 0, last + 1)
+  return taken.flatMap((step) => splitsOf(chain, step))
 }
 
 interface Step {
@@ -118,7 +142,7 @@ function routed(request: Request, { definition: { match, destination } }: ChainR
   return withHeaders({ ...request, path }, requestHeaders)
 }
 
-function withHeaders(request: Request, changes: HeaderModifiers | undefined): Request {
+export function withHeaders(request: Request, changes: HeaderModifiers | undefined): Request {
   if (!changes) return request
   const headers = new Map(Object.entries(request.headers))
   for (const name of changes.remove) headers.delete(name.toLowerCase())
@@ -128,4 +152,18 @@ function withHeaders(request: Request, changes: HeaderModifiers | undefined): Re
   }
   for (const [name, value] of Object.entries(changes.set)) headers.set(name.toLowerCase(), value)
   return { ...request, headers: Object.fromEntries(headers) }
+}
+
+/** The headers that routes of this chain look at. */
+export function routingHeaders({ nodes, startNode }: Chain): string[] {
+  const matches = (nodes[startNode]?.routes ?? []).flatMap(({ definition }) => definition.match?.http ?? [])
+  return matches.flatMap(({ header }) => header.map(({ name }) => name))
+}
+
+/** Clients and proxies add these by themselves, so a question without one does not mean a request without it. */
+export function unstatedHeader(names: readonly string[], { headers }: Request): string | undefined {
+  const isAdded = /^(?::|host$|user-agent$|content-type$|te$|x-forwarded-|x-request-id$|x-envoy-|grpc-)/
+  return names
+    .map((name) => name.toLowerCase())
+    .find((name) => isAdded.test(name) && !Object.hasOwn(headers, name))
 }

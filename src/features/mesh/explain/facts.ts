@@ -4,8 +4,10 @@ import type { ServiceProxy } from '../../../records/proxy.ts'
 import type { HeldLeaf, Roots } from '../ca/records.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import type { Chain } from '../chain/chain.ts'
+import type { EntryOf } from '../entries/entry.ts'
 import type { DefaultPolicy, Intention } from '../intentions/intention.ts'
-import type { StreamJson } from '../xds/handlers.ts'
+import type { Stream } from './running.ts'
+import type { HostReport } from './host-report.ts'
 
 /** An answer of the agent, or why there is none. A partial list lacks what the token may not read. */
 export type Fact<T> =
@@ -43,12 +45,17 @@ export interface Instance {
   readonly id: string
   /** Empty for a plain or a native instance. */
   readonly kind: string
+  /** The destination of a sidecar, else its own name, as it was registered. */
+  readonly service: string
+  readonly port: number
   readonly proxy: ServiceProxy
   readonly checks: readonly Check[]
   readonly weights: Health['weights']
   readonly isProtected: boolean
   /** It is registered with the agent that was asked. */
   readonly isLocal: boolean
+  /** What its agent says about it, if that is another one of this datacenter. */
+  readonly report?: HostReport | undefined
 }
 
 export type Instances = Fact<readonly Instance[]>
@@ -60,6 +67,14 @@ export interface CallerFacts {
   readonly named: Instances
   /** Only for an ingress gateway. */
   readonly links?: Fact<readonly GatewayService[]> | undefined
+  readonly entry?: Fact<EntryOf<'ingress-gateway'> | undefined> | undefined
+}
+
+/** How terminating gateways stand in for a service. */
+export interface GatewayFacts {
+  /** By the name of the gateway. */
+  readonly links: ReadonlyMap<string, Fact<readonly GatewayService[]>>
+  readonly protocol: Fact<string>
 }
 
 export interface TargetFacts {
@@ -69,6 +84,9 @@ export interface TargetFacts {
   readonly unfiltered?: Instances | undefined
   /** The instances of the service itself, if nothing is selected or a gateway stands in for them. */
   readonly plain?: Instances | undefined
+  readonly gateways?: GatewayFacts | undefined
+  /** Only for another datacenter. */
+  readonly roots?: Fact<Roots> | undefined
   /** Its default is undefined with agents of Consul, which do not state it. */
   readonly intentions: Fact<{
     readonly list: readonly Intention[]
@@ -79,6 +97,8 @@ export interface TargetFacts {
 export interface AgentFacts {
   readonly node: string
   readonly isServer: boolean
+  /** Of DNS. */
+  readonly domain: string
   /** The setting of this agent that decides about calls without an intention, if it has one. */
   readonly policySetting: string | undefined
 }
@@ -88,23 +108,40 @@ export interface Facts {
   readonly nowMs: number
   readonly agent: Fact<AgentFacts>
   readonly caller: CallerFacts
-  /** Undefined for native callers, which look for instances themselves. */
-  readonly chain: Fact<Chain> | undefined
+  /** The proxies and native instances that are registered with this agent. */
+  readonly local: readonly Instance[]
+  /** By their paths, which have the overrides of an upstream. One that is missing was not read. */
+  readonly chains: ReadonlyMap<string, Fact<Chain>>
   /** By the ID of the target. One that is missing was not read. */
   readonly targets: ReadonlyMap<string, TargetFacts>
   readonly roots: Fact<Roots>
   readonly leaves: Fact<readonly HeldLeaf[]>
-  readonly streams: Fact<readonly StreamJson[]>
+  readonly streams: Fact<readonly Stream[]>
+  readonly mesh: Fact<EntryOf<'mesh'> | undefined>
+  /** The age of the oldest answer that no leader confirmed, or undefined if a leader confirmed all. */
+  readonly unconfirmedMs: number | undefined
 }
 
-/**
- * `partly`: some calls fail. `unknown`: the token or the servers left the question open. `unchecked`: only the agent
- * of another host knows.
- */
+/** `partly`: some calls fail. `unknown`: it is open, and may change the verdict. `unchecked`: the verdict assumes it. */
 export type Status = 'ok' | 'warning' | 'partly' | 'failed' | 'unknown' | 'unchecked'
 
+/** In the order of an explanation. */
+export const topics = [
+  'caller',
+  'route',
+  'instances',
+  'intention',
+  'protocol',
+  'limits',
+  'certificates',
+  'tls',
+  'envoy',
+  'servers',
+  'elsewhere',
+] as const
+
 export interface Finding {
-  readonly topic: 'caller' | 'route' | 'instances' | 'intention' | 'certificates' | 'envoy' | 'elsewhere'
+  readonly topic: (typeof topics)[number]
   readonly status: Status
   readonly message: string
   readonly remedy?: string | undefined

@@ -1,10 +1,12 @@
 /** The endpoint that says whether one service can reach another. */
 import { answeredHere, featureRoutes, type FeatureRoute } from '../../../api/routing/route.ts'
 import type { ApiHandler } from '../../../ports/request.ts'
-import type { AgentBasics, Feature, FeatureOnAgent } from '../../feature.ts'
+import type { AgentBasics, AgentPorts, Feature, FeatureOnAgent } from '../../feature.ts'
 import type * as handlers from './handlers.ts'
 
 export const explainPath = '/v1/agent/connect/explain'
+/** The tag in gossip with which an agent reports on its proxies. */
+export const reportTag = 'proxies'
 
 const { get } = featureRoutes<typeof handlers, handlers.ExplainContext>()
 
@@ -31,16 +33,22 @@ export const explanations: Feature = {
   open: (agent) => Promise.resolve(openExplanations(agent)),
 }
 
-function openExplanations({ tools }: AgentBasics): FeatureOnAgent {
+function openExplanations({ config, tools }: AgentBasics): FeatureOnAgent {
   // The first request may arrive before `serve` runs.
   const api = Promise.withResolvers<ApiHandler>()
-  const context = { api: api.promise, clock: tools.clock, running: [] }
+  let pool: AgentPorts['pool'] | undefined
+  const members = () => pool?.members() ?? []
+  const context = { api: api.promise, config, clock: tools.clock, members, running: [] }
   return {
     handlers: () =>
       routes.map((route) => [
         route,
         async (call) => route.handler(await import('./handlers.ts'))(context, call),
       ]),
+    start(agent) {
+      pool = agent.pool
+      return () => {}
+    },
     serve(ports) {
       api.resolve(ports.api)
       return Promise.resolve(() => {})

@@ -1,140 +1,220 @@
-/** Asks an agent for the facts of an explanation. It only reads, and never asks for a leaf, which would sign one. */
-import { realStatus } from '../../../base/rules/protected-status.ts'
-import type { ApiReply } from '../../../ports/request.ts'
-import { serviceProxy } from '../../../records/proxy.ts'
+/**
+ * Asks an agent for the facts of an explanation. It only reads, and never asks for a leaf, which would sign one. It asks as
+ * proxies do, so a client agent answers from its cache.
+ */
 import { heldLeaves, roots } from '../ca/records.ts'
-import { gatewayServices } from '../catalog/gateway-service.ts'
+import { gatewayServices, type GatewayService } from '../catalog/gateway-service.ts'
 import { chainPath, readChain, type Chain } from '../chain/chain.ts'
-import { numberSetting, textSetting } from '../envoy/settings.ts'
+import { entryFromJson, type EntryKind, type EntryOf } from '../entries/entry.ts'
+import { protocolOf } from '../envoy/settings.ts'
 import { defaultPolicyHeader, matchPath, readMatches } from '../intentions/intention.ts'
-import type { StreamJson } from '../xds/handlers.ts'
-import { healthOf } from '../watch/endpoints.ts'
-import { branchesOf, type Target } from './branches.ts'
-import { callersOf, upstreamsOf } from './caller.ts'
+import type { Stream } from './running.ts'
+import { plainTarget, type Target } from './branches.ts'
+import { chainPathsOf } from './caller.ts'
 import {
   valueOf,
   type AgentFacts,
   type CallerFacts,
   type Fact,
   type Facts,
-  type Instance,
+  type GatewayFacts,
   type Instances,
   type Question,
   type TargetFacts,
 } from './facts.ts'
-import { Reader as TimedReader, type ReaderParts } from './reader.ts'
+import { Reader, type ReaderParts, type Wanted } from './reader.ts'
+import { instancesOf, localInstancesOf, type LocalJson, type Place } from './rows.ts'
 
-/** The targets of one chain that are read, and how many at a time. */
+export interface GatherParts extends ReaderParts {
+  /** An agent that explains knows these two itself. */
+  readonly agent?: AgentFacts
+  readonly reportOf?: Place['reportOf']
+}
+
+/** How many are read, and how many targets at a time. */
+const chainsMax = 16
 const targetsMax = 256
+const gatewaysMax = 4
 const batchSize = 16
 
-type Read = <T>(target: string, decode: (json: unknown, reply: ApiReply) => T) => Promise<Fact<T>>
-
-interface Reader {
-  readonly read: Read
-  readonly instances: (path: string, query?: Readonly<Record<string, string>>) => Promise<Instances>
+interface Source {
+  readonly reader: Reader
+  readonly place: Promise<Place>
 }
+
+/** `dc` is empty for this datacenter. */
+type Scope = { readonly dc?: string; readonly filter?: string }
 
 const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
 
-export async function gather(parts: ReaderParts, question: Question, nowMs: number): Promise<Facts> {
-  const reader = new TimedReader(parts)
-  const read: Read = (target, decode) => reader.read({ target }, decode)
-  const host = Promise.all([
-    read('/v1/agent/self', agentOf),
-    read('/v1/agent/services', (json) => json as Readonly<Record<string, LocalJson>>),
-  ])
-  const instances: Reader['instances'] = async (path, query = {}) => {
-    const [agent, local] = await host
-    const given = Object.entries(query).flatMap(([name, value]) => (value ? `${name}=${escaped(value)}` : []))
-    return read(`${path}?${given.join('&')}`, (json) =>
-      instancesOf(json, valueOf(agent)?.node, valueOf(local) ?? {}),
-    )
-  }
-  const [[agent], way, authority, leaves, streams] = await Promise.all([
-    host,
-    readWay({ read, instances }, question),
-    read('/v1/agent/connect/ca/roots', (json) => roots.fromJson(json)),
-    read('/v1/agent/connect/ca/leaves', (json) => heldLeaves.fromJson(json)),
-    read('/v1/agent/connect/xds', (json) => json as readonly StreamJson[]),
-  ])
-  reader.close()
-  return { question, nowMs, agent, ...way, roots: authority, leaves, streams }
+function stale(path: string, scope: Scope = {}): Wanted<never> {
+  const given = Object.entries(scope).flatMap(([name, value]) => (value ? `${name}=${escaped(value)}` : []))
+  const target = `${path}${path.includes('?') ? '&' : '?'}${['stale', ...given].join('&')}`
+  return { target, from: scope.dc ? 'other-datacenter' : 'servers' }
 }
 
-async function readWay(
+export async function gather(parts: GatherParts, question: Question, nowMs: number): Promise<Facts> {
+  const reader = new Reader(parts)
+  try {
+    const facts = await readAll(reader, parts, question)
+    return { question, nowMs, ...facts, unconfirmedMs: reader.unconfirmedMs }
+  } finally {
+    reader.close()
+  }
+}
+
+async function readAll(reader: Reader, parts: GatherParts, question: Question) {
+  const own = <T>(target: string, decode: (json: unknown) => T): Promise<Fact<T>> =>
+    reader.read({ target, from: 'agent' }, decode)
+  const self = parts.agent
+    ? Promise.resolve({ value: parts.agent, isPartial: false })
+    : own('/v1/agent/self', agentOf)
+  const place = Promise.all([self, own('/v1/agent/services', (json) => json as LocalJson)]).then(
+    ([agent, local]): Place => ({
+      node: valueOf(agent)?.node,
+      local: valueOf(local) ?? {},
+      reportOf: parts.reportOf,
+    }),
+  )
+  const source = { reader, place }
+  const [agent, caller, authority, leaves, streams, mesh] = await Promise.all([
+    self,
+    readCaller(source, question),
+    own('/v1/agent/connect/ca/roots', (json) => roots.fromJson(json)),
+    own('/v1/agent/connect/ca/leaves', (json) => heldLeaves.fromJson(json)),
+    own('/v1/agent/connect/xds?all', (json) => json as readonly Stream[]),
+    readEntry(reader, 'mesh', 'mesh'),
+  ])
+  const local = localInstancesOf(await place)
+  const paths = chainPathsOf({ question, caller, local, streams }).slice(0, chainsMax)
+  const chains = new Map(
+    await Promise.all(paths.map(async (path) => [path, await reader.read(stale(path), readChain)] as const)),
+  )
+  const targets = await readTargets(source, chains, question)
+  return { agent, caller, local, chains, targets, roots: authority, leaves, streams, mesh }
+}
+
+function readEntry<Kind extends EntryKind>(
   reader: Reader,
-  question: Question,
-): Promise<Pick<Facts, 'caller' | 'chain' | 'targets'>> {
-  const caller = await readCaller(reader, question)
-  const chain = await readChainOf(reader, caller, question)
-  const all = branchesOf(valueOf(chain), question).flatMap((branch) => branch.targets)
-  const wanted = [...new Map(all.map((target) => [target.id, target])).values()].slice(0, targetsMax)
-  const targets = new Map<string, TargetFacts>()
-  for (let at = 0; at < wanted.length; at += batchSize) {
-    const batch = wanted.slice(at, at + batchSize)
-    await Promise.all(batch.map(async (target) => targets.set(target.id, await readTarget(reader, target))))
-  }
-  return { caller, chain, targets }
+  kind: Kind,
+  name: string,
+): Promise<Fact<EntryOf<Kind> | undefined>> {
+  const wanted = { ...stale(`/v1/config/${kind}/${escaped(name)}`), absent: { value: undefined } }
+  return reader.read<EntryOf<Kind> | undefined>(wanted, (json) => entryFromJson(kind, json))
 }
 
-async function readCaller({ read, instances }: Reader, { source }: Question): Promise<CallerFacts> {
-  const name = escaped(source)
+async function readInstances(
+  { reader, place }: Source,
+  of: 'connect' | 'service',
+  name: string,
+  scope: Scope = {},
+): Promise<Instances> {
+  const here = await place
+  // Nodes of another datacenter may have the same names.
+  const from = scope.dc ? { ...here, reportOf: undefined } : here
+  return reader.read(stale(`/v1/health/${of}/${escaped(name)}`, scope), (json) => instancesOf(json, from))
+}
+
+function readLinks(
+  reader: Reader,
+  gateway: string,
+  scope: Scope = {},
+): Promise<Fact<readonly GatewayService[]>> {
+  return reader.read(stale(`/v1/catalog/gateway-services/${escaped(gateway)}`, scope), (json) =>
+    gatewayServices.fromJson(json),
+  )
+}
+
+async function readCaller(source: Source, { source: name }: Question): Promise<CallerFacts> {
   const [inMesh, named] = await Promise.all([
-    instances(`/v1/health/connect/${name}`),
-    instances(`/v1/health/service/${name}`),
+    readInstances(source, 'connect', name),
+    readInstances(source, 'service', name),
   ])
-  if (!valueOf(named)?.some(({ kind }) => kind === 'ingress-gateway')) return { inMesh, named }
-  return {
-    inMesh,
-    named,
-    links: await read(`/v1/catalog/gateway-services/${name}`, (json) => gatewayServices.fromJson(json)),
-  }
+  const known =
+    valueOf(named) ?? localInstancesOf(await source.place).filter(({ service }) => service === name)
+  if (!known.some(({ kind }) => kind === 'ingress-gateway')) return { inMesh, named }
+  const [links, entry] = await Promise.all([
+    readLinks(source.reader, name),
+    readEntry(source.reader, 'ingress-gateway', name),
+  ])
+  return { inMesh, named, links, entry }
 }
 
-/** With the overrides of the caller's upstream, as its proxy reads it. */
-async function readChainOf(
-  { read }: Reader,
-  caller: CallerFacts,
-  question: Question,
-): Promise<Fact<Chain> | undefined> {
-  const { kind, instances } = callersOf(caller, question)
-  if (kind === 'native') return undefined
-  const [upstream] = instances.flatMap((each) => upstreamsOf(each, question.destination))
-  const { config = {}, datacenter = '' } = upstream ?? {}
-  const overrides = {
-    datacenter,
-    protocol: textSetting(config, 'protocol'),
-    connectTimeoutMs: numberSetting(config, 'connect_timeout_ms') ?? 0,
+/** Also those that the request does not take: one that cannot be read holds back its whole chain. */
+async function readTargets(
+  source: Source,
+  chains: Facts['chains'],
+  { destination }: Question,
+): Promise<Facts['targets']> {
+  const known = [...chains.values()].flatMap((chain): Chain[] => ('value' in chain ? [chain.value] : []))
+  const all = [plainTarget(destination), ...known.flatMap((chain) => Object.values(chain.targets))]
+  const wanted = [...new Map(all.map((target) => [target.id, target])).values()].slice(0, targetsMax)
+  const [first] = Object.values((await source.place).local)
+  const datacenter = first?.Datacenter ?? valueOf(chains.get(chainPath(destination)))?.datacenter
+  const targets = new Map<string, TargetFacts>()
+  const read = async (target: Target): Promise<void> => {
+    const dc = target.datacenter === datacenter ? '' : target.datacenter
+    targets.set(target.id, await readTarget(source, target, dc))
   }
-  return read(chainPath(question.destination, overrides), readChain)
+  for (let at = 0; at < wanted.length; at += batchSize)
+    await Promise.all(wanted.slice(at, at + batchSize).map(read))
+  return targets
 }
 
-async function readTarget({ read, instances }: Reader, target: Target): Promise<TargetFacts> {
-  const { service, datacenter: dc } = target
-  const { filter } = target.subset
-  const [inMesh, itself] = [
-    `/v1/health/connect/${escaped(service)}`,
-    `/v1/health/service/${escaped(service)}`,
-  ]
-  const [selected, intentions] = await Promise.all([
-    instances(inMesh, { dc, filter }),
-    read(`${matchPath(service)}${dc && `&dc=${escaped(dc)}`}`, (json, { headers }) => ({
+async function readTarget(
+  source: Source,
+  { service, subset: { filter } }: Target,
+  dc: string,
+): Promise<TargetFacts> {
+  const { reader } = source
+  const [selected, intentions, authority] = await Promise.all([
+    readInstances(source, 'connect', service, { dc, filter }),
+    reader.read(stale(matchPath(service), { dc }), (json, { headers }) => ({
       list: readMatches(json, service),
       policy: (['allow', 'deny'] as const).find((policy) => policy === headers[defaultPolicyHeader]),
     })),
+    dc ? reader.read(stale('/v1/connect/ca/roots', { dc }), (json) => roots.fromJson(json)) : undefined,
   ])
+  const common = { selected, intentions, roots: authority }
   const found = valueOf(selected)
-  if (found?.some(({ kind }) => kind === 'terminating-gateway'))
-    return { selected, intentions, plain: await instances(itself, { dc, filter }) }
-  if (found?.length !== 0) return { selected, intentions }
-  const unfiltered = filter ? await instances(inMesh, { dc }) : undefined
-  return { selected, intentions, unfiltered, plain: await instances(itself, { dc }) }
+  const names = new Set(
+    found?.flatMap(({ kind, service: name }) => (kind === 'terminating-gateway' ? name : [])),
+  )
+  if (names.size > 0) {
+    const [plain, gateways] = await Promise.all([
+      readInstances(source, 'service', service, { dc, filter }),
+      readGateways(reader, [...names].slice(0, gatewaysMax), service, dc),
+    ])
+    return { ...common, plain, gateways }
+  }
+  if (found?.length !== 0) return common
+  const [unfiltered, plain] = await Promise.all([
+    filter ? readInstances(source, 'connect', service, { dc }) : undefined,
+    readInstances(source, 'service', service, { dc }),
+  ])
+  return { ...common, unfiltered, plain }
+}
+
+async function readGateways(
+  reader: Reader,
+  names: readonly string[],
+  service: string,
+  dc: string,
+): Promise<GatewayFacts> {
+  const [links, own, global] = await Promise.all([
+    Promise.all(names.map(async (name) => [name, await readLinks(reader, name, { dc })] as const)),
+    readEntry(reader, 'service-defaults', service),
+    readEntry(reader, 'proxy-defaults', 'global'),
+  ])
+  const [problem] = [own, global].filter((entry) => 'problem' in entry)
+  const value = valueOf(own)?.protocol || protocolOf(valueOf(global)?.config ?? {})
+  return { links: new Map(links), protocol: problem ?? { value, isPartial: false } }
 }
 
 interface SelfJson {
   readonly Config: { readonly NodeName: string; readonly Server: boolean }
   readonly DebugConfig: {
+    readonly DNSDomain?: string
     readonly DefaultIntentionPolicy?: string
     readonly ACLsEnabled?: boolean
     readonly ACLResolverSettings?: { readonly ACLDefaultPolicy?: string }
@@ -146,52 +226,6 @@ function agentOf(json: unknown): AgentFacts {
   const isClosed = settings.ACLsEnabled && settings.ACLResolverSettings?.ACLDefaultPolicy === 'deny'
   const inherited = isClosed ? 'acl.default_policy' : undefined
   const policySetting = settings.DefaultIntentionPolicy ? 'default_intention_policy' : inherited
-  return { node: Config.NodeName, isServer: Config.Server, policySetting }
-}
-
-interface LocalJson {
-  readonly Datacenter: string
-}
-
-interface RowJson {
-  readonly Node: { readonly Node: string; readonly Datacenter: string }
-  readonly Service: {
-    readonly ID: string
-    readonly Kind?: string
-    readonly Proxy?: unknown
-    readonly Weights?: { readonly Passing: number; readonly Warning: number } | null
-  }
-  readonly Checks: readonly Readonly<Record<'CheckID' | 'Name' | 'Status' | 'Output', string>>[] | null
-  readonly Protected?: boolean
-}
-
-/** Without the name of the agent's node, an instance counts as local only if no other has its ID. */
-function instancesOf(
-  json: unknown,
-  node: string | undefined,
-  local: Readonly<Record<string, LocalJson>>,
-): Instance[] {
-  const rows = (json as readonly RowJson[] | null) ?? []
-  const byId = Map.groupBy(rows, ({ Service }) => Service.ID)
-  return rows.map((row) => {
-    const { Node, Service, Checks } = row
-    const { weights, isProtected } = healthOf(row)
-    const checks = (Checks ?? []).map(({ CheckID, Name, Status, Output }) => ({
-      id: CheckID,
-      name: Name,
-      status: realStatus({ Status, Output }, isProtected),
-      output: Output,
-    }))
-    const isThisNode = node === undefined ? byId.get(Service.ID)?.length === 1 : Node.Node === node
-    return {
-      node: Node.Node,
-      id: Service.ID,
-      kind: Service.Kind ?? '',
-      proxy: serviceProxy.fromJson(Service.Proxy),
-      checks,
-      weights,
-      isProtected,
-      isLocal: isThisNode && local[Service.ID]?.Datacenter === Node.Datacenter,
-    }
-  })
+  const domain = (settings.DNSDomain ?? 'consul').replace(/\.$/, '')
+  return { node: Config.NodeName, isServer: Config.Server, domain, policySetting }
 }

@@ -3,8 +3,14 @@ import { jsonReply } from '../../../api/replies.ts'
 import { tokenHeaders, tokenOf } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { failure } from '../../../base/failure.ts'
+import type { AgentConfig } from '../../../config/config.ts'
+import { settingsOf } from '../../../config/feature-settings.ts'
+import type { GossipPool } from '../../../gossip/index.ts'
 import type { ApiHandler, ApiReply } from '../../../ports/request.ts'
 import { observerHeader } from '../../../ports/route.ts'
+import { intentionSettings, ownDefaultPolicy } from '../intentions/settings.ts'
+import type { AgentFacts } from './facts.ts'
+import { reportTag } from './feature.ts'
 import { gather } from './gather.ts'
 import { explanationJson } from './json.ts'
 import { questionOf } from './question.ts'
@@ -13,7 +19,9 @@ import { explain } from './verdict.ts'
 export interface ExplainContext {
   /** The whole API of this agent. */
   readonly api: Promise<ApiHandler>
+  readonly config: AgentConfig
   readonly clock: Clock
+  readonly members: GossipPool['members']
   /** The token of each explanation that is under way. */
   readonly running: string[]
 }
@@ -22,7 +30,7 @@ export const runningMax = 64
 export const runningPerTokenMax = 16
 
 export async function explainConnection(
-  { api, clock, running }: ExplainContext,
+  { api, config, clock, members, running }: ExplainContext,
   { request, query, rights }: Call,
 ): Promise<ApiReply> {
   const question = questionOf({
@@ -46,9 +54,23 @@ export async function explainConnection(
       (resource) => rights.authorizer?.allowsAllBelow(resource, 'read', '') ?? true,
     )
     const learnsOmissions = token !== '' || readsAll
-    const facts = await gather({ ask, clock, cancellation, learnsOmissions }, question, Date.now())
+    const alive = members().filter(({ status, tags }) => status === 'alive' && tags[reportTag])
+    const reports = new Map(alive.map(({ name, tags }) => [name, tags[reportTag]]))
+    const reportOf = (node: string): string | undefined => reports.get(node)
+    const facts = await gather(
+      { ask, clock, cancellation, learnsOmissions, agent: agentOf(config), reportOf },
+      question,
+      Date.now(),
+    )
     return jsonReply(explanationJson(question, explain(facts)))
   } finally {
     running.splice(running.indexOf(token), 1)
   }
+}
+
+function agentOf(config: AgentConfig): AgentFacts {
+  const isSet = Boolean(settingsOf(config, intentionSettings).defaultPolicy)
+  const policySetting =
+    ownDefaultPolicy(config) && (isSet ? 'default_intention_policy' : 'acl.default_policy')
+  return { node: config.nodeName, isServer: config.server, domain: config.dns.domain, policySetting }
 }

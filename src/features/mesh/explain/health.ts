@@ -1,5 +1,5 @@
 /** Which instances get calls, and why the others do not. */
-import { nodeMaintenanceId, serviceMaintenancePrefix } from '../../../base/rules/check-ids.ts'
+import { isMaintenanceId, reservedFor } from '../../../base/rules/check-ids.ts'
 import { candidateOf, trafficWeights, worstStatus, type Candidate } from '../../../base/rules/traffic.ts'
 import type { Check, Instance } from './facts.ts'
 import { oneLine, placeOf, shellWord } from './words.ts'
@@ -11,9 +11,6 @@ export interface Fault {
   readonly isDown: boolean
 }
 
-const isMaintenance = ({ id }: Check): boolean =>
-  id === nodeMaintenanceId || id.startsWith(serviceMaintenancePrefix)
-
 export interface Shares {
   /** The instances that get calls when their target does. */
   readonly called: readonly Instance[]
@@ -23,7 +20,15 @@ export interface Shares {
   readonly faults: readonly Fault[]
 }
 
-export function sharesOf(target: readonly Instance[], onlyPassing: boolean): Shares {
+export function sharesOf(all: readonly Instance[], onlyPassing: boolean): Shares {
+  const target = all.filter(({ port }) => port > 0)
+  const portless = all
+    .filter(({ port }) => port <= 0)
+    .map((each) => ({
+      message: `${placeOf(each)} has no port`,
+      remedy: 'register it with one',
+      isDown: false,
+    }))
   const judge = (each: Instance): Candidate =>
     candidateOf({ ...each, status: worstStatus(each.checks) }, onlyPassing)
   const weightOf = trafficWeights(target, judge)
@@ -37,7 +42,7 @@ export function sharesOf(target: readonly Instance[], onlyPassing: boolean): Sha
   return {
     called: target.filter((each) => weightOf(each) > 0),
     healthy: target.length - faults.length,
-    faults,
+    faults: [...faults, ...portless],
   }
 }
 
@@ -55,9 +60,8 @@ export function faultOf(instance: Instance, onlyPassing = false): Fault | undefi
   if (agent) return fault('has no running agent', `start the agent on ${instance.node}`, agent)
   const listening = failing.find(({ name }) => /^Connect Sidecar Listening|Gateway listening$/i.test(name))
   if (listening) return { ...fault('is not listening', startOf(instance), listening), isDown: true }
-  const maintenance = failing.find(isMaintenance)
-  if (maintenance)
-    return fault('is in maintenance', "end it with 'proconsul maint -disable' on that host", maintenance)
+  const maintenance = failing.find(({ id }) => isMaintenanceId(id))
+  if (maintenance) return fault('is in maintenance', endOf(maintenance, instance), maintenance)
   const [check] = failing
   if (check?.name.startsWith('Connect Sidecar Aliasing'))
     return fault('stands for an unhealthy instance', 'repair the service behind the proxy', check)
@@ -68,6 +72,13 @@ export function faultOf(instance: Instance, onlyPassing = false): Fault | undefi
       check,
     )
   return check && fault(`fails the check "${check.name}"`, 'repair what the check reports', check)
+}
+
+/** The check of an override looks like that of the agent, and both may be set. */
+function endOf({ id }: Check, { node }: Instance): string {
+  const service = reservedFor(id)
+  const flags = `${service ? `-service=${shellWord(service)} ` : ''}-disable`
+  return `end an override with 'proconsul maint -node=${shellWord(node)} ${flags}'; if there is none, run it on ${node} without -node`
 }
 
 function startOf({ id, node, kind }: Instance): string {

@@ -1,145 +1,166 @@
-/** What only the agent of a host knows about its proxies: their certificates, and their connection to Envoy. */
-import { meshDisabled } from '../settings.ts'
-import type { StreamJson } from '../xds/handlers.ts'
-import { about, type Facts, type Finding, type Instance, type Status } from './facts.ts'
-import { oneLine, roughly, shellWord, some } from './words.ts'
+/** Whether the proxies at one end of a call run, and have what their agents know. */
+import { foldCase } from '../../../state/topics.ts'
+import { explainLeaf } from './certificates.ts'
+import { about, valueOf, type Facts, type Finding, type Instance } from './facts.ts'
+import { faultOf } from './health.ts'
+import { allOf, doubted, type Judgement } from './judgement.ts'
+import type { Party } from './parties.ts'
+import {
+  clientOf,
+  isGrpc,
+  isUnreachableTarget,
+  onlyHeldBack,
+  stateOf,
+  streamsOf,
+  type Running,
+  type Stream,
+} from './running.ts'
+import { oneLine, placeOf, shellWord, some } from './words.ts'
 
-/** The caller, or a service that takes its calls. */
-export interface Side {
-  readonly service: string
-  /** Those that take part in the call. */
-  readonly instances: readonly Instance[]
-  /** What only Envoy can do there. */
-  readonly needsEnvoy: string | undefined
-  /** How the name of Envoy's listener for this call begins. */
-  readonly listener: string
-  /** Its default of intentions decides. */
-  readonly isByDefault: boolean
-}
-
-const certificates = about('certificates')
 const envoy = about('envoy')
+const elsewhere = about('elsewhere')
+const runThere = 'run this command there'
 
-/** A fault of one instance leaves the others. */
-const faultAt = ({ instances }: Side): Status => (instances.length > 1 ? 'partly' : 'failed')
+/** What the call needs of the proxy. */
+export interface Use {
+  /** Whose certificate it shows. */
+  readonly service: string
+  /** The services whose data it needs. */
+  readonly names: readonly string[]
+  /** How the name of a caller's listener begins. Empty for a receiver. */
+  readonly listener: string
+}
 
-export function explainAuthority({ roots, nowMs }: Facts): Finding {
-  if ('problem' in roots) {
-    if (!roots.problem.includes(meshDisabled))
-      return certificates('unknown', `the authority: ${roots.problem}`)
-    return certificates(
-      'failed',
-      'the mesh is disabled',
-      'remove connect { enabled = false } from the configuration',
-    )
+/** `rest` is what follows from the entries. It counts only if the proxies have these. */
+export function atHost(facts: Facts, party: Party, use: Use, rest: Judgement): Judgement {
+  const { isLocal } = party.instance
+  const own = isLocal ? explainLocal(facts, party, use) : explainRemote(facts, party)
+  const isOpen = own.some(({ status }) => status === 'unknown')
+  const leaf = isLocal ? explainLeaf(facts, use.service) : []
+  return allOf([...explainListening(party), ...leaf, ...own, isOpen ? doubted(rest) : rest])
+}
+
+/** Other failing checks keep callers away from a service, but do not keep it from calling. */
+function explainListening({ role, instance, instances, running }: Party): Finding[] {
+  const fault = faultOf(instance)
+  if (!fault) return []
+  const say = about(role === 'caller' ? 'caller' : 'instances')
+  // The check may be some seconds behind a proxy that has just started.
+  if (!fault.isDown || ['following', 'lacking'].includes(running.state))
+    return role === 'caller' ? [say('warning', fault.message)] : []
+  const more = instances.length > 1 ? `, and ${instances.length - 1} more` : ''
+  return [say('failed', fault.message + more, fault.remedy)]
+}
+
+function explainLocal({ streams }: Facts, { instance }: Party, use: Use): Finding[] {
+  if ('problem' in streams) return [envoy('unknown', `what runs as ${instance.id}: ${streams.problem}`)]
+  const own = streamsOf(instance, streams.value)
+  if (own.length === 0) return instance.kind === '' ? [] : [withoutStream(instance, streams.isPartial)]
+  const findings = own.flatMap((stream) => [ofStream(stream, use), ...missingIn(stream, use)])
+  // Of several programs with one ID, any may be the one that carries the call.
+  return own.length > 1 ? [...doubted(allOf(findings)).findings] : findings
+}
+
+function withoutStream({ id, kind }: Instance, isPartial: boolean): Finding {
+  if (isPartial)
+    return envoy('unknown', `the token sees no proxy that runs as ${id}`, 'use a token with agent:read')
+  const message = `no proxy is connected as ${id}; one may run with older rules, or be of a release that does not report`
+  const command = `proconsul connect ${kind === 'connect-proxy' ? 'proxy' : 'envoy'} -proxy-id=${shellWord(id)}`
+  return envoy('unknown', message, `start or restart it: ${command}`)
+}
+
+function nameOf(stream: Stream): string {
+  if (clientOf(stream) === 'built-in') return 'the built-in proxy'
+  return [isGrpc(stream) ? stream.Client : 'Envoy', stream.Version].filter(Boolean).join(' ')
+}
+
+function ofStream(stream: Stream, { service, names, listener }: Use): Finding {
+  const { ProxyID, Service, Problem, LastRejection, Reason = '', Closed = [] } = stream
+  const name = `${nameOf(stream)} runs as ${isGrpc(stream) ? Service : ProxyID}`
+  const rejected = LastRejection && oneLine(LastRejection.Message)
+  const why = oneLine(
+    Reason || Problem || (LastRejection?.Current ? `it rejected an update: ${rejected}` : ''),
+  )
+  const reason = why && `: ${why}`
+  const state = stateOf(stream)
+  if (state === 'following') {
+    const earlier =
+      LastRejection && `; at ${LastRejection.At} it rejected what has since been replaced: ${rejected}`
+    return envoy('ok', name + (earlier ?? ''))
   }
-  const root = roots.value.roots.find(({ active }) => active)
-  // The placeholder for tools that wait for a root comes from no entry of the log.
-  if (!root || root.createIndex <= 1)
-    return certificates(
-      'failed',
-      'there is no authority yet',
-      "it needs format level 4; 'proconsul info' on the leader names other reasons",
-    )
-  const leftMs = root.notAfterMs - nowMs
-  const remedy = "rotate it with 'proconsul connect ca set-config'"
-  if (leftMs <= 0) return certificates('failed', `the root expired ${roughly(-leftMs)} ago`, remedy)
-  const message = `the root is valid for ${roughly(leftMs)}`
-  const isSoon = leftMs < Math.min(90 * 86_400_000, (root.notAfterMs - root.notBeforeMs) / 3)
-  return isSoon ? certificates('warning', message, remedy) : certificates('ok', message)
-}
-
-export function explainLeaf({ leaves, nowMs }: Facts, side: Side): Finding[] {
-  const { service } = side
-  if (!side.instances.some(({ isLocal }) => isLocal)) return []
-  const name = `the leaf of ${service}`
-  if ('problem' in leaves) return [certificates('unknown', `${name}: ${leaves.problem}`)]
-  const [leaf] = leaves.value
-    .filter((each) => each.service === service)
-    .toSorted((a, b) => b.validBeforeMs - a.validBeforeMs)
-  if (!leaf && leaves.isPartial)
-    return [
-      certificates(
-        'unknown',
-        `the token sees no leaf of ${service}`,
-        `use a token with service:read on ${service}`,
-      ),
-    ]
-  if (!leaf) {
-    const remedy = `see that its proxy runs, with a token that has service:write on ${service}`
-    return [certificates('unknown', `this agent holds no leaf of ${service}`, remedy)]
-  }
-  const leftMs = leaf.validBeforeMs - nowMs
-  const renewal = leaf.problem && `, and its renewal fails: ${oneLine(leaf.problem)}`
-  if (leftMs <= 0) return [certificates(faultAt(side), `${name} expired ${roughly(-leftMs)} ago${renewal}`)]
-  return [certificates(renewal ? 'warning' : 'ok', `${name} is valid for ${roughly(leftMs)}${renewal}`)]
-}
-
-export function explainEnvoy({ streams, agent }: Facts, side: Side): Finding[] {
-  const { needsEnvoy, instances } = side
-  const native = instances.filter(({ kind }) => kind === '')
-  const findings = instances
-    .filter(({ isLocal, kind }) => isLocal && kind !== '')
-    .flatMap(({ id }) => {
-      if ('problem' in streams) return envoy('unknown', `whether Envoy runs as ${id}: ${streams.problem}`)
-      const stream = streams.value.findLast(({ ProxyID }) => ProxyID === id)
-      if (stream) return [ofStream(stream, side), ...missingIn(stream)]
-      // A stream without a configuration is hidden from tokens that may not read the agent.
-      if (streams.isPartial && 'problem' in agent)
-        return envoy('unknown', `the token sees no Envoy for ${id}`, 'use a token with agent:read')
-      if (!needsEnvoy) return envoy('ok', 'not connected where the built-in proxy is enough')
-      const remedy = `run: proconsul connect envoy -proxy-id=${shellWord(id)}`
-      return envoy(
-        faultAt(side),
-        `none is connected as ${id}, and the built-in proxy refuses calls with ${needsEnvoy}`,
-        remedy,
-      )
-    })
-  if (!needsEnvoy || native.length === 0) return findings
-  const message = `${side.service} has native instances, to which 'authorize' denies calls with ${needsEnvoy}`
-  return [
-    ...findings,
-    envoy(native.length < instances.length ? 'partly' : 'failed', message, 'give the intention an Action'),
-  ]
-}
-
-/** The proxy's own token may read less than that of the command. */
-function missingIn({ ProxyID, Missing = [] }: StreamJson): Finding[] {
-  if (Missing.length === 0) return []
-  return [envoy('unknown', `${ProxyID} lacks part of its configuration: ${some(Missing.map(oneLine))}`)]
-}
-
-function ofStream({ ProxyID, Version, Configured, Problem, LastRejection }: StreamJson, side: Side): Finding {
-  const name = `${['Envoy', Version].filter(Boolean).join(' ')} is connected as ${ProxyID}`
-  const reason = Problem && `: ${oneLine(Problem)}`
-  if (!Configured)
+  const isOurs = (held: string): boolean => names.some((each) => foldCase(each) === foldCase(held))
+  if (onlyHeldBack(stream)?.some(isOurs) === false)
+    return envoy('warning', `${name}; for other calls${reason}`)
+  if (state === 'waiting')
     return envoy('unknown', `${name}, but gets no configuration${reason}`, "read the agent's log")
-  if (Problem) return envoy('unknown', `${name}, but has an outdated configuration${reason}`)
-  if (!LastRejection) return envoy('ok', name)
-  const { Message, At, Current } = LastRejection
-  if (!Current)
-    return envoy('ok', `${name}; at ${At} it rejected what has since been replaced: ${oneLine(Message)}`)
-  const isOurs =
-    Message.split(/[\s']/).some((word) => word.startsWith(side.listener)) && /bind|in use/i.test(Message)
-  const message = `${name}, and rejected an update at ${At}: ${oneLine(Message)}`
-  return isOurs
-    ? envoy(faultAt(side), message, 'free that port, or choose another')
-    : envoy('unknown', message)
+  if (state === 'refused' && clientOf(stream) === 'built-in')
+    return envoy('failed', `${name}, and refuses all connections${reason}`, 'give it a valid token')
+  if (state === 'refused')
+    return envoy('unknown', `${name} with its last rules${reason}`, 'restart it with a valid token')
+  if (state === 'disconnected')
+    return envoy('unknown', `${name} no more, or with its last rules${reason}`, 'restart it')
+  if (listener === '' && Closed.includes(service))
+    return envoy('failed', `${name}, and has closed ${service}${reason}`, 'correct what it rejected')
+  if (isPortInUse(stream, listener))
+    return envoy('failed', `${name}, but cannot listen: ${rejected}`, 'free that port, or choose another')
+  return envoy('unknown', `${name} with an outdated configuration${reason}`)
 }
 
-export function explainElsewhere({ service, instances, needsEnvoy, isByDefault }: Side): Finding[] {
-  const nodes = instances.filter(({ isLocal }) => !isLocal).map(({ node }) => node)
-  if (nodes.length === 0) return []
-  const open = [
-    'its leaf',
-    needsEnvoy ? `whether it runs Envoy, as ${needsEnvoy} needs` : 'what Envoy rejected',
-    ...(isByDefault ? ["the agent's own default of intentions"] : []),
-  ]
-  return [
-    about('elsewhere')(
-      'unchecked',
-      `${service} on ${some(nodes)}: ${open.join('; ')}`,
-      'run this command there',
-    ),
-  ]
+function isPortInUse({ LastRejection }: Stream, listener: string): boolean {
+  if (!LastRejection?.Current || !/bind|in use/i.test(LastRejection.Message)) return false
+  const starts = listener === '' ? ['public_listener:', 'default:'] : [listener]
+  return LastRejection.Message.split(/[\s']/).some((word) => starts.some((start) => word.startsWith(start)))
+}
+
+/** The proxy's own token may read less than that of the question. */
+function missingIn({ ProxyID, Missing = [] }: Stream, { names }: Use): Finding[] {
+  const isAboutOthers = (text: string): boolean =>
+    text.includes('"') &&
+    !names.some((name) => text.toLowerCase().includes(JSON.stringify(name).toLowerCase()))
+  const ours = Missing.filter((text) => !isUnreachableTarget(text) && !isAboutOthers(text))
+  if (ours.length === 0) return []
+  return [envoy('unknown', `${ProxyID} lacks part of its configuration: ${some(ours.map(oneLine))}`)]
+}
+
+const clientNames: Readonly<Record<Running['client'], string>> = {
+  envoy: 'Envoy',
+  'built-in': 'the built-in proxy',
+  'grpc-server': 'a gRPC server',
+  'grpc-client': 'a gRPC client',
+  any: 'its proxy',
+}
+
+function explainRemote({ unconfirmedMs }: Facts, { role, instance, instances, running }: Party): Finding[] {
+  const name = `${instance.service} on ${some(instances.map(({ node }) => node))}`
+  const client = clientNames[running.client]
+  const open = (problem: string): Finding[] => [elsewhere('unknown', `${name}: ${problem}`, runThere)]
+  if (unconfirmedMs !== undefined) return open('its agent may know more than the cache of this one')
+  if (running.state === 'behind') return open(`its agent reports that ${client} has stopped following`)
+  if (running.state === 'lacking' && (role === 'caller' || instance.kind === 'terminating-gateway'))
+    return open(`its agent reports that ${client} lacks part of its configuration`)
+  const message =
+    running.state === 'unseen'
+      ? `${name}: nothing is known of what runs there; assumed are a valid leaf and the current entries`
+      : `${name}: its agent reports that ${client} follows it; assumed are a valid leaf and contact with a server`
+  return [elsewhere('unchecked', message, runThere)]
+}
+
+/** Why a deny may not be in effect at this receiver. Empty if it is, or if another finding doubts the receiver already. */
+export function whyDenyIsOpen(
+  facts: Facts,
+  { instance, instances, running }: Party,
+  service: string,
+): string {
+  const places = some(instances.map(placeOf))
+  if (instance.kind === '' && running.client !== 'grpc-server') return `${places} must enforce that itself`
+  if (running.state === 'unseen') return `it is unknown whether ${places} has that rule`
+  const [stray] = straysOf(facts, service)
+  return stray ? `${stray.ProxyID} still runs without its registration, and with its last rules` : ''
+}
+
+/** The Envoys on this host that run for a service although they are no longer registered. */
+export function straysOf({ streams }: Facts, service: string): Stream[] {
+  return (valueOf(streams) ?? []).filter(
+    (each) => each.Service === service && stateOf(each) === 'deregistered',
+  )
 }

@@ -2,7 +2,7 @@
 import { nameOf, type Target } from './branches.ts'
 import { about, valueOf, type Finding, type TargetFacts } from './facts.ts'
 import { sharesOf, type Shares } from './health.ts'
-import { hidden, some } from './words.ts'
+import { hidden, placeOf, some } from './words.ts'
 
 const say = about('instances')
 
@@ -19,10 +19,7 @@ export function explainInstances(target: Target, facts: TargetFacts | undefined)
   const { called, healthy, faults } = sharesIn(target, facts)
   const reasons = faults.length > 0 ? `; ${some(faults.map(({ message }) => message))}` : ''
   const summary = `${name}: ${healthy} of ${selected.value.length} healthy${reasons}`
-  if (called.length > 0) {
-    if (called.every(({ kind }) => kind === 'terminating-gateway')) return behindGateway(target, facts)
-    return say(faults.length > 0 ? 'warning' : 'ok', summary, faults[0]?.remedy)
-  }
+  if (called.length > 0) return say(faults.length > 0 ? 'warning' : 'ok', summary, faults[0]?.remedy)
   if (selected.isPartial)
     return say('unknown', `${name}: the token sees no healthy instance${reasons}`, hidden)
   return faults.length > 0 ? say('failed', summary, faults[0]?.remedy) : withoutInstances(target, facts)
@@ -52,7 +49,7 @@ function withoutInstances(target: Target, { unfiltered, plain }: TargetFacts): F
   )
 }
 
-function behindGateway(target: Target, { plain = { problem: 'not read' } }: TargetFacts): Finding {
+export function behindGateway(target: Target, { plain = { problem: 'not read' } }: TargetFacts): Finding {
   const name = `${nameOf(target)}, behind a terminating gateway`
   if ('problem' in plain) return say('unknown', `${name}: ${plain.problem}`)
   const { called, healthy, faults } = sharesOf(plain.value, target.subset.onlyPassing)
@@ -65,4 +62,17 @@ function behindGateway(target: Target, { plain = { problem: 'not read' } }: Targ
   if (called.length > 0) return say(faults.length > 0 ? 'warning' : 'ok', summary, faults[0]?.remedy)
   if (plain.isPartial) return say('unknown', `${name}: the token sees no healthy instance`, hidden)
   return say('failed', summary, faults[0]?.remedy ?? `register an instance of ${target.service}`)
+}
+
+/** A gateway calls in plain text and at the registered address, where such an instance may not listen. */
+export function bypassedSidecars(target: Target, { plain, selected }: TargetFacts): Finding[] {
+  const key = (node: string, id: string): string => JSON.stringify([node, id])
+  const inMesh = new Set(
+    valueOf(selected)?.map(({ node, id, kind, proxy }) => key(node, kind ? proxy.destinationServiceId : id)),
+  )
+  const { called } = sharesOf(valueOf(plain) ?? [], target.subset.onlyPassing)
+  const both = called.filter(({ node, id }) => inMesh.has(key(node, id)))
+  if (both.length === 0) return []
+  const message = `a terminating gateway also takes calls for ${some(both.map(placeOf))}, and passes them to the registered address, outside the mesh`
+  return [say('unknown', message, `remove ${target.service} or * from the entry of the gateway`)]
 }

@@ -1,132 +1,192 @@
-/** Whether one service can reach another, and why. Pure. */
-import { formatDurationMs } from '../../../base/duration.ts'
-import { failoverOrder } from '../../../base/rules/traffic.ts'
-import { isHttpLike } from '../chain/chain.ts'
-import { numberSetting } from '../envoy/settings.ts'
-import { explainAccess } from './access.ts'
-import { branchesOf, nameOf, type Branch } from './branches.ts'
-import { callersOf, explainCaller, upstreamsOf } from './caller.ts'
-import { about, valueOf, type Facts, type Finding, type Instance, type Status } from './facts.ts'
-import { explainAuthority, explainElsewhere, explainEnvoy, explainLeaf, type Side } from './host.ts'
-import { explainInstances, sharesIn } from './instances.ts'
+/** Whether one service can reach another, and why. Pure. It follows each way that calls take: caller, branch and receiver. */
+import type { Upstream } from '../../../records/proxy.ts'
+import { chainPath, type Chain } from '../chain/chain.ts'
+import type { HeaderModifiers } from '../entries/kinds/shared.ts'
+import { branchesOf, nameOf, plainTarget, routingHeaders, unstatedHeader, withHeaders } from './branches.ts'
+import {
+  callersOf,
+  chainPathOf,
+  explainUpstream,
+  queriesOf,
+  unknownCallers,
+  upstreamsOf,
+  withoutUpstream,
+} from './caller.ts'
+import { explainAuthority } from './certificates.ts'
+import { about, topics, valueOf, type Facts, type Finding, type Instance, type Status } from './facts.ts'
+import { atHost, straysOf } from './host.ts'
+import { explainListeners, linksTo, settingsOf } from './ingress.ts'
+import { allOf, doubted, sharedBy, whichever, type Judgement } from './judgement.ts'
+import { partiesOf, type Party } from './parties.ts'
+import { explainLimits } from './protocol.ts'
+import { Receivers, tooMany } from './receivers.ts'
+import type { Program } from './running.ts'
+import { placeOf, roughly, some } from './words.ts'
 
-export interface Explanation {
-  readonly verdict: 'yes' | 'partly' | 'no' | 'unknown'
-  /** In the order in which a call meets them. */
-  readonly findings: readonly Finding[]
-}
+/** Its findings are in the order of their topics. */
+export type Explanation = Judgement
 
-const topics: readonly Finding['topic'][] = [
-  'caller',
-  'route',
-  'instances',
-  'intention',
-  'certificates',
-  'envoy',
-  'elsewhere',
-]
+export const findingsMax = 200
+
+const say = about('caller')
 const route = about('route')
-
-const has = (findings: readonly Finding[], wanted: Status): boolean =>
-  findings.some(({ status }) => status === wanted)
-
-/** For failures that do not decide by themselves. */
-const softened = (findings: readonly Finding[], status: Status): Finding[] =>
-  findings.map((finding) => (finding.status === 'failed' ? { ...finding, status } : finding))
+const worstFirst: readonly Status[] = ['failed', 'partly', 'unknown', 'warning', 'unchecked', 'ok']
 
 export function explain(facts: Facts): Explanation {
-  const all = [
-    ...explainCaller(facts.caller, facts.question),
+  const { verdict, findings } = allOf([
     explainAuthority(facts),
-    ...explainSide(facts, callingSide(facts)),
-    ...explainChain(facts),
+    ...explainServers(facts),
+    judgeCallers(facts),
+  ])
+  const byMessage = [...Map.groupBy(findings, ({ message }) => message).values()]
+  const rank = ({ status }: Finding): number => worstFirst.indexOf(status)
+  const distinct = byMessage.map((same) => same.reduce((a, b) => (rank(b) < rank(a) ? b : a)))
+  const kept = new Set(distinct.toSorted((a, b) => rank(a) - rank(b)).slice(0, findingsMax))
+  const shown = distinct.filter((each) => kept.has(each))
+  return { verdict, findings: shown.toSorted((a, b) => topics.indexOf(a.topic) - topics.indexOf(b.topic)) }
+}
+
+function explainServers({ unconfirmedMs }: Facts): Finding[] {
+  if (unconfirmedMs === undefined) return []
+  const message = `no leader has confirmed the data for ${roughly(unconfirmedMs)}; the proxies on this host have no newer`
+  return [about('servers')('warning', message, "'proconsul info' says why")]
+}
+
+/** One caller, as one program, on its way through one chain. */
+interface Start {
+  readonly service: string
+  readonly program: Program
+  /** Of the chain. */
+  readonly path: string
+  readonly upstream?: Upstream
+  /** What an ingress gateway changes after the routes. */
+  readonly headers?: HeaderModifiers | undefined
+}
+
+function judgeCallers(facts: Facts): Judgement {
+  const { source, destination } = facts.question
+  const receivers = new Receivers(facts)
+  const settings = (each: Instance): unknown => [
+    upstreamsOf(each, destination).map((upstream) => [chainPathOf(upstream), upstream.config]),
+    [queriesOf(each), each.proxy.mode],
   ]
-  const distinct = new Map(all.map((finding) => [finding.message, finding]))
-  const findings = [...distinct.values()].toSorted(
-    (a, b) => topics.indexOf(a.topic) - topics.indexOf(b.topic),
+  const known = partiesOf(facts, 'caller', callersOf(facts), settings).map((party) =>
+    judgeParty(facts, receivers, party),
   )
-  if (has(findings, 'failed')) return { verdict: 'no', findings }
-  if (has(findings, 'partly')) return { verdict: 'partly', findings }
-  return { verdict: has(findings, 'unknown') ? 'unknown' : 'yes', findings }
-}
-
-function callingSide({ caller, question, chain }: Facts): Side {
-  const { kind, instances } = callersOf(caller, question)
-  const known = valueOf(chain)
-  const start = known?.nodes[known.startNode]?.type ?? 'resolver'
-  const routing = start === 'resolver' ? undefined : `a service-${start}`
-  return {
-    service: question.source,
-    instances: instances.filter(
-      (each) => kind !== 'sidecar' || upstreamsOf(each, question.destination).length > 0,
-    ),
-    needsEnvoy: kind === 'gateway' ? 'a gateway' : routing,
-    listener: `${question.destination}:`,
-    isByDefault: false,
-  }
-}
-
-function explainSide(facts: Facts, side: Side): Finding[] {
-  return [...explainLeaf(facts, side), ...explainEnvoy(facts, side), ...explainElsewhere(side)]
-}
-
-function explainChain(facts: Facts): Finding[] {
-  const { chain, question } = facts
-  const branches = branchesOf(valueOf(chain), question).map((branch) => explainBranch(facts, branch))
-  if (chain && 'problem' in chain) {
-    // The chain might lead to another service.
-    const unknown = route('unknown', `the discovery chain of ${question.destination}: ${chain.problem}`)
-    return [unknown, ...softened(branches.flat(), 'unknown')]
-  }
-  return branches.every((each) => has(each, 'failed')) ? branches.flat() : softened(branches.flat(), 'partly')
-}
-
-/** Calls go to the first target that has healthy instances, and its service decides about them. */
-function explainBranch(facts: Facts, { targets, request, description }: Branch): Finding[] {
-  const read = targets.map((target) => {
-    const known = facts.targets.get(target.id)
-    return { target, known, ...sharesIn(target, known), finding: explainInstances(target, known) }
-  })
-  const isOpen = ({ finding }: { readonly finding: Finding }): boolean => finding.status === 'unknown'
-  const first = failoverOrder(read, (each) => each.healthy > 0 || isOpen(each)).find(
-    (each) => each.called.length > 0 || isOpen(each),
+  const strays = straysOf(facts, source).map(({ ProxyID }) =>
+    allOf([
+      about('envoy')(
+        'unknown',
+        `${ProxyID} still runs without its registration, and with its last routes`,
+        'stop it',
+      ),
+    ]),
   )
-  const at = first ? read.indexOf(first) : -1
-  const taken = read[Math.max(at, 0)]
-  if (!taken) return []
-  const { target, known, called } = taken
-  const call = { source: facts.question.source, destination: target.service, request, agent: facts.agent }
-  const access = known && explainAccess(call, known.intentions)
-  const isGateway = called.some(({ kind }) => kind === 'terminating-gateway')
-  const side = {
-    service: target.service,
-    instances: called.length > 0 ? called : (valueOf(known?.selected) ?? []),
-    needsEnvoy: access?.hasPermissions
-      ? 'an intention with Permissions'
-      : isGateway
-        ? 'a gateway'
-        : undefined,
-    listener: isGateway ? 'default:' : 'public_listener:',
-    isByDefault: access?.isByDefault ?? false,
+  const judged = known.length > 0 ? [sharedBy([...known, ...strays])] : strays
+  const others = unknownCallers(facts.caller, facts.question, known.length === 0)
+  if (!others) return sharedBy(judged)
+  // Callers that are not known cannot turn a working call into a failure.
+  if (known.length > 0 && judged[0]?.verdict !== 'no')
+    return allOf([{ ...others, status: 'unchecked' }, ...judged])
+  const cases = (['envoy', 'native'] as const).map((program) =>
+    judgeChain(facts, receivers, { service: source, program, path: chainPath(destination) }),
+  )
+  return sharedBy([...judged, allOf([others, whichever(cases, others)])])
+}
+
+function judgeParty(facts: Facts, receivers: Receivers, party: Party): Judgement {
+  if (!receivers.countWay()) return tooMany
+  const { destination } = facts.question
+  const { instance, instances } = party
+  const path = chainPath(destination)
+  // Without entries, a program that follows the chain calls the same instances as one that does not.
+  const isPlain = party.programs[0] === 'native' && valueOf(facts.chains.get(path))?.default
+  const programs = isPlain ? party.programs.slice(0, 1) : party.programs
+  const { service } = instance
+  const question = about('elsewhere')('unknown', `it depends on what runs as ${some(instances.map(placeOf))}`)
+  const through = (offer: readonly Finding[], start: Omit<Start, 'service' | 'program'>): Judgement => {
+    const cases = programs.map((program) => judgeChain(facts, receivers, { ...start, service, program }))
+    const targets = Object.values(valueOf(facts.chains.get(start.path))?.targets ?? {})
+    const names = [service, destination, ...targets.map((target) => target.service)]
+    const listener = `${start.upstream?.destinationName ?? destination}:`
+    return atHost(facts, party, { service, names, listener }, allOf([...offer, whichever(cases, question)]))
   }
-  const decision = [...(access ? [access.finding] : []), ...explainSide(facts, side)]
+  if (instance.kind === '') return through([say('ok', `${service} speaks mutual TLS itself`)], { path })
+  const isGateway = instance.kind === 'ingress-gateway'
+  const ways = isGateway
+    ? linksTo(facts.caller, destination).map((link) =>
+        through(explainListeners(facts), {
+          path: chainPath(link.service),
+          headers: settingsOf(facts.caller, link)?.requestHeaders,
+        }),
+      )
+    : upstreamsOf(instance, destination).map((upstream) =>
+        through(explainUpstream(instance, upstream), { path: chainPathOf(upstream), upstream }),
+      )
+  if (ways.length > 0) return sharedBy(ways)
+  const reasons = allOf(isGateway ? explainListeners(facts) : [withoutUpstream(instances, destination)])
+  return atHost(facts, party, { service, names: [service], listener: `${destination}:` }, reasons)
+}
+
+function judgeChain(facts: Facts, receivers: Receivers, start: Start): Judgement {
+  const { destination, request } = facts.question
+  const { service, program, path, upstream, headers } = start
+  const direct = (): Judgement =>
+    receivers.judge(
+      { service, program, protocol: 'tcp' },
+      { targets: [plainTarget(destination)], request, description: undefined },
+    )
+  if (program === 'native') return direct()
+  const known = facts.chains.get(path) ?? { problem: 'the callers have too many different upstreams' }
+  // The chain might lead to another service.
+  if ('problem' in known)
+    return allOf([
+      route('unknown', `the discovery chain of ${destination}: ${known.problem}`),
+      doubted(direct()),
+    ])
+  const chain = known.value
+  const first = chain.nodes[chain.startNode]?.type
+  if (program === 'built-in' && first !== 'resolver') {
+    const remedy = 'run Envoy as the sidecar of the caller, or set the protocol of its upstream to tcp'
+    return allOf([route('failed', `the built-in proxy refuses calls with a service-${first}`, remedy)])
+  }
+  const caller = { service, program, protocol: chain.protocol }
+  const isGrpc = program === 'grpc'
+  const branches = receivers.once(['branches', path, isGrpc], () => branchesOf(chain, request, isGrpc))
+  const ways: Judgement[] = []
+  for (const branch of branches) {
+    if (!receivers.countWay()) return sharedBy([...ways, tooMany])
+    ways.push(
+      receivers.judge(caller, { ...branch, request: branch.request && withHeaders(branch.request, headers) }),
+    )
+  }
+  const doubts = receivers.once(['doubts', path], () => doubtsAbout(facts, chain))
+  const judged = allOf([
+    ...(upstream ? explainLimits(upstream, caller) : []),
+    ways.length > 0 ? sharedBy(ways) : direct(),
+  ])
+  return doubts.length > 0 ? doubted(allOf([...doubts, judged])) : judged
+}
+
+/** Why calls may take another route than the chain says. */
+function doubtsAbout({ targets, question: { request } }: Facts, chain: Chain): Finding[] {
+  const isUnreadable = (id: string): boolean => {
+    const selected = targets.get(id)?.selected
+    return selected !== undefined && 'problem' in selected && !selected.isDenied
+  }
+  const stuck = Object.values(chain.nodes).flatMap(({ resolver }) =>
+    resolver && !chain.default && [resolver.target, ...(resolver.failover?.targets ?? [])].every(isUnreadable)
+      ? (chain.targets[resolver.target] ?? [])
+      : [],
+  )
+  const header = request && unstatedHeader(routingHeaders(chain), request)
+  const held = `the instances of ${some(stuck.map(nameOf))} cannot be read, so running proxies keep their earlier route and instances`
   return [
-    ...(description ? [route('ok', description + answerTimeout(facts, called))] : []),
-    ...(at > 0 && called.length > 0 ? [route('warning', `calls fail over to ${nameOf(target)}`)] : []),
-    ...read.map(({ finding }, index) =>
-      at < 0 || index === at || finding.status === 'ok'
-        ? finding
-        : { ...finding, status: 'warning' as const },
-    ),
-    // If it is open whether this target takes the calls, another one may.
-    ...(called.length === 0 && at >= 0 && at < read.length - 1 ? softened(decision, 'unknown') : decision),
+    ...(stuck.length > 0
+      ? [route('unknown', held, 'correct the datacenter or the filter in the service-resolver')]
+      : []),
+    ...(header
+      ? [route('unknown', `a route looks at the header ${header}, which clients add`, 'give it with -header')]
+      : []),
   ]
-}
-
-/** The called Envoy has a timeout of its own, which surprises those who have raised the caller's. */
-function answerTimeout({ chain }: Facts, [instance]: readonly Instance[]): string {
-  if (instance?.kind !== 'connect-proxy' || !isHttpLike(valueOf(chain)?.protocol ?? '')) return ''
-  const ms = numberSetting(instance.proxy.config, 'local_request_timeout_ms')
-  const time = ms === 0 ? 'no limit' : formatDurationMs(ms ?? 15_000)
-  return `, ${time} at the called proxy (${ms === undefined ? 'no ' : ''}LocalRequestTimeoutMs)`
 }

@@ -38,7 +38,7 @@ export function openXds(agent: AgentBasics): FeatureOnAgent & Required<Pick<Agen
       ]),
     start(ports) {
       started.resolve(ports)
-      return () => proxies?.reports.stop()
+      return () => proxies?.stop()
     },
     stats() {
       const counts = proxies?.counts() ?? {}

@@ -86,7 +86,7 @@ export async function takeReport({ reports }: XdsContext, { request }: Call): Pr
   return jsonReply(true)
 }
 
-function streamJson({ status, state, trouble, isConnected }: ProxyRow): StreamJson {
+export function streamJson({ status, state, trouble, isConnected }: ProxyRow): StreamJson {
   const { node, rejection } = status
   return {
     ProxyID: node.id,

@@ -1,156 +1,42 @@
 import { expect, test } from 'vitest'
-import { roots } from '../../../../src/features/mesh/ca/records.ts'
-import { chain } from '../../../../src/features/mesh/chain/chain.ts'
-import type {
-  Fact,
-  Facts,
-  Instance,
-  Request,
-  TargetFacts,
-} from '../../../../src/features/mesh/explain/facts.ts'
-import { explain } from '../../../../src/features/mesh/explain/verdict.ts'
-import { intention } from '../../../../src/features/mesh/intentions/intention.ts'
-import type { StreamJson } from '../../../../src/features/mesh/xds/handlers.ts'
-import { serviceProxy } from '../../../../src/records/proxy.ts'
-
-const nowMs = Date.parse('2030-01-01T00:00:00Z')
-const hourMs = 3_600_000
-const known = <T>(value: T): Fact<T> => ({ value, isPartial: false })
-
-function sidecar(name: string, changes: Partial<Instance> = {}): Instance {
-  const proxy = serviceProxy.fromJson({
-    Upstreams: name === 'web' ? [{ DestinationName: 'db', LocalBindPort: 9_191 }] : [],
-  })
-  return {
-    node: 'here',
-    id: `${name}-proxy`,
-    kind: 'connect-proxy',
-    proxy,
-    checks: [],
-    weights: { passing: 1, warning: 1 },
-    isProtected: false,
-    isLocal: true,
-    ...changes,
-  }
-}
-
-const failing = (id: string, name = id, status = 'critical'): Partial<Instance> => ({
-  checks: [{ id, name, status, output: '' }],
-})
-
-function target(instances: readonly Instance[], source: object = { Action: 'allow' }): TargetFacts {
-  const list = [intention.fromJson({ SourceName: 'web', DestinationName: '*', Precedence: 6, ...source })]
-  return { selected: known(instances), intentions: known({ list, policy: 'deny' }) }
-}
-
-/** Has a resolver for `db` and for `next`, each named like its service. */
-function chainWith(start?: object, Protocol = start ? 'http' : 'tcp'): Facts['chain'] {
-  const each = (make: (name: string) => object) => ({ db: make('db'), next: make('next') })
-  const Nodes = { ...each((Target) => ({ Type: 'resolver', Resolver: { Target } })), ...(start && { start }) }
-  const Targets = each((ID) => ({ ID, Service: ID, Datacenter: 'dc1' }))
-  return known(
-    chain.fromJson({ ServiceName: 'db', Protocol, StartNode: start ? 'start' : 'db', Nodes, Targets }),
-  )
-}
-
-const leaf = (service: string, hours = 50, problem = '') => ({
-  service,
-  serialNumber: '1',
-  validAfterMs: 0,
-  validBeforeMs: nowMs + hours * hourMs,
-  problem,
-})
-const rootUntil = (NotAfter: string, CreateIndex = 7): Facts['roots'] =>
-  known(
-    roots.fromJson({ Roots: [{ Active: true, NotBefore: '2020-01-01T00:00:00Z', NotAfter, CreateIndex }] }),
-  )
-
-function stream(name: string, changes: Partial<StreamJson> = {}): StreamJson {
-  const client = { Client: 'envoy', Version: '1.40.2', Protocol: 'delta', ConnectedAt: '' } as const
-  return {
-    ProxyID: `${name}-proxy`,
-    Service: name,
-    ...client,
-    Configured: true,
-    Problem: '',
-    LastRejection: null,
-    ...changes,
-  }
-}
-
-const rejecting = (name: string, Message: string, Current = true): Partial<Facts> => ({
-  streams: known([
-    stream(name, { LastRejection: { Type: 'listener', Resources: [], Message, At: 'noon', Current } }),
-  ]),
-})
-const calling = (...instances: Instance[]): Partial<Facts> => ({
-  caller: { inMesh: known(instances), named: known([]) },
-})
-const called = (...instances: Instance[]): Partial<Facts> => ({
-  targets: new Map([['db', target(instances)]]),
-})
-const asking = (request: Partial<Request>): Partial<Facts> => ({
-  question: {
-    source: 'web',
-    destination: 'db',
-    request: { method: 'GET', path: '/', query: '', headers: {}, ...request },
-  },
-})
-
-function explained(changes: Partial<Facts>): string {
-  const { verdict, findings } = explain({
-    question: { source: 'web', destination: 'db' },
-    nowMs,
-    agent: known({ node: 'here', isServer: false, policySetting: undefined }),
-    caller: { inMesh: known([sidecar('web')]), named: known([]) },
-    chain: chainWith(),
-    targets: new Map([
-      ['db', target([sidecar('db')])],
-      ['next', target([sidecar('next', failing('disk'))])],
-    ]),
-    roots: rootUntil('2040-01-01T00:00:00Z'),
-    leaves: known([leaf('web'), leaf('db'), leaf('next')]),
-    streams: known([stream('web'), stream('db'), stream('next')]),
-    ...changes,
-  })
-  return [verdict, ...findings.map(({ status, message }) => `${status}: ${message}`)].join('\n')
-}
-
-const split = (toDb: number): Partial<Facts> => ({
-  chain: chainWith({
-    Type: 'splitter',
-    Splits: [
-      { Weight: toDb, NextNode: 'db' },
-      { Weight: 100 - toDb, NextNode: 'next' },
-    ],
-  }),
-})
-const routed = (HTTP: object, Destination: object = {}, NextNode = 'next'): Partial<Facts> => ({
-  chain: chainWith({
-    Type: 'router',
-    Routes: [{ Definition: { Match: { HTTP }, Destination }, NextNode }, { NextNode: 'db' }],
-  }),
-})
-const Permissions = [
-  { Action: 'deny', HTTP: { PathPrefix: '/admin' } },
-  { Action: 'allow', HTTP: { PathPrefix: '/' } },
-]
-const guarded = (changes: Partial<Instance> = {}): Partial<Facts> => ({
-  targets: new Map([['db', target([sidecar('db', changes)], { Permissions })]]),
-})
-const down = failing('1', 'Connect Sidecar Listening')
-const inUse = (listener: string): string =>
-  `Error adding/updating listener(s) ${listener}: cannot bind '127.0.0.1:9191': Address already in use`
+import { chainPath } from '../../../../src/features/mesh/chain/chain.ts'
+import type { Facts } from '../../../../src/features/mesh/explain/facts.ts'
+import {
+  asking,
+  builtIn,
+  called,
+  calling,
+  down,
+  explained,
+  failing,
+  guarded,
+  inUse,
+  known,
+  leaf,
+  rejecting,
+  rootUntil,
+  routed,
+  running,
+  sidecar,
+  split,
+  stream,
+  target,
+} from './facts.ts'
 
 test.each<[string, Partial<Facts>, string, string]>([
-  ['nothing is wrong', {}, 'yes', 'ok: Envoy 1.40.2 is connected as web-proxy'],
+  ['nothing is wrong', {}, 'yes', 'ok: Envoy 1.40.2 runs as web-proxy'],
   [
     'the proxy of the caller is down',
-    calling(sidecar('web', down)),
+    { ...calling(sidecar('web', down)), ...running(stream('db')) },
     'no',
     'failed: web-proxy on here is not listening',
   ],
-  ['one of two is down', calling(sidecar('web'), sidecar('web', down)), 'partly', 'is not listening'],
+  [
+    'one of two is down',
+    calling(sidecar('web'), sidecar('web', { ...down, id: 'second' })),
+    'partly',
+    'is not listening',
+  ],
   [
     'an unhealthy caller still calls',
     calling(sidecar('web', failing('disk'))),
@@ -159,16 +45,14 @@ test.each<[string, Partial<Facts>, string, string]>([
   ],
   [
     'one proxy lacks the upstream',
-    calling(sidecar('web'), sidecar('old')),
+    {
+      ...calling(sidecar('web'), sidecar('old', { service: 'web' })),
+      ...running(stream('web'), stream('old'), stream('db')),
+    },
     'partly',
     'no upstream db in old-proxy on here',
   ],
-  [
-    'a native caller',
-    { ...calling(sidecar('web', { kind: '' })), chain: undefined },
-    'yes',
-    'web speaks mutual TLS itself',
-  ],
+  ['a native caller', calling(sidecar('web', { kind: '' })), 'yes', 'web speaks mutual TLS itself'],
   [
     'maintenance',
     called(sidecar('db', failing('_node_maintenance'))),
@@ -204,7 +88,7 @@ test.each<[string, Partial<Facts>, string, string]>([
   ['a split without weight', split(100), 'yes', 'http, 100 % to db in dc1'],
   [
     'a split without Envoy',
-    { ...split(100), streams: known([]) },
+    { ...split(100), ...running(builtIn('web'), stream('db')) },
     'no',
     'the built-in proxy refuses calls with a service-splitter',
   ],
@@ -251,15 +135,15 @@ test.each<[string, Partial<Facts>, string, string]>([
   ],
   [
     'permissions without Envoy',
-    { ...guarded(), ...asking({}), streams: known([]) },
+    { ...guarded(), ...asking({}), ...running(stream('web'), builtIn('db')) },
     'no',
-    'refuses calls with an intention with Permissions',
+    'db-proxy on here is the built-in proxy',
   ],
   [
     'permissions for a native service',
     { ...guarded({ kind: '' }), ...asking({}) },
-    'no',
-    "'authorize' denies",
+    'unknown',
+    "asks 'authorize'",
   ],
   [
     'the default of the servers',
@@ -302,12 +186,12 @@ test.each<[string, Partial<Facts>, string, string]>([
     'another port is in use',
     rejecting('web', inUse('mydb:127.0.0.1:9191')),
     'unknown',
-    'rejected an update at noon',
+    'it rejected an update',
   ],
   ['an old rejection', rejecting('web', inUse('db:127.0.0.1:9191'), false), 'yes', 'has since been replaced'],
   [
     'Envoy without the instances of an upstream',
-    { streams: known([stream('web', { Missing: ['the token may not read the instances of "db"'] })]) },
+    running(stream('web', { Missing: ['the token may not read the instances of "db"'] }), stream('db')),
     'unknown',
     'may not read the instances',
   ],
@@ -319,7 +203,7 @@ test.each<[string, Partial<Facts>, string, string]>([
   ],
   [
     'an unknown chain might lead elsewhere',
-    { ...called(sidecar('db', down)), chain: { problem: 'denied' } },
+    { ...called(sidecar('db', down)), chains: new Map([[chainPath('db'), { problem: 'denied' }]]) },
     'unknown',
     'chain of db: denied',
   ],
@@ -347,7 +231,9 @@ test.each<Partial<Facts>>([
     ]),
   },
   { targets: new Map() },
-  { chain: unknown },
+  { chains: new Map([[chainPath('db'), unknown]]) },
+  { chains: new Map() },
+  { mesh: unknown },
   { roots: unknown },
 ])('a missing fact is neither fine nor a failure: %#', (changes) => {
   expect(explained(changes)).toMatch(/^unknown\n/)

@@ -1,6 +1,9 @@
 /** Joins streams, reports and registrations, and shows the result in conditions, metrics and `info`. */
 import type { ServiceData } from '../../../../records/service.ts'
 import type { AgentBasics, AgentPorts } from '../../../feature.ts'
+import { startReporter } from '../../explain/reporter.ts'
+import { ownDefaultPolicy } from '../../intentions/settings.ts'
+import { streamJson } from '../handlers.ts'
 import { proxyConditions } from './conditions.ts'
 import { proxyStates, type ProxyStateName, type ProxyStatus } from './proxy-status.ts'
 import { Reports } from './reports.ts'
@@ -11,11 +14,12 @@ export interface Proxies {
   readonly reports: Reports
   /** The number of proxies in each state that occurs. */
   counts(): Readonly<Record<string, string>>
+  stop(): void
 }
 
 export function openProxies(
-  { tools: { clock, metrics }, conditions }: AgentBasics,
-  { local, callers }: AgentPorts,
+  { config, tools: { clock, log, metrics }, conditions }: AgentBasics,
+  { local, pool, callers }: AgentPorts,
   streams: () => readonly ProxyStatus[],
 ): Proxies {
   const wallNowMs = Date.now
@@ -39,7 +43,22 @@ export function openProxies(
     const byState = Map.groupBy(roster.rows(), ({ state }) => state)
     return Object.fromEntries([...byState].map(([state, { length }]) => [state, String(length)]))
   }
-  return { roster, reports, counts }
+  const stopReporter = startReporter({
+    pool,
+    clock,
+    log,
+    ownPolicy: ownDefaultPolicy(config),
+    registered: () =>
+      [...local.services().values()]
+        .filter(({ kind, connect }) => kind || connect?.native)
+        .map((each) => ({ id: each.id, kind: each.kind, service: serviceBehind(each) ?? each.name })),
+    streams: () => roster.rows().map(streamJson),
+  })
+  const stop = (): void => {
+    stopReporter()
+    reports.stop()
+  }
+  return { roster, reports, counts, stop }
 }
 
 function serviceBehind(registered: ServiceData | undefined): string | undefined {

@@ -1,0 +1,92 @@
+/** Whether both ends have certificates that the other accepts. */
+import type { Roots } from '../ca/records.ts'
+import { meshDisabled } from '../settings.ts'
+import type { Target } from './branches.ts'
+import { about, valueOf, type Fact, type Facts, type Finding, type Instance } from './facts.ts'
+import { oneLine, placeOf, roughly } from './words.ts'
+
+const certificates = about('certificates')
+
+export function explainAuthority({ roots, nowMs }: Facts): Finding {
+  if ('problem' in roots) {
+    if (!roots.problem.includes(meshDisabled))
+      return certificates('unknown', `the authority: ${roots.problem}`)
+    return certificates(
+      'failed',
+      'the mesh is disabled',
+      'remove connect { enabled = false } from the configuration',
+    )
+  }
+  const root = roots.value.roots.find(({ active }) => active)
+  // The placeholder for tools that wait for a root comes from no entry of the log.
+  if (!root || root.createIndex <= 1)
+    return certificates(
+      'failed',
+      'there is no authority yet',
+      "it needs format level 4; 'proconsul info' on the leader names other reasons",
+    )
+  const leftMs = root.notAfterMs - nowMs
+  const remedy = "rotate it with 'proconsul connect ca set-config'"
+  if (leftMs <= 0) return certificates('failed', `the root expired ${roughly(-leftMs)} ago`, remedy)
+  const message = `the root is valid for ${roughly(leftMs)}`
+  const isSoon = leftMs < Math.min(90 * 86_400_000, (root.notAfterMs - root.notBeforeMs) / 3)
+  return isSoon ? certificates('warning', message, remedy) : certificates('ok', message)
+}
+
+/** Only for a service on this host. */
+export function explainLeaf({ leaves, nowMs }: Facts, service: string): Finding[] {
+  const name = `the leaf of ${service}`
+  if ('problem' in leaves) return [certificates('unknown', `${name}: ${leaves.problem}`)]
+  const [leaf] = leaves.value
+    .filter((each) => each.service === service)
+    .toSorted((a, b) => b.validBeforeMs - a.validBeforeMs)
+  if (!leaf && leaves.isPartial)
+    return [
+      certificates(
+        'unknown',
+        `the token sees no leaf of ${service}`,
+        `use a token with service:read on ${service}`,
+      ),
+    ]
+  if (!leaf) {
+    const remedy = `see that its proxy runs, with a token that has service:write on ${service}`
+    return [certificates('unknown', `this agent holds no leaf of ${service}`, remedy)]
+  }
+  const leftMs = leaf.validBeforeMs - nowMs
+  const renewal = leaf.problem && `, and its renewal fails: ${oneLine(leaf.problem)}`
+  if (leftMs <= 0) return [certificates('failed', `${name} expired ${roughly(-leftMs)} ago${renewal}`)]
+  return [certificates(renewal ? 'warning' : 'ok', `${name} is valid for ${roughly(leftMs)}${renewal}`)]
+}
+
+/** `theirs` are the roots of the target's datacenter, if that is another one. */
+export function explainTrust(
+  { roots }: Facts,
+  { datacenter }: Target,
+  theirs: Fact<Roots> | undefined,
+): Finding[] {
+  const own = valueOf(roots)
+  if (!own || !theirs) return []
+  if ('problem' in theirs)
+    return [certificates('unknown', `the authority of ${datacenter}: ${theirs.problem}`)]
+  const other = theirs.value
+  if (other.trustDomain.toLowerCase() !== own.trustDomain.toLowerCase()) {
+    const message = `${datacenter} has a mesh of its own: its trust domain is ${other.trustDomain || 'not set'}, and not ${own.trustDomain}`
+    return [
+      certificates('failed', message, 'give the servers of all datacenters the same primary_datacenter'),
+    ]
+  }
+  const knows = (one: Roots, { activeRootId }: Roots): boolean =>
+    one.roots.some(({ id }) => id === activeRootId)
+  if (knows(own, other) && knows(other, own)) return []
+  const remedy = "'proconsul info' on the leaders says why one does not follow the primary datacenter"
+  return [certificates('unknown', `${datacenter} and this datacenter have different roots`, remedy)]
+}
+
+/** Names match in any case in the catalog, but not in certificates. */
+export function explainIdentity(receiver: Instance, shown: string, { service }: Target): Finding[] {
+  if (shown === service) return []
+  const message = `${placeOf(receiver)} has the certificate of ${shown}, and the caller expects that of ${service}`
+  return [
+    certificates('failed', message, `write ${shown} in the upstream, and in all entries that lead there`),
+  ]
+}

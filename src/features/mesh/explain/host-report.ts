@@ -1,0 +1,65 @@
+/**
+ * What an agent tells the others about its proxies, as a tag in gossip: its own default of intentions, the most common state, and
+ * the instances with another one. An example is `d.ef.4kq9bf`. It has no names, and stays the same while alike proxies come and go.
+ */
+import { hash } from 'node:crypto'
+import type { DefaultPolicy } from '../intentions/intention.ts'
+import { unseen, type Running } from './running.ts'
+
+export interface HostReport {
+  readonly running: Running
+  /** Undefined if that agent takes the default of the servers. */
+  readonly ownPolicy: DefaultPolicy | undefined
+}
+
+/** All tags of an agent together may have 512 bytes. */
+export const exceptionsMax = 16
+
+const clients = { e: 'envoy', b: 'built-in', s: 'grpc-server', c: 'grpc-client', a: 'any' } as const
+const states = { f: 'following', l: 'lacking', b: 'behind', u: 'unseen' } as const
+const policies = { a: 'allow', d: 'deny' } as const
+
+const letterOf = (letters: object, value: unknown): string =>
+  Object.entries(letters).find(([, each]) => each === value)?.[0] ?? '-'
+const valueIn = <T>(letters: Readonly<Record<string, T>>, letter = ''): T | undefined => letters[letter]
+
+const codeOf = ({ client, state }: Running): string => letterOf(clients, client) + letterOf(states, state)
+const keyOf = (id: string): string => hash('sha256', id, 'base64url').slice(0, 4)
+
+/** By the IDs of the instances. Undefined without any. */
+export function encodeReport(
+  instances: ReadonlyMap<string, Running>,
+  ownPolicy: DefaultPolicy | undefined,
+): string | undefined {
+  const codes = new Map<string, string>()
+  for (const [id, running] of instances) {
+    const [key, code] = [keyOf(id), codeOf(running)]
+    codes.set(key, (codes.get(key) ?? code) === code ? code : codeOf(unseen))
+  }
+  const groups = [...Map.groupBy(codes, ([, code]) => code)]
+  const [[usual] = []] = groups.toSorted(
+    ([a, some], [b, others]) => others.length - some.length || (a < b ? -1 : 1),
+  )
+  if (usual === undefined) return undefined
+  const but = (common: string): string[] =>
+    [...codes].flatMap(([key, code]) => (code === common ? [] : key + code)).toSorted()
+  const report = (common: string, exceptions: readonly string[]): string =>
+    [letterOf(policies, ownPolicy), common, ...exceptions].join('.')
+  if (but(usual).length <= exceptionsMax) return report(usual, but(usual))
+  // Then it says less: first nothing about the programs, and at last nothing at all.
+  const vague = new Map([...instances].map(([id, { state }]) => [id, { state, client: 'any' as const }]))
+  const isVague = [...instances.values()].every(({ client }) => client === 'any')
+  return isVague ? report(codeOf(unseen), []) : encodeReport(vague, ownPolicy)
+}
+
+/** What it cannot read counts as unseen. */
+export function decodeReport(tag: string, id: string): HostReport {
+  const [policy, usual = '', ...exceptions] = tag.split('.')
+  const key = keyOf(id)
+  const code = exceptions.find((each) => each.startsWith(key))?.slice(key.length) ?? usual
+  const [client, state] = [valueIn(clients, code[0]), valueIn(states, code[1])]
+  return {
+    running: client && state ? { client, state } : unseen,
+    ownPolicy: valueIn(policies, policy?.charAt(0)),
+  }
+}

@@ -1,0 +1,55 @@
+/** How the findings about the steps of a call, and about its different ways, add up to a verdict. */
+import type { Finding, Status } from './facts.ts'
+
+export type Verdict = 'yes' | 'partly' | 'no' | 'unknown'
+
+export interface Judgement {
+  readonly verdict: Verdict
+  readonly findings: readonly Finding[]
+}
+
+const verdicts: Readonly<Record<Status, Verdict>> = {
+  ok: 'yes',
+  warning: 'yes',
+  unchecked: 'yes',
+  partly: 'partly',
+  failed: 'no',
+  unknown: 'unknown',
+}
+
+const isAny = (all: readonly Judgement[], ...wanted: readonly Verdict[]): boolean =>
+  all.some(({ verdict }) => wanted.includes(verdict))
+
+const findingsOf = (all: readonly Judgement[]): Finding[] => all.flatMap(({ findings }) => findings)
+
+const replacing = (findings: readonly Finding[], old: readonly Status[], status: Status): Finding[] =>
+  findings.map((finding) => (old.includes(finding.status) ? { ...finding, status } : finding))
+
+/** A call must pass all steps. */
+export function allOf(steps: readonly (Finding | Judgement)[]): Judgement {
+  const all = steps.map((step) =>
+    'verdict' in step ? step : { verdict: verdicts[step.status], findings: [step] },
+  )
+  const verdict = (['no', 'unknown', 'partly'] as const).find((each) => isAny(all, each)) ?? 'yes'
+  return { verdict, findings: findingsOf(all) }
+}
+
+/** Each way gets some of the calls. There must be one. */
+export function sharedBy(ways: readonly Judgement[]): Judgement {
+  if (ways.every(({ verdict }) => verdict === 'no')) return { verdict: 'no', findings: findingsOf(ways) }
+  const findings = replacing(findingsOf(ways), ['failed'], 'partly')
+  if (isAny(ways, 'yes', 'partly') && isAny(ways, 'no', 'partly')) return { verdict: 'partly', findings }
+  return { verdict: isAny(ways, 'unknown') ? 'unknown' : 'yes', findings }
+}
+
+/** What the judgement rests on may be untrue. A finding beside it must say why. */
+export function doubted({ findings }: Judgement): Judgement {
+  return { verdict: 'unknown', findings: replacing(findings, ['failed', 'partly'], 'unknown') }
+}
+
+/** One of the cases is true, and nobody knows which. If they agree, the findings of the first are enough. */
+export function whichever(cases: readonly Judgement[], question: Finding): Judgement {
+  const [first] = cases
+  if (first && cases.every(({ verdict }) => verdict === first.verdict)) return first
+  return doubted({ verdict: 'unknown', findings: [question, ...findingsOf(cases)] })
+}

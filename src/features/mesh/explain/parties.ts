@@ -1,0 +1,39 @@
+/** The two ends of a call. Instances that behave alike are judged once. */
+import { faultOf } from './health.ts'
+import { valueOf, type Facts, type Instance } from './facts.ts'
+import { programsOf, runningOf, streamsOf, unseen, type Program, type Running } from './running.ts'
+
+export interface Party {
+  readonly role: 'caller' | 'receiver'
+  /** It stands for all. */
+  readonly instance: Instance
+  readonly instances: readonly Instance[]
+  readonly running: Running
+  readonly programs: readonly Program[]
+}
+
+function runningAs({ streams }: Facts, instance: Instance): Running {
+  if (instance.isLocal) return runningOf(streamsOf(instance, valueOf(streams) ?? []))
+  return instance.report?.running ?? unseen
+}
+
+/** `settingsOf` returns what else matters about an instance. Those of this agent come first. */
+export function partiesOf(
+  facts: Facts,
+  role: Party['role'],
+  all: readonly Instance[],
+  settingsOf: (instance: Instance) => unknown,
+): Party[] {
+  const keyOf = (each: Instance): string =>
+    JSON.stringify([
+      each.isLocal && each.id,
+      [each.kind, each.service, each.report, faultOf(each)?.isDown ?? false],
+      settingsOf(each),
+    ])
+  const sorted = all.toSorted((a, b) => Number(b.isLocal) - Number(a.isLocal))
+  return [...Map.groupBy(sorted, keyOf).values()].map((instances) => {
+    const instance = instances[0] as Instance
+    const running = runningAs(facts, instance)
+    return { role, instance, instances, running, programs: programsOf(instance.kind, running, role) }
+  })
+}

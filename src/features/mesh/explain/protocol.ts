@@ -1,0 +1,113 @@
+/** Whether the receiver understands what the caller sends, and whether the caller's limits let it send at all. */
+import type { Upstream } from '../../../records/proxy.ts'
+import { isHttpLike } from '../chain/chain.ts'
+import { limitsOf, numberSetting, textSetting, usesHttp2, type Config } from '../envoy/settings.ts'
+import type { Guard } from './access.ts'
+import { about, valueOf, type Facts, type Finding, type Instance, type Request } from './facts.ts'
+import type { Program } from './running.ts'
+import { placeOf } from './words.ts'
+
+const protocol = about('protocol')
+const limits = about('limits')
+
+export interface End {
+  readonly program: Program
+  readonly protocol: string
+}
+
+export function blindnessOf(instance: Instance, receiver: End): Guard['blindness'] {
+  const place = placeOf(instance)
+  const remedy = 'give the intention an Action'
+  if (receiver.program === 'native') return { reason: `${place} asks 'authorize'`, remedy }
+  if (receiver.program === 'built-in')
+    return { reason: `${place} is the built-in proxy`, remedy: `run Envoy, or ${remedy}` }
+  if (receiver.program === 'grpc' || isHttpLike(receiver.protocol)) return undefined
+  const reason = `${place} has the protocol ${receiver.protocol}`
+  return { reason, remedy: 'remove the protocol from its registration, so that the defaults apply' }
+}
+
+export function explainProtocol(caller: End, receiver: End, instance: Instance): Finding[] {
+  const place = placeOf(instance)
+  const isSidecar = instance.kind === 'connect-proxy'
+  const { localServicePort, localServiceSocketPath, config } = instance.proxy
+  if (isSidecar && localServicePort === 0 && localServiceSocketPath === '') {
+    const isNamed = receiver.program === 'built-in' && textSetting(config, 'local_service_address') !== ''
+    if (!isNamed) return [protocol('failed', `${place} has no port of its service`, 'set local_service_port')]
+  }
+  if (caller.program === 'grpc') {
+    if (instance.kind === 'terminating-gateway')
+      return [
+        protocol(
+          'failed',
+          `gRPC without a proxy cannot call the terminating gateway ${place}`,
+          'give the caller a sidecar',
+        ),
+      ]
+    if (!isSidecar || usesHttp2(receiver.protocol)) return []
+    const message = `${place} has the protocol ${receiver.protocol}, which most libraries of gRPC refuse`
+    return [protocol('unknown', message, 'set Protocol = "grpc" in its service-defaults')]
+  }
+  if (caller.program !== 'envoy' || !isHttpLike(caller.protocol)) {
+    if (receiver.program !== 'grpc' || caller.program === 'native' || caller.protocol === 'grpc') return []
+    const message = `the caller's proxy does not ask for HTTP/2 in the handshake, which the gRPC server ${place} may require`
+    return [protocol('unknown', message, 'give the upstream the protocol grpc')]
+  }
+  const version = (name: string): string => (usesHttp2(name) ? 'HTTP/2' : 'HTTP/1.1')
+  if (receiver.program === 'grpc' && !usesHttp2(caller.protocol))
+    return [
+      protocol(
+        'failed',
+        `the caller sends HTTP/1.1 to the gRPC server ${place}`,
+        'set Protocol = "grpc" in its service-defaults',
+      ),
+    ]
+  const isTranslated = receiver.program === 'envoy' && isHttpLike(receiver.protocol)
+  if (instance.kind === '' || isTranslated || caller.protocol === receiver.protocol) return []
+  const message = `the caller sends ${version(caller.protocol)}, and ${place} has the protocol ${receiver.protocol}; assumed is that the service understands it`
+  return [protocol('unchecked', message)]
+}
+
+/** The built-in proxy takes 0 for no limit, and has none for requests. */
+export function explainLimits({ config }: Upstream, caller: End): Finding[] {
+  const { maxConnections, maxPendingRequests, maxConcurrentRequests } = limitsOf(config)
+  const isHttp = isHttpLike(caller.protocol)
+  const given = Object.entries({
+    // For HTTP, Envoy always opens one connection.
+    MaxConnections:
+      maxConnections === 0 && (isHttp || caller.program !== 'envoy') ? undefined : maxConnections,
+    MaxPendingRequests: caller.program === 'envoy' ? maxPendingRequests : undefined,
+    MaxConcurrentRequests: caller.program === 'envoy' && isHttp ? maxConcurrentRequests : undefined,
+  }).filter(([, limit]) => limit !== undefined)
+  const zero = given.filter(([, limit]) => limit === 0).map(([name]) => name)
+  if (zero.length > 0)
+    return [
+      limits(
+        'failed',
+        `the upstream has ${zero.join(' and ')} of 0, so Envoy lets no call pass`,
+        'raise or remove these Limits',
+      ),
+    ]
+  const listed = given.map(([name, limit]) => `${name} = ${limit}`).join(', ')
+  return listed ? [limits('unchecked', `assumed is that calls stay within ${listed}`)] : []
+}
+
+export function explainInboundLimit(service: string, config: Config): Finding[] {
+  const limit = numberSetting(config, 'max_inbound_connections')
+  return limit
+    ? [limits('unchecked', `assumed is that a proxy of ${service} has fewer than ${limit} callers`)]
+    : []
+}
+
+/** Envoy may refuse or change a request before intentions see it. */
+export function explainNormalization({ mesh }: Facts, request: Request | undefined): Finding[] {
+  const rules = valueOf(mesh)?.http?.incoming?.requestNormalization
+  if (!rules || !request) return []
+  const { headersWithUnderscoresAction: underscores, pathWithEscapedSlashesAction: slashes } = rules
+  const { path: requested, headers } = request
+  const setting =
+    (/REJECT|DROP/.test(underscores) &&
+      Object.keys(headers).some((name) => name.includes('_')) &&
+      underscores) ||
+    (/REJECT|REDIRECT/.test(slashes) && /%2f|%5c/i.test(requested) && slashes)
+  return setting ? [protocol('unknown', `the entry mesh has ${setting} for such a request`)] : []
+}

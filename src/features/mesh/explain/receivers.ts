@@ -1,0 +1,284 @@
+/** What happens to the calls that a caller sends to one resolver. */
+import { formatDurationMs } from '../../../base/duration.ts'
+import { failoverOrder } from '../../../base/rules/traffic.ts'
+import { foldCase } from '../../../state/topics.ts'
+import { isHttpLike } from '../chain/chain.ts'
+import { numberSetting, protocolOf, usesHttp2 } from '../envoy/settings.ts'
+import {
+  blindnessOf,
+  explainInboundLimit,
+  explainNormalization,
+  explainProtocol,
+  type End,
+} from './protocol.ts'
+import { explainAccess, fallbackAt, type Call, type Guard } from './access.ts'
+import { nameOf, type Branch, type Target } from './branches.ts'
+import { explainIdentity, explainTrust } from './certificates.ts'
+import { about, valueOf, type Facts, type Finding, type Instance, type TargetFacts } from './facts.ts'
+import { faultOf, type Shares } from './health.ts'
+import { atHost, whyDenyIsOpen } from './host.ts'
+import { behindGateway, bypassedSidecars, explainInstances, sharesIn } from './instances.ts'
+import { allOf, doubted, sharedBy, whichever, type Judgement } from './judgement.ts'
+import { partiesOf, type Party } from './parties.ts'
+import type { Program } from './running.ts'
+import { explainTls } from './tls.ts'
+import { placeOf, some } from './words.ts'
+
+const route = about('route')
+
+/** How many combinations of a caller, a branch and a receiver are judged. */
+export const waysMax = 4_096
+
+export interface Caller extends End {
+  /** Whose certificate it shows. */
+  readonly service: string
+}
+
+interface Candidate extends Shares {
+  readonly target: Target
+  readonly known: TargetFacts | undefined
+  readonly finding: Finding
+  readonly parties: readonly Party[]
+}
+
+interface Way {
+  readonly caller: Caller
+  readonly request: Branch['request']
+  readonly target: Target
+  readonly known: TargetFacts
+}
+
+interface Attempt {
+  readonly judged: Judgement
+  /** As far as the caller notices. If it does not connect, it tries another instance or target. */
+  readonly connects: 'yes' | 'maybe' | 'never'
+}
+
+/** Remembers what several ways share, and counts them. */
+export class Receivers {
+  readonly #facts: Facts
+  readonly #memory = new Map<string, unknown>()
+  #waysLeft = waysMax
+
+  constructor(facts: Facts) {
+    this.#facts = facts
+  }
+
+  /** False once there were too many. */
+  countWay(): boolean {
+    return this.#waysLeft-- > 0
+  }
+
+  once<T>(key: readonly unknown[], compute: () => T): T {
+    const text = JSON.stringify(key)
+    if (!this.#memory.has(text)) this.#memory.set(text, compute())
+    return this.#memory.get(text) as T
+  }
+
+  /** Calls go to the first target that has healthy instances, and its service decides about them. */
+  judge(caller: Caller, { targets, request, description }: Branch): Judgement {
+    const all = targets.map((target) => this.#candidate(target))
+    const isOpen = ({ finding }: Candidate): boolean => finding.status === 'unknown'
+    const usable = failoverOrder(all, (each) => each.healthy > 0 || isOpen(each)).filter(
+      (each) => each.called.length > 0 || isOpen(each),
+    )
+    const attempt = (each: Candidate): Attempt =>
+      each.known ? this.#attempt({ caller, request, target: each.target, known: each.known }, each) : unread
+    const [first = all[0], ...later] = usable
+    if (!first) return allOf([route('unknown', 'the chain has a resolver without a target')])
+    let [taken, result] = [first, attempt(first)]
+    const passedOver: Finding[] = []
+    while (result.connects === 'never' && later.length > 0) {
+      passedOver.push(...asWarnings(result.judged))
+      taken = later.shift() as Candidate
+      result = attempt(taken)
+    }
+    const { target, called } = taken
+    const [next] = result.connects === 'maybe' ? later : []
+    const moving = next
+      ? [route('unknown', `a caller that cannot connect goes on to ${nameOf(next.target)}`)]
+      : []
+    // If it is open whether this target takes the calls, another one may.
+    const isDoubtful = moving.length > 0 || (isOpen(taken) && all.length > 1)
+    return allOf([
+      ...(description ? [route('ok', description + answerTimeout(caller, called))] : []),
+      ...(taken !== all[0] && called.length > 0
+        ? [route('warning', `calls fail over to ${nameOf(target)}`)]
+        : []),
+      ...all.map(({ finding }, at) =>
+        usable.length === 0 || all[at] === taken || finding.status === 'ok'
+          ? finding
+          : { ...finding, status: 'warning' as const },
+      ),
+      ...passedOver,
+      ...moving,
+      isDoubtful ? doubted(result.judged) : result.judged,
+    ])
+  }
+
+  #candidate(target: Target): Candidate {
+    return this.once(['target', target.id], () => {
+      const known = this.#facts.targets.get(target.id)
+      const shares = sharesIn(target, known)
+      const parties = partiesOf(this.#facts, 'receiver', shares.called, settingsOf)
+      return { target, known, ...shares, finding: explainInstances(target, known), parties }
+    })
+  }
+
+  #attempt(way: Way, { parties }: Candidate): Attempt {
+    const { caller, target, known } = way
+    const trust = allOf(explainTrust(this.#facts, target, known.roots))
+    if (parties.length === 0)
+      return { judged: allOf([trust, ...this.#withoutReceiver(way)]), connects: 'yes' }
+    const all = parties.map((party): Attempt => {
+      const judged = allOf([trust, this.#atParty(way, party)])
+      return { judged, connects: connects(this.#facts, caller, party, judged) }
+    })
+    const reached = all.filter((each) => each.connects !== 'never')
+    const shared = sharedBy((reached.length > 0 ? reached : all).map((each) => each.judged))
+    const avoided = all.flatMap((each) =>
+      reached.length > 0 && each.connects === 'never' ? asWarnings(each.judged) : [],
+    )
+    const judged = allOf([shared, ...avoided])
+    const mayFail = reached.every((each) => each.connects === 'maybe') ? 'maybe' : 'yes'
+    const attempt = { judged, connects: reached.length === 0 ? 'never' : mayFail } as const
+    if (!('isPartial' in known.selected && known.selected.isPartial)) return attempt
+    const status = judged.verdict === 'no' ? 'unknown' : 'unchecked'
+    const others = about('instances')(status, `the token may not see every instance of ${nameOf(target)}`)
+    return { judged: allOf([others, judged.verdict === 'no' ? doubted(judged) : judged]), connects: 'yes' }
+  }
+
+  /** The instances are the cause, or unknown. The intention and the proxies on this host are still of interest. */
+  #withoutReceiver(way: Way): Judgement[] {
+    const { target, known } = way
+    const here = this.#facts.local.filter(({ service }) => foldCase(service) === foldCase(target.service))
+    const parties =
+      known.roots || 'value' in known.selected ? [] : partiesOf(this.#facts, 'receiver', here, settingsOf)
+    const open = { verdict: 'unknown', findings: [] } as const
+    if (parties.length > 0) return [sharedBy([open, ...parties.map((party) => this.#atParty(way, party))])]
+    const stated = valueOf(known.intentions)?.policy
+    const fallback = fallbackAt({ isLocal: true, node: '' }, stated, this.#facts.agent)
+    const access = allOf([this.#access(way, { program: 'envoy', blindness: undefined, fallback })])
+    return [explainInstances(target, known).status === 'failed' ? access : doubted(access)]
+  }
+
+  #atParty(way: Way, party: Party): Judgement {
+    if (!this.countWay()) return tooMany
+    const { target, known } = way
+    const { instance, instances } = party
+    // What is called without HTTP/2 is hardly a gRPC server.
+    const isPlain =
+      party.programs.includes('native') && way.caller.program !== 'grpc' && !usesHttp2(way.caller.protocol)
+    const programs = isPlain ? (['native'] as const) : party.programs
+    const link = valueOf(known.gateways?.links.get(instance.service))?.find(
+      ({ service }) => foldCase(service) === foldCase(target.service),
+    )
+    const isGateway = instance.kind === 'terminating-gateway'
+    const service = isGateway ? (link?.service ?? target.service) : instance.service
+    const question = about('elsewhere')(
+      'unknown',
+      `it depends on what runs as ${some(instances.map(placeOf))}`,
+    )
+    const cases = whichever(
+      programs.map((program) => this.#atProgram(way, party, program)),
+      question,
+    )
+    const outside = `assumed is that ${instance.service} has its files for TLS, and that ${service} accepts them`
+    const behind = isGateway
+      ? this.once(['behind', target.id], () => [
+          behindGateway(target, known),
+          ...bypassedSidecars(target, known),
+        ])
+      : explainInboundLimit(service, instance.proxy.config)
+    const rest = allOf([
+      ...behind,
+      ...(link?.caFile ? [about('tls')('unchecked', outside)] : []),
+      ...(isGateway && target.external
+        ? [route('unknown', `the gateway does not know the ExternalSNI of ${service}`)]
+        : []),
+      cases,
+    ])
+    // A native caller checks the certificate as it likes.
+    const identity = way.caller.program === 'native' ? [] : explainIdentity(instance, service, target)
+    return allOf([
+      ...identity,
+      atHost(this.#facts, party, { service, names: isGateway ? [service] : [], listener: '' }, rest),
+    ])
+  }
+
+  #atProgram(way: Way, party: Party, program: Program): Judgement {
+    const { caller, request, target, known } = way
+    const { instance } = party
+    const given = instance.kind === 'terminating-gateway' ? known.gateways?.protocol : undefined
+    if (given && 'problem' in given)
+      return allOf([about('protocol')('unknown', `the protocol of ${target.service}: ${given.problem}`)])
+    const receiver = { program, protocol: given?.value ?? protocolOf(instance.proxy.config) }
+    const fallback = fallbackAt(instance, valueOf(known.intentions)?.policy, this.#facts.agent)
+    const access = this.#access(way, { program, blindness: blindnessOf(instance, receiver), fallback })
+    const doubt = access.status === 'failed' && whyDenyIsOpen(this.#facts, party, target.service)
+    const normalization =
+      program === 'envoy' && isHttpLike(receiver.protocol) ? explainNormalization(this.#facts, request) : []
+    const decided = allOf([
+      doubt ? { ...access, status: 'unknown', message: `${access.message}, but ${doubt}` } : access,
+    ])
+    return allOf([
+      ...explainProtocol(caller, receiver, instance),
+      ...explainTls(this.#facts, caller.program, program),
+      ...normalization,
+      normalization.length > 0 ? doubted(decided) : decided,
+    ])
+  }
+
+  /** Permissions may have many patterns. */
+  #access({ caller, request, target, known }: Way, guard: Guard): Finding {
+    const call: Call = { source: caller.service, destination: target.service, request }
+    const key = ['access', call, target.datacenter, guard]
+    return this.once(key, () => explainAccess(call, guard, known.intentions))
+  }
+}
+
+/**
+ * Envoy chooses by health alone. The built-in proxy passes over a receiver whose handshake fails, and gRPC also one that closes
+ * the connection afterwards, as the built-in proxy does for a deny.
+ */
+function connects({ mesh }: Facts, { program }: End, party: Party, judged: Judgement): Attempt['connects'] {
+  if (program === 'envoy' || program === 'native' || judged.verdict !== 'no') return 'yes'
+  const { instance, programs, running } = party
+  const fails = (...wanted: readonly Finding['topic'][]): boolean =>
+    judged.findings.some(({ topic, status }) => status === 'failed' && wanted.includes(topic))
+  const isDown = faultOf(instance)?.isDown && running.state !== 'following'
+  if (isDown || fails('certificates', 'tls')) return 'never'
+  if (program === 'grpc' && (instance.kind === 'terminating-gateway' || running.client === 'built-in'))
+    return 'never'
+  // With TLS 1.2, Envoy denies in the handshake.
+  const mayClose = program === 'grpc' ? programs.includes('built-in') : valueOf(mesh)?.tls !== undefined
+  return mayClose || fails('envoy', 'protocol') ? 'maybe' : 'yes'
+}
+
+const asWarnings = ({ findings }: Judgement): Finding[] =>
+  findings.flatMap((each) =>
+    each.status === 'failed' ? { ...each, status: 'warning', message: `passed over: ${each.message}` } : [],
+  )
+
+const unread: Attempt = { judged: allOf([]), connects: 'yes' }
+
+export const tooMany: Judgement = allOf([
+  route(
+    'unknown',
+    `only ${waysMax} ways of the calls were judged`,
+    'give -path, so that only one route counts',
+  ),
+])
+
+function settingsOf({ proxy: { config, localServicePort, localServiceSocketPath } }: Instance): unknown {
+  const hasService = localServicePort > 0 || localServiceSocketPath !== ''
+  return [protocolOf(config), hasService, numberSetting(config, 'max_inbound_connections')]
+}
+
+/** The called Envoy has a timeout of its own, which surprises those who have raised the caller's. */
+function answerTimeout({ protocol }: End, [instance]: readonly Instance[]): string {
+  if (instance?.kind !== 'connect-proxy' || !isHttpLike(protocol)) return ''
+  const ms = numberSetting(instance.proxy.config, 'local_request_timeout_ms')
+  const time = ms === 0 ? 'no limit' : formatDurationMs(ms ?? 15_000)
+  return `, ${time} at the called proxy (${ms === undefined ? 'no ' : ''}LocalRequestTimeoutMs)`
+}

@@ -1,0 +1,58 @@
+/** Keeps the tag with this agent's report up to date. */
+import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Stop } from '../../../base/stop.ts'
+import type { GossipPool } from '../../../gossip/index.ts'
+import type { DefaultPolicy } from '../intentions/intention.ts'
+import { encodeReport } from './host-report.ts'
+import { reportTag } from './feature.ts'
+import { isGrpc, runningOf, streamsOf, type Registered, type Running, type Stream } from './running.ts'
+
+export interface ReporterParts {
+  readonly pool: Pick<GossipPool, 'self' | 'setTags'>
+  readonly clock: Pick<Clock, 'after'>
+  readonly log: Pick<Logger, 'warn'>
+  readonly ownPolicy: DefaultPolicy | undefined
+  /** The proxies and native instances of this agent. */
+  registered(this: void): readonly Registered[]
+  streams(this: void): readonly Stream[]
+}
+
+/** Each change goes to every agent, so one is followed by a longer pause. */
+export const reportEveryMs = { check: 1_000, change: 5_000 } as const
+
+/** An agent may have thousands of both. */
+function runningByInstance({ registered, streams }: ReporterParts): ReadonlyMap<string, Running> {
+  const instances = registered()
+  const byName = Map.groupBy(instances.length > 0 ? streams() : [], (each) =>
+    isGrpc(each) ? each.Service : each.ProxyID,
+  )
+  const own = (each: Registered): Stream[] =>
+    streamsOf(each, byName.get(each.kind ? each.id : each.service) ?? [])
+  return new Map(instances.map((each) => [each.id, runningOf(own(each))]))
+}
+
+export function startReporter(parts: ReporterParts): Stop {
+  const { pool, clock, log, ownPolicy } = parts
+  let refused: string | undefined
+  const publish = (): boolean => {
+    const report = encodeReport(runningByInstance(parts), ownPolicy)
+    const { [reportTag]: published, ...others } = pool.self().tags
+    if (report === published || (report !== undefined && report === refused)) return false
+    try {
+      pool.setTags(report === undefined ? others : { ...others, [reportTag]: report })
+      refused = undefined
+    } catch (error) {
+      // No report is better than an old one.
+      refused = report
+      pool.setTags(others)
+      log.warn('cannot tell other agents about the proxies of this one', { error })
+    }
+    return true
+  }
+  const run = (): void => {
+    cancel = clock.after(publish() ? reportEveryMs.change : reportEveryMs.check, run)
+  }
+  let cancel = clock.after(reportEveryMs.check, run)
+  return () => cancel()
+}

@@ -1,0 +1,78 @@
+/** Reads instances from the answers of an agent. */
+import { realStatus } from '../../../base/rules/protected-status.ts'
+import { proxyKind, serviceProxy } from '../../../records/proxy.ts'
+import { healthOf } from '../watch/endpoints.ts'
+import type { Instance } from './facts.ts'
+import { decodeReport } from './host-report.ts'
+
+export interface ServiceJson {
+  readonly ID: string
+  readonly Service: string
+  readonly Kind?: string
+  readonly Port: number
+  readonly Proxy?: unknown
+  readonly Connect?: { readonly Native?: boolean }
+  readonly Weights?: { readonly Passing: number; readonly Warning: number } | null
+}
+
+/** `GET /v1/agent/services`. */
+export type LocalJson = Readonly<Record<string, ServiceJson & { readonly Datacenter: string }>>
+
+interface RowJson {
+  readonly Node: { readonly Node: string; readonly Datacenter: string }
+  readonly Service: ServiceJson
+  readonly Checks: readonly Readonly<Record<'CheckID' | 'Name' | 'Status' | 'Output', string>>[] | null
+  readonly Protected?: boolean
+}
+
+export interface Place {
+  /** Of the agent that was asked. Without it, an instance counts as local only if no other has its ID. */
+  readonly node: string | undefined
+  readonly local: LocalJson
+  /** Returns the tag with the report of a node that is alive in this datacenter. */
+  readonly reportOf: ((node: string) => string | undefined) | undefined
+}
+
+function instanceOf(row: Omit<RowJson, 'Node'>, node: string, isLocal: boolean): Instance {
+  const { Service, Checks } = row
+  const { weights, isProtected } = healthOf(row)
+  const checks = (Checks ?? []).map(({ CheckID, Name, Status, Output }) => ({
+    id: CheckID,
+    name: Name,
+    status: realStatus({ Status, Output }, isProtected),
+    output: Output,
+  }))
+  const [kind, proxy] = [Service.Kind ?? '', serviceProxy.fromJson(Service.Proxy)]
+  const service = kind === proxyKind ? proxy.destinationServiceName : Service.Service
+  return {
+    node,
+    id: Service.ID,
+    kind,
+    service,
+    port: Service.Port,
+    proxy,
+    checks,
+    weights,
+    isProtected,
+    isLocal,
+  }
+}
+
+export function instancesOf(json: unknown, { node, local, reportOf }: Place): Instance[] {
+  const rows = (json as readonly RowJson[] | null) ?? []
+  const byId = Map.groupBy(rows, ({ Service }) => Service.ID)
+  return rows.map((row) => {
+    const { Node, Service } = row
+    const isThisNode = node === undefined ? byId.get(Service.ID)?.length === 1 : Node.Node === node
+    const isLocal = isThisNode && local[Service.ID]?.Datacenter === Node.Datacenter
+    const tag = isThisNode && node !== undefined ? undefined : reportOf?.(Node.Node)
+    return { ...instanceOf(row, Node.Node, isLocal), report: tag ? decodeReport(tag, Service.ID) : undefined }
+  })
+}
+
+/** Without their checks. */
+export function localInstancesOf({ node = 'this host', local }: Place): Instance[] {
+  return Object.values(local)
+    .filter(({ Kind, Connect }) => Kind || Connect?.Native)
+    .map((Service) => instanceOf({ Service, Checks: [] }, node, true))
+}

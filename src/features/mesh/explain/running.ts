@@ -1,0 +1,80 @@
+/** What runs as an instance, and whether it follows its agent. */
+import type { StreamJson } from '../xds/handlers.ts'
+
+/** A row of `/v1/agent/connect/xds?all`. Agents of 0.4.0 lack some fields. */
+export type Stream = Omit<StreamJson, Newer> & Partial<Pick<StreamJson, Newer>>
+type Newer = 'State' | 'Reason' | 'Since' | 'Connected' | 'Closed' | 'HeldBack'
+
+/** `native`: a program that speaks mutual TLS with the help of the HTTP API. */
+export type Program = 'envoy' | 'built-in' | 'grpc' | 'native'
+
+export interface Running {
+  /** `lacking`: it follows, but an upstream or a linked service is left out or held back. `unseen`: its agent knows nothing of it. */
+  readonly state: 'following' | 'lacking' | 'behind' | 'unseen'
+  /** `grpc-client` is no server, and `any` is unknown or mixed. */
+  readonly client: 'envoy' | 'built-in' | 'grpc-server' | 'grpc-client' | 'any'
+}
+
+export interface Registered {
+  readonly id: string
+  /** Empty for a native instance. */
+  readonly kind: string
+  readonly service: string
+}
+
+export const unseen: Running = { state: 'unseen', client: 'any' }
+
+export const isGrpc = ({ Client }: Stream): boolean => /^grpc/i.test(Client)
+
+export function clientOf(stream: Stream): Running['client'] {
+  if (isGrpc(stream)) return stream.Serves ? 'grpc-server' : 'grpc-client'
+  return stream.Protocol === 'http' ? 'built-in' : 'envoy'
+}
+
+/** Agents of 0.4.0 do not say it. */
+export function stateOf({ State, Configured, Problem, LastRejection }: Stream): StreamJson['State'] {
+  const derived = Problem || LastRejection?.Current ? 'outdated' : 'following'
+  return State ?? (Configured ? derived : 'waiting')
+}
+
+export function streamsOf({ id, kind, service }: Registered, all: readonly Stream[]): Stream[] {
+  return all.filter((each) =>
+    kind === '' ? each.Service === service && isGrpc(each) : each.ProxyID === id && !isGrpc(each),
+  )
+}
+
+/** Whoever explains a call cannot read these instances either, and judges what follows from that. */
+export const isUnreachableTarget = (missing: string): boolean =>
+  missing.startsWith('cannot read the instances of') && !/Permission denied|ACL not found/.test(missing)
+
+/** The services for which it keeps an older route, if that is all that it lacks. */
+export function onlyHeldBack(stream: Stream): readonly string[] | undefined {
+  const { HeldBack = [], Reason = '', Problem, LastRejection } = stream
+  const isCause = HeldBack.some((each) => Reason.includes(each.Reason))
+  const isOnly = stateOf(stream) === 'outdated' && isCause && !Problem && !LastRejection?.Current
+  return isOnly ? HeldBack.map(({ Service }) => Service) : undefined
+}
+
+export function runningOf(streams: readonly Stream[]): Running {
+  const clients = new Set(streams.map(clientOf))
+  if (clients.has('grpc-server')) clients.delete('grpc-client')
+  const [first, second] = clients
+  if (!first) return unseen
+  const client = second ? 'any' : first
+  if (streams.some((each) => stateOf(each) !== 'following' && !onlyHeldBack(each)))
+    return { state: 'behind', client }
+  const isComplete = streams.every(
+    (each) => stateOf(each) === 'following' && (each.Missing ?? []).every(isUnreachableTarget),
+  )
+  return { state: isComplete ? 'following' : 'lacking', client }
+}
+
+/** All that may run there. The one that can do most comes first. */
+export function programsOf(kind: string, { client }: Running, role: 'caller' | 'receiver'): Program[] {
+  if (kind === '') {
+    if (client === 'grpc-server' || (client === 'grpc-client' && role === 'caller')) return ['grpc']
+    return role === 'caller' ? ['native', 'grpc'] : ['grpc', 'native']
+  }
+  if (kind !== 'connect-proxy') return ['envoy']
+  return client === 'envoy' || client === 'built-in' ? [client] : ['envoy', 'built-in']
+}
