@@ -1,5 +1,6 @@
 /** Which intention decides about a call, or which default. */
 import { decideRequest, decidingIntention } from '../intentions/decision.ts'
+import { isHiddenByGrpc } from '../intentions/hidden-headers.ts'
 import { wildcard, type DefaultPolicy, type Intention } from '../intentions/intention.ts'
 import { unstatedHeader } from './branches.ts'
 import {
@@ -84,7 +85,7 @@ function byPermissions(call: Call, { program, blindness, fallback }: Guard, inte
       'give a plain path',
     )
   const headers = matches.flatMap(({ header }) => header.map((each) => each.name))
-  const hidden = program === 'grpc' && headers.find((header) => /^grpc-|^:scheme$|-bin$/i.test(header))
+  const hidden = program === 'grpc' && headers.find(isHiddenByGrpc)
   if (hidden)
     return say('unknown', `${name} looks at the header ${hidden}, which a gRPC server hides from it`)
   const unstated = unstatedHeader(headers, request)
