@@ -1,6 +1,6 @@
 /** Real Envoy rejects something. Writes refuse such patterns now, so they come from a snapshot of release 0.4.0. */
 import { copyFileSync } from 'node:fs'
-import { createServer } from 'node:net'
+import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFailed, test } from 'vitest'
 import type { StreamJson } from '../../../src/features/mesh/xds/handlers.ts'
@@ -56,11 +56,13 @@ describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
         { Port: 2525, Protocol: 'tcp', Services: [{ Name: 'mail' }], ...more },
       ],
     })
+  /** A port that Envoy is closing may accept a connection and never answer. */
   const greets = (text: string): Promise<boolean> =>
-    eventually(
-      `mail answers ${text}`,
-      async () => (await greetingOf({ host: mesh.host, port: 2525 })) === text,
-    )
+    eventually(`mail answers ${text}`, async () => {
+      const socket = connect({ host: mesh.host, port: 2525, timeout: 1_000 })
+      const greeting = await greetingOf(socket.on('timeout', () => socket.destroy()))
+      return greeting === text
+    })
   const allowAll = async (): Promise<void> => {
     for (const name of [...outside, 'shop', 'mail']) await mesh.intend(name, { door: 'allow' })
     for (const name of ['c', 'd']) await mesh.remove('service-router', name)
