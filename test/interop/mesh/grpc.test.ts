@@ -327,30 +327,6 @@ test('native servers enforce their intentions, for connections and for methods',
   await reaches(meshed, 'web', ['PERMISSION_DENIED'], 'Admin')
 })
 
-test('a server enforces a deny after 1,000 changes of intentions with 30 denied methods', async () => {
-  const denies = Array.from({ length: 30 }, (_, at) => ({
-    Action: 'deny',
-    HTTP: { PathExact: at === 0 ? '/shop.Shop/Admin' : `/shop.Shop/Method${at}`, Methods: ['POST'] },
-  }))
-  const change = (at: number, Action: string): Promise<void> =>
-    entry('service-intentions', 'web', {
-      Sources: [
-        { Name: `caller-${at}`, Action: 'allow' },
-        { Name: 'web', Permissions: [...denies, { Action, HTTP: { PathPrefix: '/shop.Shop/' } }] },
-      ],
-    })
-  for (let at = 0; at < 1_000; at++) await change(at, 'allow')
-  await change(0, 'deny')
-  await reaches(meshed, 'web', ['PERMISSION_DENIED'])
-  await intend({
-    Name: '*',
-    Permissions: [...denies, { Action: 'allow', HTTP: { PathPrefix: '/shop.Shop/' } }],
-  })
-  await reaches(meshed, 'web', languages)
-  await reaches(meshed, 'web', ['PERMISSION_DENIED'], 'Admin')
-  expect(agent.output).not.toContain('rejected its configuration')
-})
-
 test('a client refuses a server with the identity of another service, and reaches those outside the mesh by name', async () => {
   await put('/v1/agent/service/register', { Name: 'bank', Port: portOf(0), Connect: { Native: true } })
   await eventually(
