@@ -1,5 +1,5 @@
 /** The releases of Envoy that we have run, newest first. Nomad takes the first as the tag of its image. */
-export const envoyVersions: readonly string[] = ['1.40.2', '1.36.4', '1.36.2']
+export const envoyVersions: readonly string[] = ['1.40.2', '1.36.4']
 
 /** Compares minor releases. False for a text that is no version. */
 export function isOlderThanTested(version: string): boolean {
