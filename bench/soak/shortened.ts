@@ -19,7 +19,7 @@ export const shortenedConstants: readonly Constant[] = [
   ['raft/driver/core-start.ts', 'everyBytesMin', 1_024 * KiB],
   ['api/registry-api.ts', 'answerBytesMax', 512 * KiB],
   ['state/history.ts', 'countMax', 128],
-  ['features/history/timelines.ts', 'removedBytesMax', 32 * KiB],
+  ['features/history/removed.ts', 'removedBytesMax', 32 * KiB],
   ['dns/answer-cache.ts', 'answersMax', 64],
   ['dns/directory/remote-directory.ts', 'subjectsMax', 64],
   ['agent/client/sharing/recent-bodies.ts', 'totalBytesMax', 256 * KiB],

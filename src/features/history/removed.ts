@@ -1,6 +1,8 @@
 import { keyOf, timelineBytes, type Observation } from './continuation.ts'
 import type { Timeline } from './records.ts'
 
+const removedBytesMax = 1_048_576
+
 /** The timelines of what has left the catalog. When they exceed their limit, the oldest go. */
 export class Removed {
   bytes = 0
@@ -8,7 +10,7 @@ export class Removed {
   readonly #byKey = new Map<string, Timeline>()
   readonly #bytesMax: number
 
-  constructor(bytesMax = 1_048_576) {
+  constructor(bytesMax = removedBytesMax) {
     this.#bytesMax = bytesMax
   }
 

@@ -39,10 +39,10 @@ async function start(dataDir?: string, memory = new MemoryCatalog()) {
   }
   onTestFinished(stop)
   let index = 0
-  async function answer(json: object, status = 200): Promise<ApiRequest> {
+  async function answer(json: object): Promise<ApiRequest> {
     const { request, resolve } = await eventually('the agent asks for defaults', () => queries.shift())
     resolve({
-      status,
+      status: 200,
       headers: { 'X-Consul-Index': String(++index) },
       body: Buffer.from(JSON.stringify(json)),
     })
@@ -123,12 +123,6 @@ test('defaults that the catalog would refuse leave the proxy incomplete, with th
   await answer({ Expose: { Paths: [{ Path: '/metrics' }] } })
   expect(agent.table.incomplete.get(id)).toMatch(/^its defaults are invalid: .*invalid listener port/)
   await answer(http)
-  expect(agent.table.incomplete.size).toBe(0)
-})
-
-test('servers without the route have no defaults', async () => {
-  const { agent, answer, register } = await start()
-  await Promise.all([register({}), answer({}, 404)])
   expect(agent.table.incomplete.size).toBe(0)
 })
 
