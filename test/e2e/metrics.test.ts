@@ -37,7 +37,12 @@ async function told(): Promise<ReadonlyMap<string, number>> {
 
 const cacheGauges = ['age', 'bytes', 'entries_count', 'evicted', 'queries_blocking']
 /** An agent reports them from the first request for a leaf on, or from the first stream of xDS. */
-const proxyGauges = ['mesh.leaf.expiry', 'leaf-certs.entries_count', 'xds.server.streams']
+const proxyGauges = [
+  'mesh.leaf.expiry',
+  'leaf-certs.entries_count',
+  'xds.server.streams',
+  ...Object.keys(metricTable).filter((name) => name.startsWith('mesh.proxies.')),
+]
 const clientGauges = ['client.rpc.kept_bytes', ...cacheGauges.map((name) => `cache.${name}`)]
 
 test('a server reports every documented metric when it becomes the leader', async () => {

@@ -77,19 +77,20 @@ export class TaskLoop {
     for (let failures = 0; !leading.cancelled;) {
       rest = new Cancellation()
       const unwatch = state.watch([formatLevelTopic, ...topics], wake)
+      let dueMs: number | void
       try {
-        const dueMs = state.formatLevel < level ? undefined : await task.run(leading)
+        dueMs = state.formatLevel < level ? undefined : await task.run(leading)
         failures = 0
         if (!leading.cancelled) this.#report(task, undefined)
-        await Promise.all([
-          pauseMs > 0 && pause(clock, pauseMs, leading),
-          pause(clock, dueMs ?? Infinity, rest),
-        ])
       } catch (error) {
+        dueMs = retryDelayMs(++failures)
         if (!leading.cancelled && !leaderMoved(error))
           this.#report(task, error instanceof Error ? error.message : String(error))
-        await pause(clock, retryDelayMs(++failures), leading)
       }
+      await Promise.all([
+        pauseMs > 0 && pause(clock, pauseMs, leading),
+        pause(clock, dueMs ?? Infinity, rest),
+      ])
       unwatch()
     }
   }
