@@ -39,10 +39,10 @@ async function start(dataDir?: string, memory = new MemoryCatalog()) {
   }
   onTestFinished(stop)
   let index = 0
-  async function answer(json: object): Promise<ApiRequest> {
+  async function answer(json: object, status = 200): Promise<ApiRequest> {
     const { request, resolve } = await eventually('the agent asks for defaults', () => queries.shift())
     resolve({
-      status: 200,
+      status,
       headers: { 'X-Consul-Index': String(++index) },
       body: Buffer.from(JSON.stringify(json)),
     })
