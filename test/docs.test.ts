@@ -60,7 +60,9 @@ function anchorsOf(page: string): string[] {
 test('the index of the manual has every English page', () => {
   const folder = join(import.meta.dirname, '../docs')
   const index = readFileSync(join(folder, 'README.md'), 'utf8')
-  const unlisted = globSync(['*.md', 'mesh/*.md'], { cwd: folder }).filter((page) => !index.includes(`](${page})`))
+  const unlisted = globSync(['*.md', 'mesh/*.md'], { cwd: folder }).filter(
+    (page) => !index.includes(`](${page})`),
+  )
   expect(unlisted).toEqual(['README.md'])
 })
 

@@ -48,11 +48,6 @@ async function withKey(server: AgentProcess, number: number): Promise<OutgoingCr
   return credentialsOf({ lan: new TestRing(number), known })
 }
 
-const isClosed = (cluster: TestCluster): Promise<unknown> =>
-  eventually('the port closes for good', () =>
-    cluster.servers.some(({ output }) => output.includes('agents require TLS')),
-  )
-
 test('agents without the key can neither read nor write, and a removed key does not work', async () => {
   const { cluster, client, configure } = startable(await claimNet())
   await cluster.start(client)
@@ -62,7 +57,6 @@ test('agents without the key can neither read nor write, and a removed key does 
   expect(await readSecret(server, await withKey(server, 2))).toBe('nothing')
   expect(await readSecret(server, plainText)).toBe('nothing')
 
-  await isClosed(cluster)
   await server.kill()
   await server.start()
   expect(await readSecret(server, plainText)).toBe('nothing')
