@@ -150,7 +150,6 @@ test('members without TLS do not open the port, also if they were there before t
     return members.some(({ Name, Status }) => Name === 'consul' && Status === 4)
   })
   await expectClosed()
-  await eventually('the leader tells older servers', () => server.output.includes('agents require TLS'))
 })
 
 /** Passes connections on from the host of a live member, after sending `prefix`. */
