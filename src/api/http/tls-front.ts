@@ -111,6 +111,7 @@ export class TlsFront {
       const start = (): void => {
         clearTimeout(late)
         if (!this.#tls?.emit('connection', socket)) socket.destroy()
+        else if (this.#parts.source.current?.verifyIncoming) readNextTurn(socket)
       }
       this.#handshakes.add({ socket, isServer: false, start })
     })
@@ -126,6 +127,20 @@ export class TlsFront {
     // Node.js does not close it after a timeout.
     socket.destroy()
   }
+}
+
+interface SocketInternals {
+  readonly _handle?: { readStart(): void; readStop(): void } | null
+}
+
+/**
+ * A handshake that starts from the queue completes its first write a turn later, and Node.js drops an alert that arises before
+ * then. A fast client without a certificate would only see its connection close.
+ */
+function readNextTurn(socket: Socket): void {
+  const { _handle: handle } = socket as SocketInternals
+  process.nextTick(() => socket.destroyed || handle?.readStop())
+  setImmediate(() => socket.destroyed || handle?.readStart())
 }
 
 function optionsFor(settings: TlsSettings): TlsOptions {

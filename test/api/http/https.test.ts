@@ -1,9 +1,11 @@
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { connect as connectPlain, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls'
+import { promisify } from 'node:util'
 import { afterAll, afterEach, expect, test, vi } from 'vitest'
 import { startListener, type Listener } from '../../../src/api/index.ts'
 import { ApiClient } from '../../../src/api/client/client.ts'
@@ -129,6 +131,16 @@ test('with verifyIncoming, only clients with a valid certificate of the authorit
     await eventually('the reason is logged', () => served.refusals.length > 0)
     expect(served.refusals.splice(0)).toEqual([expect.stringMatching(reason)])
   }
+})
+
+test('a client without a certificate gets the alert, also if it is faster than the agent', async () => {
+  const { listener } = await serve(new ChangingSource(settingsWith(own, { verifyIncoming: true })))
+  const busy = setInterval(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50), 1)
+  endings.push(() => clearInterval(busy))
+  const options = JSON.stringify({ ...listener.address, ca: authority.pem, servername: 'localhost' })
+  const client = `require('tls').connect(${options}).on('error', ({ code }) => console.log(code)).resume()`
+  const { stdout } = await promisify(execFile)(process.execPath, ['-e', client])
+  expect(stdout).toMatch(/ALERT_CERTIFICATE_REQUIRED/)
 })
 
 test('older versions of TLS and plain text get nothing', async () => {
