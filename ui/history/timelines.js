@@ -102,8 +102,10 @@ export function since(timeline) {
   const { Since, StateSince = Since, SinceIsExact } = timeline
   const state = stateOf(timeline)
   const began = new Date(StateSince)
-  const length = lengthOf(clusterNow() - began.getTime())
+  const ms = clusterNow() - began.getTime()
   const isExact = SinceIsExact || StateSince !== Since
+  // “< 1 min” cannot be a lower bound.
+  const length = isExact || ms >= 60_000 ? lengthOf(ms) : say('countMinutes', { count: 0 })
   return h(
     'time.since',
     { class: `is-${toneOf(state)[0]}`, datetime: StateSince, title: say('since', { time: dateOf(began) }) },
