@@ -89,7 +89,10 @@ test('a registration says when its token no longer suffices', async () => {
   const body = JSON.stringify({ Name: 'web', Check: { CheckID: 'web', TTL: '1h' } })
   expect(await web.request('PUT', '/v1/agent/service/register', { body })).toMatchObject({ status: 200 })
   await write(`/v1/acl/policy/${ID}`, rules('read'))
-  // It is the agent that notices a change of a check; the catalog then refuses it.
+  // The agent's own token may report a new result, but not bring back a check that the catalog has lost.
+  const { body: self } = await admin.request('GET', '/v1/agent/self')
+  const { Config } = JSON.parse(self.toString()) as { readonly Config: { readonly NodeName: string } }
+  await write('/v1/catalog/deregister', { Node: Config.NodeName, CheckID: 'web' })
   expect(await admin.request('PUT', '/v1/agent/check/pass/web')).toMatchObject({ status: 200 })
   const shown = await eventually('the catalog has refused it', async () => {
     const { body: checks } = await admin.request('GET', '/v1/agent/checks')

@@ -25,6 +25,23 @@ export function requireRegistration(rights: Rights, state: StateReader, asked: R
   for (const check of checks) requireCheck(rights, state, { node: node.name, services, check })
 }
 
+/**
+ * Whether this only changes the results of checks, on a node that the token may write. It could also remove those checks.
+ * So an agent keeps the health of a service current after the token of its registration has ended.
+ */
+export function mayReportResults(rights: Rights, state: StateReader, asked: Registration): boolean {
+  const { node, skipNodeUpdate, service, checks } = asked
+  const isResult = ({ status: _status, output: _output, ...rest }: CheckData): boolean => {
+    const before = state.catalog.check(node.name, rest.id)
+    return (
+      before !== undefined &&
+      Object.entries(rest).every(([key, value]) => sameContent(value, before[key as keyof CheckData]))
+    )
+  }
+  const areResults = skipNodeUpdate && !service && checks.length > 0 && checks.every(isResult)
+  return areResults && rights.allows('node', 'write', nodeNameIn(state, node.name))
+}
+
 function isUnchanged(
   { id, name, address, taggedAddresses, meta, asSent }: NodeData,
   node: NodeData,

@@ -29,7 +29,7 @@ import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-jso
 import { uuidFault } from '../../consul-json/uuid.ts'
 import { endingOf } from './ending.ts'
 import { write, type RegistryContext } from '../reading/registry-context.ts'
-import { requireDeregistration, requireRegistration } from './catalog-rights.ts'
+import { mayReportResults, requireDeregistration, requireRegistration } from './catalog-rights.ts'
 
 const ownFields = {
   ...each(ignored, 'CreateIndex', 'ModifyIndex'),
@@ -99,7 +99,7 @@ type Registration = ReturnType<typeof readRegistration> & {
 }
 type CheckBody = ReturnType<typeof readCheck>
 
-export function register(context: RegistryContext, { request, rights }: Call): Promise<ApiReply> {
+export function register(context: RegistryContext, { request, query, rights }: Call): Promise<ApiReply> {
   const isExact = request.headers[exactHeader] !== undefined
   const { state } = context.registry
   const body: Registration = isExact
@@ -124,7 +124,9 @@ export function register(context: RegistryContext, { request, rights }: Call): P
     checks: (single ? [...several, single] : several).map((check) => checkOfNode(check, node.name)),
   }
   const command = withAsSent(registration, body, state.formatLevel)
-  requireRegistration(rights, state, { ...command, service: sent })
+  const asked = { ...command, service: sent }
+  if (!query.has('results') || !mayReportResults(rights, state, asked))
+    requireRegistration(rights, state, asked)
   return write(context, command)
 }
 

@@ -73,6 +73,59 @@ test('a change that the token does not allow is logged, and retried when it may 
   await agent.stop()
 })
 
+async function healthOfWeb(): Promise<string[]> {
+  const headers = { 'x-consul-token': 'agent' }
+  const { json } = await ask(registry.api, 'GET /v1/health/checks/web', { headers })
+  return (json as readonly { readonly Status: string }[]).map(({ Status }) => Status)
+}
+
+test.each([
+  ['has ended', undefined],
+  ['has lost its right', 'service "web" { policy = "read" }'],
+])('the catalog follows the health of a service whose token %s, and nothing else', async (_, rules) => {
+  const { agent, clock } = await agentWith()
+  const register = (tags: readonly string[]): Promise<unknown> =>
+    agent.registerService(aService('web', { tags }), [aDefinition(ttl(10_000))], false, 'web')
+  const expectBothChanges = async (): Promise<void> => {
+    agent.updateCheck('service:web', 'passing', '')
+    await agent.settled()
+    expect(await healthOfWeb()).toEqual(['passing'])
+    clock.advance(10_001)
+    await agent.settled()
+    expect(await healthOfWeb()).toEqual(['critical'])
+  }
+  await register(['old'])
+  control.set('web', rules)
+  await expectBothChanges()
+  expect(agent.denials()).toEqual(new Map())
+  await register(['new'])
+  await expectBothChanges()
+  expect(agent.denials().has('service web')).toBe(true)
+  expect(registry.registry.state.catalog.service('web-1', 'web')?.tags).toEqual(['old'])
+  await agent.stop()
+})
+
+test("the right to a node allows only new results for its services' checks, and only with ?results", async () => {
+  const send = async (token: string, query: string, fields: object): Promise<number> => {
+    const body = JSON.stringify({ Node: 'web-1', Address: '10.0.0.1', SkipNodeUpdate: true, ...fields })
+    const headers = { 'x-consul-token': token }
+    return (await ask(registry.api, `PUT /v1/catalog/register${query}`, { headers, body })).status
+  }
+  control.set('both', `${ofNode} ${ofWeb}`)
+  control.set('other', 'node "web-2" { policy = "write" }')
+  const Service = { Service: 'web' }
+  const Check = { CheckID: 'alive', Name: 'alive', ServiceID: 'web', Status: 'critical' }
+  expect(await send('both', '', { Service, Check: { ...Check, Status: 'passing' } })).toBe(200)
+  expect(await send('node', '', { Check })).toBe(403)
+  expect(await send('other', '?results', { Check })).toBe(403)
+  expect(await send('node', '?results', { Service, Check })).toBe(403)
+  for (const change of [{ CheckID: 'new' }, { Name: 'new' }, { ServiceID: '' }])
+    expect(await send('node', '?results', { Check: { ...Check, ...change } })).toBe(403)
+  expect(await healthOfWeb()).toEqual(['passing'])
+  expect(await send('node', '?results', { Check })).toBe(200)
+  expect(await healthOfWeb()).toEqual(['critical'])
+})
+
 test('tokens survive a restart, in files that only their owner can read', async () => {
   const folder = memoryFolder('tokens')
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))

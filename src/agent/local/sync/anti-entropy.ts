@@ -4,10 +4,10 @@ import type { Logger } from '../../../base/logger.ts'
 import { type Random, shuffle } from '../../../base/random.ts'
 import type { CheckData } from '../../../state/records.ts'
 import { type CatalogChange, type NodeContents, compare, same, withoutServices } from './compare.ts'
-import { type ChangeTokens, Denials, type SentChange, withTokens } from './denials.ts'
+import { type ChangeTokens, Denials, resultsIn, type SentChange, withTokens } from './denials.ts'
 import { Endings } from './endings.ts'
 import { reportForeign } from './foreign-changes.ts'
-import type { KnownContents, NodeCatalog } from './node-catalog.ts'
+import type { KnownContents, NodeCatalog, Refusal } from './node-catalog.ts'
 import { PortFallback } from './port-fallback.ts'
 
 export interface AntiEntropyParts {
@@ -273,12 +273,27 @@ export class AntiEntropy implements CatalogSync {
 
   /** Returns why the change must be tried again soon. */
   async #apply(sent: SentChange, known: KnownContents): Promise<string | undefined> {
-    const refusal = await this.#fallback.apply(sent, known)
+    let refusal = await this.#fallback.apply(sent, known)
+    if (refusal?.isDenied) refusal = await this.#applyResults(sent.change, refusal, known)
     if (refusal && !refusal.isDenied && !refusal.isOverQuota) return refusal.reason
     this.#denials.note(sent, refusal)
     // The instance that replaces this one need not wait for the next read.
     if (!refusal && sent.change.kind === 'deregister-service' && this.#denials.isOverQuota) this.#readIn(0)
     return undefined
+  }
+
+  /** Tokens expire while their services run, and health must not stand still then. Returns what remains of the denial. */
+  async #applyResults(
+    change: CatalogChange,
+    denial: Refusal,
+    known: KnownContents,
+  ): Promise<Refusal | undefined> {
+    const results = resultsIn(change, known)
+    if (!results || change.kind !== 'register') return denial
+    const refusal = await this.#parts.catalog.apply(results, known)
+    if (refusal) return refusal.isDenied ? denial : refusal
+    const isAll = !change.service && change.checks.every((check) => same(check, known.checks.get(check.id)))
+    return isAll ? undefined : denial
   }
 
   #judge({ answered, refusal }: Outcome): void {

@@ -14,6 +14,8 @@ export interface SentChange {
   readonly change: CatalogChange
   /** If empty, the token of the agent. */
   readonly token: string
+  /** It only has new results of checks, for which the right to the node is enough. */
+  readonly isResults?: boolean
 }
 
 /** Services are updated with the token of their registration, and removed with the token of the agent. */
@@ -27,6 +29,18 @@ export function withTokens(changes: readonly CatalogChange[], tokens: ChangeToke
     // A service must not be in the catalog without its checks, or it would count as healthy.
     return { change, token: tokens.forService(service.id) }
   })
+}
+
+/** The part of a change that the agent's own token may send. Undefined if no check in the catalog has a new result. */
+export function resultsIn(change: CatalogChange, known: NodeContents): SentChange | undefined {
+  if (change.kind !== 'register') return undefined
+  const checks = change.checks.flatMap(({ id, serviceId, status, output }) => {
+    const before = known.checks.get(id)
+    const isNew = before?.serviceId === serviceId && (before.status !== status || before.output !== output)
+    return isNew ? { ...before, status, output } : []
+  })
+  if (checks.length === 0) return undefined
+  return { change: { kind: 'register', service: undefined, checks }, token: '', isResults: true }
 }
 
 interface Denial extends Refusal {
@@ -54,6 +68,7 @@ export class Denials {
 
   /** Whether the change was rejected with the same token, and there is no sign that its permissions have changed. */
   has({ change, token }: SentChange, known: NodeContents): boolean {
+    if (resultsIn(change, known)) return false
     // The quota lets the results of registered checks pass.
     const hasResults = change.kind === 'register' && change.checks.some(({ id }) => known.checks.has(id))
     return namesOf(change).some((name) => {

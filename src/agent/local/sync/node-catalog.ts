@@ -71,10 +71,10 @@ export class NodeCatalog {
   }
 
   /** Undefined when the catalog accepted the change, which `known` then includes. */
-  async apply({ change, token }: SentChange, known: KnownContents): Promise<Refusal | undefined> {
+  async apply({ change, token, isResults }: SentChange, known: KnownContents): Promise<Refusal | undefined> {
     const deregisters = change.kind === 'deregister-service' || change.kind === 'deregister-check'
-    const query =
-      change.kind === 'deregister-service' && change.ending ? `?${endingQuery(change.ending)}` : ''
+    const ending = change.kind === 'deregister-service' && change.ending
+    const query = ending ? `?${endingQuery(ending)}` : isResults ? '?results' : ''
     const target = `/v1/catalog/${deregisters ? 'deregister' : 'register'}${query}`
     const reply = await this.#ask('PUT', target, { body: this.#bodyOf(change), token })
     if (reply.status !== 200) {
