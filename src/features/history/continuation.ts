@@ -1,6 +1,6 @@
 /** How a timeline continues with a log entry, and when it needs one although nothing happens. */
 import { foldCase } from '../../state/topics.ts'
-import { courseAfter, isInFailure, steadyAfter, steadyAt } from './flapping.ts'
+import { courseAfter, isInFailure, isOver, steadyAfter, steadyAt } from './flapping.ts'
 import { lossBytes } from './loss.ts'
 import type { Timeline } from './records.ts'
 import { isGone, isHealthy } from './states.ts'
@@ -62,6 +62,17 @@ export function dueAt(timeline: Timeline): number {
   let at = Math.min(steadyAt(timeline), (flappingInstance?.changedAt ?? Infinity) + steadyAfter)
   for (const { until = Infinity } of checks) at = Math.min(at, until)
   return isGone(timeline) ? Math.min(at, since + goneSeconds) : at
+}
+
+/** Also true if a wrong clock has put off the end of a start or of flapping. */
+export function isDue(timeline: Timeline, time: number): boolean {
+  const { flappingInstance, checks } = timeline
+  return (
+    dueAt(timeline) <= time ||
+    isOver(steadyAt(timeline), time) ||
+    isOver((flappingInstance?.changedAt ?? Infinity) + steadyAfter, time) ||
+    checks.some(({ until = Infinity }) => isOver(until, time))
+  )
 }
 
 export function timelineBytes({

@@ -8,6 +8,13 @@ export const flappingFailures = 3
 /** In seconds. Flapping ends when no failure has begun or ended for this long. */
 export const steadyAfter = 300
 
+/** In seconds. No rule looks half as far ahead. */
+const aheadSecondsMax = 1_800
+
+/** A deadline that is too far ahead comes from a wrong clock, and nothing waits for it. */
+export const isOver = (deadline: number, time: number): boolean =>
+  deadline <= time || (deadline < Infinity && deadline > time + aheadSecondsMax)
+
 export type Course = Pick<Timeline, 'failures' | 'flappingSince'>
 
 export interface Step {
@@ -30,10 +37,10 @@ export const steadyAt = (course: Course): number =>
   course.flappingSince === undefined ? Infinity : changedAt(course) + steadyAfter
 
 export function courseAfter(old: Course, { time, isFailing, wasHealthy }: Step): Course {
-  const isSteady = time >= steadyAt(old)
+  const isSteady = isOver(steadyAt(old), time)
   let flappingSince = isSteady ? undefined : old.flappingSince
   let failures = (old.failures ?? []).filter(
-    ({ until }) => until === 0 || (!isSteady && until > time - flappingWindow),
+    ({ until }) => until === 0 || (!isSteady && !isOver(until + flappingWindow, time)),
   )
   if (!isFailing) failures = failures.map(({ from, until }) => ({ from, until: until || time }))
   else if (!isInFailure(old)) {

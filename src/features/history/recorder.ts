@@ -2,10 +2,9 @@
 import type { CheckRecord } from '../../state/index.ts'
 import type { StateWriter } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
-import type { Moment, Observation, Revision } from './continuation.ts'
+import { isDue, type Moment, type Observation, type Revision } from './continuation.ts'
 import type { EntryLog } from './entry-log.ts'
 import { entryOverheadBytes, hashOfCheck } from './eviction.ts'
-import { steadyAt } from './flapping.ts'
 import { leavingOf } from './loss.ts'
 import {
   cut,
@@ -56,7 +55,7 @@ export function record(recording: Recording, node: string, serviceId: string): v
   let status: Status = (serviceId !== '' && onNode?.get('')?.status) || 'passing'
   for (const check of checks) status = worse(status, check.status)
   const isAsBefore = old?.status === status && changes.length === 0 && old.node === host.record.name
-  if (old && isAsBefore && time < steadyAt(old)) return
+  if (old && isAsBefore && !isDue(old, time)) return
   const seen = { node: host.record.name, serviceId, serviceName, status, checks }
   if (!old) append(recording, old, seen, plainChange('registration', '', status))
   else if (changes.length === 0 && old.status !== status) changes.push(...inherited(recording, node, status))
@@ -116,7 +115,7 @@ function compare(
     const shown: Status = isMaintenance(id) && check.status === 'critical' ? 'maintenance' : check.status
     const until = around && shown === 'critical' ? startingUntil(check, old, around) : 0
     const status: Status = until > 0 ? 'starting' : shown
-    if (old?.status === status) return until > 0 ? { ...old, until } : old
+    if (old?.status === status) return until > 0 ? { ...old, since: Math.min(old.since, time), until } : old
     if (known || (status !== 'passing' && status !== 'starting'))
       changes.push(checkChange(check, old?.status ?? '', status, outputOf(check, old, time)))
     const state = { id, name, status, since: time }

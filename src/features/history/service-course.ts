@@ -1,6 +1,6 @@
 /** How the timeline of a service follows those of its instances. Pure. */
 import { continued, type Moment, type Observation } from './continuation.ts'
-import { changedAt, steadyAfter } from './flapping.ts'
+import { changedAt, isOver, steadyAfter } from './flapping.ts'
 import type { Loss, Status, Timeline } from './records.ts'
 import { isGone, isHealthy, outageSince } from './states.ts'
 
@@ -73,7 +73,7 @@ function flappingInstanceAfter(
   instance: Timeline | undefined,
   { time }: Moment,
 ): Timeline['flappingInstance'] {
-  const lasting = known && time < known.changedAt + steadyAfter ? known : undefined
+  const lasting = known && !isOver(known.changedAt + steadyAfter, time) ? known : undefined
   if (instance?.flappingSince === undefined) return lasting
   return { since: lasting?.since ?? time, changedAt: Math.max(lasting?.changedAt ?? 0, changedAt(instance)) }
 }

@@ -4,6 +4,7 @@ import { foldCase } from '../../state/topics.ts'
 import {
   continued,
   dueAt,
+  isDue,
   keyOf,
   timelineBytes,
   type Moment,
@@ -83,7 +84,7 @@ export class Timelines implements CustomStore {
 
   /** The timelines that change because this time has come, in the same order on every server. */
   due(time: number): Timeline[] {
-    const due = [...this.#waiting, ...this.#gone.all()].filter((each) => dueAt(each) <= time)
+    const due = [...this.#waiting, ...this.#gone.all()].filter((each) => isDue(each, time))
     const keyed = due.map((timeline) => ({ timeline, key: keyOf(timeline) }))
     return keyed.sort((a, b) => compareText(a.key, b.key)).map(({ timeline }) => timeline)
   }

@@ -1,6 +1,7 @@
 /** Compares what fails with what a watch has announced, and decides which messages are due. Pure. */
 import type { Steps } from '../../base/steps.ts'
 import { formats, type Format } from './formats.ts'
+import { PastTimes } from './past-times.ts'
 import {
   causeOf,
   changeOf,
@@ -81,6 +82,7 @@ export class Planner {
   #ended = new Map<string, { readonly noticedMs: number; readonly heldMs: number }>()
   #firstPlanMs: number | undefined
   readonly #restoredMs: number
+  readonly #past = new PastTimes()
 
   /** The times in a backup say nothing about how long something has lasted, so nothing counts from before a restore. */
   constructor(restoredMs = 0) {
@@ -89,6 +91,7 @@ export class Planner {
 
   /** Failures come first, so that a receiver never sees a gap between two problems. */
   public *plan(situation: Situation, { forMs, recoveryForMs, format }: Timing): Steps<readonly Draft[]> {
+    this.#past.advance(situation.nowMs)
     const unmatched = new Map<string, Failure>()
     for (const each of situation.announced) yield unmatched.set(failureKey(each), each)
     const failures = Map.groupBy(yield* this.#failures(situation, unmatched, forMs), eventOf)
@@ -125,7 +128,7 @@ export class Planner {
       const { since, noticedMs } = continues ? seen : { since: failure.since, noticedMs: nowMs }
       if (previous === '') this.#pending.set(key, { last: failure, since, noticedMs })
       const matchedMs = isTimedByMatch && previous === '' && failure.serviceId !== '' ? noticedMs : 0
-      const dueMs = Math.max(latestMs(since), matchedMs, earliestMs) + forMs
+      const dueMs = this.#past.latest(latestMs(since), matchedMs, earliestMs) + forMs
       return { change: changeOf({ ...failure, since }, { previous }), dueMs }
     }
     for (const failure of failing) {
@@ -171,7 +174,7 @@ export class Planner {
       const { reason, since } = ending
       const endedMs = since > 0 && heldMs <= latestMs(since) ? latestMs(since) : times.noticedMs
       const change = changeOf({ ...situation.refreshed(failure), output: '' }, { reason })
-      candidates.push({ change, dueMs: Math.max(endedMs, this.#restoredMs) + forMs })
+      candidates.push({ change, dueMs: this.#past.latest(endedMs, this.#restoredMs) + forMs })
     }
     return candidates
   }

@@ -239,6 +239,12 @@ describe('starting', () => {
     expect(world.entries.at(-1)).toMatchObject({ serviceId: 'web-1', to: 'critical', isInherited: true })
   })
 
+  test('a clock that is set back does not prolong a start by hours', () => {
+    const world = new World(probed('web-1'))
+    expect(world.states(-8 * 3_600, 69, 1)).toEqual(['starting', 'starting', 'down'])
+    expect(world.entries.at(-1)?.output).toBe('no result within 70 s')
+  })
+
   test('a check that nothing runs fails as soon as its writer says so', () => {
     expect(new World().states(instance('web-1', 'critical'))).toEqual(['down'])
   })
@@ -405,3 +411,16 @@ test.each([1, 2, 3])('a server that restarts from snapshots agrees about all sta
     Buffer.concat([...restarting.store.snapshot()]).equals(Buffer.concat([...steady.store.snapshot()])),
   ).toBe(true)
 })
+
+test.each([[], [instance('web-2', 'passing')]])(
+  'flapping ends when the clock is set back far: %#',
+  (...others) => {
+    const [passing, failing] = [instance('web-1', 'passing'), instance('web-1', 'critical')]
+    const world = new World(...others, passing)
+    world.states(failing, 1, passing, 1, failing, 1, passing, 1, failing, 1, passing)
+    expect(
+      world.states(-60, -8 * 3_600, failing, 1, passing).filter((each) => each === 'flapping'),
+    ).toHaveLength(1)
+    expect(world.state()).toBe('passing')
+  },
+)

@@ -106,6 +106,37 @@ test('after a restore, agents have `for` to correct what the backup says', async
   expect(await during(world, 10, up(), db('critical'), 100)).toEqual([])
 })
 
+test.each([critical, downOrGone])(
+  'a clock that is set back delays no message by more than `for`: %j',
+  async (fields) => {
+    const world = new World(fields)
+    const beforeCorrection = async (...steps: readonly (Command | number)[]): Promise<string[]> => {
+      world.aheadMs += 8 * 3_600_000
+      const sent = await during(world, ...steps)
+      world.aheadMs -= 8 * 3_600_000
+      return [...sent, ...(await world.after(25))]
+    }
+    expect(await beforeCorrection(up(), down(), 5)).toEqual([])
+    expect(await world.after(20)).toEqual(['failure: web-1 critical'])
+    expect(await beforeCorrection(up(), 5)).toEqual([])
+    expect(await world.after(20)).toEqual(['recovery: web-1 passing'])
+  },
+)
+
+test.each(['election', 'restore'])(
+  'a clock that was ahead at the last %s holds back no later message',
+  async (event) => {
+    const world = new World(downOrGone)
+    await during(world, up(), 5)
+    world.aheadMs = 8 * 3_600_000
+    if (event === 'election') world.elect([watchOf(downOrGone)])
+    else world.restore([...world.state.snapshot()])
+    await world.after(5)
+    world.aheadMs = 0
+    expect(await during(world, 100, crash(), 45)).toEqual([expect.stringMatching(/^gone: web/)])
+  },
+)
+
 test('a new watch for outages announces an old one once', async () => {
   const world = new World({ filter: 'ServiceName == other' })
   await during(world, down(), 100)

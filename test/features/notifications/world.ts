@@ -33,6 +33,8 @@ export class World {
   losesNextResult = false
   authorizerOf = async (): Promise<Authorizer | undefined> => undefined
   notifier: Notifier
+  /** By how much the wall clock is wrong. */
+  aheadMs = 0
   #index = 1
   #ids = 0
 
@@ -42,7 +44,7 @@ export class World {
     onTestFinished(() => this.notifier.stop())
   }
 
-  readonly nowMs = (): number => 1_800_000_000_000 + this.clock.nowMs()
+  readonly nowMs = (): number => 1_800_000_000_000 + this.aheadMs + this.clock.nowMs()
 
   #apply(command: Command) {
     const result = this.state.apply(++this.#index, command, Math.floor(this.nowMs() / 1_000))
