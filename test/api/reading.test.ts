@@ -201,14 +201,32 @@ describe('a blocking query', () => {
     const { api, registry, clock } = registryWorld()
     const { index } = registry.apply(put('1'))
     const reply = ask(api, 'GET /v1/kv/a?index=1000&raw')
-    let answered = false
-    void ask(api, 'GET /v1/kv/a?index=1000&raw&stale').finally(() => (answered = true))
     await settle()
     clock.advance(10_000)
     expect((await reply).headers['X-Consul-Index']).toBe(String(index))
-    // This server may only be late.
-    await settle()
-    expect(answered).toBe(false)
+  })
+
+  test.each([
+    { knownLeader: false, lastContactMs: 0 },
+    { knownLeader: true, lastContactMs: 60_000 },
+  ])('ahead of a server that may be late, a stale one waits until that is current: %o', async (late) => {
+    const { api, registry, clock } = registryWorld()
+    const { index } = registry.apply(put('1'))
+    registry.contact = () => late
+    const answers: unknown[] = []
+    for (const asked of [1000, index + 1])
+      void ask(api, `GET /v1/kv/a?index=${asked}&raw&stale`).then(({ text }) => answers.push([asked, text]))
+    const pass = async (): Promise<void> => {
+      await settle()
+      clock.advance(10_000)
+      await settle()
+    }
+    await pass()
+    expect(answers).toEqual([])
+    registry.apply(put('2'))
+    registry.contact = () => ({ knownLeader: true, lastContactMs: 0 })
+    await pass()
+    expect(answers).toEqual([[1000, '2']])
   })
 
   test('waits ten minutes at most, however long it wants to', async () => {

@@ -20,6 +20,23 @@ interface WaitOptions {
   readonly cancellation: Cancellation
 }
 
+interface NewerOptions extends WaitOptions {
+  readonly index: number
+  readonly mode: Consistency
+  /** Asked every `aheadMsMax`. True ends the wait. */
+  readonly isInVain?: (() => boolean) | undefined
+}
+
+/**
+ * Maximum wait time for clients with an index higher than the current one, because a snapshot was restored or the
+ * cluster was replaced. Returning immediately would not work, because some clients never accept a lower index.
+ */
+export const aheadMsMax = 5_000
+
+/** Whether a state has every write from before such a wait. Otherwise its lower index may only mean that it is late. */
+export const hasCaughtUp = ({ knownLeader, lastContactMs }: ReturnType<Registry['contact']>): boolean =>
+  knownLeader && lastContactMs < aheadMsMax
+
 /** Number released in one turn of the event loop. Each then writes to its socket, which takes about 20 µs. */
 const releasedAtOnce = 64
 
@@ -48,15 +65,7 @@ export class BlockingQueries {
    * the request is cancelled. Up to a sixteenth is added to the time, so that queries that started together do not end
    * together. Rejects with `api.busy` if too many are waiting, and with `raft.no-leader` if no changes can arrive.
    */
-  untilNewer(
-    query: Query<unknown>,
-    {
-      index,
-      mode,
-      waitMs,
-      cancellation,
-    }: WaitOptions & { readonly index: number; readonly mode: Consistency },
-  ): Promise<void> {
+  untilNewer(query: Query<unknown>, { index, mode, waitMs, cancellation, isInVain }: NewerOptions): Promise<void> {
     const { state, clock, random, leaderLoss } = this.#parts
     const { restores } = state
     if (this.waiting >= this.#waitingMax) {
@@ -82,6 +91,7 @@ export class BlockingQueries {
         this.waiting--
         unwatch()
         cancelTimer()
+        cancelDoubt?.()
         forget()
         forgetLoss?.()
         resolve()
@@ -90,6 +100,11 @@ export class BlockingQueries {
         reject(failure('raft.no-leader'))
         end()
       }
+      const doubt = (): void => {
+        if (isInVain?.()) this.#later(end)
+        else cancelDoubt = clock.after(aheadMsMax, doubt)
+      }
+      let cancelDoubt = isInVain && clock.after(aheadMsMax, doubt)
       let unwatch = this.#watch(query, wake)
       // In steps, because Node.js keeps timers of equal length in one list.
       const cancelTimer = clock.after(waitMs * (1 + random.below(17) / 256), () => this.#later(end))

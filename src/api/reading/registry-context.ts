@@ -9,7 +9,7 @@ import type { Author } from '../../state/author.ts'
 import type { Command } from '../../state/commands/command.ts'
 import type { StateReader } from '../../state/reader.ts'
 import type { Answers, Question } from './answers.ts'
-import type { BlockingQueries } from './blocking-queries.ts'
+import { aheadMsMax, hasCaughtUp, type BlockingQueries } from './blocking-queries.ts'
 import type { Call } from '../call.ts'
 import type { CopiedReads } from './copied-reads.ts'
 import { answerNear, nearOf } from './near.ts'
@@ -48,12 +48,6 @@ export interface RegistryContext extends ReadContext {
   readonly residentAt: (address: string) => Resident | undefined
 }
 
-/**
- * Maximum wait time for clients with an index higher than the current one, because a snapshot was restored or the
- * cluster was replaced. Returning immediately would not work, because some clients never accept a lower index.
- */
-const aheadMsMax = 5_000
-
 /** Answers a read of the state, in the requested consistency mode, and for blocking queries after a change. */
 export async function read<T>(context: ReadContext, call: Call, question: Question<T>): Promise<ApiReply> {
   const { registry, answers, blocking } = context
@@ -72,12 +66,16 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
   let modeHeaders = options.headers
   const present = options.index > 0 ? question.query.run().index : Infinity
   if (present <= options.index) {
+    const [isAhead, isStale] = [present < options.index, options.mode === 'stale']
+    const waitMs = isAhead && !isStale ? Math.min(options.waitMs, aheadMsMax) : options.waitMs
     // In mode `stale`, this server may just be behind.
-    const isAhead = present < options.index && options.mode !== 'stale'
-    const waitMs = isAhead ? Math.min(options.waitMs, aheadMsMax) : options.waitMs
+    const isInVain =
+      isAhead && isStale
+        ? (): boolean => hasCaughtUp(registry.contact()) && question.query.run().index < options.index
+        : undefined
     const { cancellation } = call.request
-    await blocking.untilNewer(question.query, { ...options, waitMs, cancellation })
-    if (options.mode === 'stale') {
+    await blocking.untilNewer(question.query, { ...options, waitMs, cancellation, isInVain })
+    if (isStale) {
       // The state may have become too old during the wait.
       const now = consistencyOf(call.request, context, question.cacheable)
       if (now.mode !== 'stale') await registry.readBarrier(now.mode)

@@ -327,3 +327,25 @@ describe('rights', () => {
     expect(host.received).not.toContain(btoa('a/closed'))
   })
 })
+
+describe('a blocking query with an index from before a restore', () => {
+  test('returns after a few seconds', async () => {
+    const host = await hostWithWeb()
+    let answered: Answered | undefined
+    void host.send(`GET ${web}?stale&index=1000`).then((reply) => (answered = reply))
+    await host.pass(6_000)
+    expect(answered && nodesIn(answered)).toEqual(['n1'])
+  })
+
+  test('waits while no server confirms the cache, which may only be late', async () => {
+    const host = await hostWithWeb()
+    const server = await cutOff(host, 1_000)
+    let answered: Answered | undefined
+    void host.send(`GET ${web}?cached&index=1000`).then((reply) => (answered = reply))
+    await host.pass(20_000)
+    expect(answered).toBeUndefined()
+    host.connect(server)
+    await host.pass(11_000)
+    expect(answered && nodesIn(answered)).toEqual(['n1'])
+  })
+})

@@ -3,7 +3,7 @@ import { callOf, type Call } from '../../../api/call.ts'
 import { elsewhere } from '../../../api/elsewhere.ts'
 import { refuseEnterprise } from '../../../api/enterprise.ts'
 import { Answers } from '../../../api/reading/answers.ts'
-import { BlockingQueries } from '../../../api/reading/blocking-queries.ts'
+import { BlockingQueries, hasCaughtUp } from '../../../api/reading/blocking-queries.ts'
 import type { ReadOptions } from '../../../api/reading/read-options.ts'
 import { errorReply } from '../../../api/replies.ts'
 import { Rights, tokenOf } from '../../../api/rights.ts'
@@ -236,13 +236,16 @@ export class CachedReads {
       // The caller may have a higher index from before a restart of the agent.
       return shown ? shown.index !== firstIndex : content.index > index
     }
-    return this.#until(entry, isOver, { waitMs, cancellation: call.request.cancellation })
+    const isInVain = (): boolean =>
+      hasCaughtUp(this.#contactOf(entry, view.isConfirmed(entry))) && this.#indexOf(held) < index
+    const { cancellation } = call.request
+    return this.#until(entry, isOver, { waitMs, cancellation, ...(firstIndex < index && { isInVain }) })
   }
 
   async #until(
     entry: Entry,
     isOver: () => boolean,
-    options: { readonly waitMs: number; readonly cancellation: Cancellation },
+    options: { readonly waitMs: number; readonly cancellation: Cancellation; readonly isInVain?: () => boolean },
   ): Promise<void> {
     const run = () => ({ index: isOver() ? 1 : 0, value: undefined })
     const query: Query<undefined> = { key: entry.topic, topics: [entry.topic], run }
