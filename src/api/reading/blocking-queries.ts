@@ -65,7 +65,10 @@ export class BlockingQueries {
    * the request is cancelled. Up to a sixteenth is added to the time, so that queries that started together do not end
    * together. Rejects with `api.busy` if too many are waiting, and with `raft.no-leader` if no changes can arrive.
    */
-  untilNewer(query: Query<unknown>, { index, mode, waitMs, cancellation, isInVain }: NewerOptions): Promise<void> {
+  untilNewer(
+    query: Query<unknown>,
+    { index, mode, waitMs, cancellation, isInVain }: NewerOptions,
+  ): Promise<void> {
     const { state, clock, random, leaderLoss } = this.#parts
     const { restores } = state
     if (this.waiting >= this.#waitingMax) {

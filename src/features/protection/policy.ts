@@ -1,38 +1,7 @@
 /** Reads the metadata with which a service asks for protection. Pure. */
-import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
+import { duration, threshold, valueOf, window, type Option } from '../../base/rules/protection-options.ts'
 import type { ServiceRecord } from '../../state/records.ts'
 import type { Policy } from './records.ts'
-
-interface Option<Value> {
-  readonly key: string
-  /** Undefined if the text is invalid. */
-  parse(text: string): Value | undefined
-  readonly expected: string
-}
-
-const threshold: Option<number> = {
-  key: 'protect-threshold',
-  parse: (text) => (/^(\d+\.?\d*|\.\d+)$/.test(text) && Number(text) <= 1 ? Number(text) : undefined),
-  expected: 'a number from 0 to 1, such as 0.5',
-}
-
-function durationOption(
-  key: string,
-  range: { readonly default: number; readonly min: number; readonly max: number },
-): Option<number> & { readonly default: number } {
-  return {
-    key,
-    default: range.default,
-    parse(text) {
-      const ms = parseDurationMs(text)
-      return ms !== undefined && ms >= range.min && ms <= range.max ? Math.round(ms) : undefined
-    },
-    expected: `a duration from ${formatDurationMs(range.min)} to ${formatDurationMs(range.max)}`,
-  }
-}
-
-const window = durationOption('protect-window', { default: 60_000, min: 1_000, max: 3_600_000 })
-const duration = durationOption('protect-duration', { default: 900_000, min: 1_000, max: 86_400_000 })
 
 const status: Option<'passing' | 'warning' | 'critical'> = {
   key: 'protect-status',
@@ -43,11 +12,6 @@ const status: Option<'passing' | 'warning' | 'critical'> = {
 const options: readonly Option<unknown>[] = [threshold, window, duration, status]
 
 type Service = Pick<ServiceRecord, 'meta'>
-
-function valueOf<Value>({ key, parse }: Option<Value>, { meta }: Service): Value | undefined {
-  const text = meta?.[key]
-  return text === undefined ? undefined : parse(text)
-}
 
 export const hasOptions = ({ meta }: Service): boolean =>
   meta !== undefined && options.some(({ key }) => meta[key] !== undefined)

@@ -139,6 +139,22 @@ describe('TTL checks', () => {
     await clock.advanceUntil(() => !catalog.services.has('web'))
     await agent.stop()
   })
+
+  test.each([
+    [{ 'protect-threshold': '0.5' }, 960_000],
+    [{ 'protect-threshold': '1', 'protect-duration': '2m', 'protect-window': '10s' }, 130_000],
+    [{ 'protect-threshold': '1', 'protect-duration': '1s' }, 90_000],
+    [{ 'protect-threshold': '0', 'protect-duration': '1h' }, 90_000],
+  ])('a critical service stays for as long as a protection may keep it: %o', async (meta, staysMs) => {
+    const { agent, clock } = await aStartedWorld()
+    const definition = aDefinition(ttl(3_600_000), { deregisterCriticalAfterMs: 90_000 })
+    await agent.registerService({ ...aService('web'), meta }, [definition], false)
+    clock.advance(staysMs - 1)
+    expect(agent.services().has('web')).toBe(true)
+    clock.advance(1)
+    expect(agent.services().has('web')).toBe(false)
+    await agent.stop()
+  })
 })
 
 describe('the output of checks', () => {

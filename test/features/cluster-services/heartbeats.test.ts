@@ -27,6 +27,18 @@ test('heartbeats write nothing, whatever their output, and a late one makes the 
   expect([world.checks(), world.registry.index]).toEqual([critical, index + 1])
 })
 
+test('a critical instance stays for as long as a protection may keep it', async () => {
+  const world = await clusterWorld()
+  await world.register('a', host, {
+    Meta: { 'protect-threshold': '0.5', 'protect-duration': '1m' },
+    Check: { TTL: '10s', Status: 'passing', DeregisterCriticalServiceAfter: '1m' },
+  })
+  await world.pass(125_000)
+  expect(world.checks()).toEqual(critical)
+  await world.pass(10_000)
+  expect(world.checks()).toEqual([])
+})
+
 test('a new leader grants the TTL in full', async () => {
   const world = await withInstance()
   await world.pass(8_000)

@@ -17,6 +17,8 @@ export interface LiveCheckParts {
   readonly onExpired: () => void
   /** The check was critical for longer than the registration allows. */
   readonly onGivenUp: () => void
+  /** The service may need a longer time than its check allows. */
+  readonly criticalMsMin?: () => number
 }
 
 /** Maximum delay before the first run of a new check, however long its interval is. */
@@ -154,8 +156,17 @@ export class LiveCheck {
       this.#cancelGivingUp?.()
       this.#cancelGivingUp = undefined
     } else if (limitMs && !this.#cancelGivingUp) {
-      this.#cancelGivingUp = this.#parts.clock.after(limitMs, this.#parts.onGivenUp)
+      this.#giveUpAfter(limitMs, 0)
     }
+  }
+
+  #giveUpAfter(limitMs: number, passedMs: number): void {
+    const { clock, criticalMsMin, onGivenUp } = this.#parts
+    this.#cancelGivingUp = clock.after(limitMs - passedMs, () => {
+      const neededMs = criticalMsMin?.() ?? 0
+      if (neededMs > limitMs) this.#giveUpAfter(neededMs, limitMs)
+      else onGivenUp()
+    })
   }
 
   /** `pauseMs`: time between that run and the next one. */

@@ -245,7 +245,11 @@ export class CachedReads {
   async #until(
     entry: Entry,
     isOver: () => boolean,
-    options: { readonly waitMs: number; readonly cancellation: Cancellation; readonly isInVain?: () => boolean },
+    options: {
+      readonly waitMs: number
+      readonly cancellation: Cancellation
+      readonly isInVain?: () => boolean
+    },
   ): Promise<void> {
     const run = () => ({ index: isOver() ? 1 : 0, value: undefined })
     const query: Query<undefined> = { key: entry.topic, topics: [entry.topic], run }

@@ -1,5 +1,6 @@
 /** Derives from the state which checks the servers must run. Every server keeps the whole list, so that it can take over. */
 import type { Clock } from '../../../base/clock.ts'
+import { keptMsMax } from '../../../base/rules/protection-options.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { onChange } from '../../../server/leader/passes.ts'
@@ -29,15 +30,18 @@ export interface Job {
   readonly sinceMs: number
   /** Until then, the check is critical only because it is new. */
   readonly startingUntilMs: number
+  /** Its service may need a longer time than `terms` allow. */
+  readonly criticalMsMin: () => number
 }
 
 export const keyOf = ({ node, id }: Pick<CheckRecord, 'node' | 'id'>): string =>
   `${node.length}:${node}/${id}`
 
 /** Whether the check has been critical for longer than its service may be. */
-export function isOverdue({ check, terms, sinceMs }: Job, nowMs: number): boolean {
+export function isOverdue({ check, terms, sinceMs, criticalMsMin }: Job, nowMs: number): boolean {
   const limitMs = terms.deregisterCriticalAfterMs
-  return check.status === 'critical' && check.serviceId !== '' && !!limitMs && nowMs - sinceMs >= limitMs
+  if (check.status !== 'critical' || check.serviceId === '' || !limitMs) return false
+  return nowMs - sinceMs >= Math.max(limitMs, criticalMsMin())
 }
 
 /** How long a new check may need to pass. */
@@ -193,6 +197,7 @@ export class JobBoard {
       earlier.check.status === 'critical' &&
       earlier.check.output !== check.output
     const sinceMs = hasOnlyNewReason ? earlier.sinceMs : nowMs
-    return { key, check, terms, source, isExternal, sinceMs, startingUntilMs }
+    const criticalMsMin = (): number => keptMsMax(this.#state.catalog.service(check.node, check.serviceId))
+    return { key, check, terms, source, isExternal, sinceMs, startingUntilMs, criticalMsMin }
   }
 }
