@@ -17,6 +17,8 @@ const noBytes = Buffer.alloc(0)
 const sharedBytesMax = 32 * 1_048_576
 /** After this time without a shared body, the other thread frees its copies. */
 const sharedMs = 5_000
+/** From this length on, a body that arrives again is not copied while slow clients still hold the earlier copy. */
+const trackedBytesMin = 65_536
 
 export class Sender<Message> {
   /** Counts the batches that have left. */
@@ -24,9 +26,13 @@ export class Sender<Message> {
   readonly #post: Post
   #rows: Row<Message>[] = []
   #bodies: Buffer[] = []
-  #shared = new WeakMap<Buffer, number>()
+  readonly #numbers = new WeakMap<Buffer, number>()
+  /** The bodies that the other thread has now. */
+  readonly #shared = new Set<number>()
   #sharedCount = 0
   #sharedBytes = 0
+  /** The last batch that had a shared body. */
+  #sharingBatch = -1
   #idle: NodeJS.Timeout | undefined
 
   constructor(post: Post) {
@@ -44,12 +50,16 @@ export class Sender<Message> {
   share(message: Message, body: Buffer): void {
     if (body.length < gzipBytesMin) return this.send(message, body)
     this.#idle = this.#idle?.refresh() ?? setTimeout(() => this.#forget(), sharedMs).unref()
-    const known = this.#shared.get(body)
-    if (known !== undefined) return this.#add([message, 0, known])
-    if (this.#sharedBytes + body.length > sharedBytesMax) this.#forget()
-    this.#shared.set(body, ++this.#sharedCount)
+    const number = this.#numbers.get(body) ?? ++this.#sharedCount
+    const addedBytes = this.#shared.has(number) ? 0 : body.length
+    // Not within a batch, which could otherwise have a body once for each of its readers.
+    if (this.#sharingBatch !== this.batches && this.#sharedBytes + addedBytes > sharedBytesMax) this.#forget()
+    this.#sharingBatch = this.batches
+    if (this.#shared.has(number)) return this.#add([message, 0, number])
+    this.#numbers.set(body, number)
+    this.#shared.add(number)
     this.#sharedBytes += body.length
-    this.#add([message, body.length, this.#sharedCount], body)
+    this.#add([message, body.length, number], body)
   }
 
   readonly flush = (): void => {
@@ -72,7 +82,7 @@ export class Sender<Message> {
   }
 
   #forget(): void {
-    this.#shared = new WeakMap()
+    this.#shared.clear()
     this.#sharedBytes = 0
     this.#add([])
   }
@@ -81,6 +91,19 @@ export class Sender<Message> {
 /** Returns what reads the batches of one sender. Short bodies are parts of their block, so copy them to keep them. */
 export function receiver<Message>(take: (message: Message, bytes: Buffer) => void): (batch: Batch) => void {
   const shared = new Map<number, Buffer>()
+  const copies = new Map<number, WeakRef<Buffer>>()
+  const collected = new FinalizationRegistry<number>((number) => {
+    if (!copies.get(number)?.deref()) copies.delete(number)
+  })
+  const copyOf = (number: number, bytes: Buffer): Buffer => {
+    if (bytes.length < trackedBytesMin) return ownBytes(bytes)
+    const known = copies.get(number)?.deref()
+    if (known) return known
+    const copy = ownBytes(bytes)
+    copies.set(number, new WeakRef(copy))
+    collected.register(copy, number)
+    return copy
+  }
   return ([rows, block]) => {
     let at = 0
     for (const row of JSON.parse(rows) as Row<Message>[]) {
@@ -91,7 +114,7 @@ export function receiver<Message>(take: (message: Message, bytes: Buffer) => voi
       const [message, length, number] = row
       const bytes = block && length > 0 ? Buffer.from(block, at, length) : noBytes
       at += length
-      if (number !== undefined && length > 0) shared.set(number, ownBytes(bytes))
+      if (number !== undefined && length > 0) shared.set(number, copyOf(number, bytes))
       take(message, number === undefined ? bytes : (shared.get(number) as Buffer))
     }
   }

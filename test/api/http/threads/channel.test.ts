@@ -41,6 +41,22 @@ test('a body for many readers travels once, until others have displaced it', () 
   expect(received.at(-1)?.[1].equals(body)).toBe(true)
 })
 
+test('readers who take turns with large bodies share one copy of each', () => {
+  const { sender, batches, received } = channel<number>()
+  const bodies = [1, 2, 3].map((fill) => Buffer.alloc(11 * 1_048_576, fill))
+  for (const rounds of [3, 1]) {
+    for (let round = 0; round < rounds; round++)
+      for (const [at, body] of bodies.entries()) sender.share(at, body)
+    sender.flush()
+    sender.share(3, Buffer.alloc(2_000))
+    sender.flush()
+  }
+  expect(batches[0]?.[1]?.byteLength).toBe(33 * 1_048_576)
+  const large = received.filter(([at]) => at < 3)
+  expect(new Set(large.map(([, bytes]) => bytes)).size).toBe(3)
+  expect(large.every(([at, bytes]) => bytes[0] === at + 1)).toBe(true)
+})
+
 test('a read never shares a barrier that was sent before it arrived', () => {
   const { sender, received } = channel<ToMain>()
   const relay = new Relay(sender)
