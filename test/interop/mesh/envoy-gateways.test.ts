@@ -133,6 +133,20 @@ describe.skipIf(!findProgram('envoy'))('gateways with Envoy', () => {
     ])
   })
 
+  test('a route gives away no other path of its service', async () => {
+    const route = (PathPrefix: string, PrefixRewrite: string): object => ({
+      Match: { HTTP: { PathPrefix } },
+      Destination: { Service: 'stock', PrefixRewrite },
+    })
+    const Routes = [route('/open/', ''), route('/static', '/public/')]
+    await mesh.write({ Kind: 'service-router', Name: 'shop', Routes })
+    const answerTo = async (path: string): Promise<string> => (await enter('shop.ingress.consul', path)).body
+    await eventually('stock answers', async () => /^(?:old|new)$/.test(await answerTo('/static/a')))
+    for (const path of ['/open/../admin', '/open/%2e%2e/admin', '/static../admin', '/static%2e%2e/admin'])
+      expect(await answerTo(path), path).toBe('shop')
+    await mesh.remove('service-router', 'shop')
+  })
+
   test('a listener with TLS shows a certificate of the mesh for its hosts', async () => {
     const { Roots } = await mesh.agent.get<{ Roots: { RootCert: string }[] }>('/v1/connect/ca/roots')
     const options: RequestOptions = {

@@ -38,11 +38,20 @@ export function rulesByHost({ listener, httpRoutes }: OpenPort): ReadonlyMap<str
     return hostsOf(route, listener).map((host) => ({ host, rules }))
   })
   const inOrder = (rules: readonly Rule[]): Rule[] => {
-    const byMatch = Map.groupBy(rules.toSorted(byPrecedence), ({ match }) => JSON.stringify(match))
+    const byMatch = Map.groupBy(rules.toSorted(byPrecedence).flatMap(withOneSlash), ({ match }) =>
+      JSON.stringify(match),
+    )
     return [...byMatch.values()].map(([first]) => first as Rule)
   }
   const byHost = [...Map.groupBy(all, ({ host }) => host)]
   return new Map(byHost.map(([host, parts]) => [host, inOrder(parts.flatMap(({ rules }) => rules))]))
+}
+
+/** If `/cart` is rewritten to `/`, then `/cart/7` becomes `/7`, and not `//7`. */
+function withOneSlash(rule: Rule): Rule[] {
+  const { match, destination } = rule
+  if (!/[^/]$/.test(match.pathPrefix) || !destination.prefixRewrite.endsWith('/')) return [rule]
+  return [{ ...rule, match: { ...match, pathPrefix: `${match.pathPrefix}/` } }, rule]
 }
 
 export const pathOf = ({ pathExact, pathPrefix, pathRegex }: HttpMatch): string =>

@@ -10,7 +10,7 @@ import type { MeshEntry } from '../entries/kinds/mesh.ts'
 import type { ApiGatewayState, Registration } from '../watch/proxy-state.ts'
 import { limitFields, outlierFields } from './clusters.ts'
 import { distinct, resource, rulesText, unlessZero, withdrawal } from './json.ts'
-import { chainTcpProxy, gatewayAddresses, httpManager, listener } from './listeners.ts'
+import { chainTcpProxy, gatewayAddresses, httpManager, listener, normalizesPaths } from './listeners.ts'
 import { memoized, memoizedList } from './memo.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { chainRoutes, routeConfiguration } from './routes.ts'
@@ -111,8 +111,7 @@ const httpListeners = memoized((port: OpenPort, registration: Registration, mesh
     logs: registration.proxy.accessLogs,
     fields: {
       max_request_headers_kb: maxRequestHeadersKb,
-      // Otherwise `/open/../admin` would take the route for `/open`, and the sidecar would make it `/admin`.
-      normalize_path: !mesh?.http?.incoming?.requestNormalization?.insecureDisablePathNormalization,
+      normalize_path: normalizesPaths(mesh),
     },
   })
   return listeners(port, registration, protocol, filter)

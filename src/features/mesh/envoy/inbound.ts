@@ -11,7 +11,7 @@ import type { Intentions } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { allowedNames } from './callers.ts'
 import { ads, extension, extensionType, regex, resource, rulesText } from './json.ts'
-import { httpManager, tcpProxy, type FilterOptions } from './listeners.ts'
+import { httpManager, normalizesPaths, tcpProxy, type FilterOptions } from './listeners.ts'
 import { memoized } from './memo.ts'
 import { connectionRule, connectionRules, denyAll, requestRules, withMark, serviceUriStart } from './rbac.ts'
 import {
@@ -162,7 +162,7 @@ function httpFields({ mesh, protocol }: Inbound): EnvoyJson {
   // The certificates could exceed the 8 kB that gRPC allows for metadata.
   const withPem = protocol !== 'grpc'
   return {
-    normalize_path: !normalization?.insecureDisablePathNormalization,
+    normalize_path: normalizesPaths(mesh),
     merge_slashes: normalization?.mergeSlashes,
     path_with_escaped_slashes_action: normalization?.pathWithEscapedSlashesAction || undefined,
     common_http_protocol_options: underscores ? { headers_with_underscores_action: underscores } : undefined,

@@ -8,7 +8,7 @@ import type { IngressState, Registration } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { limitFields, outlierFields } from './clusters.ts'
 import { distinct, rulesText, unlessZero, withdrawal } from './json.ts'
-import { chainTcpProxy, gatewayAddresses, httpManager, listener } from './listeners.ts'
+import { chainTcpProxy, gatewayAddresses, httpManager, listener, normalizesPaths } from './listeners.ts'
 import { memoized, memoizedList } from './memo.ts'
 import { chainRoutes, headerChanges, routeConfiguration } from './routes.ts'
 import { alpnProtocols, leafReference, leafSecret, serverTls, tlsParameters } from './tls.ts'
@@ -35,7 +35,7 @@ export function ingressResources(state: IngressState): Resource[] {
     if (isHttpLike(port.protocol))
       return [
         ...clusters,
-        ...httpListeners(port, entry, registration),
+        ...httpListeners(port, entry, registration, mesh),
         ...routesOf(
           port,
           mesh,
@@ -156,27 +156,35 @@ function routesName({ port }: IngressListener, settings?: IngressService): strin
   return settings && hasOwnCertificate(settings) ? `${port}_${settings.name}` : String(port)
 }
 
-const httpListeners = memoized((port: IngressListener, entry: IngressGateway, registration: Registration) => {
-  const chainFor = (settings?: IngressService): EnvoyJson => {
-    const routes = routesName(port, settings)
-    const options = {
-      protocol: port.protocol,
-      statPrefix: `ingress_upstream_${routes}`,
-      logs: registration.proxy.accessLogs,
+const httpListeners = memoized(
+  (port: IngressListener, entry: IngressGateway, registration: Registration, mesh: MeshEntry | undefined) => {
+    const chainFor = (settings?: IngressService): EnvoyJson => {
+      const routes = routesName(port, settings)
+      const options = {
+        protocol: port.protocol,
+        statPrefix: `ingress_upstream_${routes}`,
+        logs: registration.proxy.accessLogs,
+        fields: { normalize_path: normalizesPaths(mesh) },
+      }
+      return {
+        filters: [httpManager(routes, options)],
+        transport_socket: outsideTls(registration.name, entry, port, settings),
+      }
     }
-    return {
-      filters: [httpManager(routes, options)],
-      transport_socket: outsideTls(registration.name, entry, port, settings),
-    }
-  }
-  const unused = firstUse()
-  const bySni = port.services.filter(hasOwnCertificate).flatMap((settings) => {
-    const names = settings.hosts.map((host) => host.replace(/:\d+$/, '')).filter(unused)
-    return names.length > 0 ? [{ ...chainFor(settings), filter_chain_match: { server_names: names } }] : []
-  })
-  const needsDefault = bySni.length === 0 || !port.services.every(hasOwnCertificate)
-  return listeners(registration, port.protocol, [port, entry], needsDefault ? [...bySni, chainFor()] : bySni)
-})
+    const unused = firstUse()
+    const bySni = port.services.filter(hasOwnCertificate).flatMap((settings) => {
+      const names = settings.hosts.map((host) => host.replace(/:\d+$/, '')).filter(unused)
+      return names.length > 0 ? [{ ...chainFor(settings), filter_chain_match: { server_names: names } }] : []
+    })
+    const needsDefault = bySni.length === 0 || !port.services.every(hasOwnCertificate)
+    return listeners(
+      registration,
+      port.protocol,
+      [port, entry],
+      needsDefault ? [...bySni, chainFor()] : bySni,
+    )
+  },
+)
 
 /** A filter that lets each host name pass once. */
 function firstUse(): (host: string) => boolean {

@@ -1,6 +1,7 @@
 /** Listeners, and the two filters that end a filter chain: one for TCP and one for HTTP. */
 import type { AccessLogs } from '../../../records/proxy.ts'
 import type { Chain } from '../chain/chain.ts'
+import type { MeshEntry } from '../entries/kinds/mesh.ts'
 import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
 import type { Registration } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource, Withdrawal } from './resource.ts'
@@ -120,6 +121,10 @@ export function httpManager(
     },
   )
 }
+
+/** For a gateway too. Otherwise `/open/../admin` would take its route for `/open`, and the sidecar would make it `/admin`. */
+export const normalizesPaths = (mesh: MeshEntry | undefined): boolean =>
+  !mesh?.http?.incoming?.requestNormalization?.insecureDisablePathNormalization
 
 /** Where a gateway listens. An ingress gateway takes the ports of its listeners instead of these. */
 export function gatewayAddresses(registration: Registration): (Port & { readonly name: string })[] {

@@ -3,6 +3,7 @@ import type { Chain, ChainNode } from '../chain/chain.ts'
 import type { LoadBalancer } from '../entries/kinds/service-resolver.ts'
 import type { HttpMatch, QueryParam, RouteDestination, RouteHeader } from '../entries/kinds/service-router.ts'
 import type { HeaderModifiers } from '../entries/kinds/shared.ts'
+import { escapingPrefix } from '../chain/rewrites.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { duration, escapeRegex, regex, resource, uint32, unlessZero } from './json.ts'
 import { memoized } from './memo.ts'
@@ -16,7 +17,7 @@ export const chainRoutes: (chain: Chain) => readonly EnvoyJson[] = memoized((cha
   const start = chain.nodes[chain.startNode]
   if (start?.type !== 'router') return [{ match: everyPath, route: actionOf(chain, chain.startNode) }]
   return start.routes.map(({ definition: { match, destination }, nextNode }) => ({
-    match: match?.http ? routeMatch(match.http) : everyPath,
+    match: match?.http ? routeMatch(match.http, destination) : everyPath,
     route: { ...actionOf(chain, nextNode), ...(destination && destinationFields(destination)) },
     ...headerChanges(destination),
   }))
@@ -87,16 +88,22 @@ export function hashPolicies(balancer: LoadBalancer | undefined): EnvoyJson[] {
     })
 }
 
-function routeMatch(match: HttpMatch): EnvoyJson {
+function routeMatch(match: HttpMatch, destination: RouteDestination | undefined): EnvoyJson {
   const { pathExact, pathPrefix, pathRegex, caseInsensitive } = match
   let path: EnvoyJson = { prefix: pathPrefix || '/' }
   if (pathExact !== '') path = { path: pathExact }
   // `case_sensitive` does not apply to regular expressions.
   if (pathRegex !== '') path = regex(caseInsensitive ? `(?i)${pathRegex}` : pathRegex)
+  const escape = escapingPrefix(match, destination)
+  const guard = {
+    name: ':path',
+    invert_match: true,
+    string_match: { prefix: escape, ignore_case: caseInsensitive },
+  }
   return {
     ...path,
     case_sensitive: caseInsensitive ? false : undefined,
-    headers: headerMatchers(match),
+    headers: [...headerMatchers(match), ...(escape === undefined ? [] : [guard])],
     query_parameters: match.queryParam.map(queryMatcher),
   }
 }

@@ -6,7 +6,7 @@ import { hostOf } from '../ca/api/dns-names.ts'
 import { entryLabel } from '../entries/entry.ts'
 import { tlsOf } from '../entries/kinds/api-gateway.ts'
 import { firstCertificate } from '../entries/validation/api-gateway.ts'
-import { matches, unstatedHeader, withHeaders, type Step } from './branches.ts'
+import { isAbnormal, matches, unstatedHeader, withHeaders, type Step } from './branches.ts'
 import { about, valueOf, type CallerFacts, type Facts, type Finding, type Request } from './facts.ts'
 import { some } from './words.ts'
 
@@ -90,7 +90,7 @@ function waysOn(port: OpenPort, { question }: Facts): (Entrance | Finding)[] {
     const enter = (rule: Rule): Entrance[] =>
       rule.shares.filter(leadsThere).map((share) => entranceOf(rule, share, { host, place, request }))
     if (!request) return rules.flatMap(enter)
-    const at = rules.findIndex(({ match }) => matches(match, request))
+    const at = rules.findIndex(({ match, destination }) => matches(match, destination, request))
     const doubt = doubtAbout(at < 0 ? rules : rules.slice(0, at + 1), request)
     if (doubt) return [doubt]
     const taken = rules[at]
@@ -107,9 +107,6 @@ function bestHost(hosts: readonly string[], asked: string): string | undefined {
   const fitting = hosts.filter((host) => host.startsWith('*') && asked.endsWith(host.slice(1)))
   return hosts.includes(asked) ? asked : fitting.toSorted((a, b) => b.length - a.length)[0]
 }
-
-/** A path with a backslash, or with a segment of dots. */
-const isAbnormal = (text: string): boolean => /\\|(?:^|\/)(?:\.|%2e){1,2}(?:\/|$)/i.test(text)
 
 /** Why the gateway may choose another of these rules than the question suggests. */
 function doubtAbout(rules: readonly Rule[], request: Request): Finding | undefined {

@@ -1,7 +1,8 @@
 /** The ways that calls take through a discovery chain. */
 import { formatDurationMs } from '../../../base/duration.ts'
 import { isHttpLike, type Chain, type ChainRoute, type ChainTarget } from '../chain/chain.ts'
-import type { HttpMatch } from '../entries/kinds/service-router.ts'
+import { escapingPrefix } from '../chain/rewrites.ts'
+import type { HttpMatch, RouteDestination } from '../entries/kinds/service-router.ts'
 import type { HeaderModifiers } from '../entries/kinds/shared.ts'
 import { matchesRequest, matchesWhole } from '../intentions/decision.ts'
 import type { Request } from './facts.ts'
@@ -59,6 +60,7 @@ function branchesFor(
     const timeoutMs = route.definition.destination?.requestTimeoutMs
     return {
       match: route.definition.match?.http,
+      destination: route.definition.destination,
       next: route.nextNode,
       steps: [name],
       timeoutMs,
@@ -66,7 +68,9 @@ function branchesFor(
     }
   })
   const possible = steps.filter(({ match }) => !match || canMatch(match))
-  const last = possible.findIndex(({ match }) => (request ? matches(match, request) : matchesAll(match)))
+  const last = possible.findIndex(({ match, destination }) =>
+    request ? matches(match, destination, request) : matchesAll(match),
+  )
   const taken = last < 0 ? possible : possible.slice(request ? last : 0, last + 1)
   return taken.flatMap((step) => splitsOf(chain, step))
 }
@@ -122,9 +126,18 @@ function requestTimeout(
   return "15s for a request (Envoy's default)"
 }
 
-export function matches(match: HttpMatch | undefined, request: Request): boolean {
+/** A path with a backslash, or with a segment of dots. A gateway normalizes it before it chooses a route. */
+export const isAbnormal = (text: string): boolean => /\\|(?:^|\/)(?:\.|%2e){1,2}(?:[/;]|$)/i.test(text)
+
+export function matches(
+  match: HttpMatch | undefined,
+  destination: RouteDestination | undefined,
+  request: Request,
+): boolean {
   if (!match) return true
   const fold = (text: string): string => (match.caseInsensitive ? text.toLowerCase() : text)
+  const escape = escapingPrefix(match, destination)
+  if (escape !== undefined && fold(request.path).startsWith(fold(escape))) return false
   const { pathExact, pathPrefix, pathRegex } = match
   const header = match.header.map((each) => ({ ...each, contains: '', ignoreCase: false }))
   const exact = { ...match, pathExact: fold(pathExact), pathPrefix: fold(pathPrefix), pathRegex: '', header }

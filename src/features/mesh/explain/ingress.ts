@@ -3,6 +3,7 @@ import { foldCase } from '../../../state/topics.ts'
 import { hostOf, whyNotInLeaf } from '../ca/api/dns-names.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import type { IngressService } from '../entries/kinds/ingress-gateway.ts'
+import { isAbnormal } from './branches.ts'
 import { about, valueOf, type CallerFacts, type Facts, type Finding } from './facts.ts'
 import { hidden, shellWord, some } from './words.ts'
 
@@ -50,6 +51,10 @@ export function explainListeners({ caller, question, agent }: Facts): Finding[] 
     return [say('failed', `${offer}, and not for ${host}`, 'add it to the Hosts in the entry of the gateway')]
   if ('problem' in entry)
     return [say('ok', offer), say('unknown', `the entry of ${source}: ${entry.problem}`)]
+  if (request && isAbnormal(request.path) && found.some(({ protocol }) => protocol !== 'tcp')) {
+    const doubt = 'the gateway normalizes this path before it chooses a route'
+    return [say('ok', offer), about('route')('unknown', doubt, 'give the normal form')]
+  }
   const domain = valueOf(agent)?.domain ?? 'consul'
   return [say('ok', offer), ...found.flatMap((link) => explainListener(caller, link, domain))]
 }

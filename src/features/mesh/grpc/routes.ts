@@ -28,7 +28,7 @@ export function callRoutes(chain: Chain, clusterOf: (name: string) => string): E
   }))
 }
 
-/** Every call is a POST without a query, and the libraries match neither. */
+/** Every call is a POST without a query, and the libraries match neither. They rewrite no path. */
 function forCalls(chain: Chain): Chain {
   const start = chain.nodes[chain.startNode]
   if (start?.type !== 'router') return chain
@@ -36,7 +36,12 @@ function forCalls(chain: Chain): Chain {
     const http = route.definition.match?.http
     if (!http) return [route]
     if (http.queryParam.length > 0 || (http.methods.length > 0 && !http.methods.includes('POST'))) return []
-    return [{ ...route, definition: { ...route.definition, match: { http: { ...http, methods: [] } } } }]
+    const { destination } = route.definition
+    const definition = {
+      match: { http: { ...http, methods: [] } },
+      ...(destination && { destination: { ...destination, prefixRewrite: '' } }),
+    }
+    return [{ ...route, definition }]
   })
   return { ...chain, nodes: { ...chain.nodes, [chain.startNode]: { ...start, routes } } }
 }

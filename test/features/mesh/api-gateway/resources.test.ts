@@ -104,6 +104,15 @@ test('matches and filters become those of Envoy, and an empty value is compared 
   ])
 })
 
+test('a rewritten path gets no second slash, and cannot leave its new prefix', () => {
+  const Filters = { URLRewrite: { Path: '/public/' } }
+  const guard = { name: ':path', invert_match: true, string_match: { prefix: '/static..' } }
+  expect(routesFor(rule('/static', 'shop', { Filters }))).toMatchObject([
+    { match: { prefix: '/static/', headers: [] }, route: { prefix_rewrite: '/public/' } },
+    { match: { prefix: '/static', headers: [guard] }, route: { prefix_rewrite: '/public/' } },
+  ])
+})
+
 test("weights multiply with a service's splitter, and its router does not apply", () => {
   const state = serving(
     { Kind: 'service-splitter', Name: 'shop', Splits: [{ Weight: 50 }, { Weight: 50, Service: 'next' }] },
