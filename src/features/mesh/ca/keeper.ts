@@ -63,6 +63,8 @@ export class Keeper {
   #primaryRoots: Roots | Error | undefined
   /** That of the stored configuration. */
   #vault: Vault | undefined
+  /** Why Vault did not find the active root in the last pass. */
+  #lostRoot: string | undefined
   /** Whether this server has led the cluster before it had an ID. */
   #isFounder = false
 
@@ -78,9 +80,15 @@ export class Keeper {
     const { registry, initial } = this.#parts
     const stored = authorityIn(registry.state)?.configuration.provider ?? vaultProvider
     if (initial.provider !== vaultProvider || stored === vaultProvider)
-      return this.#vault?.session.conditions() ?? []
+      return this.#vault ? [...this.#vault.session.conditions(), ...this.#lostRootConditions()] : []
     const message = `connect.ca_provider = "vault" has no effect, because a file never replaces the authority that exists; ${switchToVault}, or else remove it`
     return [{ code: 'mesh-vault-unused', message }]
+  }
+
+  #lostRootConditions(): Condition[] {
+    if (this.#lostRoot === undefined || this.problem !== undefined) return []
+    const message = `leaves are still signed, but the intermediate of the service mesh cannot be renewed: ${this.#lostRoot}. If the root is lost for good, run proconsul connect ca set-config -force-without-cross-signing`
+    return [{ code: 'mesh-authority', message }]
   }
 
   task(): LeaderTask {
@@ -162,8 +170,11 @@ export class Keeper {
     const vault = (this.#vault = usesVault ? await this.#parts.vaults.of(config) : undefined)
     await vault?.session.keep()
     if (!this.#isPrimary) return this.#renewed(before, nowMs, vault)
-    if (!activeRootOf(before)) return configured(before, before.configuration, this.#place(clusterId, nowMs))
-    return vault ? (await import('./vault/primary.ts')).keptInVault(vault, before) : before
+    const root = activeRootOf(before)
+    if (!root) return configured(before, before.configuration, this.#place(clusterId, nowMs))
+    const kept = vault ? await (await import('./vault/primary.ts')).keptInVault(vault, before) : before
+    this.#lostRoot = await vault?.rootProblem(root.rootCert)
+    return kept
   }
 
   #place(clusterId: string, nowMs: number): Place {

@@ -123,6 +123,8 @@ test('a root that cannot cross-sign is only replaced by force', async () => {
     intermediateCerts: [],
     rootCert: expect.not.stringContaining(own.RootCert),
   })
+  const { json } = await ask(world.server, 'GET /v1/connect/ca/configuration')
+  expect(json).toMatchObject({ ForceWithoutCrossSigning: false })
 })
 
 test('an own key is never shown, and writing back what was shown keeps it', async () => {

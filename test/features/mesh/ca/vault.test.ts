@@ -98,6 +98,23 @@ test('an intermediate that was revoked in Vault is replaced', async () => {
   expect(verdictOf(await world.identity('web'), world.nowMs())).toBe('OK')
 })
 
+test.each(['issuer', 'engine'])(
+  'the leader misses a root whose %s was deleted, and goes on signing',
+  async (lost) => {
+    const { world, vault } = await withVault()
+    const engine = vault.engines.get('root')
+    if (lost === 'engine') vault.engines.delete('root')
+    else vault.engines.set('root', { issuers: new Map(), keys: new Map() })
+    await world.until(() => world.conditions.length > 0, 100)
+    expect(world.conditions).toEqual([
+      { code: 'mesh-authority', message: expect.stringContaining('cannot be renewed') },
+    ])
+    expect(verdictOf(await world.identity('web'), world.nowMs())).toBe('OK')
+    if (engine) vault.engines.set('root', engine)
+    await world.until(() => world.conditions.length === 0, 100)
+  },
+)
+
 test('a new default root in Vault counts only after set-config', async () => {
   const { world, vault } = await withVault()
   const [old, { id, signingKeyId }] = [await world.identity('web'), { ...world.root }]

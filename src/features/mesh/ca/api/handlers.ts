@@ -25,7 +25,8 @@ export function readConfiguration(context: CaContext, call: Call): Promise<ApiRe
   requireMesh(context)
   const encode = ([stored]: readonly StoredConfiguration[]): Buffer => {
     if (!stored) throw noAuthority(context)
-    return encodeJson(configurationJson(stored))
+    // A program that changes this answer and sends it back must not force its rotation too.
+    return encodeJson(configurationJson({ ...stored, forceWithoutCrossSigning: false }))
   }
   const query = context.registry.state.table(configurationTable).all()
   return read(context, call, { query, form: '', visible: visibleToAll, encode })

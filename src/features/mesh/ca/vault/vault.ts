@@ -1,5 +1,5 @@
 /** What Vault does for the authority. It has all keys: that of the root in one engine, and those of intermediates in another. */
-import { generateKeyPairSync, randomBytes, type X509Certificate } from 'node:crypto'
+import { generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto'
 import type { Clock } from '../../../../base/clock.ts'
 import { failure } from '../../../../base/failure.ts'
 import type { Listeners } from '../../../../base/listeners.ts'
@@ -72,6 +72,14 @@ export class Vault {
     if (found) return found
     const body = { ...namesOf('CA', trustDomain), ...this.#keyType, ttl: secondsOf(RootCertTTL) }
     return this.#roots.issue('root/generate/internal', body)
+  }
+
+  /** Why Vault does not find the root. Leaves need only the intermediate, so nothing else would tell for months. */
+  rootProblem(rootCert: string): Promise<string | undefined> {
+    return this.#pathOf(new X509Certificate(rootCert)).then(
+      () => undefined,
+      ({ message }: Error) => message,
+    )
   }
 
   /** For this datacenter or another one. It can sign only leaves. */
@@ -178,11 +186,15 @@ export class Vault {
     return { not_after: `${new Date(Math.min(endMs, lastMs)).toISOString().slice(0, 19)}Z` }
   }
 
-  /** Policies that were written for Consul allow only the paths of the default issuer. */
   async #signAs(root: X509Certificate, action: string, body: object): Promise<X509Certificate> {
-    if (await this.#roots.isDefault(root)) return this.#roots.issue(`root/${action}`, body)
+    return this.#roots.issue(`${await this.#pathOf(root)}/${action}`, body)
+  }
+
+  /** Policies that were written for Consul allow only the paths of the default issuer. */
+  async #pathOf(root: X509Certificate): Promise<string> {
+    if (await this.#roots.isDefault(root)) return 'root'
     const id = await this.#roots.idOf(root)
-    if (id !== undefined) return this.#roots.issue(`issuer/${id}/${action}`, body)
+    if (id !== undefined) return `issuer/${id}`
     throw this.session.client.failure(
       `no longer has the active root at ${this.#roots.mount}; restore it there`,
     )
