@@ -102,6 +102,20 @@ test('an API gateway gets no check, and leaves its port to the listeners of its 
   expect(JSON.stringify(json)).not.toContain('"port_value":8443')
 })
 
+test.each([
+  ['0.0.0.0', '127.0.0.1:9000'],
+  ['127.0.0.4', '127.0.0.4:9000'],
+])('an API gateway that is ready at %s is checked at %s', async (host, TCP) => {
+  const { asked } = await envoy(
+    `-gateway api -register -service edge -envoy-ready-bind-address ${host} -envoy-ready-bind-port 9000`,
+    {
+      'GET /v1/agent/service/edge': [200, { Kind: 'api-gateway', ID: 'edge', Service: 'edge' }],
+    },
+  )
+  const body = /^PUT \S+ (.*)/.exec(asked.find((line) => line.startsWith('PUT')) ?? '')?.[1] ?? ''
+  expect(JSON.parse(body)).toMatchObject({ Check: { TCP } })
+})
+
 test('-register registers the gateway with its check and its addresses', async () => {
   const { asked } = await envoy(
     '-gateway=ingress -register -service=in -address=198.51.100.4:80 -bind-address=lan=0.0.0.0:8080',

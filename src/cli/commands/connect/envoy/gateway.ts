@@ -46,9 +46,11 @@ export function gatewayRegistration(
   const lan = gatewayAddress('-address', flags.address, host)
   const wan = gatewayAddress('-wan-address', flags['wan-address'], host)
   const config = bindConfig(flags['bind-address'] ?? [], { lan, wan }, host)
-  const Check = {
+  // An API gateway leaves the port of its address to its listeners, which may be on any other.
+  const checked = kind === 'api-gateway' ? readyPort(flags) : lan
+  const Check = checked && {
     Name: `${kind} listening`,
-    TCP: formatAddress({ ...lan, host: lan.host || '127.0.0.1' }),
+    TCP: formatAddress({ ...checked, host: checked.host || '127.0.0.1' }),
     Interval: '10s',
     DeregisterCriticalServiceAfter: flags['deregister-after-critical'] ?? '6h',
   }
@@ -59,9 +61,14 @@ export function gatewayRegistration(
     ...json(lan),
     TaggedAddresses: { ...(lan.host && { lan: json(lan) }), ...(wan.host && { wan: json(wan) }) },
     ...(config && { Proxy: { Config: config } }),
-    // An API gateway leaves that port to its listeners, which may be on any other.
-    ...(kind !== 'api-gateway' && { Check }),
+    ...(Check && { Check }),
   }
+}
+
+function readyPort(flags: EnvoyFlags): Address | undefined {
+  const { 'envoy-ready-bind-address': host, 'envoy-ready-bind-port': port } = flags
+  if (!host || !port) return undefined
+  return { host: host === '0.0.0.0' ? '' : isAnyAddress(host) ? '::1' : host, port }
 }
 
 function bindConfig(
