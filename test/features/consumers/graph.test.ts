@@ -134,6 +134,7 @@ test('an API gateway leads to the services of its bound routes, past their route
   ])
     await put('/v1/config', entry)
   expect(await edges()).toEqual(['edge shop gateway deny'])
+  expect(await edges({ rights: rightsWithout((resource) => resource === 'mesh') })).toEqual([])
 })
 
 test('a vertex has the state of its service, its counts, and the reason', async () => {

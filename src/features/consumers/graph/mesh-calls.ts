@@ -75,7 +75,8 @@ function* callsOf(
     }))
   for (const upstream of upstreams.values())
     yield* routed(upstream.destinationName, routing.ofUpstream(upstream), 'upstream')
-  const ports = kind === 'api-gateway' ? new Bindings(entriesOf(view.state)).bound(from).ports : []
+  const seesRoutes = kind === 'api-gateway' && view.rights.allows('mesh', 'read', '')
+  const ports = seesRoutes ? new Bindings(entriesOf(view.state)).bound(from).ports : []
   for (const to of serviceNamesOn(ports))
     yield* routed(to, routing.ofService(to, view.datacenter, { skipsRouter: true }), 'gateway')
   if (kind !== 'ingress-gateway' && kind !== 'terminating-gateway') return
