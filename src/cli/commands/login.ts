@@ -66,7 +66,8 @@ export const login = agentCommand({
 })
 
 async function logInWithFile(api: AgentApi, login: object, file: string | undefined): Promise<string> {
-  if (!file) throw new Refusal("Missing required '-bearer-token-file' flag")
+  if (!file)
+    throw new Refusal("Missing required '-bearer-token-file' flag; to log in with a browser, add -type=oidc")
   const body = JSON.stringify({ ...login, BearerToken: readBearerToken(file) })
   const reply = await api.send('POST', '/v1/acl/login', { body })
   return api.read<{ readonly SecretID: string }>(reply.body).SecretID

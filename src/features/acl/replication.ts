@@ -51,8 +51,8 @@ export class Replicator {
   readonly #kinds: readonly Kind[]
   /** For each kind, the index of the primary datacenter up to which it was copied. */
   readonly #indexes: Record<Kind, number> = { policies: 0, roles: 0, tokens: 0 }
-  /** For each kind, the number of restored snapshots at that time. They replace the copies. */
-  readonly #restores: Partial<Record<Kind, number>> = {}
+  /** For each kind, `#basisOf` at that time. */
+  readonly #bases: Partial<Record<Kind, string>> = {}
   #isRunning = false
   #outcome: Pick<Replication, 'succeededAtMs' | 'failedAtMs' | 'error'> = {
     succeededAtMs: undefined,
@@ -99,10 +99,10 @@ export class Replicator {
 
   async #follow(kind: Kind, end: Cancellation): Promise<void> {
     const { clock, registry, tokens } = this.#parts
-    let restores = 0
-    const since = (): number => (this.#restores[kind] === registry.state.restores ? this.#indexes[kind] : 0)
+    let basis = ''
+    const since = (): number => (this.#bases[kind] === this.#basisOf(kind) ? this.#indexes[kind] : 0)
     const target = (): string => {
-      restores = registry.state.restores
+      basis = this.#basisOf(kind)
       return `${recordsPath}${kind}?since=${since()}`
     }
     const token = (): string => tokens.get('replication')
@@ -113,9 +113,15 @@ export class Replicator {
     )
     for await (const index of rounds) {
       this.#indexes[kind] = index
-      this.#restores[kind] = restores
+      this.#bases[kind] = basis
       this.#outcome = { ...this.#outcome, succeededAtMs: registry.nowMs() }
     }
+  }
+
+  /** Changes when copies may be lost: a restore replaces them, and an auth method takes all tokens that have its name along. */
+  #basisOf(kind: Kind): string {
+    const { restores, access } = this.#parts.registry.state
+    return `${restores} ${kind === 'tokens' ? access.all('authMethods').run().index : 0}`
   }
 
   #retry(kind: Kind): Retry {

@@ -416,6 +416,13 @@ describe('the auth method', () => {
     }
   })
 
+  test('does not take the mark of a hidden secret for the secret', async () => {
+    const { json } = await world.ask('GET /v1/acl/auth-method/sso', '', secretOf(await logIn()))
+    const reply = await world.ask('PUT /v1/acl/auth-method/sso', json as object)
+    expect(reply.text).toContain('OIDCClientSecret is "<hidden>"')
+    expect((await logIn()).status).toBe(200)
+  })
+
   test('is offered to everybody by its name alone', async () => {
     await putMethod({}, { DisplayName: 'Example SSO' })
     await world.ask('PUT /v1/acl/auth-method', {

@@ -107,6 +107,18 @@ test('policies, roles and global tokens are copied, and followed from then on', 
   })
 })
 
+test('global tokens return after an auth method with the name of theirs was deleted here', async () => {
+  const method = { name: 'sso', type: 'jwt', displayName: '', description: '', maxTokenTtlMs: 0, config: {} }
+  here.apply({ type: 'change-access', set: { authMethods: [{ ...method, tokenLocality: '' }] }, remove: {} })
+  changePrimary({ tokens: [aToken({ authMethod: 'sso' })] })
+  const replicator = lead()
+  await eventually('the first round is over', () => replicator.status().tokensIndex > 0)
+  here.apply({ type: 'change-access', set: {}, remove: { authMethods: ['sso'] } })
+  expect(idsOf('tokens')).toEqual([])
+  changePrimary({ tokens: [aToken({ accessorId: 'token-2' })] })
+  await copied('tokens', 'token-1', 'token-2')
+})
+
 test('more than fits into one response is copied in pages', async () => {
   const rules = `# ${'x'.repeat(500_000)}`
   const ids = Array.from({ length: 20 }, (_, at) => `big-${at + 10}`)

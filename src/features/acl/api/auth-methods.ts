@@ -26,12 +26,14 @@ export function listAuthMethods(context: AclContext, call: Call): Promise<ApiRep
 /** With these, a reader could act as us at Kubernetes or at the identity provider. Names match in any case. */
 const secretSettings = new Set(['serviceaccountjwt', 'oidcclientsecret', 'pemkey'])
 
+const hidden = '<hidden>'
+
 function withoutSecrets<T>(settings: T): T {
   if (Array.isArray(settings)) return settings.map(withoutSecrets) as T
   if (!isObject(settings)) return settings
   const shown = Object.entries(settings).map(([name, value]) => [
     name,
-    value && secretSettings.has(name.toLowerCase()) ? '<hidden>' : withoutSecrets(value),
+    value && secretSettings.has(name.toLowerCase()) ? hidden : withoutSecrets(value),
   ])
   return Object.fromEntries(shown) as T
 }
@@ -68,6 +70,7 @@ export async function writeAuthMethod(context: AclContext, { request, rest }: Ca
   const type = body.type || (existing?.type ?? '')
   if (existing && existing.type !== type) throw refusal('the Type field of an Auth Method is immutable')
   if (type === 'oidc') requireOidcLevel(context)
+  refuseHiddenSecrets(body.config)
   const data: AuthMethodData = {
     name: existing?.name ?? name,
     type,
@@ -80,6 +83,18 @@ export async function writeAuthMethod(context: AclContext, { request, rest }: Ca
   }
   await check(context, data)
   return save(context, { kind: 'authMethods', id: name, data }, authMethodJson)
+}
+
+/** A copy that was read without `acl:write` would end all logins when it is written back. */
+function refuseHiddenSecrets(settings: unknown): void {
+  if (!isObject(settings)) return
+  for (const [name, value] of Object.entries(settings)) {
+    if (value === hidden && secretSettings.has(name.toLowerCase()))
+      throw refusal(
+        `Invalid Auth Method: ${name} is "${hidden}"; give the secret, which a token with acl:write can read`,
+      )
+    refuseHiddenSecrets(value)
+  }
 }
 
 /** Older servers would show the client's secret to every reader of auth methods, and cannot finish a login. */

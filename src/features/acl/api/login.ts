@@ -105,17 +105,21 @@ export function saveLogin(
 }
 
 export async function logout(context: AclContext, call: Call): Promise<ApiReply> {
-  requireLocalTokens(context)
   const secret = tokenOf(call.request)
   if (secret === '') throw failure('api.disabled', { reason: 'Supplied token does not exist' })
+  const { registry } = context
+  // Global tokens work here also without a copy.
+  if (!isPrimary(context) && !registry.state.access.tokenBySecret(registry.hashOf(secret))?.isLocal)
+    return askPrimary(context, call)
   const token = tokenBySecret(context, secret)
   if (token.authMethod === '') {
     throw failure('access.refused', { reason: "token wasn't created via login" })
   }
-  if (!token.isLocal && !isPrimary(context)) return askPrimary(context, call)
   return doneReply(true, await change(context, { set: {}, remove: { tokens: [token.accessorId] } }))
 }
 
 export function requireLocalTokens(context: AclContext): void {
-  if (!hasLocalTokens(context)) throw refusal('Token replication is required for auth methods to function')
+  if (hasLocalTokens(context)) return
+  const remedy = `set acl.enable_token_replication, or log in at the datacenter ${context.acl.primaryDatacenter}`
+  throw refusal(`Token replication is required for auth methods to function; ${remedy}`)
 }
