@@ -16,6 +16,13 @@
   {{- fail "sync.node is missing: name the cluster, such as k8s-prod" }}
 {{- else if and .Values.logins (not $hasServers) }}
   {{- fail "logins needs servers in the cluster: for servers outside, use an auth method of the type jwt" }}
+{{- else if and .Values.logins (not (or $secrets.firstToken $secrets.agentToken $secrets.serverConfig .Values.servers.config.acl)) }}
+  {{- fail "logins needs access control: set secrets.firstToken" }}
+{{- end }}
+{{- $byte := "(25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])" }}
+{{- $network := printf "^(%s([.]%s){3}/(3[0-2]|[12]?[0-9])|.*:.*/(12[0-8]|1[01][0-9]|[0-9]?[0-9]))$" $byte $byte }}
+{{- range .Values.podNetworks }}
+  {{- if not (regexMatch $network .) }}{{ fail (printf "podNetworks has %s, which is no network: use one such as 10.244.0.0/16" .) }}{{ end }}
 {{- end }}
 
 {{- if $hasServers }}

@@ -1,6 +1,7 @@
 /** Keeps a Service in the cluster for each service that asks for one, for one term of the lock. */
 import { Cancellation } from '../../base/cancellation.ts'
 import type { ApiReply } from '../../ports/request.ts'
+import { proxyKind } from '../../records/proxy.ts'
 import { isRefusal } from './api-server.ts'
 import {
   exportOf,
@@ -117,8 +118,9 @@ export class Exporter {
       `/v1/health/service/${name}?tag=${encodeURIComponent(tag)}`,
       followed.cancellation,
       (reply) => {
+        // A sidecar inherits the tags of its service, but takes no plain calls.
         const rows = jsonIn<readonly Row[]>(reply).filter(
-          ({ Node }) => Node.Node.toLowerCase() !== node.toLowerCase(),
+          ({ Node, Service }) => Node.Node.toLowerCase() !== node.toLowerCase() && Service.Kind !== proxyKind,
         )
         followed.isHidden = isFiltered(reply)
         if (rows.length > 0) followed.wanted = exportOf(name, rows)

@@ -15,7 +15,7 @@ import {
 } from './objects.ts'
 
 export type Row = HealthRow & {
-  readonly Service: { readonly Meta?: Readonly<Record<string, string>> | null }
+  readonly Service: { readonly Kind?: string; readonly Meta?: Readonly<Record<string, string>> | null }
 }
 
 /** A slice has one family of addresses and one port. */

@@ -47,6 +47,7 @@ test('a service with the tag gets a Service whose endpoints follow who gets traf
   await register(world, 'orders-2', { Port: 5001, Status: 'warning' })
   await register(world, 'orders-3', { Tags: [] })
   await register(world, 'private-4', { Tags: [] })
+  await register(world, 'sidecar-5', { Kind: 'connect-proxy', Proxy: { DestinationServiceName: 'orders' } })
   world.agent({ exportNamespace: 'default' })
   await world.inTime(() => endpoints(world) === '10.0.0.1:5000, 10.0.0.2:5001')
   expect(kube.list('services').map(({ metadata }) => metadata.name)).toEqual(['kubernetes', 'orders'])

@@ -169,6 +169,9 @@ export function testChart(apiServer: () => ApiServer): void {
   test.each([
     [{ image: { repository: '' } }, 'image.repository is missing'],
     [{ podNetworks: [] }, 'podNetworks is missing'],
+    [{ podNetworks: ['10.0.0.300/16'] }, 'podNetworks has 10.0.0.300/16'],
+    [{ podNetworks: ['fd00::/56', '10.0.0.0/99'] }, 'podNetworks has 10.0.0.0/99'],
+    [{ logins: true }, 'logins needs access control'],
     [{ servers: { replicas: 2 } }, /servers.replicas/],
     [{ sync: { nodes: 'k8s' } }, 'nodes'],
     [{ clients: { enabled: true }, secrets: { firstToken: 'first' } }, 'secrets.agentToken is missing'],
@@ -188,7 +191,7 @@ export function testChart(apiServer: () => ApiServer): void {
     )
     const token = await tokenOf('shop', 'app', ['proconsul'])
     await expect(method.login(token)).rejects.toThrow('status 403: the reviewing account needs')
-    for (const each of render({ ...least, logins: true }))
+    for (const each of render({ ...least, logins: true, secrets: { firstToken: 'first' } }))
       if (each.kind.startsWith('Cluster')) await create(each, '')
     const { fields } = await eventually('the role counts', () => method.login(token))
     expect(fields).toMatchObject({ serviceaccount: { namespace: 'shop', name: 'app' } })
