@@ -1,6 +1,6 @@
 /** The permissions needed to change the catalog. All functions throw `access.denied`. */
 import { failure } from '../../base/failure.ts'
-import { reservedFor } from '../../base/rules/check-ids.ts'
+import { isOwnMaintenance, reservedFor } from '../../base/rules/check-ids.ts'
 import { proxyKind } from '../../records/proxy.ts'
 import type { CheckData, NodeData, ServiceData } from '../../state/records.ts'
 import type { StateReader } from '../../state/reader.ts'
@@ -26,17 +26,16 @@ export function requireRegistration(rights: Rights, state: StateReader, asked: R
 }
 
 /**
- * Whether this only changes the results of checks, on a node that the token may write. It could also remove those checks.
+ * Whether this only changes the results of checks or starts maintenance, on a node that the token may write and so could empty.
  * So an agent keeps the health of a service current after the token of its registration has ended.
  */
 export function mayReportResults(rights: Rights, state: StateReader, asked: Registration): boolean {
   const { node, skipNodeUpdate, service, checks } = asked
   const isResult = ({ status: _status, output: _output, ...rest }: CheckData): boolean => {
     const before = state.catalog.check(node.name, rest.id)
-    return (
-      before !== undefined &&
-      Object.entries(rest).every(([key, value]) => sameContent(value, before[key as keyof CheckData]))
-    )
+    if (!before)
+      return isOwnMaintenance(rest) && state.catalog.service(node.name, rest.serviceId) !== undefined
+    return Object.entries(rest).every(([key, value]) => sameContent(value, before[key as keyof CheckData]))
   }
   const areResults = skipNodeUpdate && !service && checks.length > 0 && checks.every(isResult)
   return areResults && rights.allows('node', 'write', nodeNameIn(state, node.name))

@@ -30,3 +30,7 @@ export function reservedFor(checkId: string): string | undefined {
 export function defaultCheckId(serviceId: string, at: number, count: number): string {
   return count === 1 ? `service:${serviceId}` : `service:${serviceId}:${at + 1}`
 }
+
+/** Whether this is the check that puts its service into maintenance. */
+export const isOwnMaintenance = (check: { readonly id: string; readonly serviceId: string }): boolean =>
+  check.serviceId !== '' && reservedFor(check.id) === check.serviceId

@@ -1,5 +1,6 @@
 /** Changes that the catalog rejects because their token lacks a permission, or because its quota is exceeded. */
 import type { Logger } from '../../../base/logger.ts'
+import { isOwnMaintenance } from '../../../base/rules/check-ids.ts'
 import type { CheckData } from '../../../state/records.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
 import { namesOf } from './foreign-changes.ts'
@@ -31,12 +32,14 @@ export function withTokens(changes: readonly CatalogChange[], tokens: ChangeToke
   })
 }
 
-/** The part of a change that the agent's own token may send. Undefined if no check in the catalog has a new result. */
+/** The part of a change that the agent's own token may send: new results, and the start of maintenance. */
 export function resultsIn(change: CatalogChange, known: NodeContents): SentChange | undefined {
   if (change.kind !== 'register') return undefined
-  const checks = change.checks.flatMap(({ id, serviceId, status, output }) => {
+  const checks = change.checks.flatMap((check) => {
+    const { id, serviceId, status, output } = check
     const before = known.checks.get(id)
-    const isNew = before?.serviceId === serviceId && (before.status !== status || before.output !== output)
+    if (!before) return isOwnMaintenance(check) && known.services.has(serviceId) ? check : []
+    const isNew = before.serviceId === serviceId && (before.status !== status || before.output !== output)
     return isNew ? { ...before, status, output } : []
   })
   if (checks.length === 0) return undefined
