@@ -148,13 +148,19 @@ export function list<T>(item: Reader<T>): Reader<readonly T[]> {
   }
 }
 
+/** The library that writes the log would rename the first key, and take an object with the other two for a class. */
+export function problemOfKeys(map: object): string | undefined {
+  if (Object.hasOwn(map, '__proto__')) return '"__proto__" cannot be a key in it'
+  const looksLikeClass = Object.hasOwn(map, 'constructor') && Object.hasOwn(map, 'toJSON')
+  return looksLikeClass ? '"constructor" and "toJSON" cannot both be keys in it' : undefined
+}
+
 /** Undefined if absent, because Consul treats an empty object differently. */
 export function dictionary<T>(item: Reader<T>): Reader<Readonly<Record<string, T>> | undefined> {
   return (value, at) => {
     if (!isObject(value)) return orAbsent(value, at, { zero: undefined, kind: 'an object' })
-    // The library that writes the log would store it as `__proto_`.
-    if (at !== undefined && Object.hasOwn(value, '__proto__'))
-      throw new Refusal(`${at}: "__proto__" cannot be a key in it`)
+    const problem = at !== undefined && problemOfKeys(value)
+    if (problem) throw new Refusal(`${at}: ${problem}`)
     const read: Record<string, T> = {}
     for (const key of Object.keys(value)) read[key] = item(value[key], within(at, key))
     return read

@@ -92,6 +92,7 @@ test('metadata keys that the log would change are rejected', () => {
   const meta = (json: string) => decodeBody(Buffer.from(`{"Meta":${json}}`), read).Meta
   expect(meta('{"constructor":"a"}')).toEqual({ constructor: 'a' })
   expect(() => meta('{"__proto__":"a"}')).toThrow('Meta: "__proto__" cannot be a key in it')
+  expect(() => meta('{"constructor":"a","toJSON":"b"}')).toThrow('cannot both be keys in it')
 })
 
 test('a number that is too long for a double is shown as it was sent', () => {

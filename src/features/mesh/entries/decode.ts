@@ -5,7 +5,7 @@
 import { exactText } from '../../../base/syntax/exact-json.ts'
 import { nearest } from '../../../base/syntax/nearest.ts'
 import { parseFlag } from '../../../base/syntax/parse-flag.ts'
-import { isVoid, membersOf, onlyDefault, refusing } from '../../../records/decode.ts'
+import { isVoid, membersOf, onlyDefault, problemOfKeys, refusing } from '../../../records/decode.ts'
 import type { Shape } from '../../../records/types.ts'
 import { entryKinds, isEntryKind, recordOf, type ConfigEntry, type EntryKind } from './entry.ts'
 import { unsupportedField, unsupportedKind } from './unsupported.ts'
@@ -131,8 +131,8 @@ function merged(value: unknown): unknown {
 
 function mapMembers(value: unknown, at: string, convert: (item: unknown, at: string) => unknown): unknown {
   if (!isMap(value)) return value
-  // The library that writes the log would rename it.
-  if (Object.hasOwn(value, '__proto__')) refuse(`${at}: "__proto__" cannot be a key in it`)
+  const problem = problemOfKeys(value)
+  if (problem) refuse(`${at}: ${problem}`)
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => [key.toWellFormed(), convert(item, within(at, key))]),
   )

@@ -73,6 +73,7 @@ test.each([
   ],
   ['MaxInboundConnections: expected at most 4294967295', web({ MaxInboundConnections: 2 ** 32 })],
   ['Protocol is given twice', web({ protocol: 'tcp' })],
+  ['cannot both be keys', '{"Kind":"proxy-defaults","Config":{"a":{"constructor":1,"toJSON":1}}}'],
   ['"__proto__" cannot be a key', '{"Kind":"proxy-defaults","Config":{"a":{"__proto__":1}}}'],
   ['the limit is 524288', { Kind: 'proxy-defaults', Config: { a: 'x'.repeat(530_000) } }],
 ])('what would have no effect, or break a proxy, is refused: %s', async (message, entry) => {
