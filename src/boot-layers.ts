@@ -50,7 +50,7 @@ export function agentLayers(
     (next) => withExplanation(next, servers),
     withExpiryGuard,
   ]
-  // Watches enter here.
+  // Watches and xDS enter here.
   const local: Layers = [
     ownToken(tokens, 'default'),
     ...fromPrograms,
@@ -63,7 +63,7 @@ export function agentLayers(
   ]
   return {
     http: stack([...http, ...local, ...registry], role),
-    watches: stack([...local, ...registry], role),
+    watches: stack([forProgram, ...local, ...registry], role),
     dns: stack([ownToken(tokens, 'dns'), ...registry], role),
   }
 }
@@ -101,6 +101,8 @@ type Layers = readonly (Layer | false | undefined)[]
 function stack(layers: Layers, innermost: ClassifiedHandler): ClassifiedHandler {
   return layers.reduceRight<ClassifiedHandler>((next, layer) => (layer ? layer(next) : next), innermost)
 }
+
+const forProgram: Layer = (next) => (request) => next({ ...request, isForProgram: true })
 
 /** Gives this token of the agent to requests that bring none. */
 function ownToken(tokens: AgentTokens | undefined, purpose: TokenPurpose): Layer | undefined {

@@ -31,6 +31,8 @@ export interface ApiRequest {
    * Undefined if an agent reads the reply itself.
    */
   readonly caller?: Caller
+  /** The agent reads this for a program on its host, in a watch or for xDS. It is not passed on to other agents. */
+  readonly isForProgram?: true
   /** On a server: the agent that sent the request. It is not passed on to other agents. */
   readonly peer?: Peer
   /** On a server: an HTTP thread wants to repeat the answer. It is not passed on to other agents. */

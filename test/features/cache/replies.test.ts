@@ -52,6 +52,22 @@ test('parts of the agent read copied routes from the cache, and no others', asyn
   expect(host.forwarded).toEqual(['/v1/health/service/web?stale'])
 })
 
+test('xDS and watches read instances from the cache, also without servers', async () => {
+  const { host } = world()
+  host.reached.register('web', 'n4')
+  const read = async (): Promise<number> => {
+    const reply = host.sendForProgram('GET /v1/health/service/web?stale', {
+      headers: { 'x-consul-token': 'first' },
+    })
+    await host.pass(200)
+    return (await reply).status
+  }
+  expect([await read(), host.forwarded]).toEqual([200, []])
+  host.connect(undefined)
+  await host.pass(5_000)
+  expect(await read()).toBe(200)
+})
+
 test('a subject has no token, and a bad parameter gets the error of a server', async () => {
   const { host } = world()
   await host.get(`${web}&%74oken=hunter2&tag=b&passing`, 'first')

@@ -7,6 +7,7 @@ import { failure } from '../../../src/base/failure.ts'
 import { silentLogger as log } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
+import { agentLayers } from '../../../src/boot-layers.ts'
 import { Cache } from '../../../src/features/cache/client/cache.ts'
 import { OwnNode } from '../../../src/features/cache/client/own/own-node.ts'
 import { CachedReads } from '../../../src/features/cache/client/reads.ts'
@@ -148,6 +149,21 @@ export class TestHost {
   /** The same from a part of the agent. */
   sendOwn(line: string, asked: Parameters<typeof ask>[2] = {}): Promise<Answered> {
     return ask(this.#reads.handle, line, asked)
+  }
+
+  /** The same through the entrance of watches and xDS. */
+  sendForProgram(line: string, asked: Parameters<typeof ask>[2] = {}): Promise<Answered> {
+    const { watches } = agentLayers(
+      {
+        config: { nodeName: 'here', datacenter: 'dc1', translateWanAddrs: false },
+        tools: { clock: this.clock, log, metrics: silentMetrics },
+        servers: { alive: () => [], foreign: () => [] },
+        tokens: undefined,
+        agentApi: this.#forward,
+      },
+      this.#reads.handle,
+    )
+    return ask(watches, line, asked)
   }
 
   /** Lets time pass until the answer is there. */

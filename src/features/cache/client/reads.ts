@@ -70,12 +70,13 @@ export class CachedReads {
     metrics.gauge('cache.queries_blocking', () => this.#blocking.waiting)
   }
 
-  /** The agent's own requests, such as those of anti-entropy, have no caller. They only read routes with `isCopied` from here. */
+  /** The agent's own requests have no caller. They read from here only on routes with `isCopied`, or for a program. */
   readonly handle: ClassifiedHandler = (request) => {
     const { route, scope, caller } = request
     if (route.isWrite) return this.#write(request)
     const isAsked = scope.consistency === 'stale' || scope.isCached
-    if (!(caller ?? route.isCopied) || !(isAsked || this.#parts.defaults.discoveryMaxStaleMs > 0))
+    const mayUse = caller !== undefined || route.isCopied || (request.isForProgram && isAsked)
+    if (!mayUse || !(isAsked || this.#parts.defaults.discoveryMaxStaleMs > 0))
       return this.#parts.forward(request)
     return this.#read(request).catch((error: unknown) => {
       if (error instanceof RegistryError) return errorReply(error)
