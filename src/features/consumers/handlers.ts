@@ -69,13 +69,27 @@ export function listOfMissing(context: ConsumersContext, call: Call): Promise<Ap
 
 /** Who calls whom. */
 export async function readGraph(context: ConsumersContext, call: Call): Promise<ApiReply> {
-  const { registry, intentionPolicy = context.defaultPolicy } = context
-  const { query, rights } = call
   checkOptions(context, call)
-  const { graphOf } = await import('./graph/graph.ts')
   const readers = await readersOfAll(context, call)
-  await registry.readBarrier(readOptions(call, context).mode)
-  await rights.renew()
+  await context.registry.readBarrier(readOptions(call, context).mode)
+  await call.rights.renew()
+  const reply = lastGraph.then(() => graphReply(context, call, readers))
+  lastGraph = reply.then(
+    () => {},
+    () => {},
+  )
+  return reply
+}
+
+/** Graphs are built one at a time, because each takes memory in proportion to the catalog until it is done. */
+let lastGraph: Promise<void> = Promise.resolve()
+
+async function graphReply(context: ConsumersContext, call: Call, readers: Collection): Promise<ApiReply> {
+  const { registry, intentionPolicy = context.defaultPolicy } = context
+  const { query, rights, request } = call
+  const { graphOf } = await import('./graph/graph.ts')
+  if (request.cancellation.cancelled) throw failure('api.cancelled')
+  if (rights.areOutdated) await rights.renew()
   const { state, datacenter } = registry
   const { graph, hasHidden, instances } = await runSteps(
     graphOf({

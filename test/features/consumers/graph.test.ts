@@ -1,6 +1,7 @@
 /** The graph of calls, from a real state and given readers. */
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import { allRights, Rights } from '../../../src/api/rights.ts'
+import { Cancellation } from '../../../src/base/cancellation.ts'
 import { runSteps } from '../../../src/base/steps.ts'
 import type { Graph } from '../../../src/features/consumers/graph/answer.ts'
 import { edgesMax, graphOf, type GraphView } from '../../../src/features/consumers/graph/graph.ts'
@@ -146,6 +147,18 @@ test('a vertex has the state of its service, its counts, and the reason', async 
     { Name: 'db', State: 'down', Instances: { critical: 1, Reason: 'Health: refused' } },
     { Name: 'typo', State: 'absent' },
   ])
+})
+
+test('graphs are built one at a time, and not for clients that have left', async () => {
+  for (const name of ['a', 'b', 'c']) await register(name, 'a')
+  const instances = vi.spyOn(world.registry.state, 'instances')
+  const left = new Cancellation()
+  left.cancel()
+  const asked = [{}, { cancellation: left }, {}].map((each) =>
+    ask(world.api, 'GET /v1/internal/ui/graph', each),
+  )
+  expect((await Promise.all(asked)).map(({ status }) => status)).toEqual([200, 499, 200])
+  expect(instances.mock.calls.map(([name]) => name).join('')).toBe('abcabc')
 })
 
 test('a reader counts as a service only if no other one on its host fits', async () => {
