@@ -200,7 +200,9 @@ function* terminatingWarnings(
   { services }: EntryData<'terminating-gateway'>,
   around: Surroundings,
 ): Problems {
-  for (const { name } of services) {
+  for (const { name, sni, caFile } of services) {
+    if (sni !== '' && caFile === '')
+      yield `SNI of ${quoted(name)} has NO EFFECT, and the last hop is plain text; set CAFile to turn on TLS`
     if (name === '*')
       yield '"*" also links the services that have a sidecar. Some of their calls then pass the gateway, and go on to the port of the service itself, in PLAIN TEXT unless CAFile is set; name the services instead'
     const resolver = entriesOf(around.state).get('service-resolver', name)

@@ -101,6 +101,7 @@ test.each<[string, object]>([
   ['"[::1]:8081" is left out', ingress({}, ['[::1]:8081'], { Enabled: true })],
   ['takes only TLS 1.3', ingress({ Enabled: true, ...rsaOnly })],
   ['also links the services that have a sidecar', terminating({ Name: '*' })],
+  ['the last hop is plain text', terminating({ Name: 'pay', SNI: 'pay.example.com' })],
   ['not an IP address', { Kind: 'proxy-defaults', Config: { bind_address: 'example.com' } }],
 ])('written with a warning: %s', async (warning, entry) => {
   const { warningsOf } = await world()
