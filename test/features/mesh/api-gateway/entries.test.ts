@@ -1,4 +1,5 @@
 /** The entries of API gateways over HTTP: their checks, their status, and who sees their keys. */
+import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -116,8 +117,21 @@ const withRule = (fields: object): object => httpRoute('shop', { Rules: [rule('/
 const matching = (match: object): object => withRule({ Matches: [match] })
 const JWT = { Providers: [{ Name: 'okta' }] }
 
+function selfSigned(subject: string, ...more: readonly string[]): object {
+  const own = { cert: join(folder, 'own.pem'), key: join(folder, 'own-key.pem') }
+  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', own.key]
+  execFileSync('openssl', ['req', '-x509', ...key, '-out', own.cert, '-subj', subject, ...more], {
+    stdio: 'pipe',
+  })
+  return inline('shop', own)
+}
+
 test.each([
   ['Listeners is empty', gateway()],
+  ['has a byte order mark', { ...certificate, PrivateKey: `\uFEFF${certificate.PrivateKey}` }],
+  ['neither a common name nor', selfSigned('/O=shop')],
+  ['explicit curve parameters', selfSigned('/CN=shop', '-pkeyopt', 'ec_param_enc:explicit')],
+  ['without must-staple', selfSigned('/O=shop/CN=shop', '-addext', 'tlsfeature=status_request')],
   ['Listeners[0].Name "A b" is invalid', gateway(web({ Name: 'A b' }))],
   ['Listeners has "web" more than once', gateway(web(), web({ Port: 1 }))],
   ['Protocol "udp" is invalid', gateway(web({ Protocol: 'udp' }))],

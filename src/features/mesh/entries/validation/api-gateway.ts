@@ -132,6 +132,23 @@ export function* inlineCertificateProblems({ certificate, privateKey }: InlineCe
   else if (!first) yield 'Certificate is not a certificate in PEM, or a chain of them'
   else if (!first.checkPrivateKey(key))
     yield 'Certificate does not begin with the certificate of PrivateKey; put that before its issuers'
+  else yield* unloadable(first, privateKey)
+}
+
+/** The object identifiers `prime-field` and `id-pe-tlsfeature`, in DER. */
+const explicitCurve = Buffer.from('06072a8648ce3d0101', 'hex')
+const mustStaple = Buffer.from('06082b06010505070118', 'hex')
+
+/** OpenSSL reads these, and Envoy rejects them. It would keep the certificate before, and have none after its restart. */
+function* unloadable({ subject, subjectAltName, raw }: X509Certificate, privateKey: string): Problems {
+  if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/m.test(privateKey))
+    yield 'PrivateKey has a byte order mark or other text before -----BEGIN; remove it'
+  if (!subjectAltName && !/(?:^| \+ )CN=/m.test(subject))
+    yield 'Certificate has neither a common name nor alternative names, and Envoy needs one of them'
+  if (raw.includes(explicitCurve))
+    yield 'Certificate has explicit curve parameters, which Envoy cannot read; have it issued for a key with a named curve'
+  if (raw.includes(mustStaple))
+    yield 'Certificate demands OCSP stapling, which the gateway lacks; have it issued without must-staple'
 }
 
 export function* fileCertificateProblems({ certificate, privateKey }: FileCertificate): Problems {
