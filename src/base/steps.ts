@@ -70,6 +70,19 @@ export class TurnQueue {
   }
 }
 
+/** For work that takes memory in proportion to the state until it ends. Jobs start in the order of the calls. */
+export function oneAtATime(): <T>(job: () => Promise<T>) => Promise<T> {
+  let last: Promise<void> = Promise.resolve()
+  return (job) => {
+    const result = last.then(job)
+    last = result.then(
+      () => {},
+      () => {},
+    )
+    return result
+  }
+}
+
 export const isShort = (items: number): boolean => items <= shortItemsMax
 
 /**

@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest'
-import { filterInSteps, forEachInSteps, runSteps, TimeSlice, type Steps } from '../../src/base/steps.ts'
+import {
+  oneAtATime,
+  filterInSteps,
+  forEachInSteps,
+  runSteps,
+  TimeSlice,
+  type Steps,
+} from '../../src/base/steps.ts'
 
 /** Each step uses up a slice. */
 function* slowSteps(count: number, onStep: () => void = () => {}): Steps<string> {
@@ -76,4 +83,18 @@ test('background work gets its share of a long turn', async () => {
   expect(slice.isUsedUp).toBe(false)
   nowMs += 1
   expect(slice.isUsedUp).toBe(true)
+})
+
+test('jobs that run one at a time keep their order, also after one has failed', async () => {
+  const [inTurn, events] = [oneAtATime(), new Array<string>()]
+  const job = (name: string) => async (): Promise<string> => {
+    events.push(`${name} begins`)
+    await runSteps([undefined, undefined].values())
+    events.push(`${name} ends`)
+    if (name === 'a') throw new Error('failed')
+    return name
+  }
+  const results = await Promise.allSettled([inTurn(job('a')), inTurn(job('b'))])
+  expect(results).toMatchObject([{ status: 'rejected' }, { value: 'b' }])
+  expect(events).toEqual(['a begins', 'a ends', 'b begins', 'b ends'])
 })

@@ -6,8 +6,8 @@ import { foldCase } from '../../state/topics.ts'
 import type { Call } from '../call.ts'
 import { instanceFields, nodeInfoFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
-import { encodeJson, encodeKept, encodeRows } from '../../consul-json/encode.ts'
-import { runSteps, type Steps } from '../../base/steps.ts'
+import { encodeJson, encodeKept, encodeRows, type Encoded } from '../../consul-json/encode.ts'
+import { oneAtATime, runSteps, type Steps } from '../../base/steps.ts'
 import { checkJson } from '../../consul-json/check.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { nodeJson } from '../../consul-json/node.ts'
@@ -33,6 +33,8 @@ type MeshSummaries = ReadonlyMap<string, MeshSummary>
 
 const withoutMesh: Query<MeshSummaries> = { key: '', topics: [], run: () => ({ index: 1, value: new Map() }) }
 
+const inTurn = oneAtATime()
+
 /** One row for each service, for pages that list them. `?health` adds the number of instances with each status, and a proxy's service. */
 export function listServices(context: RegistryContext, call: Call, mesh = withoutMesh): Promise<ApiReply> {
   const { state, datacenter } = context.registry
@@ -48,6 +50,24 @@ export function listServices(context: RegistryContext, call: Call, mesh = withou
     const index = Math.max(all.run().index, mesh.run().index)
     return { index, value: { services: state.services().run().value } }
   }
+  const encode = async ({ services, isShown }: Services): Promise<Encoded> => {
+    const asked = Array.from(services, ([name, tags]) => ({ name, tags, instances: state.instances(name) }))
+    await runSteps(putTogether(asked))
+    // All instances are read at once, because they may change while they are counted. Their tags may have changed too.
+    const latest = isShown ? services : state.services().run().value
+    const listed = asked.map(({ name, tags, instances }) => {
+      return { name, tags: latest.get(name) ?? tags, all: instances.run().value }
+    })
+    const steps = summariesOf(listed, {
+      datacenter,
+      withHealth,
+      isSearch: words.length > 0,
+      mesh: mesh.run().value,
+      tests: isShown ? [isShown, ...tests] : tests,
+    })
+    const count = listed.reduce((sum, { all: instances }) => sum + instances.length, 0)
+    return encodeRows(await runSteps(steps, count), (text) => text)
+  }
   return read(context, call, {
     query: {
       ...all,
@@ -59,24 +79,8 @@ export function listServices(context: RegistryContext, call: Call, mesh = withou
     },
     form: withHealth ? `health ${form}` : form,
     visible: visibleServices(state),
-    encode: async ({ services, isShown }) => {
-      const asked = Array.from(services, ([name, tags]) => ({ name, tags, instances: state.instances(name) }))
-      await runSteps(putTogether(asked))
-      // All instances are read at once, because they may change while they are counted. Their tags may have changed too.
-      const latest = isShown ? services : state.services().run().value
-      const listed = asked.map(({ name, tags, instances }) => {
-        return { name, tags: latest.get(name) ?? tags, all: instances.run().value }
-      })
-      const steps = summariesOf(listed, {
-        datacenter,
-        withHealth,
-        isSearch: words.length > 0,
-        mesh: mesh.run().value,
-        tests: isShown ? [isShown, ...tests] : tests,
-      })
-      const count = listed.reduce((sum, { all: instances }) => sum + instances.length, 0)
-      return encodeRows(await runSteps(steps, count), (text) => text)
-    },
+    // Searches, filters and partial rights share no answer, so any number of them may be under way.
+    encode: (value) => (value.isShown || tests.length > 0 ? inTurn(() => encode(value)) : encode(value)),
   })
 }
 

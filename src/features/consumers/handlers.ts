@@ -10,7 +10,7 @@ import { requireKey } from '../../api/v1/kv.ts'
 import { failure, RegistryError } from '../../base/failure.ts'
 import { foldCase } from '../../state/topics.ts'
 import { isUuid } from '../../base/rules/uuid.ts'
-import { forEachInSteps, runSteps } from '../../base/steps.ts'
+import { forEachInSteps, oneAtATime, runSteps } from '../../base/steps.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import { apiRequest, type ApiReply } from '../../ports/request.ts'
 import type { DefaultPolicy } from '../mesh/intentions/intention.ts'
@@ -73,16 +73,10 @@ export async function readGraph(context: ConsumersContext, call: Call): Promise<
   const readers = await readersOfAll(context, call)
   await context.registry.readBarrier(readOptions(call, context).mode)
   await call.rights.renew()
-  const reply = lastGraph.then(() => graphReply(context, call, readers))
-  lastGraph = reply.then(
-    () => {},
-    () => {},
-  )
-  return reply
+  return inTurn(() => graphReply(context, call, readers))
 }
 
-/** Graphs are built one at a time, because each takes memory in proportion to the catalog until it is done. */
-let lastGraph: Promise<void> = Promise.resolve()
+const inTurn = oneAtATime()
 
 async function graphReply(context: ConsumersContext, call: Call, readers: Collection): Promise<ApiReply> {
   const { registry, intentionPolicy = context.defaultPolicy } = context
