@@ -1,6 +1,8 @@
 /** The `jwt` method with issuers that change their keys, fail, or differ from the usual. */
 import { generateKeyPairSync, sign, type KeyObject } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { matchingRules } from '../../../src/features/acl/login/binding.ts'
+import type { BindingRuleData } from '../../../src/state/access.ts'
 import { JwtAuth } from '../../../src/features/acl/login/jwt.ts'
 import { RegistryError } from '../../../src/base/failure.ts'
 import { Issuer } from './issuers.ts'
@@ -165,3 +167,14 @@ describe('with RSA keys', () => {
     expect(await outcome(method, signed(long.privateKey, null))).toContain('not a JSON object')
   })
 })
+
+test.each([{ _claim_names: { groups: 'src1' } }, { hasgroups: true }])(
+  'groups that the issuer has left out with %j do not count as none',
+  async (claims) => {
+    const method = aMethod({ OIDCDiscoveryURL: issuer.url, ListClaimMappings: { groups: 'teams' } })
+    const identity = await method.login(await issuer.issue({ iss: issuer.url, ...claims }))
+    const rule = { selector: 'guests not in list.teams' } as BindingRuleData
+    expect(matchingRules(identity, [rule], method, surroundings)).toEqual([])
+    expect(matchingRules(await method.login(await aJwt()), [rule], method, surroundings)).toEqual([rule])
+  },
+)

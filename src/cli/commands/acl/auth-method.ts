@@ -1,4 +1,5 @@
 import { parseMerging } from '../../../base/syntax/members.ts'
+import { describeJsonError } from '../../json-error.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { Refusal } from '../../refusal.ts'
@@ -140,7 +141,7 @@ async function configOf(
   try {
     return parseMerging(text) as AuthMethod['Config']
   } catch (error) {
-    throw new Refusal(`Error parsing JSON for auth method config: ${(error as Error).message}`)
+    throw new Refusal(`Error parsing JSON for auth method config: ${describeJsonError(text, error as Error)}`)
   }
 }
 

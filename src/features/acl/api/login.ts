@@ -48,7 +48,11 @@ async function logInWith(context: AclContext, methodName: string, given: Login):
   // An issuer can take seconds to answer, and the method may no longer trust it by then.
   if (current.run().value !== record) return logInWith(context, methodName, given)
   const bindings = bindingsFor(identity, rulesFor(context, record, method, identity), registry)
-  if (allowsNothing(bindings)) throw failure('access.refused', { reason: 'no binding rule matches' })
+  if (allowsNothing(bindings)) {
+    const withheld = identity.withheld?.join(', ')
+    const hint = withheld ? `; the issuer left out ${withheld}, as Entra ID does above 200 groups` : ''
+    throw failure('access.refused', { reason: `no binding rule matches${hint}` })
+  }
   const description = `token created via login${given.note}`
   return saveLogin(context, record, {
     accessorId: registry.newId(),

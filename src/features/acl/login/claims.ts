@@ -56,3 +56,12 @@ function textOf(value: unknown): string | undefined {
 }
 
 const kindOf = (value: unknown): string => (Array.isArray(value) ? 'a list' : 'an object')
+
+/** The names of the mapped claims for which the issuer only says that it has values. Entra ID does so for more than 200 groups. */
+export function withheldNames(claims: Claims, mappings: Mappings): readonly string[] {
+  const named = [...Object.keys(claims['_claim_names'] ?? {}), ...(claims['hasgroups'] ? ['groups'] : [])]
+  const withheld = named.filter((claim) => claims[claim] === undefined)
+  return Object.entries(mappings)
+    .filter(([claim]) => withheld.includes(claim.replace(/^\//, '')))
+    .map(([, name]) => name)
+}

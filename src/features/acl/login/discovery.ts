@@ -15,8 +15,13 @@ export async function discover(
   const url = `${address.replace(/\/$/, '')}/.well-known/openid-configuration`
   const found = ((await fetchJson({ url, ca })) ?? {}) as IssuerMetadata
   const issuer = `the issuer at ${shownUrl(address)}`
-  if (found['issuer'] !== address)
-    throw authFailure(`${issuer} has another name; use that as OIDCDiscoveryURL`)
+  if (found['issuer'] !== address) {
+    // Errors quote no answer, so a name is shown only if it follows from the address.
+    const plain = shownUrl(address).replace(/\/$/, '')
+    const name = [plain, `${plain}/`].find((each) => each === found['issuer'])
+    const remedy = name ?? 'the "issuer" in its .well-known/openid-configuration'
+    throw authFailure(`${issuer} has another name; use ${remedy} as OIDCDiscoveryURL`)
+  }
   const missing = endpoints.find((name) => !isWebUrl(found[name]))
   if (missing !== undefined) throw authFailure(`${issuer} has no ${missing}`)
   return found

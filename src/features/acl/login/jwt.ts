@@ -3,7 +3,7 @@ import { createPublicKey, type KeyObject } from 'node:crypto'
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose'
 import { authFailure, readConfig } from './auth-method.ts'
 import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
-import { listValues, singleValues, type Claims } from './claims.ts'
+import { listValues, singleValues, withheldNames, type Claims } from './claims.ts'
 import { discover, isWebUrl } from './discovery.ts'
 import { fetchJson, shownUrl } from './fetch-json.ts'
 import { checkAudience, checkOidcTimes, checkTimes, type Leeways } from './jwt-rules.ts'
@@ -81,6 +81,10 @@ export class JwtAuth implements AuthMethod {
       variables: new Map(
         this.variableNames.map((name) => [name, values.get(name.slice('value.'.length)) ?? '']),
       ),
+      withheld: [
+        ...withheldNames(claims, ClaimMappings).map((name) => `value.${name}`),
+        ...withheldNames(claims, ListClaimMappings).map((name) => `list.${name}`),
+      ],
     }
   }
 

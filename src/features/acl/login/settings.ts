@@ -31,7 +31,7 @@ const ofOidc = {
   ),
   OIDCClientUsePKCE: optional(flag),
   ...each(list(text), 'OIDCScopes', 'OIDCACRValues', 'AllowedRedirectURIs'),
-  VerboseOIDCLogging: flag,
+  ...each(flag, 'OIDCDisableUserInfo', 'VerboseOIDCLogging'),
 }
 
 function emptyFor<Fields extends object>(type: string, fields: Fields) {

@@ -1,6 +1,6 @@
 /** How we prove to the provider that we are its client. */
 import { createPrivateKey, type KeyObject } from 'node:crypto'
-import { ClientSecretBasic, ClientSecretPost, modifyAssertion, PrivateKeyJwt } from 'openid-client'
+import { ClientSecretPost, modifyAssertion, PrivateKeyJwt } from 'openid-client'
 import type { ClientAuth } from 'openid-client'
 import { authFailure } from '../auth-method.ts'
 import { rsaBitsMin } from '../jwt-signature.ts'
@@ -18,8 +18,16 @@ export function clientAuthsOf(settings: OidcSettings): ReadonlyMap<string, Clien
   // Providers disagree about the escapes in the header, so the body comes first.
   return new Map([
     ['client_secret_post', ClientSecretPost(secret)],
-    ['client_secret_basic', ClientSecretBasic(secret)],
+    ['client_secret_basic', headerAuth(secret)],
   ])
+}
+
+/** The library also escapes `-`, `.`, `_` and `~`, which spoils most credentials for providers that decode nothing. */
+function headerAuth(secret: string): ClientAuth {
+  return (_server, { client_id: id }, _body, headers) => {
+    const login = [id, secret].map((text) => encodeURIComponent(text.toWellFormed())).join(':')
+    headers.set('authorization', `Basic ${btoa(login)}`)
+  }
 }
 
 function assertionAuth(assertion: NonNullable<OidcSettings['OIDCClientAssertion']>): ClientAuth {

@@ -6,7 +6,7 @@ import type { AuthMethod, Surroundings, VerifiedIdentity } from '../auth-method.
 import { JwtAuth } from '../jwt.ts'
 import { readOidcSettings, type OidcSettings } from '../settings.ts'
 import { Callbacks, type Sender } from './callbacks.ts'
-import { describeClaims, nameOf, withheldFields } from './person.ts'
+import { describeClaims, nameOf } from './person.ts'
 import { Provider } from './provider.ts'
 import { checkAllowedRedirects, requireAllowedRedirect } from './redirects.ts'
 import {
@@ -95,7 +95,7 @@ export class OidcAuth implements AuthMethod {
     requireUnused(pending, callback.tokens)
     if (this.#settings.VerboseOIDCLogging)
       this.#log.info('the claims of a login', { claims: JSON.stringify(claims) })
-    const identity = { ...this.#jwt.identityOf(claims), withheld: withheldFields(claims, this.#settings) }
+    const identity = this.#jwt.identityOf(claims)
     const summary = describeClaims(claims, identity, this.#settings)
     return { accessorId, note, identity, person: nameOf(claims, identity), summary }
   }

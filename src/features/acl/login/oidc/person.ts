@@ -31,15 +31,6 @@ const fieldsOf = ({
   ...Object.entries(ListClaimMappings).map(([claim, name]) => [claim, `list.${name}`] as const),
 ]
 
-/** The fields for which the provider only says that it has values. Entra ID does so for more than 200 groups. */
-export function withheldFields(claims: Claims, mappings: Mappings): readonly string[] {
-  const named = [...Object.keys(claims['_claim_names'] ?? {}), ...(claims['hasgroups'] ? ['groups'] : [])]
-  const withheld = named.filter((claim) => claims[claim] === undefined)
-  return fieldsOf(mappings)
-    .filter(([claim]) => withheld.includes(claim.replace(/^\//, '')))
-    .map(([, field]) => field)
-}
-
 /** For a person whom no rule admits. It has the values of mapped claims, and only the names of all others. */
 export function describeClaims(claims: Claims, identity: VerifiedIdentity, mappings: Mappings): string {
   const holders = identity.fields as Readonly<Record<string, Claims>>

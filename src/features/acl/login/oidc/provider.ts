@@ -71,12 +71,14 @@ export class Provider {
     const metadata = await this.#metadata.current()
     const tokens = await this.#exchange(metadata, grant)
     const claims = await verify(tokens.id_token ?? '')
-    if (metadata.userinfo_endpoint === undefined) return claims
+    if (metadata.userinfo_endpoint === undefined || this.#settings.OIDCDisableUserInfo) return claims
     const config = this.#configuration(metadata, grant)
     // Without these claims, a rule such as `"guests" not in list.groups` would admit too many.
     const info = await openid
       .fetchUserInfo(config, tokens.access_token, String(claims['sub']))
-      .catch((error: unknown) => Promise.reject(explained('error fetching the user info', error)))
+      .catch((error: unknown) =>
+        Promise.reject(authFailure(`error fetching the user info: ${reasonOf(error)}; ${userInfoRemedy}`)),
+      )
     return { ...claims, ...info }
   }
 
@@ -92,9 +94,9 @@ export class Provider {
       ...(this.#settings.OIDCClientUsePKCE !== false && { pkceCodeVerifier: verifier }),
     }
     const { token_endpoint_auth_methods_supported: announced = 'client_secret_basic' } = metadata
-    const known = [...this.#auths].filter(([name]) => [announced].flat().includes(name))
+    const rank = (name: string): number => ([announced].flat().includes(name) ? 0 : 1)
     let refusal: unknown
-    for (const [, auth] of known.length > 0 ? known : this.#auths) {
+    for (const [, auth] of [...this.#auths].toSorted(([a], [b]) => rank(a) - rank(b))) {
       try {
         return await openid.authorizationCodeGrant(this.#configuration(metadata, grant, auth), answer, checks)
       } catch (error) {
@@ -121,14 +123,28 @@ export class Provider {
   #fetchFor({ signal, redirectUri }: Grant): openid.CustomFetch {
     const tls = trusting(this.#settings.OIDCDiscoveryCACert || undefined)
     const send = fetchWith({ tls, timeoutMs, bodyBytesMax, signal })
-    return (url, request) => {
+    return async (url, request) => {
+      const { body } = request
+      const isExchange = body instanceof URLSearchParams
       // The library normalizes the address and drops its query, but providers compare it exactly.
-      if (request.body instanceof URLSearchParams) request.body.set('redirect_uri', redirectUri)
-      return send(url, request).catch((error: Error) =>
+      if (isExchange) body.set('redirect_uri', redirectUri)
+      const response = await send(url, request).catch((error: Error) =>
         Promise.reject(authFailure(`no answer from ${shownUrl(url)}: ${error.message}`)),
       )
+      return isExchange && response.status === 200 ? onlyTokensOf(response) : response
     }
   }
+}
+
+/** The library would refuse the answer for a flaw in a field that we do not use, such as `"refresh_token": null`. */
+async function onlyTokensOf(response: Response): Promise<Response> {
+  const json = (await response
+    .clone()
+    .json()
+    .catch(() => null)) as Claims | null
+  if (!json) return response
+  const { access_token, id_token, token_type } = json
+  return Response.json({ access_token, id_token, token_type })
 }
 
 function refusesClient(error: unknown): boolean {
@@ -139,6 +155,8 @@ function refusesClient(error: unknown): boolean {
 }
 
 const clientRemedy = 'check OIDCClientID and its secret or key'
+
+const userInfoRemedy = 'if the ID token has all claims that the rules need, set OIDCDisableUserInfo'
 
 const remedies: ReadonlyMap<string, string> = new Map([
   ['invalid_client', clientRemedy],
