@@ -24,9 +24,12 @@ export class HandlerRefusal extends Error {
   readonly status: number | undefined
   /** The header `Retry-After`, or empty. */
   readonly retryAfter: string
+  /** The end of the response's body. */
+  readonly answer: string
 
-  constructor(message: string, response?: OpenResponse) {
+  constructor(message: string, response?: OpenResponse, answer = '') {
     super(message)
+    this.answer = answer
     this.status = response?.status
     this.retryAfter = response?.headers['retry-after'] ?? ''
   }
@@ -73,5 +76,5 @@ async function post(
   if (status >= 200 && status < 300) return output
   // Only the origin, because the rest of a webhook's URL is often its secret.
   const refusal = `${new URL(url).origin} returned status ${status}${output ? `: ${output}` : ''}`
-  throw new HandlerRefusal(refusal, response)
+  throw new HandlerRefusal(refusal, response, output)
 }

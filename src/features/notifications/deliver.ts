@@ -89,7 +89,7 @@ async function send(watch: HealthWatch, message: Outgoing, attempt: Attempt): Pr
     // A failed connection to a name with several addresses has only a code.
     const { message: text, code = 'failed' } = error as NodeJS.ErrnoException
     const reason = shown(timeout.aborted ? `no answer within ${formatDurationMs(timeoutMs)}` : text || code)
-    throw new Undelivered(reason, verdictOn(error, nowMs))
+    throw new Undelivered(reason, verdictOn(error, nowMs, errorIn))
   }
   const problem = watch.handler.kind === 'http' ? errorIn?.(answer) : undefined
   if (!problem) return shown(answer)
@@ -97,18 +97,22 @@ async function send(watch: HealthWatch, message: Outgoing, attempt: Attempt): Pr
   throw new Undelivered(reason, { isRefusal: problem === 'refused' })
 }
 
-function verdictOn(error: unknown, nowMs: number): Partial<Pick<Undelivered, 'isRefusal' | 'retryAfterMs'>> {
+function verdictOn(
+  error: unknown,
+  nowMs: number,
+  errorIn: Format['errorIn'],
+): Partial<Pick<Undelivered, 'isRefusal' | 'retryAfterMs'>> {
   // A template that yields no JSON for this message may do so for the next.
   if (error instanceof SyntaxError) return { isRefusal: true }
   // Firewalls and some servers end the connection instead of answering a message that they dislike.
   if (!(error instanceof HandlerRefusal))
     return { isRefusal: ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '') }
-  const { status, retryAfter } = error
+  const { status, retryAfter, answer } = error
   const delayMs = /^\d+(\.\d+)?$/.test(retryAfter)
     ? Number(retryAfter) * 1_000
     : Date.parse(retryAfter) - nowMs
   if (delayMs > 0) return { retryAfterMs: Math.min(delayMs, retryAfterMsMax) }
-  return { isRefusal: status === undefined || isRefusal(status) }
+  return { isRefusal: status === undefined || (isRefusal(status) && errorIn?.(answer) !== 'busy') }
 }
 
 const idHeader = 'X-Proconsul-Message-Id'

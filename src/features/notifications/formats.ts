@@ -11,7 +11,7 @@ export interface Format {
   readonly repeatMs: number
   /** For the title and the text together, unless the watch has `max_length`. */
   readonly textBytesMax: number
-  /** Finds the error in an answer whose status reports success. */
+  /** Finds the error in the body of an answer, whose status may report success. */
   readonly errorIn?: (answer: string) => 'refused' | 'busy' | undefined
   /** The receiver keeps one alert for each service or node, and takes one of them in each request. */
   readonly isBySubject?: true
@@ -28,7 +28,9 @@ const codeIn =
       return 'refused'
     }
     const code = fields.map((name) => json?.[name]).find((each) => each !== undefined)
-    return code === 0 ? undefined : busyCodes.includes(code) ? 'busy' : 'refused'
+    // Feishu has one code for this and for a bad request.
+    const isBusy = busyCodes.includes(code) || json?.['msg'] === 'too many request'
+    return code === 0 ? undefined : isBusy ? 'busy' : 'refused'
   }
 
 /** Workflows answer 202 without a body. The older connectors put the status of a failed delivery into a text. */
@@ -107,7 +109,7 @@ export const formats = {
     template: chatText,
     escape: escapeTags,
     pauseMs: 3_100,
-    errorIn: codeIn(['errcode'], [-1, 130_101, 410_100]),
+    errorIn: codeIn(['errcode'], [-1, 130_101, 410_100, 660_026]),
   },
   feishu: {
     ...plain,
@@ -122,7 +124,7 @@ export const formats = {
     escape: escapeTags,
     pauseMs: 3_100,
     textBytesMax: 2_048,
-    errorIn: codeIn(['errcode'], [-1, 45_009]),
+    errorIn: codeIn(['errcode'], [-1, 45_009, 45_033]),
   },
   teams: { ...plain, template: card, escape: escapeCard, pauseMs: 1_000, errorIn: teamsError },
   pagerduty: { ...plain, template: pagerEvent, pauseMs: 1_000, isBySubject: true },

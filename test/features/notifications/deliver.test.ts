@@ -218,6 +218,12 @@ test.each([
   ['json', 429, '', { 'Retry-After': '9'.repeat(400) }, { retryAfterMs: 3_600_000 }],
   ['json', 429, '', { 'Retry-After': 'soon' }, { isRefusal: false, retryAfterMs: 0 }],
   ['wecom', 200, '{"errcode":45009}', {}, { isRefusal: false }],
+  ['wecom', 200, '{"errcode":45033}', {}, { isRefusal: false }],
+  ['dingtalk', 200, '{"errcode":660026}', {}, { isRefusal: false }],
+  ['feishu', 400, '{"code":9499,"msg":"too many request"}', {}, { isRefusal: false }],
+  ['feishu', 400, '{"code":9499,"msg":"Bad Request"}', {}, { isRefusal: true }],
+  ['feishu', 400, '{"code":11232}', {}, { isRefusal: false }],
+  ['feishu', 503, '<html>', {}, { isRefusal: false }],
   ['wecom', 200, '{"errcode":40058}', {}, { isRefusal: true }],
   ['teams', 200, 'Microsoft Teams endpoint returned HTTP error 429', {}, { isRefusal: false }],
 ])(
