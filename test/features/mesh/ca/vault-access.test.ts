@@ -8,7 +8,14 @@ import { expect, onTestFinished, test } from 'vitest'
 import { authorityIn } from '../../../../src/features/mesh/ca/authority.ts'
 import { proofOf } from '../../../../src/features/mesh/ca/proof.ts'
 import { configurationTable } from '../../../../src/features/mesh/ca/tables.ts'
-import { checkedVaultConfig, shownVaultConfig } from '../../../../src/features/mesh/ca/vault-configuration.ts'
+import { VaultClient } from '../../../../src/features/mesh/ca/vault/client.ts'
+import { aServer } from '../../../base/http/servers.ts'
+import { HastyClock } from '../../acl/surroundings.ts'
+import {
+  checkedVaultConfig,
+  shownVaultConfig,
+  vaultSettingsIn,
+} from '../../../../src/features/mesh/ca/vault-configuration.ts'
 import { readSigningRequest } from '../../../../src/rpc/signing-request.ts'
 import { ask } from '../../../support/api-world.ts'
 import { FakeVault, useVault } from './fake-vault.ts'
@@ -157,6 +164,17 @@ test('requests follow a standby to the active node, each in its namespace', asyn
     vault.seen.find(({ line }) => line.includes(part))?.headers['x-vault-namespace']
   const parts = ['lookup-self', 'mounts/root', 'sign-intermediate', 'mounts/dc1', '/sign/']
   expect(parts.map(namespaceOf)).toEqual(['team', 'company', 'company', 'team', 'team'])
+})
+
+test.each([
+  [2, 200],
+  [Infinity, 412],
+])('a standby that is behind for %d requests leads to status %i', async (behind, status) => {
+  const { url, heard } = await aServer((response) =>
+    response.writeHead(heard.length > behind ? 200 : 412).end(),
+  )
+  const client = new VaultClient(vaultSettingsIn({ Address: url }), new HastyClock())
+  expect(await client.send({ target: 'dc1/ca/pem' }, 's.secret')).toMatchObject({ status })
 })
 
 test.each([

@@ -36,6 +36,9 @@ const timeoutMs = 20_000
 const bodyBytesMax = 4 * 1_048_576
 /** The files for TLS are read again after this time, because they are renewed. */
 const filesKeptMs = 60_000
+/** A performance standby answers so, and does nothing, until it has learnt of a new token. */
+const behind = 412
+const behindPausesMs = [100, 400, 1_000, 1_000]
 
 export class VaultClient {
   readonly #settings: VaultSettings
@@ -54,6 +57,15 @@ export class VaultClient {
 
   /** Resolves with any status. */
   async send(request: VaultRequest, token?: string): Promise<VaultReply> {
+    for (const pauseMs of behindPausesMs) {
+      const reply = await this.#attempt(request, token)
+      if (reply.status !== behind) return reply
+      await new Promise<void>((resolve) => this.#clock.after(pauseMs, resolve))
+    }
+    return this.#attempt(request, token)
+  }
+
+  async #attempt(request: VaultRequest, token: string | undefined): Promise<VaultReply> {
     const url = new URL(`${this.#settings.Address.replace(/\/$/, '')}/v1/${request.target}`)
     const secrets = [token ?? '', ...(request.secrets ?? [])].filter(Boolean)
     try {

@@ -2,6 +2,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { resolve, sep } from 'node:path'
 import { failure } from '../../../../base/failure.ts'
+import { decodeText } from '../../../../base/text.ts'
 import { isObject } from '../../../../config/values.ts'
 import {
   credentialFilesOf,
@@ -39,7 +40,7 @@ async function credentialIn(file: string, permitted: Permitted): Promise<string>
     const found = await stat(absolute)
     if (!found.isFile() || found.size > fileBytesMax)
       throw new Error(`it must be a file of at most ${fileBytesMax} bytes`)
-    return (await readFile(absolute, 'utf8')).trim()
+    return decodeText(await readFile(absolute)).trim()
   } catch (error) {
     const reason = `cannot read ${JSON.stringify(file)} for the login to Vault: ${(error as Error).message}`
     throw failure('api.failed', { reason })
