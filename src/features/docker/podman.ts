@@ -2,6 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Clock } from '../../base/clock.ts'
 import type { Stop } from '../../base/stop.ts'
+import type { Container } from './container.ts'
 
 export const isPodman = (headers: IncomingHttpHeaders): boolean => 'libpod-api-version' in headers
 
@@ -11,7 +12,8 @@ const stoppingPath = `/containers/json?all=1&filters=${encodeURIComponent('{"sta
 interface PollParts {
   readonly clock: Clock
   readonly list: (path: string) => Promise<readonly { readonly Id: string }[]>
-  readonly knownIds: () => ReadonlyMap<string, unknown>
+  readonly knownIds: () => ReadonlyMap<string, Container | undefined>
+  readonly onStopping: (container: Container) => void
   readonly inspect: (id: string) => void
 }
 
@@ -36,15 +38,21 @@ export class PodmanPoll {
     this.#cancel()
   }
 
-  /** No event says that a container was asked to stop, but its status does until it has ended. */
+  /** No event says that a container was asked to stop, and newer releases call it `running`. Only the filter of the list tells. */
   async #poll(): Promise<void> {
-    const { clock, list, knownIds, inspect } = this.#parts
+    const { clock, list, knownIds, inspect, onStopping } = this.#parts
     const [due, later] = this.#announced
     this.#announced = [later, new Set()]
+    const before = new Map(knownIds())
     // The stream of events and the comparisons report an engine that fails.
     const stopping = knownIds().size > 0 ? await list(stoppingPath).catch(() => []) : []
     if (this.#isStopped) return
-    for (const id of [...due, ...stopping.map(({ Id }) => Id)]) if (knownIds().has(id)) inspect(id)
+    for (const { Id } of stopping) {
+      const container = knownIds().get(Id)
+      // The list may be about the run before a restart.
+      if (container && container.startedAt === before.get(Id)?.startedAt) onStopping(container)
+    }
+    for (const id of due) if (knownIds().has(id)) inspect(id)
     this.#cancel = clock.after(pollMs, () => void this.#poll())
   }
 }

@@ -124,6 +124,7 @@ export class ContainerWatcher {
       list: (path) => this.#get<readonly Summary[]>(path),
       knownIds: () => this.#known,
       inspect: (id) => this.#inspectSoon(id),
+      onStopping: ({ id, stopSignal }) => this.#onSignal(id, stopSignal),
     })
   }
 

@@ -13,6 +13,8 @@ export class MockEngine {
   readonly held: (() => void)[] = []
   /** Answers as Podman 4.3 does. */
   isPodman = false
+  /** Newer releases of Podman call a container that stops `running`, except in their filter. */
+  hidesStopping = false
   /** Each with the names of the events that it has asked for. */
   readonly #streams = new Map<ServerResponse, readonly string[]>()
   readonly #server = createServer((request, response) =>
@@ -72,7 +74,12 @@ export class MockEngine {
       path === '/containers/json'
         ? this.#list(filters['status'])
         : this.containers.get(path.split('/')[2] as string)
-    const send = (): void => void response.writeHead(found ? 200 : 404).end(JSON.stringify(found ?? {}))
+    const send = (): void => {
+      const json = JSON.stringify(found ?? {})
+      response
+        .writeHead(found ? 200 : 404)
+        .end(this.hidesStopping ? json.replaceAll('"stopping"', '"running"') : json)
+    }
     if (this.holds?.test(path)) this.held.push(send)
     else send()
   }

@@ -1,8 +1,10 @@
 /** Podman speaks Docker's API, with other events. The mock sends those of Podman 4.3. */
 import { expect, test } from 'vitest'
-import { pollMs } from '../../../src/features/docker/podman.ts'
+import { containerOf } from '../../../src/features/docker/container.ts'
+import { PodmanPoll, pollMs } from '../../../src/features/docker/podman.ts'
 import { compareEveryMs } from '../../../src/features/docker/watcher.ts'
-import type { Wishes } from './inspections.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { anInspection, type Wishes } from './inspections.ts'
 import { aHost, anAgent } from './world.ts'
 
 const labels = { SERVICE_NAME: 'web', SERVICE_ID: 'a' }
@@ -24,11 +26,34 @@ async function running(wishes: Wishes = {}) {
   return { engine, agent, soon }
 }
 
-test('services leave while a container stops, although no event says so', async () => {
-  const { engine, agent, soon } = await running()
-  engine.set('a', { labels, status: 'stopping' })
-  await soon(() => agent.catalog.causes.length > 0)
-  expect([agent.ids(), agent.catalog.causes]).toEqual([[], [stopped]])
+test.each([false, true])(
+  'services leave while a container stops, although no event says so; hidden: %s',
+  async (isHidden) => {
+    const { engine, agent, soon } = await running()
+    engine.hidesStopping = isHidden
+    engine.set('a', { labels, status: 'stopping' })
+    await soon(() => agent.catalog.causes.length > 0)
+    expect([agent.ids(), agent.catalog.causes]).toEqual([[], [stopped]])
+  },
+)
+
+test('a late list of stopping containers does not count for one that has started again', async () => {
+  const aRun = (startedAt: string) => containerOf(anInspection('a', { labels, startedAt }))
+  const [clock, known, stopping] = [new ManualClock(), new Map([['id-a', aRun('first')]]), [] as string[]]
+  let lists = 0
+  const poll = new PodmanPoll({
+    clock,
+    async list() {
+      known.set('id-a', aRun('second'))
+      return ++lists === 1 ? [{ Id: 'id-a' }] : []
+    },
+    knownIds: () => known,
+    inspect: () => {},
+    onStopping: ({ startedAt }) => stopping.push(startedAt),
+  })
+  await clock.advanceUntil(() => lists > 1, pollMs)
+  poll.stop()
+  expect(stopping).toEqual([])
 })
 
 test.each([
