@@ -14,6 +14,7 @@ const passphraseCharactersMin = 12
 /** The text of a key file. Throws the reason if it cannot be used. */
 export function keyInFile(path: string): string {
   const lines = readFileSync(path, 'utf8')
+    .replace(/^\ufeff/, '')
     .split(/\r?\n/)
     .filter((line) => line.trim() !== '' && !line.startsWith('#'))
   const [key = '', ...more] = lines
@@ -48,7 +49,10 @@ export async function readable(
   if (key === undefined) throw new Error(`it is encrypted; name its key with ${keyOption}`)
   const { Decrypter } = await import('age-encryption')
   const decrypter = new Decrypter()
-  decrypter.addIdentity(isPassphrase(key) ? (await import('./passphrase.ts')).passphraseIdentity(key) : key)
+  const { passphraseIdentity } = await import('./passphrase.ts')
+  decrypter.addIdentity(isPassphrase(key) ? passphraseIdentity(key) : key)
+  // Up to 0.4.0, the byte order mark of a key file became part of a passphrase.
+  decrypter.addIdentity(passphraseIdentity(`\ufeff${key}`))
   return decrypter.decrypt(whole).catch((error: Error) => {
     const isWrongKey = /no identity matched/.test(error.message)
     throw isWrongKey ? new Error(`it is encrypted with another key than that of ${keyOption}`) : error
