@@ -30,12 +30,16 @@ export function redirectIn(
   from: URL,
   method: string,
 ): Redirect | undefined {
-  const to = statuses.has(status) && headers.location ? URL.parse(headers.location, from.href) : null
+  const to = statuses.has(status) && headers.location ? URL.parse(escaped(headers.location), from.href) : null
   if (!to || !/^https?:$/.test(to.protocol)) return undefined
   const keepsMethod = status >= 307 || method === 'GET' || method === 'HEAD'
   const isDowngrade = from.protocol === 'https:' && to.protocol === 'http:'
   return { status, from, to, keepsMethod, keepsCredentials: to.hostname === from.hostname && !isDowngrade }
 }
+
+/** Each character of a header stands for one byte, which a URL would turn into two. */
+const escaped = (header: string): string =>
+  header.replaceAll(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`)
 
 const forFirstHost = /^(?:host|cookie|(?:proxy-)?authorization)$/
 /** Servers name their own headers for credentials freely: `X-Consul-Token`, `X-Api-Key`. */

@@ -113,6 +113,13 @@ describe('redirects', () => {
     expect(to.heard).toMatchObject([{ line, body, headers: { authorization: 'Bearer t' } }])
   })
 
+  test('keep the bytes of an address that is not escaped', async () => {
+    const to = await aServer()
+    const { url } = await redirecting(302, Buffer.from(`${to.url}/首页?é`).toString('latin1'))
+    await client.send({ url, redirects: anyRedirect })
+    expect(to.heard).toMatchObject([{ line: 'GET /%E9%A6%96%E9%A1%B5?%C3%A9' }])
+  })
+
   test('are the response without a rule, and for a body that cannot be sent again', async () => {
     const { url, heard } = await redirecting(307, '/')
     const streamed = { url, method: 'PUT', body: Readable.from(['a']), redirects: anyRedirect }
