@@ -1,6 +1,7 @@
 /** Requests to the APIs of cloud providers. */
 import { homedir } from 'node:os'
 import { type ClientTls, HttpClient } from '../../base/http/client.ts'
+import type { Proxy } from '../../base/net/proxy.ts'
 
 export interface CloudRequest {
   readonly url: string
@@ -8,6 +9,7 @@ export interface CloudRequest {
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string
   readonly tls?: ClientTls
+  readonly proxy?: Proxy
   /** For metadata services, which only answer the host itself. */
   readonly isDirect?: boolean
   /** Default: ten seconds. */
@@ -42,10 +44,10 @@ export function realWorld(environment: CloudWorld['environment'] = process.env):
 
 /** Does not follow redirects, so credentials only reach the configured server. */
 export async function askCloud(
-  { tls, isDirect, timeoutMs = 10_000, ...request }: CloudRequest,
+  { tls, proxy, isDirect, timeoutMs = 10_000, ...request }: CloudRequest,
   environment: CloudWorld['environment'],
 ): Promise<CloudReply> {
-  const client = new HttpClient({ tls, environment: isDirect ? {} : environment })
+  const client = new HttpClient({ tls, proxy, environment: isDirect ? {} : environment })
   try {
     const { status, body } = await client.send({ ...request, timeoutMs, bodyBytesMax })
     return { status, text: body.toString() }

@@ -1,13 +1,15 @@
 /** Where the API server of Kubernetes is, and who asks it: from a kubeconfig file, or from inside a pod. */
 import { readFile } from 'node:fs/promises'
 import { delimiter, dirname, join, resolve } from 'node:path'
-import { parse } from 'yaml'
+import { parse, type YAMLError } from 'yaml'
+import { proxyAt } from '../../base/net/proxy.ts'
 import { trusting } from '../../base/net/trust.ts'
+import { looksLikeUtf16 } from '../../base/text.ts'
 import type { CloudRequest, CloudWorld } from './ask.ts'
 import { jsonFromProgram } from './credential-program.ts'
 import { readPodAccount } from './pod-account.ts'
 
-interface Cluster extends Pick<CloudRequest, 'headers' | 'tls'> {
+interface Cluster extends Pick<CloudRequest, 'headers' | 'tls' | 'proxy'> {
   readonly server: string
 }
 
@@ -36,22 +38,43 @@ interface Entry {
 
 export async function readCluster(chosen: string | undefined, world: CloudWorld): Promise<Cluster> {
   const { environment, home } = world
-  if (chosen) return fromFiles([sourceOf(chosen, await readFile(chosen, 'utf8'))], world)
+  if (chosen) return fromFiles([sourceOf(chosen, await readFile(chosen))], world)
   const list = environment['KUBECONFIG']
   if (list) return fromFiles(await readList(list), world)
   const usual = join(home, '.kube/config')
-  const text = await readFile(usual, 'utf8').catch(() => '')
-  return text === '' ? fromPod(world) : fromFiles([sourceOf(usual, text)], world)
+  const bytes = await readFile(usual).catch(() => undefined)
+  return bytes?.length ? fromFiles([sourceOf(usual, bytes)], world) : fromPod(world)
 }
 
-const sourceOf = (file: string, text: string): Source => ({ file, config: (parse(text) ?? {}) as Kubeconfig })
+/** As lenient as `kubectl`. Errors of the parser would quote the line, which may hold a secret. */
+function sourceOf(file: string, bytes: Buffer): Source {
+  const encoding = looksLikeUtf16(bytes)
+    ? bytes[0] === 0xfe || bytes[0] === 0
+      ? 'utf-16be'
+      : 'utf-16le'
+    : 'utf-8'
+  const text = new TextDecoder(encoding).decode(bytes)
+  try {
+    return {
+      file,
+      config: (parse(text, { uniqueKeys: false, merge: true, logLevel: 'error' }) ?? {}) as Kubeconfig,
+    }
+  } catch (error) {
+    const { linePos, code } = error as Partial<YAMLError>
+    const detail = linePos
+      ? `line ${linePos[0].line} (${code?.toLowerCase().replaceAll('_', ' ')})`
+      : 'an alias has no anchor'
+    // oxlint-disable-next-line preserve-caught-error
+    throw new Error(`${file} is not valid YAML: ${detail}`)
+  }
+}
 
 /** Skips missing files, as `kubectl` does. */
 async function readList(list: string): Promise<readonly Source[]> {
   const sources: Source[] = []
   for (const file of list.split(delimiter).filter(Boolean)) {
     try {
-      sources.push(sourceOf(file, await readFile(file, 'utf8')))
+      sources.push(sourceOf(file, await readFile(file)))
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     }
@@ -75,6 +98,7 @@ async function fromFiles(sources: readonly Source[], world: CloudWorld): Promise
   const user = first(({ users }) => users?.find(({ name }) => name === context?.['user'])?.user)
   const {
     server,
+    'proxy-url': proxy,
     'tls-server-name': servername,
     'insecure-skip-tls-verify': isInsecure,
   } = cluster?.fields ?? {}
@@ -83,12 +107,14 @@ async function fromFiles(sources: readonly Source[], world: CloudWorld): Promise
       `${sources.map(({ file }) => file).join(delimiter)} has no current context with a cluster`,
     )
   }
+  for (const entry of [cluster, user]) if (entry) requireSecrets(entry)
   const ca = await contentOf(cluster, 'certificate-authority')
   const known = { ...cluster.fields, 'certificate-authority-data': ca?.toString('base64') }
   const { token, cert, key } = user ? await loginOf(user, known, world) : {}
   return {
     server: server.replace(/\/$/, ''),
     headers: token ? { Authorization: `Bearer ${token}` } : {},
+    ...(isFilled(proxy) && { proxy: proxyAt(proxy, `proxy-url of ${cluster.file}`) }),
     tls: {
       ...trusting(ca),
       ...(typeof servername === 'string' && { servername }),
@@ -98,11 +124,21 @@ async function fromFiles(sources: readonly Source[], world: CloudWorld): Promise
   }
 }
 
+const isFilled = (value: unknown): value is string => typeof value === 'string' && value !== ''
+
+function requireSecrets({ file, fields }: Entry): void {
+  const name = Object.keys(fields).find(
+    (each) => fields[each] === 'REDACTED' || fields[each] === 'DATA+OMITTED',
+  )
+  if (name)
+    throw new Error(`${file} has only a placeholder for ${name}; write it with: kubectl config view --raw`)
+}
+
 /** Given as base64, or as the name of a file. */
 async function contentOf({ file, fields }: Entry, name: string): Promise<Buffer | undefined> {
   const { [`${name}-data`]: data, [name]: path } = fields
-  if (typeof data === 'string') return Buffer.from(data, 'base64')
-  return typeof path === 'string' ? readFile(resolve(dirname(file), path)) : undefined
+  if (isFilled(data)) return Buffer.from(data, 'base64')
+  return isFilled(path) ? readFile(resolve(dirname(file), path)) : undefined
 }
 
 interface Login {
@@ -115,8 +151,13 @@ async function loginOf(user: Entry, cluster: Fields, world: CloudWorld): Promise
   const { token, exec, 'auth-provider': provider } = user.fields
   if (exec) return fromPlugin(user, cluster, world)
   if (provider) throw new Error(`${user.file}: auth-provider is not supported; use exec or a token`)
+  const fixed = isFilled(token) ? token : undefined
+  // The file comes first, because it is renewed.
+  const inFile = await contentOf(user, 'tokenFile').catch((error: unknown) =>
+    fixed ? undefined : Promise.reject(error),
+  )
   return {
-    token: typeof token === 'string' ? token : (await contentOf(user, 'tokenFile'))?.toString().trim(),
+    token: (inFile?.toString() ?? fixed)?.trim(),
     cert: await contentOf(user, 'client-certificate'),
     key: await contentOf(user, 'client-key'),
   }

@@ -19,6 +19,8 @@ export interface ConnectionSettings {
   readonly keepAlive?: boolean
   /** Has the variables that name proxies. Default: that of the process. With `{}`, every connection is direct. */
   readonly environment?: Readonly<Record<string, string | undefined>>
+  /** For every host, whatever the environment says. */
+  readonly proxy?: Proxy | undefined
   /** A Unix socket or named pipe, in the place of the URL's host. */
   readonly socketPath?: string | undefined
   /** Called before each request and redirect. May throw to refuse the host. */
@@ -52,8 +54,8 @@ export class Connections {
 
   /** Throws if the variable that names the proxy is invalid. */
   proxyFor(url: URL): Proxy | undefined {
-    const { socketPath, environment = process.env } = this.#settings
-    return socketPath === undefined ? proxyOf(url, environment) : undefined
+    const { socketPath, proxy, environment = process.env } = this.#settings
+    return socketPath === undefined ? (proxy ?? proxyOf(url, environment)) : undefined
   }
 
   /** The options with which `request` of `node:http` sends the hop. */

@@ -22,6 +22,11 @@ export function proxyOf({ protocol, hostname, port }: URL, environment: Environm
   const target = { host, port: port || (isSecure ? '443' : '80') }
   const exceptions = read('NO_PROXY').toLowerCase().split(',')
   if (exceptions.some((exception) => matches(exception.trim(), target))) return undefined
+  return proxyAt(text, name)
+}
+
+/** Throws if it is invalid. `name` says where the text comes from. */
+export function proxyAt(text: string, name: string): Proxy {
   const url = URL.parse(text.includes('://') ? text : `http://${text}`)
   if (url?.hostname && /^(?:https?|socks5h?):$/.test(url.protocol))
     return { url: url.href, address: url.host }

@@ -3,7 +3,8 @@ import type { CloudWorld } from '../../agent/discovery/ask.ts'
 import { readCluster } from '../../agent/discovery/kubeconfig.ts'
 import type { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
-import { HttpClient, readBody } from '../../base/http/client.ts'
+import { HttpClient, readBody, type HttpRequest, type OpenResponse } from '../../base/http/client.ts'
+import { pause } from '../../base/pause.ts'
 
 interface Connection {
   readonly server: string
@@ -23,6 +24,8 @@ const credentialsMs = 300_000
 /** After a failure they are read again sooner, but a plugin must not run for each attempt. */
 const failedCredentialsMs = 5_000
 const requestMs = 15_000
+/** For all pauses of one read that a busy server asks for. */
+const throttledMsMax = 10_000
 /** For a page of a list, and for one event. */
 const bytesMax = 64 * 1_048_576
 
@@ -96,7 +99,7 @@ export class ApiServer {
         timeoutMs,
         signal: ending.signal,
       }
-      const { status, body } = await client.open(request)
+      const { status, body } = await this.#open(client, request, cancellation)
       if (status >= 300) throw new Refusal(status, (await readBody(body, 65_536)).toString())
       onOpen()
       let bytes = 0
@@ -112,6 +115,18 @@ export class ApiServer {
     }
   }
 
+  /** Repeats a read that is throttled. Otherwise one refused page, or one refused watch, would begin the whole list again. */
+  async #open(client: HttpClient, request: HttpRequest, cancellation: Cancellation): Promise<OpenResponse> {
+    for (let leftMs = Math.min(throttledMsMax, request.timeoutMs ?? Infinity); ;) {
+      const response = await client.open(request)
+      const pauseMs = 1_000 * Math.max(1, Number(response.headers['retry-after']))
+      if (response.status !== 429 || request.method !== 'GET' || !(pauseMs < leftMs)) return response
+      response.body.destroy()
+      leftMs -= pauseMs
+      await pause(this.#clock, pauseMs, cancellation)
+    }
+  }
+
   #connect(): Promise<Connection> {
     const ageMs = this.#clock.nowMs() - this.#readAtMs
     if (this.#connection && ageMs < (this.#hasFailed ? failedCredentialsMs : credentialsMs))
@@ -119,9 +134,13 @@ export class ApiServer {
     this.#readAtMs = this.#clock.nowMs()
     this.#hasFailed = false
     this.#connection = readCluster(this.#kubeconfig, this.#world).then(
-      ({ server, headers = {}, tls = {} }) => {
+      ({ server, headers = {}, tls = {}, proxy }) => {
         this.address = server
-        return { server, headers, client: new HttpClient({ tls, environment: this.#world.environment }) }
+        return {
+          server,
+          headers,
+          client: new HttpClient({ tls, proxy, environment: this.#world.environment }),
+        }
       },
     )
     return this.#connection

@@ -1,8 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { OpensslAuthority } from '../../support/openssl.ts'
+import { aServer } from '../../base/http/servers.ts'
 import { MockCloud } from './mock-cloud.ts'
 
 const host = '127.0.104.4'
@@ -119,4 +120,45 @@ test('the files in KUBECONFIG are merged, and the first definition wins', async 
   ]
   expect((await cloud.find('provider=k8s', { KUBECONFIG: files.join(':') })).failures).toEqual([])
   expect(cloud.asked[0]?.headers.authorization).toBe('Bearer first')
+})
+
+test('proxy-url leads through that proxy, also to an address of loopback', async () => {
+  const cloud = await MockCloud.start(host, () => ({ items: [] }))
+  const proxy = await aServer((response) => response.end(JSON.stringify({ items: [pod('10.0.0.1')] })))
+  const text = kubeconfig(cloud.origin).replace('{ server', `{ proxy-url: "${proxy.url}", server`)
+  expect((await cloud.find(`provider=k8s kubeconfig=${cloud.write('config', text)}`)).addresses).toEqual([
+    '10.0.0.1',
+  ])
+})
+
+test.each<[string, (text: string) => string | Buffer]>([
+  ['in UTF-16, as PowerShell saves it', (text) => Buffer.from(`\ufeff${text}`, 'utf16le')],
+  ['with a repeated key', (text) => `current-context: earlier${text}`],
+  [
+    'with an empty token beside its file',
+    (text) => text.replace('token: of-user', 'token: "", tokenFile: token'),
+  ],
+  [
+    'with an old token beside its file',
+    (text) => text.replace('token: of-user', 'token: old, tokenFile: token'),
+  ],
+])('a kubeconfig %s is read', async (_, saved) => {
+  const cloud = await MockCloud.start(host, () => ({ items: [pod('10.0.0.1')] }))
+  cloud.write('token', 'of-user\n')
+  writeFileSync(join(cloud.folder, 'config'), saved(kubeconfig(cloud.origin)))
+  expect((await cloud.find(`provider=k8s kubeconfig=${cloud.folder}/config`)).failures).toEqual([])
+  expect(cloud.asked[0]?.headers.authorization).toBe('Bearer of-user')
+})
+
+test.each([
+  ['{ token: "hush }', /config is not valid YAML: line \d+/],
+  ['{ token: REDACTED }', /kubectl config view --raw/],
+  ['{ client-key-data: DATA+OMITTED }', /kubectl config view --raw/],
+])('the user %s is explained, and not quoted', async (user, reason) => {
+  const cloud = await MockCloud.start(host, () => ({ items: [] }))
+  const { failures } = await cloud.find(
+    `provider=k8s kubeconfig=${cloud.write('config', kubeconfig(cloud.origin, user))}`,
+  )
+  expect(failures[0]).toMatch(reason)
+  expect(failures[0]).not.toContain('hush')
 })

@@ -114,7 +114,7 @@ export class FakeApi {
     const [, namespace, resource = '', name] =
       /\/v1(?:\/namespaces\/([^/]+))?\/(\w+)(?:\/([^/]+))?$/.exec(url.pathname) ?? []
     const send = (code: number, body: object = { message: `refused with ${code}` }): unknown =>
-      response.writeHead(code).end(JSON.stringify(body))
+      response.writeHead(code, code === 429 ? { 'Retry-After': '1' } : {}).end(JSON.stringify(body))
     const { method = '' } = request
     const verb = method !== 'GET' ? method : name ? 'get' : url.searchParams.has('watch') ? 'watch' : 'list'
     const body = await text(request).catch(() => '')

@@ -289,6 +289,17 @@ describe('the API server', () => {
     expect(world.history.filter(({ serviceName }) => serviceName === 'zoo-shop')).toHaveLength(1)
   })
 
+  test('a server that throttles every second request still lets a list of several pages end', async () => {
+    const world = await World.start()
+    world.kube.put(aService('web'), aService('zoo'))
+    setPods(world, { 'web-1': 'ready' })
+    world.kube.pageSizeMax = 1
+    let requests = 0
+    world.kube.refuse = (what) => (what.endsWith(' services') && ++requests % 2 === 0 ? 429 : undefined)
+    world.agent()
+    await world.inTime(() => world.pods() === 'web-1 passing')
+  })
+
   test('a missing right is reported with the remedy', async () => {
     const world = await World.start()
     world.kube.put(aService('web'))
