@@ -104,18 +104,23 @@ export class ContainerWatcher {
   async #connect(): Promise<void> {
     this.#connection = new AbortController()
     const { signal } = this.#connection
+    // Some releases of Podman answer only with the first event. An engine that hangs fails the list too.
+    const cancel = this.#parts.clock.after(requestTimeoutMs, () => signal.aborted || this.#follow(true))
     try {
-      const events = await this.#request((limited) =>
-        sendToEngine(this.#parts.engine, { path: eventsPath, signal: limited }),
-      )
-      this.#connectedAtMs = this.#parts.clock.nowMs()
-      this.#podman = isPodman(events.headers) && !signal.aborted ? this.#pollPodman() : undefined
-      void this.#compare()
+      const events = await sendToEngine(this.#parts.engine, { path: eventsPath, signal }).finally(cancel)
+      if (!signal.aborted) this.#follow(isPodman(events.headers))
       await readEvents(events.setEncoding('utf8'), (event) => signal.aborted || this.#onEvent(event))
       throw new Error('the engine closed the connection')
     } catch (error) {
       if (!signal.aborted) this.#reconnect(error as Error)
     }
+  }
+
+  #follow(needsPolls: boolean): void {
+    this.#connectedAtMs = this.#parts.clock.nowMs()
+    this.#podman?.stop()
+    this.#podman = needsPolls ? this.#pollPodman() : undefined
+    void this.#compare()
   }
 
   #pollPodman(): PodmanPoll {
@@ -167,6 +172,7 @@ export class ContainerWatcher {
       for (const [id, print] of this.#listed) if (before.get(id) !== print) this.#queue.add(id)
       for (const { id } of this.#guests()) this.#queue.add(id)
       this.#inspectQueued()
+      this.#cancelTimer()
       this.#cancelTimer = this.#parts.clock.after(compareEveryMs, () => void this.#compare())
     } catch (error) {
       if (!signal.aborted) this.#reconnect(error as Error)

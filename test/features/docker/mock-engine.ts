@@ -15,6 +15,8 @@ export class MockEngine {
   isPodman = false
   /** Newer releases of Podman call a container that stops `running`, except in their filter. */
   hidesStopping = false
+  /** Some releases of Podman answer the request for events only with the first of them. */
+  holdsHead = false
   /** Each with the names of the events that it has asked for. */
   readonly #streams = new Map<ServerResponse, readonly string[]>()
   readonly #server = createServer((request, response) =>
@@ -68,7 +70,7 @@ export class MockEngine {
     if (path === '/events') {
       response.on('close', () => this.#streams.delete(response))
       this.#streams.set(response, filters['event'] ?? [])
-      return response.flushHeaders()
+      return this.holdsHead ? undefined : response.flushHeaders()
     }
     const found =
       path === '/containers/json'

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { containerOf } from '../../../src/features/docker/container.ts'
 import { PodmanPoll, pollMs } from '../../../src/features/docker/podman.ts'
-import { compareEveryMs } from '../../../src/features/docker/watcher.ts'
+import { compareEveryMs, requestTimeoutMs } from '../../../src/features/docker/watcher.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { anInspection, type Wishes } from './inspections.ts'
 import { aHost, anAgent } from './world.ts'
@@ -88,4 +88,19 @@ test('a result of a HEALTHCHECK counts, although it is stored after its event', 
   const laterMs = agent.clock.nowMs() + 3 * pollMs
   await agent.until(() => agent.clock.nowMs() > laterMs)
   expect(inspections()).toBe(settled)
+})
+
+test('containers are followed although the stream of events has no head before its first event', async () => {
+  const { engine } = await aHost()
+  Object.assign(engine, { isPodman: true, holdsHead: true })
+  engine.set('a', { labels })
+  const agent = await anAgent(engine)
+  await agent.clock.advanceUntil(() => engine.asked.includes('/events'), 1)
+  agent.clock.advance(requestTimeoutMs)
+  await agent.has('a')
+  engine.set('a', { labels, status: 'stopping' })
+  await agent.until(() => agent.catalog.causes.length > 0)
+  expect(agent.catalog.causes).toEqual([stopped])
+  engine.set('b', { labels: { ...labels, SERVICE_ID: 'b' } }, 'start')
+  await agent.has('b')
 })
