@@ -16,6 +16,7 @@ import {
   type Status,
   type Timeline,
 } from './records.ts'
+import { undoneLoss } from './restore.ts'
 import { discardsOutput, startingUntil, surroundingsOf, type Surroundings } from './starting.ts'
 import { isFlapping, isGone } from './states.ts'
 import type { Timelines } from './timelines.ts'
@@ -66,7 +67,7 @@ export function record(recording: Recording, node: string, serviceId: string): v
 function recordRemoval(recording: Recording, old: Timeline): void {
   const { catalog, timelines, hasStates } = recording
   const { node, serviceId, serviceName } = old
-  const { reason, loss } =
+  const { reason, loss = undoneLoss(old, recording) } =
     hasStates && serviceId !== '' ? leavingOf(old, catalog.departures.of(node, serviceId), recording) : {}
   const seen = {
     node,

@@ -114,7 +114,7 @@ export const timeline = record({
   /** The latest, oldest first. See flapping.ts. */
   failures: optional(field('Failures', list(failure))),
   flappingSince: optional(field('FlappingSince', count)),
-  /** Only services have the last three. One without instances that has a loss is gone. */
+  /** Only services have the last three, but see restore.ts. One without instances that has a loss is gone. */
   loss: optional(field('Loss', orNil(loss))),
   flappingInstance: optional(field('FlappingInstance', orNil(flappingInstance))),
   /** When it went down or was gone, unless it has been healthy or in maintenance since. */

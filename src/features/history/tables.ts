@@ -22,6 +22,7 @@ import {
   type Limit,
   type Timeline,
 } from './records.ts'
+import { timelinesAfterRestore } from './restore.ts'
 import { dismiss, review } from './review.ts'
 import { Timelines } from './timelines.ts'
 import { ChangeLog, changesMax, merged } from './traffic/change-log.ts'
@@ -139,6 +140,8 @@ export const historyTimelines = customTable({
   decodedAs: 'HealthTimeline',
   levelOf: levelOfTimeline,
   store: (report) => new Timelines(report),
+  afterRestore: timelinesAfterRestore,
+  afterRestoreLevel: statesLevel,
 })
 
 export const historyLimit = table<Limit>({

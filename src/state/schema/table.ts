@@ -220,6 +220,8 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
     records: { readonly saved: readonly Row[]; readonly present: readonly Row[] },
     restore: Restore & { readonly index: number; readonly savedLevel: number },
   ) => readonly Row[]
+  /** The format level from which `afterRestore` applies, if that is above the level of the table. */
+  readonly afterRestoreLevel?: number
   /** See `customTable`. */
   readonly store?: StoreRef<CustomStore>['store']
   /** How `migrate` compares the records of two clusters. */
@@ -256,6 +258,7 @@ type CustomDeclaration<Row, Store extends CustomStore> = StoreRef<Store> &
     | 'levelOf'
     | 'onRecordChange'
     | 'afterRestore'
+    | 'afterRestoreLevel'
   >
 
 /** Declares a table without keys and commands. Hooks and commands of other tables change it through `state.store`. */

@@ -168,7 +168,7 @@ test('5,000 failures of 500 services take five messages, although the history ha
 test('after a restore, recoveries follow what was really announced', async () => {
   const world = await withAnnounced()
   const backup = [...world.state.snapshot()]
-  world.write(instance('web-1', 'passing'), instance('db-1', 'critical'))
+  world.write(instance('web-1', 'passing'), instance('db-2', 'passing'), instance('db-1', 'critical'))
   expect(await world.after(40)).toEqual(['failure: db-1 critical', 'recovery: web-1 passing'])
   world.restore(backup)
   expect(await world.after(40)).toEqual(['failure: web-1 critical', 'recovery: db-1 deregistered'])

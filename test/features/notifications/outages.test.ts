@@ -106,6 +106,49 @@ test('after a restore, agents have `for` to correct what the backup says', async
   expect(await during(world, 10, up(), db('critical'), 100)).toEqual([])
 })
 
+test.each([
+  { backup: 'its instance', before: [up()], corrections: [leave()] },
+  { backup: 'earlier instances', before: [up('web-7'), up('web-8')], corrections: [leave('web-7'), leave('web-8')] },
+  { backup: 'its orderly end', before: [up(), leave()], corrections: [] },
+  { backup: 'nothing of it', before: [], corrections: [] },
+])('a service stays gone through the restore of a backup with $backup', async ({ before, corrections }) => {
+  const world = new World(critical)
+  await during(world, instance('db-1', 'passing'), ...before, 5)
+  const backup = [...world.state.snapshot()]
+  expect(await during(world, ...corrections, up(), crash(), 100)).toEqual(['gone: web_gone critical'])
+  world.restore(backup)
+  expect(await during(world, 2, ...corrections, 100)).toEqual([])
+  expect(world.state.store(historyTimelines).current().gone('web')?.loss).toMatchObject({ cause: 'crashed' })
+  expect(await during(world, up(), 100)).toEqual(['recovery: web_gone passing'])
+})
+
+test('a service on a dead host is gone if the backup lacks it', async () => {
+  const world = new World(downOrGone)
+  await during(world, instance('db-1', 'passing', { node: 'n2' }), 5)
+  const backup = [...world.state.snapshot()]
+  expect(await during(world, up(), node('critical'), 100)).toEqual(['failure: web-1 critical'])
+  world.restore(backup)
+  expect(await world.read(100)).toEqual([expect.stringMatching(/^\[GONE.*left with its failed node: a backup/s)])
+})
+
+test('an instance that a restore has really brought back can end in order', async () => {
+  const world = new World(critical)
+  await during(world, up(), 5)
+  const backup = [...world.state.snapshot()]
+  await during(world, crash(), 100)
+  world.restore(backup)
+  expect(await during(world, 1_000, leave(), 100)).toEqual(['recovery: web_gone passing'])
+})
+
+test('a restore does not undo a dismissal', async () => {
+  const world = new World(critical)
+  await during(world, up(), crash(), 100)
+  const backup = [...world.state.snapshot()]
+  expect(await during(world, { type: 'dismiss-gone-services', names: ['web'] }, 100)).toHaveLength(1)
+  world.restore(backup)
+  expect(await world.after(100)).toEqual([])
+})
+
 test.each([critical, downOrGone])(
   'a clock that is set back delays no message by more than `for`: %j',
   async (fields) => {

@@ -96,8 +96,10 @@ export class World {
   }
 
   restore(chunks: readonly Buffer[]): void {
+    const restore = { time: Math.floor(this.nowMs() / 1_000), author: '' }
+    const adoption = this.state.adoption(this.#index, { restore })
     const restoring = this.state.restore()
-    for (const chunk of chunks) restoring.add(chunk)
+    for (const chunk of chunks) for (const part of adoption.add(chunk)) restoring.add(part)
     restoring.finish(++this.#index)
   }
 
