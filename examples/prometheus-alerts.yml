@@ -92,21 +92,34 @@ groups:
         annotations:
           summary: 'The log of the leader of {{ $labels.job }} names services whose protect- metadata has a problem'
       # These four need `telemetry.catalog_metrics`, and the first three the history of health. Only the leader has the
-      # series, so they group by job. docs/history.md defines the states.
+      # series, so they group by job. docs/history.md defines the states. With `ALERTS`, an alert stays while the service
+      # has no healthy instance, and while there is no leader to say that it has recovered.
       - alert: ProconsulServiceDown
-        expr: max by (job, service_name) (consul_service_state{state="down"})
+        expr: >-
+          max by (job, service_name) (consul_service_state{state="down"}
+          or (consul_service_state{state="flapping"} and on (job, service_name) consul_service_healthy_instances == 0
+            unless on (job, service_name) consul_service_state{state="maintenance"})
+          or (ALERTS{alertname="ProconsulServiceDown", alertstate="firing"}
+            and on (job, service_name) consul_service_state{state=~"starting|down|gone"})
+          or (ALERTS{alertname="ProconsulServiceDown", alertstate="firing"} unless on (job) consul_service_state))
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} is down: none of its instances is healthy'
       - alert: ProconsulServiceGone
-        expr: max by (job, service_name) (consul_service_state{state="gone"})
+        expr: >-
+          max by (job, service_name) (consul_service_state{state="gone"}
+          or (ALERTS{alertname="ProconsulServiceGone", alertstate="firing"}
+            and on (job, service_name) consul_service_state{state=~"starting|down|gone"})
+          or (ALERTS{alertname="ProconsulServiceGone", alertstate="firing"} unless on (job) consul_service_state))
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} is gone; "proconsul health services" shows why'
       - alert: ProconsulServiceFlapping
-        expr: max by (job, service_name) (consul_service_state{state="flapping"})
+        expr: >-
+          max by (job, service_name) (consul_service_state{state="flapping"}
+          or (ALERTS{alertname="ProconsulServiceFlapping", alertstate="firing"} unless on (job) consul_service_state))
         labels: { severity: warning }
         annotations:
           summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} is flapping; "proconsul health history" shows why'

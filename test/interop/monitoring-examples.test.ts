@@ -36,6 +36,11 @@ const backups = (lastSuccess: string): object[] => [
   { series: `proconsul_backup_interval_seconds{${labels}}`, values: '3600x300' },
 ]
 
+const shop = (state: string, values: string): object => ({
+  series: `consul_service_state{${labels}, service_name="shop", state="${state}"}`,
+  values,
+})
+
 /** Names of the alerts after four hours. */
 const cases = [
   {
@@ -86,14 +91,37 @@ const cases = [
   }).map(([states, fires]) => ({
     name: `services that are ${states}`,
     series: [
-      ...states.split(' ').map((state) => ({
-        series: `consul_service_state{${labels}, service_name="shop", state="${state}"}`,
-        values: '1x300',
-      })),
+      ...states.split(' ').map((state) => shop(state, '1x300')),
       ...backups('0+60x300'),
     ],
     fires,
   })),
+  ...['down', 'gone', 'flapping'].map((state) => ({
+    name: `a service that was ${state} when the leader was lost`,
+    series: [shop(state, '1x200 stale'), ...backups('0+60x300')],
+    fires: [`ProconsulService${state.charAt(0).toUpperCase()}${state.slice(1)}`],
+  })),
+  {
+    name: 'a lost service whose successor is still starting',
+    series: [shop('gone', '1x235 stale'), shop('starting', '_x236 1x10'), ...backups('0+60x300')],
+    fires: ['ProconsulServiceGone'],
+  },
+  {
+    name: 'a service that is back',
+    series: [shop('down', '1x235 stale'), shop('passing', '_x236 1x10'), ...backups('0+60x300')],
+    fires: [],
+  },
+  {
+    name: 'a restart loop that is never healthy',
+    series: [
+      shop('gone', '1 stale '.repeat(150).trim()),
+      shop('starting', 'stale 1 '.repeat(150).trim()),
+      shop('flapping', '1x300'),
+      { series: `consul_service_healthy_instances{${labels}, service_name="shop"}`, values: '0x300' },
+      ...backups('0+60x300'),
+    ],
+    fires: ['ProconsulServiceDown', 'ProconsulServiceFlapping'],
+  },
   { name: 'no backup at all', series: [], fires: ['ProconsulBackupMissing'] },
 ]
 
