@@ -74,6 +74,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
     shutdown,
   )
   const { local } = host
+  conditions.add(() => local.catalogSync.conditions())
   network.autoEncrypt?.onChange(() => local.syncSoon())
   const ports = { local, pool: pools.lan, catalog, tokens, callers: role.control?.callers }
   for (const feature of used) if (feature.start) shutdown.push(feature.start(ports))

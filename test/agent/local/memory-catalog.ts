@@ -20,9 +20,12 @@ export class MemoryCatalog {
   /** Refuses services unless they come with the result of a registered check. */
   isOverQuota = false
   quotaRefusals = 0
+  /** Refuses requests without a token of their own. */
+  isAgentTokenGone = false
 
-  readonly handle = async ({ method, path, query, body }: ApiRequest): Promise<ApiReply> => {
+  readonly handle = async ({ method, path, query, body, headers }: ApiRequest): Promise<ApiReply> => {
     if (this.refusal !== undefined) return reply(500, this.refusal)
+    if (this.isAgentTokenGone && !headers['x-consul-token']) return replyOf(failure('access.unknown-token'))
     if (method === 'GET') return this.#read(path)
     const json = JSON.parse(body.toString()) as Json
     if (path === '/v1/catalog/register') return this.#register(json)

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/clock.ts'
+import type { Condition } from '../../../base/condition.ts'
 import { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { type Random, shuffle } from '../../../base/random.ts'
@@ -40,6 +41,8 @@ export interface CatalogSync {
   published(): NodeContents | undefined
   /** Whether the last pass got no response at all. */
   isUnanswered(): boolean
+  /** Whether the catalog may show a wrong health for this node, because it refuses tokens. */
+  conditions(): readonly Condition[]
   /** Notified after each local change. */
   readonly changes: Pick<Listeners, 'add'>
 }
@@ -86,6 +89,8 @@ export class AntiEntropy implements CatalogSync {
   #known: KnownContents | undefined
   /** After a failure, also the time of the next attempt, because it is unknown which changes took effect. */
   #readAtMs = 0
+  /** Why the token of the agent may not read the catalog. */
+  #readDenial: string | undefined
   #outputsAtMs = 0
   #cancelPass = (): void => {}
   readonly #denials: Denials
@@ -101,6 +106,15 @@ export class AntiEntropy implements CatalogSync {
   /** Why something is not in the catalog, by names like `service web`. */
   denials(): ReadonlyMap<string, string> {
     return this.#denials.reasons()
+  }
+
+  conditions(): readonly Condition[] {
+    const effect = 'so it may show a wrong health for this node'
+    const message =
+      this.#readDenial !== undefined && this.#failures >= quietFailures
+        ? `the catalog refuses the token of this agent (${this.#readDenial}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`
+        : this.#denials.ofHealth(effect)
+    return message === undefined ? [] : [{ code: 'catalog-refuses', message }]
   }
 
   registrations(): NodeContents {
@@ -213,10 +227,17 @@ export class AntiEntropy implements CatalogSync {
     if (reads) {
       this.#readAtMs = nowMs + this.#jittered(readEveryMs * clusterScale(clusterSize()))
       const found = await catalog.read()
-      if (typeof found === 'string') return { answered: false, refusal: found }
-      if (!before) this.#offerResults(found)
-      this.#acceptTags(found)
-      this.#known = found
+      this.#readDenial = 'reason' in found && found.isDenied ? found.reason : undefined
+      if ('reason' in found) {
+        // Services with tokens of their own must still report their health. At a start, the token may only be late.
+        if (!found.isDenied || (!before && this.#failures < quietFailures))
+          return { answered: false, refusal: found.reason }
+        this.#known ??= { node: undefined, services: new Map(), checks: new Map() }
+      } else {
+        if (!before) this.#offerResults(found)
+        this.#acceptTags(found)
+        this.#known = found
+      }
     }
     const known = this.#known as KnownContents
     const outputsToo = nowMs >= this.#outputsAtMs
@@ -224,7 +245,7 @@ export class AntiEntropy implements CatalogSync {
     const differences = compare(local(), known, outputsToo, this.#urgentOutputs)
     const changes = heldBack?.size ? withoutServices(differences, heldBack, known) : differences
     this.#urgentOutputs.clear()
-    if (reads) {
+    if (reads && this.#readDenial === undefined) {
       const unexplained = changes.filter((change) => !this.#fallback.explains(change))
       reportForeign(this.#parts.log, { local: local(), before, changes: unexplained })
     }
@@ -237,10 +258,11 @@ export class AntiEntropy implements CatalogSync {
       reads ? sent : sent.filter((each) => !this.#denials.has(each, known)),
       known,
     )
+    const refusal = outcome.refusal ?? this.#readDenial
     // After a refusal, the catalog may have more than is known.
-    if (outcome.refusal === undefined)
+    if (refusal === undefined)
       this.endings.keepOnly((id) => known.services.has(id) && !local().services.has(id))
-    return { ...outcome, answered: outcome.answered || reads }
+    return { refusal, answered: outcome.answered || reads }
   }
 
   #withEnding(change: CatalogChange): CatalogChange {

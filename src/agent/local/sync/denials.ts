@@ -64,6 +64,15 @@ export class Denials {
     return new Map(Array.from(this.#denied, ([name, { reason }]) => [name, reason]))
   }
 
+  /** Describes the services and checks whose tokens are refused, if there are any. */
+  ofHealth(effect: string): string | undefined {
+    const all = [...this.#denied].filter(([name, { isDenied }]) => isDenied && /^(?:service|check) /.test(name))
+    if (!all[0]) return undefined
+    const [name, { reason }] = all[0]
+    const more = all.length > 1 ? ` and ${all.length - 1} more` : ''
+    return `the catalog refuses ${name}${more} (${reason}), ${effect}; the log of this agent names the token that it needs`
+  }
+
   /** Whether the quota has refused something. */
   get isOverQuota(): boolean {
     return [...this.#denied.values()].some(({ isOverQuota }) => isOverQuota)

@@ -53,15 +53,15 @@ export class NodeCatalog {
     this.#stopped.cancel()
   }
 
-  async read(): Promise<KnownContents | string> {
+  async read(): Promise<KnownContents | Pick<Refusal, 'reason' | 'isDenied'>> {
     const name = encodeURIComponent(this.#parts.node.name)
     const replies = await Promise.all([
       this.#ask('GET', `/v1/catalog/node-services/${name}?registered`),
       this.#ask('GET', `/v1/health/node/${name}?registered`),
     ])
     const [registered, checks] = replies.map(parseReply)
-    if (typeof registered === 'string') return registered
-    if (typeof checks === 'string') return checks
+    if (typeof registered === 'string') return { reason: registered, isDenied: replies.some(isDenial) }
+    if (typeof checks === 'string') return { reason: checks, isDenied: replies.some(isDenial) }
     const { Node, Services } = membersOf(registered)
     return {
       node: readNode(Node),
@@ -81,7 +81,7 @@ export class NodeCatalog {
       const code = codeOf(reply)
       return {
         reason: reply.body.toString(),
-        isDenied: code?.startsWith('access.') ?? false,
+        isDenied: isDenial(reply),
         isOverQuota: code === 'limits.state-quota',
         isUnsupported: code === 'cluster.too-old' || code === 'api.bad-request',
       }
@@ -124,6 +124,8 @@ export class NodeCatalog {
     }
   }
 }
+
+const isDenial = (reply: ApiReply): boolean => codeOf(reply)?.startsWith('access.') ?? false
 
 function note(change: CatalogChange, known: KnownContents): void {
   switch (change.kind) {

@@ -275,3 +275,39 @@ test.each([
   expect(lines.filter((line) => / again(,|$)/.test(line))).toEqual([expected])
   await agent.stop()
 })
+
+test.each(['while it runs', 'before it starts'])(
+  'services with their own tokens report their health when the token of the agent ends %s',
+  async (when) => {
+    const { agent, catalog, clock } = await aWorld()
+    catalog.node = { Node: 'web-1' }
+    await agent.registerService(aService('web'), [aDefinition(ttl(6_000_000))], false, 'own')
+    agent.updateCheck('service:web', 'passing', '')
+    catalog.isAgentTokenGone = when === 'before it starts'
+    agent.start()
+    const status = (): unknown => catalog.checks.get('service:web')?.['Status']
+    await clock.advanceUntil(() => status() === 'passing')
+    catalog.isAgentTokenGone = true
+    await clock.advanceUntil(() => agent.catalogSync.conditions().length > 0, 1_000)
+    expect(agent.catalogSync.conditions()).toEqual([
+      { code: 'catalog-refuses', message: expect.stringContaining('token of this agent (ACL not found)') },
+    ])
+    agent.updateCheck('service:web', 'critical', '')
+    await agent.settled()
+    expect(status()).toBe('critical')
+    catalog.isAgentTokenGone = false
+    await clock.advanceUntil(() => agent.catalogSync.conditions().length === 0, 1_000)
+    await agent.stop()
+  },
+)
+
+test('a result that no token may write is a condition', async () => {
+  const { agent, catalog } = await aWorld()
+  agent.start()
+  await agent.registerService(aService('web'), [aDefinition(ttl(600_000))], false)
+  catalog.isAgentTokenGone = true
+  agent.updateCheck('service:web', 'passing', '')
+  await agent.settled()
+  expect(agent.catalogSync.conditions()[0]?.message).toContain('refuses check service:web (ACL not found)')
+  await agent.stop()
+})
