@@ -90,10 +90,7 @@ const cases = [
     'gone flapping': ['ProconsulServiceGone', 'ProconsulServiceFlapping'],
   }).map(([states, fires]) => ({
     name: `services that are ${states}`,
-    series: [
-      ...states.split(' ').map((state) => shop(state, '1x300')),
-      ...backups('0+60x300'),
-    ],
+    series: [...states.split(' ').map((state) => shop(state, '1x300')), ...backups('0+60x300')],
     fires,
   })),
   ...['down', 'gone', 'flapping'].map((state) => ({

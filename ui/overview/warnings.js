@@ -36,7 +36,9 @@ export function warningsOf(self, services, ofServers) {
   const own = Object.entries({ tls: tls?.['warning'] ?? '', ...conditions })
   const hasRefused = services.some(({ SyncError }) => SyncError)
   const all = [
-    ...own.filter(([code]) => code !== 'catalog-refuses' || !hasRefused).map(([Code, Message]) => ({ Node: node, Code, Message })),
+    ...own
+      .filter(([code]) => code !== 'catalog-refuses' || !hasRefused)
+      .map(([Code, Message]) => ({ Node: node, Code, Message })),
     ...ofServers.filter(({ Node }) => Node !== node || otherDatacenter() !== ''),
   ]
   return h(

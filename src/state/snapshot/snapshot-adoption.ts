@@ -132,7 +132,10 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
 
 /** The tables that decide what a restore leaves in them, each with a list for its saved records. */
 function heldTables({ tables }: Schema, { restore, formatLevel }: Owner): ReadonlyMap<Table, Stamped[]> {
-  const deciding = tables.filter(({ afterRestore, level, afterRestoreLevel = level }) => restore && afterRestore && afterRestoreLevel <= formatLevel)
+  const deciding = tables.filter(
+    ({ afterRestore, level, afterRestoreLevel = level }) =>
+      restore && afterRestore && afterRestoreLevel <= formatLevel,
+  )
   return new Map(deciding.map((table) => [table, []]))
 }
 

@@ -108,7 +108,11 @@ test('after a restore, agents have `for` to correct what the backup says', async
 
 test.each([
   { backup: 'its instance', before: [up()], corrections: [leave()] },
-  { backup: 'earlier instances', before: [up('web-7'), up('web-8')], corrections: [leave('web-7'), leave('web-8')] },
+  {
+    backup: 'earlier instances',
+    before: [up('web-7'), up('web-8')],
+    corrections: [leave('web-7'), leave('web-8')],
+  },
   { backup: 'its orderly end', before: [up(), leave()], corrections: [] },
   { backup: 'nothing of it', before: [], corrections: [] },
 ])('a service stays gone through the restore of a backup with $backup', async ({ before, corrections }) => {
@@ -128,7 +132,9 @@ test('a service on a dead host is gone if the backup lacks it', async () => {
   const backup = [...world.state.snapshot()]
   expect(await during(world, up(), node('critical'), 100)).toEqual(['failure: web-1 critical'])
   world.restore(backup)
-  expect(await world.read(100)).toEqual([expect.stringMatching(/^\[GONE.*left with its failed node: a backup/s)])
+  expect(await world.read(100)).toEqual([
+    expect.stringMatching(/^\[GONE.*left with its failed node: a backup/s),
+  ])
 })
 
 test('an instance that a restore has really brought back can end in order', async () => {

@@ -66,7 +66,9 @@ export class Denials {
 
   /** Describes the services and checks whose tokens are refused, if there are any. */
   ofHealth(effect: string): string | undefined {
-    const all = [...this.#denied].filter(([name, { isDenied }]) => isDenied && /^(?:service|check) /.test(name))
+    const all = [...this.#denied].filter(
+      ([name, { isDenied }]) => isDenied && /^(?:service|check) /.test(name),
+    )
     if (!all[0]) return undefined
     const [name, { reason }] = all[0]
     const more = all.length > 1 ? ` and ${all.length - 1} more` : ''
