@@ -10,6 +10,9 @@ const labelsLengthMax = 16_384
 /** In seconds. A probe can notice that a container stops before its agent hears of the signal. */
 const stoppingSeconds = 1
 
+/** In seconds. An agent that returns has removed by then what it no longer runs. */
+const returnSeconds = 60
+
 export interface Leaving {
   /** Undefined for an ordinary deregistration. */
   readonly reason: Reason | undefined
@@ -18,27 +21,34 @@ export interface Leaving {
 }
 
 /** `departure` is undefined if the instance was not deregistered, but its service or node has another name now. */
-export function leavingOf(old: Timeline, departure: Departure | undefined, { time, index }: Moment): Leaving {
+export function leavingOf(old: Timeline, node: Timeline | undefined, departure: Departure | undefined, { time, index }: Moment): Leaving {
   const { ending, nodeChecks = [], checks = [] } = departure ?? {}
   const isStopping = ending?.cause === 'stopped' && time - old.since <= stoppingSeconds
   const fails = old.status === 'critical' && !isStopping
   const critical = fails ? [...checks, ...nodeChecks].filter(({ status }) => status === 'critical') : []
-  const check =
-    critical.find(({ id }) => id === serfHealth) ?? critical.find(({ output }) => output) ?? critical[0]
-  const isBad = fails || (ending !== undefined && ending.cause !== 'stopped')
+  const isMissing = !fails && !ending && hasJustReturned(old, node, time)
+  const gossip = (isMissing ? nodeChecks : critical).find(({ id }) => id === serfHealth)
+  const check = gossip ?? critical.find(({ output }) => output) ?? critical[0]
+  const isBad = fails || (isMissing && gossip !== undefined) || (ending !== undefined && ending.cause !== 'stopped')
   if (!isBad) return { reason: ending, loss: undefined }
   const reason: Reason =
     ending && ending.cause !== 'stopped'
       ? ending
       : {
           cause: check?.id === serfHealth ? 'node-failed' : 'failing',
-          output: cut([ending?.output, check?.output].filter(Boolean).join('; ')),
+          output: isMissing ? 'the node came back without it' : cut([ending?.output, check?.output].filter(Boolean).join('; ')),
         }
   if (old.status === 'maintenance') return { reason, loss: undefined }
   const subject = { time, index, node: old.node, serviceId: old.serviceId }
   const about = { checkId: check?.id ?? '', checkName: check?.name ?? '', notes: cut(check?.notes ?? '') }
   const sidecarOf = departure?.service.proxy?.destinationServiceName ?? ''
   return { reason, loss: { ...subject, ...reason, ...about, sidecarOf, ...labelsOf(departure) } }
+}
+
+/** Its failure has ended only because gossip sees its node again. Its own checks still have their results from before. */
+function hasJustReturned({ since, failures }: Timeline, node: Timeline | undefined, time: number): boolean {
+  const gossip = node?.checks.find(({ id }) => id === serfHealth)
+  return gossip?.since === since && failures?.at(-1)?.until === since && time - since <= returnSeconds
 }
 
 type Labels = Pick<Loss, 'tags' | 'meta' | 'nodeMeta'>

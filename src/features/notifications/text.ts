@@ -144,8 +144,11 @@ interface Line {
 }
 
 function nodeLines(changes: readonly Change[]): Line[] {
+  const keyOf = ({ node, checkId }: Change): string => JSON.stringify([node, checkId])
+  const own = new Set(changes.filter(({ serviceId }) => serviceId === '').map(keyOf))
+  // An instance may have left while the check of its node passes again.
   const groups = Map.groupBy(
-    changes.filter(isOfNode),
+    changes.filter((each) => isOfNode(each) && (each.serviceId === '' || !own.has(keyOf(each)))),
     (each) => `${each.reason || each.status} ${each.checkId}`,
   )
   return [...groups.values()].map((group) => {

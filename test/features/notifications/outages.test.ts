@@ -146,6 +146,30 @@ test('an instance that a restore has really brought back can end in order', asyn
   expect(await during(world, 1_000, leave(), 100)).toEqual(['recovery: web_gone passing'])
 })
 
+test('a dead host that comes back without its service resolves only the host', async () => {
+  const world = new World(critical)
+  await during(world, up(), node('passing'), 5, node('critical'), 100)
+  world.write(node('passing'))
+  await during(world, 2, leave())
+  expect(await world.read(100)).toEqual([
+    '[RESOLVED] dc1: node n1\nn1: check "is it alive" passes again',
+    expect.stringMatching(/^\[GONE.*web-1 on n1: left with its failed node: the node came back without it$/s),
+  ])
+})
+
+test('a host that comes back without one of two instances is not called deregistered', async () => {
+  const world = new World(critical)
+  const other = instance('web-2', 'passing', { node: 'n2' })
+  await during(world, up(), other, node('passing'), 5, node('critical'), 100, node('passing'), leave())
+  expect(await world.read(100)).toEqual([expect.not.stringContaining('was deregistered')])
+})
+
+test('a service ends in order once its host has been back for a while', async () => {
+  const world = new World(critical)
+  await during(world, up(), node('passing'), 5, node('critical'), 100, node('passing'), 100)
+  expect(await during(world, leave(), 100)).toEqual([])
+})
+
 test('a restore does not undo a dismissal', async () => {
   const world = new World(critical)
   await during(world, up(), crash(), 100)
