@@ -90,8 +90,15 @@ export const queued = record({
 export type Queued = TypeOf<typeof queued>
 export type Message = Unstamped<Queued>
 
-/** What a receiver gets. Trials and reports about skipped messages are never in the log. */
-export type Outgoing = Omit<Message, 'event'> & { readonly event: Message['event'] | 'test' | 'skipped' }
+/** The messages about a watch itself. They are never in the log. */
+const notices = {
+  test: { checkName: 'Trial message', status: 'warning' },
+  skipped: { checkName: 'Skipped message', status: 'warning' },
+  blocked: { checkName: 'Blocked watch', status: 'critical' },
+} as const
+
+/** What a receiver gets. */
+export type Outgoing = Omit<Message, 'event'> & { readonly event: Message['event'] | keyof typeof notices }
 
 export const failureKey = ({ node, serviceId, serviceName, checkId }: Failure): string =>
   JSON.stringify([node, serviceId, serviceName, checkId])
@@ -143,10 +150,10 @@ interface Notice extends Pick<Message, 'watch' | 'id'> {
 }
 
 /** It has one row, so that templates for checks show it too. */
-export function noticeOf(event: 'test' | 'skipped', { watch, id, nowMs, text }: Notice): Outgoing {
+export function noticeOf(event: keyof typeof notices, { watch, id, nowMs, text }: Notice): Outgoing {
   const time = Math.floor(nowMs / 1_000)
   const nowhere = { node: '', serviceId: '', serviceName: '', isInherited: false }
-  const check = { checkId: `_${event}`, checkName: event === 'test' ? 'Trial message' : 'Skipped message' }
-  const change = changeOf({ ...nowhere, ...check, status: 'warning', since: time, output: text })
+  const check = { checkId: `_${event}`, ...notices[event] }
+  const change = changeOf({ ...nowhere, ...check, since: time, output: text })
   return { watch, sequence: 0, id, event, time, changes: [change] }
 }

@@ -8,7 +8,7 @@ import type { Troubles } from './failures.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
 import { formats } from './formats.ts'
 import { Planner, type Draft } from './planner.ts'
-import type { Failure } from './records.ts'
+import { noticeOf, type Failure } from './records.ts'
 import { isUnderSilence, refreshed, Selection } from './selection.ts'
 import { Sender, type SenderParts } from './sender.ts'
 import type { HealthWatch } from './settings.ts'
@@ -23,6 +23,8 @@ export interface WatchParts extends SenderParts {
 export const limits = { announced: 20_000, queuedMessages: 200, queuedChanges: 20_000 }
 
 const sightMs = 5_000
+/** A token may be late after a start or a restore. */
+const blockedMs = { first: 60_000, repeat: 3_600_000 }
 
 export class RunningWatch {
   readonly watch: HealthWatch
@@ -34,6 +36,7 @@ export class RunningWatch {
   readonly #planner: Planner
   #sight = { warnings: [] as readonly string[], untilMs: 0 }
   #viewer: Authorizer | undefined = denied
+  #tellBlockedAtMs: number | undefined
   #isStopped = false
 
   constructor(watch: HealthWatch, parts: WatchParts, restoredMs: number) {
@@ -62,11 +65,22 @@ export class RunningWatch {
       this.#viewer = denied
       this.#sight = { warnings: [], untilMs: 0 }
       this.obstacle = rights.obstacle
-      return
+      return this.#tellBlocked(rights.obstacle)
     }
+    this.#tellBlockedAtMs = this.sender.notice = undefined
     this.#viewer = rights.viewer
     this.#checkSight(rights.viewer)
     this.obstacle = await this.#queue(await runSteps(this.#plan(troubles), 0))
+  }
+
+  /** The receiver would take the silence for health. */
+  #tellBlocked(obstacle: string): void {
+    const { clock, registry } = this.#parts
+    if (clock.nowMs() < (this.#tellBlockedAtMs ??= clock.nowMs() + blockedMs.first)) return
+    this.#tellBlockedAtMs = clock.nowMs() + blockedMs.repeat
+    const watch = this.watch.name
+    const text = `The watch ${watch} announces and resolves nothing: ${obstacle}.`
+    this.sender.notice = noticeOf('blocked', { watch, id: registry.newId(), nowMs: registry.nowMs(), text })
   }
 
   #checkSight(viewer: Authorizer | undefined): void {

@@ -34,6 +34,8 @@ export class Sender {
   deliveredAtMs: number | undefined
   /** How many messages were skipped, and the last of them. */
   skipped: { readonly count: number; readonly last: string; readonly atMs: number } | undefined
+  /** A message about the watch itself, which is sent when the queue is empty. */
+  notice: Outgoing | undefined
   readonly #watch: HealthWatch
   readonly #format: Format
   readonly #parts: SenderParts
@@ -90,6 +92,7 @@ export class Sender {
       const done = queue.filter(({ id }) => this.#done.has(id))
       if (done.length > 0) await this.#dequeue(done)
       else if (queue[0]) await this.#sendFirst(queue[0])
+      else if (this.notice) await this.#sendNotice(this.notice)
       else if (this.#isReminderDue) await this.#remind(0)
       else await this.#pause(idleMs)
     }
@@ -103,6 +106,11 @@ export class Sender {
       this.#parts.log.debug('could not record a delivery; retrying', { error: String(error) })
       await this.#pause(retryMs.min)
     }
+  }
+
+  async #sendNotice(notice: Outgoing): Promise<void> {
+    if ((await this.#attemptBoth(notice, true)) === 'unavailable') return this.#backOff()
+    if (this.notice === notice) this.notice = undefined
   }
 
   async #sendFirst(first: Queued): Promise<void> {

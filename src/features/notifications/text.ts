@@ -66,6 +66,7 @@ const isUnrecovered = ({ serviceName, facts, checkId, reason }: Change): boolean
 export function titleOf({ event, changes }: Outgoing, datacenter: string): string {
   if (event === 'test') return `[TEST] ${datacenter}: a trial message`
   if (event === 'skipped') return `[SKIPPED] ${datacenter}: this receiver has refused a message`
+  if (event === 'blocked') return `[BLOCKED] ${datacenter}: failures are not announced`
   const status = worstOf(changes)
   const ending = changes.every(isUnrecovered) ? 'closed' : 'resolved'
   const labels = {
@@ -189,7 +190,7 @@ function written({ head, output, notes }: Line, detailLength: number): string {
 
 /** One line for each check of nodes, and one for each service. Where room is short, details go first and names last. */
 export function textOf({ event, changes }: Outgoing, room: Room): string {
-  if (event === 'test' || event === 'skipped')
+  if (event === 'test' || event === 'skipped' || event === 'blocked')
     return fitted(changes[0]?.output || 'See proconsul notifications list', room)
   const lines = [...nodeLines(changes), ...byService(changes).map(serviceLine)]
   for (const length of detailLengths) {

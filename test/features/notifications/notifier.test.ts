@@ -208,9 +208,15 @@ test('a watch sees what its token may read, and resolves nothing while the token
   expect(await world.after(40)).toEqual(['failure: web-1 critical'])
   for (const authorizerOf of [() => Promise.reject(new Error('ACL not found')), allowing(() => false)]) {
     world.authorizerOf = authorizerOf
-    expect(await world.after(60)).toEqual([])
+    expect(await world.after(25)).toEqual([])
     expect(world.codes).toEqual(['notifications-blocked'])
   }
+  world.isReceiverDown = true
+  await world.after(20)
+  world.isReceiverDown = false
+  expect(await world.read(100)).toEqual([
+    expect.stringMatching(/^\[BLOCKED\] dc1: failures are not announced\n.*its token may read no node/),
+  ])
 })
 
 test('below format level 4 and without a history, a watch says why it is silent', async () => {
