@@ -21,7 +21,12 @@ export interface Leaving {
 }
 
 /** `departure` is undefined if the instance was not deregistered, but its service or node has another name now. */
-export function leavingOf(old: Timeline, node: Timeline | undefined, departure: Departure | undefined, { time, index }: Moment): Leaving {
+export function leavingOf(
+  old: Timeline,
+  node: Timeline | undefined,
+  departure: Departure | undefined,
+  { time, index }: Moment,
+): Leaving {
   const { ending, nodeChecks = [], checks = [] } = departure ?? {}
   const isStopping = ending?.cause === 'stopped' && time - old.since <= stoppingSeconds
   const fails = old.status === 'critical' && !isStopping
@@ -29,14 +34,17 @@ export function leavingOf(old: Timeline, node: Timeline | undefined, departure: 
   const isMissing = !fails && !ending && hasJustReturned(old, node, time)
   const gossip = (isMissing ? nodeChecks : critical).find(({ id }) => id === serfHealth)
   const check = gossip ?? critical.find(({ output }) => output) ?? critical[0]
-  const isBad = fails || (isMissing && gossip !== undefined) || (ending !== undefined && ending.cause !== 'stopped')
+  const isBad =
+    fails || (isMissing && gossip !== undefined) || (ending !== undefined && ending.cause !== 'stopped')
   if (!isBad) return { reason: ending, loss: undefined }
   const reason: Reason =
     ending && ending.cause !== 'stopped'
       ? ending
       : {
           cause: check?.id === serfHealth ? 'node-failed' : 'failing',
-          output: isMissing ? 'the node came back without it' : cut([ending?.output, check?.output].filter(Boolean).join('; ')),
+          output: isMissing
+            ? 'the node came back without it'
+            : cut([ending?.output, check?.output].filter(Boolean).join('; ')),
         }
   if (old.status === 'maintenance') return { reason, loss: undefined }
   const subject = { time, index, node: old.node, serviceId: old.serviceId }

@@ -68,7 +68,9 @@ function recordRemoval(recording: Recording, old: Timeline): void {
   const { catalog, timelines, hasStates } = recording
   const { node, serviceId, serviceName } = old
   const { reason, loss = undoneLoss(old, recording) } =
-    hasStates && serviceId !== '' ? leavingOf(old, timelines.on(node)?.get(''), catalog.departures.of(node, serviceId), recording) : {}
+    hasStates && serviceId !== ''
+      ? leavingOf(old, timelines.on(node)?.get(''), catalog.departures.of(node, serviceId), recording)
+      : {}
   const seen = {
     node,
     serviceId,
