@@ -43,7 +43,7 @@ test('failed instances stay in use until the time of their protection is over', 
 test('the history, authors and metrics are the same on every server, also on the old leader', () =>
   history.expectComplete(election))
 
-test('the receiver hears of a failure that a restore ends', () => notifications.expectRestore(election))
+test('the receiver hears that an outage outlasts a restore', () => notifications.expectRestore(election))
 
 test('the commands try the receiver, list the watch, and silence a service until they end that', () =>
   notifications.expectCommands(election))

@@ -91,11 +91,14 @@ export async function expectRestore({ successor: next }: Election): Promise<void
   await settled(next, 3)
   expect((await next.api.request('PUT', '/v1/snapshot', { body: backup.body })).status).toBe(200)
   await settled(next, 4)
+  await next.api.request('DELETE', '/v1/health/gone/cart')
+  await settled(next, 5)
   expect(messages()).toEqual([
     'failure till',
     'recovery till passing',
     'failure cart',
-    'recovery cart deregistered',
+    'gone ',
+    expect.stringMatching(/^recovery .*cart deregistered/),
   ])
   expect(cluster.output()).not.toContain('webhook-secret')
 }
