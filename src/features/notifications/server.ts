@@ -69,7 +69,7 @@ export function openNotifications(
     whileLeader(ofLeader) {
       repeat = ofLeader
       void startIfNeeded()
-      const stopExpiry = repeat(expireSilences(registry))
+      const stopExpiry = repeat(expireSilences(registry, tools.clock))
       return () => {
         stopExpiry()
         repeat = undefined

@@ -1,9 +1,10 @@
 /** The leader removes parts whose TTL has passed, and overrides whose instance or node has been gone for long. */
 import type { Registry } from '../../ports/registry.ts'
 import type { Tools } from '../../ports/tools.ts'
+import { Lifetimes } from '../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import { nodeIdOf } from './following.ts'
-import { describe, partNames, parts, targetOf, type OverrideRecord } from './record.ts'
+import { describe, partNames, parts, targetOf, type Origin, type OverrideRecord } from './record.ts'
 import { inPortions, isPresent, overrideTable, type OverrideChange } from './table.ts'
 
 /** How often the leader looks for instances that have gone or come back. */
@@ -14,6 +15,7 @@ const pauseMs = 500
 interface Moment {
   readonly nowMs: number
   readonly retentionMs: number
+  leftMs(this: void, origin: Origin): number
   readonly isPresent: boolean
   /** Of the node in the catalog. Any change of a record stores it. */
   readonly nodeId?: string | undefined
@@ -21,37 +23,43 @@ interface Moment {
 
 /** What must change in the record now, if anything. Pure. */
 export function dueChange(record: OverrideRecord, moment: Moment): OverrideChange | undefined {
-  const { nowMs, retentionMs, isPresent, nodeId = record.nodeId } = moment
+  const { nowMs, retentionMs, leftMs, isPresent, nodeId = record.nodeId } = moment
   const { origins, absentSince = 0 } = record
   const about = { ...targetOf(record), cas: record.modifyIndex }
   if (!isPresent && absentSince > 0 && absentSince + retentionMs <= nowMs) return { ...about, remove: parts }
-  const remove = parts.filter((part) => (origins[partNames[part]]?.expiresAt ?? Infinity) <= nowMs)
+  const remove = parts.filter((part) => {
+    const origin = origins[partNames[part]]
+    return origin !== undefined && leftMs(origin) <= 0
+  })
   const since = isPresent ? 0 : absentSince || nowMs
   return remove.length > 0 || since !== absentSince || nodeId !== record.nodeId
     ? { ...about, remove, absentSince: since }
     : undefined
 }
 
-function nextExpiryMs(records: readonly OverrideRecord[]): number {
+function untilExpiryMs(records: readonly OverrideRecord[], leftMs: Moment['leftMs']): number {
   let next = Infinity
   for (const { origins } of records) {
-    for (const { expiresAt = Infinity } of Object.values(origins)) next = Math.min(next, expiresAt)
+    for (const origin of Object.values(origins)) next = Math.min(next, leftMs(origin))
   }
   return next
 }
 
-export interface ExpiryParts extends Pick<Tools, 'log'> {
+export interface ExpiryParts extends Pick<Tools, 'log' | 'clock'> {
   readonly registry: Pick<Registry, 'state' | 'write' | 'nowMs'>
 }
 
 /** Runs no timer while there is no override. */
-export function expireOverrides({ registry, log }: ExpiryParts, retentionMs: number): LeaderTask {
+export function expireOverrides({ registry, log, clock }: ExpiryParts, retentionMs: number): LeaderTask {
   const { state } = registry
   const all = state.table(overrideTable).all()
+  const lifetimes = new Lifetimes(clock)
+  const leftMs = (origin: Origin): number => lifetimes.leftMs(origin, registry.nowMs())
   const changeOf = (record: OverrideRecord): OverrideChange | undefined =>
     dueChange(record, {
       nowMs: registry.nowMs(),
       retentionMs,
+      leftMs,
       isPresent: isPresent(state.catalog, record),
       nodeId: nodeIdOf(state, record.node),
     })
@@ -69,7 +77,7 @@ export function expireOverrides({ registry, log }: ExpiryParts, retentionMs: num
       }
       const records = all.run().value
       if (records.length === 0) return Infinity
-      return Math.min(lookEveryMs, retentionMs, nextExpiryMs(records) - registry.nowMs())
+      return Math.min(lookEveryMs, retentionMs, untilExpiryMs(records, leftMs))
     },
   }
 }

@@ -60,21 +60,29 @@ test('a token silences what it may write, an operator everything, and each sees 
   expect((await ask(list)).json).toMatchObject([{ Description: 'on-call' }, { Description: 'team' }])
 })
 
-test('the leader removes a silence at its end, and then runs no timer', async () => {
-  const { ask, registry } = aclWorld()
-  const clock = new ManualClock()
-  const leader = {
-    state: registry.state,
-    write: registry.write.bind(registry),
-    nowMs: () => registry.nowMs() + clock.nowMs(),
-  }
-  onTestFinished(repeatOn(registry.state, clock)(expireSilences(leader)))
-  await ask(put, { ...shop, TTL: '3s' })
-  const counts: number[] = []
-  for (let second = 0; second < 5; second++) {
-    clock.advance(1_000)
+test.each([0, 8])(
+  'the leader removes a silence at its end, also with a clock set back by %i h',
+  async (hours) => {
+    const { ask, registry } = aclWorld()
+    const clock = new ManualClock()
+    const leader = {
+      state: registry.state,
+      write: registry.write.bind(registry),
+      nowMs: () => registry.nowMs() + clock.nowMs() - hours * 3_600_000,
+    }
+    onTestFinished(repeatOn(registry.state, clock)(expireSilences(leader, clock)))
+    await ask(put, { ...shop, TTL: '3s' })
     await setImmediate()
-    counts.push(((await ask(list)).json as unknown[]).length)
-  }
-  expect([counts, clock.pending]).toEqual([[1, 1, 0, 0, 0], 0])
-})
+    const counts: number[] = []
+    for (let second = 0; second < 6; second++) {
+      clock.advance(1_000)
+      await setImmediate()
+      counts.push(((await ask(list)).json as unknown[]).length)
+    }
+    // The task may first see the silence in the first second.
+    expect([counts.join(''), clock.pending]).toEqual([
+      expect.stringMatching(hours ? /^11.000$/ : /^110000$/),
+      0,
+    ])
+  },
+)

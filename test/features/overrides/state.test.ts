@@ -199,7 +199,7 @@ function leader(retentionMs: number) {
     })
   register()
   const elect = () =>
-    repeatOn(registry.state, clock)(expireOverrides({ registry, log: silentLogger }, retentionMs))
+    repeatOn(registry.state, clock)(expireOverrides({ registry, clock, log: silentLogger }, retentionMs))
   const record = () => registry.state.table(overrideTable).all().run().value[0]
   return { registry, clock, register, elect, record }
 }
@@ -214,6 +214,17 @@ test('each part expires by itself', async () => {
   expect(Math.floor((clock.nowMs() - start) / 1_000)).toBe(5)
   expect(record()).toMatchObject({ weights })
   expect(Object.keys(record()?.origins ?? {})).toEqual(['Weights'])
+  stop()
+})
+
+test('a part lasts no longer than its TTL if the clock was ahead when it was set', async () => {
+  const { registry, clock, elect, record } = leader(3_600_000)
+  const stop = elect()
+  const [start, setAt] = [clock.nowMs(), registry.nowMs() + 8 * 3_600_000]
+  const origin = { accessorId: '', description: '', reason: '', setAt, expiresAt: setAt + 5_000 }
+  registry.apply(changeOverrides([{ ...web, set: { parts: { maintenance: 'x' }, origin } }]))
+  await clock.advanceUntil(() => record() === undefined || clock.nowMs() > start + 10_000, 100)
+  expect(Math.floor((clock.nowMs() - start) / 1_000)).toBe(5)
   stop()
 })
 
