@@ -25,3 +25,7 @@ export function callOf(request: ClassifiedRequest, rights: Rights = allRights): 
     rights,
   }
 }
+
+/** Whose turn the work for this call takes in a queue. */
+export const ownerOf = ({ rights, request }: Call): string =>
+  `${rights.accessorId} ${request.caller?.remoteAddress}`

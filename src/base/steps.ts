@@ -70,15 +70,34 @@ export class TurnQueue {
   }
 }
 
-/** For work that takes memory in proportion to the state until it ends. Jobs start in the order of the calls. */
-export function oneAtATime(): <T>(job: () => Promise<T>) => Promise<T> {
-  let last: Promise<void> = Promise.resolve()
-  return (job) => {
-    const result = last.then(job)
-    last = result.then(
-      () => {},
-      () => {},
-    )
+const jobsMax = 3
+
+/**
+ * For work that takes memory in proportion to the state until it ends. Each owner runs one job at a time, and owners take
+ * turns, so the many jobs of one do not hold up the others. A job must not wait for another job of the same queue.
+ */
+export function fewAtATime(): <T>(owner: string, job: () => Promise<T>) => Promise<T> {
+  const lastOf = new Map<string, Promise<void>>()
+  const ready: (() => void)[] = []
+  let running = 0
+  const run = async <T>(job: () => Promise<T>): Promise<T> => {
+    if (running < jobsMax) running++
+    else await new Promise<void>((resolve) => ready.push(resolve))
+    try {
+      return await job()
+    } finally {
+      const next = ready.shift()
+      if (next) next()
+      else running--
+    }
+  }
+  return (owner, job) => {
+    const result = lastOf.get(owner)?.then(() => run(job)) ?? run(job)
+    const forget = (): void => {
+      if (lastOf.get(owner) === last) lastOf.delete(owner)
+    }
+    const last = result.then(forget, forget)
+    lastOf.set(owner, last)
     return result
   }
 }

@@ -1,3 +1,4 @@
+import { SharedRoom } from '../base/shared-room.ts'
 import { forEachInSteps, isShort, TimeSlice } from '../base/steps.ts'
 
 export function encodeJson(value: unknown): Buffer {
@@ -13,6 +14,11 @@ export type Encoded = Buffer | LongText
 const wholeBytesMax = 16_777_216
 /** In characters. A list is encoded and sent in pieces of about this length. */
 const pieceLength = 262_144
+
+/** Shorter lists never wait for others. */
+const uncountedBytesMax = 1_048_576
+/** The pieces of all lists that are being encoded. */
+const collecting = new SharedRoom(2 * wholeBytesMax)
 
 /** Returns undefined to omit the row. It may run again later, with the same result. */
 type RowText<Row> = (row: Row) => string | undefined
@@ -115,12 +121,17 @@ async function* piecesOf<Row>(
 async function collect(encode: () => AsyncGenerator<Buffer>): Promise<Encoded> {
   const pieces: Buffer[] = []
   let bytes = 0
-  for await (const piece of encode()) {
-    bytes += piece.length
-    if (bytes > wholeBytesMax) return { [Symbol.asyncIterator]: encode }
-    pieces.push(piece)
+  try {
+    for await (const piece of encode()) {
+      bytes += piece.length
+      if (bytes > wholeBytesMax) return { [Symbol.asyncIterator]: encode }
+      pieces.push(piece)
+      if (bytes > uncountedBytesMax) await collecting.grow(pieces, bytes)
+    }
+    return await joined(pieces)
+  } finally {
+    collecting.release(pieces)
   }
-  return joined(pieces)
 }
 
 async function joined(pieces: readonly Buffer[]): Promise<Buffer> {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import {
-  oneAtATime,
+  fewAtATime,
   filterInSteps,
   forEachInSteps,
   runSteps,
@@ -85,8 +85,8 @@ test('background work gets its share of a long turn', async () => {
   expect(slice.isUsedUp).toBe(true)
 })
 
-test('jobs that run one at a time keep their order, also after one has failed', async () => {
-  const [inTurn, events] = [oneAtATime(), new Array<string>()]
+test('the jobs of one owner keep their order, also after one has failed', async () => {
+  const [inTurn, events] = [fewAtATime(), new Array<string>()]
   const job = (name: string) => async (): Promise<string> => {
     events.push(`${name} begins`)
     await runSteps([undefined, undefined].values())
@@ -94,7 +94,20 @@ test('jobs that run one at a time keep their order, also after one has failed', 
     if (name === 'a') throw new Error('failed')
     return name
   }
-  const results = await Promise.allSettled([inTurn(job('a')), inTurn(job('b'))])
+  const results = await Promise.allSettled([inTurn('', job('a')), inTurn('', job('b'))])
   expect(results).toMatchObject([{ status: 'rejected' }, { value: 'b' }])
   expect(events).toEqual(['a begins', 'a ends', 'b begins', 'b ends'])
+})
+
+test('three owners work at a time, and take turns with the others', async () => {
+  const [inTurn, begun] = [fewAtATime(), new Array<string>()]
+  let [running, most] = [0, 0]
+  const job = async (owner: string): Promise<void> => {
+    begun.push(owner)
+    most = Math.max(most, ++running)
+    await runSteps([undefined, undefined].values())
+    running--
+  }
+  await Promise.all(Array.from('aaabcde', (owner) => inTurn(owner, () => job(owner))))
+  expect([begun.join(''), most]).toEqual(['abcdeaa', 3])
 })

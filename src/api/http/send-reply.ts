@@ -1,9 +1,11 @@
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { isStreamedText, type ApiReply } from '../../ports/request.ts'
+import { errorReply } from '../replies.ts'
 import { acceptsGzip, gzipBytesMin, gzipped, gzippedText } from './compression.ts'
 import { indented } from './indent.ts'
 import { endIfStalled } from './stalled.ts'
+import { countedBytesMin, unreadAnswers } from './unread-answers.ts'
 
 export interface SendOptions {
   readonly query: string
@@ -66,6 +68,13 @@ function sendBody(
   { status, head, body }: WholeResponse,
   stalledMs: number,
 ): Promise<void> | undefined {
+  // The answer to a write must arrive, because the write has happened.
+  const isCounted = body.length >= countedBytesMin && response.req.method === 'GET'
+  const refusal = isCounted && unreadAnswers.hold(response, body)
+  if (refusal) {
+    const reply = errorReply(refusal)
+    return sendBody(response, { ...reply, head: Object.entries(reply.headers).flat() }, stalledMs)
+  }
   head.push('Content-Length', String(body.length))
   response.writeHead(status, head)
   if (body.length > joinedBytesMax) response.end(body)

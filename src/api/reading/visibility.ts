@@ -11,7 +11,7 @@ import type {
   ServiceRecord,
   SessionRecord,
 } from '../../state/records.ts'
-import { filterInSteps, forEachInSteps, runSteps } from '../../base/steps.ts'
+import { fewAtATime, filterInSteps, forEachInSteps, runSteps } from '../../base/steps.ts'
 
 export interface Visibility<T> {
   /** Whether the caller may see every result of the query. Then rows need no check. */
@@ -118,6 +118,8 @@ export function visibleOnNodes<T extends Place>(): Visibility<readonly T[]> {
 
 export type Tags = ReadonlyMap<string, readonly string[]>
 
+const inTurn = fewAtATime()
+
 /** The name of each service, with the tags of all instances on nodes that the caller may see. */
 export function visibleTags(state: StateReader): Visibility<Tags> {
   return {
@@ -128,8 +130,10 @@ export function visibleTags(state: StateReader): Visibility<Tags> {
         return shown.length === tags.size ? tags : new Map(shown)
       }
       const all = state.nodesWithServices().run().value
-      const places = await visibleOnNodes().partFor(all, authorizer)
-      return places === all ? tags : tagsOn(places)
+      return inTurn(authorizer.id, async () => {
+        const places = await visibleOnNodes().partFor(all, authorizer)
+        return places === all ? tags : tagsOn(places)
+      })
     },
   }
 }

@@ -1,11 +1,11 @@
 import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
-import { filterInSteps } from '../../base/steps.ts'
+import { fewAtATime, filterInSteps } from '../../base/steps.ts'
 import type { NodeWithServices, Query, StateReader } from '../../state/reader.ts'
 import type { NodeRecord, ServiceInstance, ServiceRecord } from '../../state/records.ts'
 import { cachedRead } from '../reading/cached-read.ts'
-import type { Call } from '../call.ts'
+import { ownerOf, type Call } from '../call.ts'
 import { nodeFields, serviceFields, serviceNodeFields } from '../filter/fields.ts'
 import { filterOf, type Filter } from '../filter/filter.ts'
 import { encodeJson, encodeKept } from '../../consul-json/encode.ts'
@@ -58,6 +58,8 @@ export function answerNodes(
   })
 }
 
+const inTurn = fewAtATime()
+
 export function listServices(context: RegistryContext, call: Call): Promise<ApiReply> {
   noteInstances(call.rights.authorizer)
   const { state, datacenter } = context.registry
@@ -75,7 +77,7 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
     form: form + filter.form,
     visible: visibleOnNodes(),
     cacheable: !isFiltered,
-    encode: async (places) => encodeTags(await tagsOn(places, isWanted)),
+    encode: (places) => inTurn(ownerOf(call), async () => encodeTags(await tagsOn(places, isWanted))),
   })
 }
 

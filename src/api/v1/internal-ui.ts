@@ -3,11 +3,11 @@ import type { ApiReply } from '../../ports/request.ts'
 import type { Answer, NodeWithChecks, Query, StateReader } from '../../state/reader.ts'
 import type { CheckRecord, ServiceInstance } from '../../state/records.ts'
 import { foldCase } from '../../state/topics.ts'
-import type { Call } from '../call.ts'
+import { ownerOf, type Call } from '../call.ts'
 import { instanceFields, nodeInfoFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
 import { encodeJson, encodeKept, encodeRows, type Encoded } from '../../consul-json/encode.ts'
-import { oneAtATime, runSteps, type Steps } from '../../base/steps.ts'
+import { fewAtATime, runSteps, type Steps } from '../../base/steps.ts'
 import { checkJson } from '../../consul-json/check.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { nodeJson } from '../../consul-json/node.ts'
@@ -33,7 +33,7 @@ type MeshSummaries = ReadonlyMap<string, MeshSummary>
 
 const withoutMesh: Query<MeshSummaries> = { key: '', topics: [], run: () => ({ index: 1, value: new Map() }) }
 
-const inTurn = oneAtATime()
+const inTurn = fewAtATime()
 
 /** One row for each service, for pages that list them. `?health` adds the number of instances with each status, and a proxy's service. */
 export function listServices(context: RegistryContext, call: Call, mesh = withoutMesh): Promise<ApiReply> {
@@ -80,7 +80,8 @@ export function listServices(context: RegistryContext, call: Call, mesh = withou
     form: withHealth ? `health ${form}` : form,
     visible: visibleServices(state),
     // Searches, filters and partial rights share no answer, so any number of them may be under way.
-    encode: (value) => (value.isShown || tests.length > 0 ? inTurn(() => encode(value)) : encode(value)),
+    encode: (value) =>
+      value.isShown || tests.length > 0 ? inTurn(ownerOf(call), () => encode(value)) : encode(value),
   })
 }
 

@@ -1,5 +1,5 @@
 /** The endpoints that list consumers, and those through which agents and servers contribute to the lists. */
-import type { Call } from '../../api/call.ts'
+import { ownerOf, type Call } from '../../api/call.ts'
 import { filterOf } from '../../api/filter/filter.ts'
 import { readOptions } from '../../api/reading/read-options.ts'
 import { checkOptions, type RegistryContext } from '../../api/reading/registry-context.ts'
@@ -10,7 +10,7 @@ import { requireKey } from '../../api/v1/kv.ts'
 import { failure, RegistryError } from '../../base/failure.ts'
 import { foldCase } from '../../state/topics.ts'
 import { isUuid } from '../../base/rules/uuid.ts'
-import { forEachInSteps, oneAtATime, runSteps } from '../../base/steps.ts'
+import { fewAtATime, forEachInSteps, runSteps } from '../../base/steps.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import { apiRequest, type ApiReply } from '../../ports/request.ts'
 import type { DefaultPolicy } from '../mesh/intentions/intention.ts'
@@ -73,10 +73,10 @@ export async function readGraph(context: ConsumersContext, call: Call): Promise<
   const readers = await readersOfAll(context, call)
   await context.registry.readBarrier(readOptions(call, context).mode)
   await call.rights.renew()
-  return inTurn(() => graphReply(context, call, readers))
+  return inTurn(ownerOf(call), () => graphReply(context, call, readers))
 }
 
-const inTurn = oneAtATime()
+const inTurn = fewAtATime()
 
 async function graphReply(context: ConsumersContext, call: Call, readers: Collection): Promise<ApiReply> {
   const { registry, intentionPolicy = context.defaultPolicy } = context

@@ -1,10 +1,10 @@
 /** The endpoints below `/v1/internal/ui/` that Consul lacks. */
 import { noteAllBelow } from '../../access/read-scopes.ts'
-import type { Call } from '../../api/call.ts'
+import { ownerOf, type Call } from '../../api/call.ts'
 import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
 import { seesNode, seesNodes, visibleRecordsBelow, visibleVersionsOf } from '../../api/reading/visibility.ts'
 import { failure } from '../../base/failure.ts'
-import { runSteps, type Steps } from '../../base/steps.ts'
+import { fewAtATime, runSteps, type Steps } from '../../base/steps.ts'
 import { encodeRows } from '../../consul-json/encode.ts'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
 import type { Authorizer } from '../../ports/access.ts'
@@ -67,6 +67,8 @@ export function listKeyChanges(context: RegistryContext, call: Call): Promise<Ap
   })
 }
 
+const inTurn = fewAtATime()
+
 export function readFolder(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { state } = context.registry
   const { query, rights } = call
@@ -79,10 +81,11 @@ export function readFolder(context: RegistryContext, call: Call): Promise<ApiRep
       permission: () => ({ resource: 'key', access: 'list', name: prefix }),
     }),
     visible: visibleRecordsBelow(prefix),
-    async encode(records) {
-      const entries = await runSteps(entriesOf(prefix, records, state.kvEdits().run().value))
-      return encodeRows(entries, (entry) => JSON.stringify(entry))
-    },
+    encode: (records) =>
+      inTurn(ownerOf(call), async () => {
+        const entries = await runSteps(entriesOf(prefix, records, state.kvEdits().run().value))
+        return encodeRows(entries, (entry) => JSON.stringify(entry))
+      }),
   })
 }
 

@@ -1,5 +1,5 @@
 /** Lists, matches and checks intentions. */
-import type { Call } from '../../../api/call.ts'
+import { ownerOf, type Call } from '../../../api/call.ts'
 import type { Fields } from '../../../api/filter/fields.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
 import { joined } from '../../../api/reading/narrowing.ts'
@@ -8,7 +8,7 @@ import { visibleToAll, type Visibility } from '../../../api/reading/visibility.t
 import { errorReply } from '../../../api/replies.ts'
 import { failure } from '../../../base/failure.ts'
 import { isUuid } from '../../../base/rules/uuid.ts'
-import { forEachInSteps } from '../../../base/steps.ts'
+import { fewAtATime, forEachInSteps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { Authorizer, Permission } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
@@ -68,22 +68,25 @@ const visibleSources: Visibility<readonly ServiceIntentions[]> = {
   },
 }
 
+const inTurn = fewAtATime()
+
 export function listIntentions(context: RegistryContext, call: Call): Promise<ApiReply> {
   const filter = filterOf(call.query, selectors)
   return read(context, call, {
     query: entryListQuery(context.registry.state, 'service-intentions'),
     form: `intentions ${filter.form}`,
     visible: visibleSources,
-    async encode(entries) {
-      const rows: Intention[] = []
-      await forEachInSteps(entries, (entry) => {
-        for (const source of entry.sources) rows.push(intentionOf({ entry, source }))
-      })
-      return encodeRows(rows.toSorted(byPrecedence), (row) => {
-        const json = intention.toJson(row)
-        return filter.keep(json) ? JSON.stringify(json) : undefined
-      })
-    },
+    encode: (entries) =>
+      inTurn(ownerOf(call), async () => {
+        const rows: Intention[] = []
+        await forEachInSteps(entries, (entry) => {
+          for (const source of entry.sources) rows.push(intentionOf({ entry, source }))
+        })
+        return encodeRows(rows.toSorted(byPrecedence), (row) => {
+          const json = intention.toJson(row)
+          return filter.keep(json) ? JSON.stringify(json) : undefined
+        })
+      }),
   })
 }
 

@@ -36,6 +36,17 @@ test('writers of different sources never overwrite each other, and the entry goe
   expect(registry.state.table({ name: 'config entry' }).rows().size).toBe(0)
 })
 
+test('one caller gets lists with different filters one after the other, because each takes much memory', async () => {
+  const { api, put } = meshWorld()
+  put(to('db', ...Array.from({ length: 2_000 }, (_, at) => `s${at}`)))
+  const done: string[] = []
+  const list = async (filter: string): Promise<void> =>
+    void done.push(...(await pairs(api, `?filter=${filter}`)))
+  const costly = Array.from({ length: 300 }, (_, at) => `SourceName==x${at}+or+`).join('')
+  await Promise.all([list(`${costly}SourceName==s1`), list('SourceName==s2')])
+  expect(done).toEqual(['s1>db', 's2>db'])
+})
+
 test('lists are sorted by precedence, source and destination, and can be filtered', async () => {
   const { api, put } = meshWorld()
   put(to('*', '*', 'web'), to('db', '*', 'web', 'api'), to('cache', 'web'))
