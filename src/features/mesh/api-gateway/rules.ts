@@ -1,5 +1,6 @@
 /** Which rule a request to an HTTP listener meets, in the terms of routers. Envoy's routes and `explain` both use it. Pure. */
 import { hostOf } from '../ca/api/dns-names.ts'
+import { normalMatch } from '../chain/spelling.ts'
 import type { ApiListener } from '../entries/kinds/api-gateway.ts'
 import { headersOf, type HttpRoute, type HttpRule, type RuleMatch } from '../entries/kinds/api-routes.ts'
 import type { HttpMatch, RouteDestination } from '../entries/kinds/service-router.ts'
@@ -38,8 +39,9 @@ export function rulesByHost({ listener, httpRoutes }: OpenPort): ReadonlyMap<str
     return hostsOf(route, listener).map((host) => ({ host, rules }))
   })
   const inOrder = (rules: readonly Rule[]): Rule[] => {
-    const byMatch = Map.groupBy(rules.toSorted(byPrecedence).flatMap(withOneSlash), ({ match }) =>
-      JSON.stringify(match),
+    const byMatch = Map.groupBy(
+      rules.toSorted(byPrecedence).flatMap(withOneSlash).flatMap(inBothSpellings),
+      ({ match }) => JSON.stringify(match),
     )
     return [...byMatch.values()].map(([first]) => first as Rule)
   }
@@ -53,6 +55,9 @@ function withOneSlash(rule: Rule): Rule[] {
   if (!/[^/]$/.test(match.pathPrefix) || !destination.prefixRewrite.endsWith('/')) return [rule]
   return [{ ...rule, match: { ...match, pathPrefix: `${match.pathPrefix}/` } }, rule]
 }
+
+/** The entry `mesh` may turn normalization off. */
+const inBothSpellings = (rule: Rule): Rule[] => [rule, { ...rule, match: normalMatch(rule.match) }]
 
 export const pathOf = ({ pathExact, pathPrefix, pathRegex }: HttpMatch): string =>
   pathExact || pathPrefix || pathRegex

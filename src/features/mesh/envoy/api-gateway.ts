@@ -10,7 +10,7 @@ import type { MeshEntry } from '../entries/kinds/mesh.ts'
 import type { ApiGatewayState, Registration } from '../watch/proxy-state.ts'
 import { limitFields, outlierFields } from './clusters.ts'
 import { distinct, resource, rulesText, unlessZero, withdrawal } from './json.ts'
-import { chainTcpProxy, gatewayAddresses, httpManager, listener, normalizesPaths } from './listeners.ts'
+import { chainTcpProxy, gatewayAddresses, httpManager, listener, pathFields } from './listeners.ts'
 import { memoized, memoizedList } from './memo.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { chainRoutes, routeConfiguration } from './routes.ts'
@@ -111,7 +111,7 @@ const httpListeners = memoized((port: OpenPort, registration: Registration, mesh
     logs: registration.proxy.accessLogs,
     fields: {
       max_request_headers_kb: maxRequestHeadersKb,
-      normalize_path: normalizesPaths(mesh),
+      ...pathFields(mesh),
     },
   })
   return listeners(port, registration, protocol, filter)

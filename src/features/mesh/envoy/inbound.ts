@@ -11,7 +11,7 @@ import type { Intentions } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { allowedNames } from './callers.ts'
 import { ads, extension, extensionType, regex, resource, rulesText } from './json.ts'
-import { httpManager, normalizesPaths, tcpProxy, type FilterOptions } from './listeners.ts'
+import { httpManager, pathFields, tcpProxy, type FilterOptions } from './listeners.ts'
 import { memoized } from './memo.ts'
 import { connectionRule, connectionRules, denyAll, requestRules, withMark, serviceUriStart } from './rbac.ts'
 import {
@@ -157,14 +157,11 @@ export function inboundChain(inbound: Inbound): EnvoyJson {
 }
 
 function httpFields({ mesh, protocol }: Inbound): EnvoyJson {
-  const normalization = mesh?.http?.incoming?.requestNormalization
-  const underscores = normalization?.headersWithUnderscoresAction
+  const underscores = mesh?.http?.incoming?.requestNormalization?.headersWithUnderscoresAction
   // The certificates could exceed the 8 kB that gRPC allows for metadata.
   const withPem = protocol !== 'grpc'
   return {
-    normalize_path: normalizesPaths(mesh),
-    merge_slashes: normalization?.mergeSlashes,
-    path_with_escaped_slashes_action: normalization?.pathWithEscapedSlashesAction || undefined,
+    ...pathFields(mesh),
     common_http_protocol_options: underscores ? { headers_with_underscores_action: underscores } : undefined,
     ...(!mesh?.http?.sanitizeXForwardedClientCert && {
       forward_client_cert_details: 'APPEND_FORWARD',

@@ -1,6 +1,7 @@
 /** An ingress gateway: plain or TLS outside, and a caller with its own name inside the mesh. */
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import { isHttpLike, type Chain } from '../chain/chain.ts'
+import { withNormalPaths } from '../chain/spelling.ts'
 import type { IngressGateway, IngressListener, IngressService } from '../entries/kinds/ingress-gateway.ts'
 import type { MeshEntry } from '../entries/kinds/mesh.ts'
 import { listenerTls } from '../entries/validation/tls.ts'
@@ -8,7 +9,14 @@ import type { IngressState, Registration } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { limitFields, outlierFields } from './clusters.ts'
 import { distinct, rulesText, unlessZero, withdrawal } from './json.ts'
-import { chainTcpProxy, gatewayAddresses, httpManager, listener, normalizesPaths } from './listeners.ts'
+import {
+  chainTcpProxy,
+  gatewayAddresses,
+  httpManager,
+  listener,
+  normalizesPaths,
+  pathFields,
+} from './listeners.ts'
 import { memoized, memoizedList } from './memo.ts'
 import { chainRoutes, headerChanges, routeConfiguration } from './routes.ts'
 import { alpnProtocols, leafReference, leafSecret, serverTls, tlsParameters } from './tls.ts'
@@ -164,7 +172,7 @@ const httpListeners = memoized(
         protocol: port.protocol,
         statPrefix: `ingress_upstream_${routes}`,
         logs: registration.proxy.accessLogs,
-        fields: { normalize_path: normalizesPaths(mesh) },
+        fields: pathFields(mesh),
       }
       return {
         filters: [httpManager(routes, options)],
@@ -192,10 +200,14 @@ function firstUse(): (host: string) => boolean {
   return (host) => seen.size < seen.add(host.toLowerCase()).size
 }
 
+const normalChain = memoized(withNormalPaths)
+
 /** Depends on the chains alone, so new endpoints leave the routes as they are. */
 const routesOf = memoizedList(
   (port: IngressListener, mesh: MeshEntry | undefined, chains: readonly Chain[]) => {
-    const served = chains.flatMap((chain) => withSettings(port, chain))
+    const served = chains.flatMap((chain) =>
+      withSettings(port, normalizesPaths(mesh) ? normalChain(chain) : chain),
+    )
     const groups = Map.groupBy(served, ({ settings }) => routesName(port, settings))
     const names = new Set([routesName(port), ...port.services.map((settings) => routesName(port, settings))])
     return [...names].map((name): Resource => ({

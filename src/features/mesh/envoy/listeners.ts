@@ -122,9 +122,18 @@ export function httpManager(
   )
 }
 
-/** For a gateway too. Otherwise `/open/../admin` would take its route for `/open`, and the sidecar would make it `/admin`. */
 export const normalizesPaths = (mesh: MeshEntry | undefined): boolean =>
   !mesh?.http?.incoming?.requestNormalization?.insecureDisablePathNormalization
+
+/** The same for sidecars and gateways. Otherwise `/open/..%2Fadmin` would take the route for `/open`, and arrive as `/admin`. */
+export function pathFields(mesh: MeshEntry | undefined): EnvoyJson {
+  const normalization = mesh?.http?.incoming?.requestNormalization
+  return {
+    normalize_path: normalizesPaths(mesh),
+    merge_slashes: normalization?.mergeSlashes,
+    path_with_escaped_slashes_action: normalization?.pathWithEscapedSlashesAction || undefined,
+  }
+}
 
 /** Where a gateway listens. An ingress gateway takes the ports of its listeners instead of these. */
 export function gatewayAddresses(registration: Registration): (Port & { readonly name: string })[] {

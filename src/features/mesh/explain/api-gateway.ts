@@ -6,8 +6,9 @@ import { hostOf } from '../ca/api/dns-names.ts'
 import { entryLabel } from '../entries/entry.ts'
 import { tlsOf } from '../entries/kinds/api-gateway.ts'
 import { firstCertificate } from '../entries/validation/api-gateway.ts'
-import { isAbnormal, matches, unstatedHeader, withHeaders, type Step } from './branches.ts'
+import { matches, unstatedHeader, withHeaders, type Step } from './branches.ts'
 import { about, valueOf, type CallerFacts, type Facts, type Finding, type Request } from './facts.ts'
+import { isNormalizedFirst } from './protocol.ts'
 import { some } from './words.ts'
 
 const say = about('caller')
@@ -62,7 +63,8 @@ function withoutRoute({ hasEntry, unbound }: BoundGateway, { question }: Facts):
   return say('failed', `no route of the API gateway ${source} leads to ${destination}`, remedy)
 }
 
-function waysOn(port: OpenPort, { question }: Facts): (Entrance | Finding)[] {
+function waysOn(port: OpenPort, facts: Facts): (Entrance | Finding)[] {
+  const { question } = facts
   const { source, destination, request } = question
   const offer = `the API gateway ${source} offers ${destination} on port ${port.listener.port}`
   const [tcp] = port.tcpRoutes
@@ -91,7 +93,7 @@ function waysOn(port: OpenPort, { question }: Facts): (Entrance | Finding)[] {
       rule.shares.filter(leadsThere).map((share) => entranceOf(rule, share, { host, place, request }))
     if (!request) return rules.flatMap(enter)
     const at = rules.findIndex(({ match, destination }) => matches(match, destination, request))
-    const doubt = doubtAbout(at < 0 ? rules : rules.slice(0, at + 1), request)
+    const doubt = doubtAbout(facts, at < 0 ? rules : rules.slice(0, at + 1), request)
     if (doubt) return [doubt]
     const taken = rules[at]
     if (taken?.shares.some(leadsThere)) return enter(taken)
@@ -109,9 +111,9 @@ function bestHost(hosts: readonly string[], asked: string): string | undefined {
 }
 
 /** Why the gateway may choose another of these rules than the question suggests. */
-function doubtAbout(rules: readonly Rule[], request: Request): Finding | undefined {
+function doubtAbout(facts: Facts, rules: readonly Rule[], request: Request): Finding | undefined {
   const route = about('route')
-  if (isAbnormal(request.path))
+  if (isNormalizedFirst(facts, request))
     return route(
       'unknown',
       'the gateway normalizes this path before it chooses a rule',

@@ -2,6 +2,7 @@
 import { formatDurationMs } from '../../../base/duration.ts'
 import { isHttpLike, type Chain, type ChainRoute, type ChainTarget } from '../chain/chain.ts'
 import { escapingPrefix } from '../chain/rewrites.ts'
+import { normalSpelling } from '../chain/spelling.ts'
 import type { HttpMatch, RouteDestination } from '../entries/kinds/service-router.ts'
 import type { HeaderModifiers } from '../entries/kinds/shared.ts'
 import { matchesRequest, matchesWhole } from '../intentions/decision.ts'
@@ -126,8 +127,9 @@ function requestTimeout(
   return "15s for a request (Envoy's default)"
 }
 
-/** A path with a backslash, or with a segment of dots. A gateway normalizes it before it chooses a route. */
-export const isAbnormal = (text: string): boolean => /\\|(?:^|\/)(?:\.|%2e){1,2}(?:[/;]|$)/i.test(text)
+/** A path with a backslash, a segment of dots or another spelling. A gateway normalizes it before it chooses a route. */
+export const isAbnormal = (text: string): boolean =>
+  normalSpelling(text) !== text || /\\|(?:^|\/)(?:\.|%2e){1,2}(?:[/;]|$)/i.test(text)
 
 export function matches(
   match: HttpMatch | undefined,

@@ -3,8 +3,8 @@ import { foldCase } from '../../../state/topics.ts'
 import { hostOf, whyNotInLeaf } from '../ca/api/dns-names.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import type { IngressService } from '../entries/kinds/ingress-gateway.ts'
-import { isAbnormal } from './branches.ts'
 import { about, valueOf, type CallerFacts, type Facts, type Finding } from './facts.ts'
+import { isNormalizedFirst } from './protocol.ts'
 import { hidden, shellWord, some } from './words.ts'
 
 const say = about('caller')
@@ -31,7 +31,8 @@ function serves(link: GatewayService, given: string): boolean {
   return link.protocol === 'tcp' || hostsOf(link).some(matches)
 }
 
-export function explainListeners({ caller, question, agent }: Facts): Finding[] {
+export function explainListeners(facts: Facts): Finding[] {
+  const { caller, question, agent } = facts
   const { source, destination, request } = question
   const { links = { problem: 'not read' }, entry = { problem: 'not read' } } = caller
   if ('problem' in links) return [say('unknown', `the listeners of the gateway ${source}: ${links.problem}`)]
@@ -51,7 +52,7 @@ export function explainListeners({ caller, question, agent }: Facts): Finding[] 
     return [say('failed', `${offer}, and not for ${host}`, 'add it to the Hosts in the entry of the gateway')]
   if ('problem' in entry)
     return [say('ok', offer), say('unknown', `the entry of ${source}: ${entry.problem}`)]
-  if (request && isAbnormal(request.path) && found.some(({ protocol }) => protocol !== 'tcp')) {
+  if (request && isNormalizedFirst(facts, request) && found.some(({ protocol }) => protocol !== 'tcp')) {
     const doubt = 'the gateway normalizes this path before it chooses a route'
     return [say('ok', offer), about('route')('unknown', doubt, 'give the normal form')]
   }

@@ -3,6 +3,7 @@ import type { Upstream } from '../../../records/proxy.ts'
 import { isHttpLike } from '../chain/chain.ts'
 import { limitsOf, numberSetting, textSetting, usesHttp2, type Config } from '../envoy/settings.ts'
 import type { Guard } from './access.ts'
+import { isAbnormal } from './branches.ts'
 import { about, valueOf, type Facts, type Finding, type Instance, type Request } from './facts.ts'
 import type { Program } from '../xds/status/running.ts'
 import { placeOf } from './words.ts'
@@ -96,6 +97,16 @@ export function explainInboundLimit(service: string, config: Config): Finding[] 
   return limit
     ? [limits('unchecked', `assumed is that a proxy of ${service} has fewer than ${limit} callers`)]
     : []
+}
+
+/** Whether a gateway may change the path before it chooses a route. */
+export function isNormalizedFirst({ mesh }: Facts, { path }: Request): boolean {
+  const rules = valueOf(mesh)?.http?.incoming?.requestNormalization
+  return (
+    isAbnormal(path) ||
+    (rules?.mergeSlashes === true && path.includes('//')) ||
+    (/UNESCAPE|REJECT/.test(rules?.pathWithEscapedSlashesAction ?? '') && /%2f|%5c/i.test(path))
+  )
 }
 
 /** Envoy may refuse or change a request before intentions see it. */

@@ -2,6 +2,7 @@
 import type { Upstream } from '../../../records/proxy.ts'
 import { withoutRouter } from '../api-gateway/chains.ts'
 import { chainPath, type Chain } from '../chain/chain.ts'
+import { withNormalPaths } from '../chain/spelling.ts'
 import type { HeaderModifiers } from '../entries/kinds/shared.ts'
 import { entrancesOf, type Entrance } from './api-gateway.ts'
 import {
@@ -70,6 +71,7 @@ interface Start {
   /** Of the chain. */
   readonly path: string
   readonly upstream?: Upstream
+  readonly isIngress?: boolean
   /** What an ingress gateway changes after the routes. */
   readonly headers?: HeaderModifiers | undefined
   /** The rule of an API gateway, which takes the place of the router. */
@@ -144,6 +146,7 @@ function judgeParty(facts: Facts, receivers: Receivers, party: Party): Judgement
     ? linksTo(facts.caller, destination).map((link) =>
         through(explainListeners(facts), {
           path: chainPath(link.service),
+          isIngress: true,
           headers: settingsOf(facts.caller, link)?.requestHeaders,
         }),
       )
@@ -156,7 +159,7 @@ function judgeParty(facts: Facts, receivers: Receivers, party: Party): Judgement
 
 function judgeChain(facts: Facts, receivers: Receivers, start: Start): Judgement {
   const { destination, request } = facts.question
-  const { service, program, path, upstream, headers, entrance } = start
+  const { service, program, path, upstream, headers, entrance, isIngress = false } = start
   const direct = (): Judgement =>
     receivers.judge(
       { service, program, protocol: 'tcp' },
@@ -179,10 +182,10 @@ function judgeChain(facts: Facts, receivers: Receivers, start: Start): Judgement
   }
   const caller = { service, program, protocol: chain.protocol }
   const isGrpc = program === 'grpc'
-  const key = ['branches', path, isGrpc, upstream?.meshGateway.mode]
+  const key = ['branches', path, isGrpc, isIngress, upstream?.meshGateway.mode]
   const branches = entrance
     ? splitsOf(chain, { ...entrance.step, next: chain.startNode })
-    : receivers.once(key, () => branchesOf(chain, request, isGrpc))
+    : receivers.once(key, () => branchesOf(isIngress ? withNormalPaths(chain) : chain, request, isGrpc))
   const ways: Judgement[] = []
   for (const branch of branches) {
     if (!receivers.countWay()) return sharedBy([...ways, tooMany])

@@ -30,6 +30,7 @@ rows([
   ['the request takes that rule', { ...plain, ...asking({ path: '/db/1' }) }, 'yes', 'http-route/shop to db'],
   ['the request takes another', { ...plain, ...asking({ path: '/' }) }, 'no', 'does not lead there'],
   ['the host is another', { ...plain, ...asking({ headers: { host: 'b' } }) }, 'no', 'and not for b'],
+  ['the path has another spelling', { ...plain, ...asking({ path: '/%64b' }) }, 'unknown', 'normalizes'],
   ['the path is not normal', { ...plain, ...asking({ path: '/db/../a' }) }, 'unknown', 'normalizes'],
   [
     'an earlier rule has the same match',

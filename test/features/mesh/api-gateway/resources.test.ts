@@ -113,6 +113,19 @@ test('a rewritten path gets no second slash, and cannot leave its new prefix', (
   ])
 })
 
+test('a path also matches in the spelling that Envoy gives to requests', () => {
+  const prefixes = routesFor(rule('/%7Euser/a|b%2F', 'shop')).map(({ match }) => match['prefix'])
+  expect(prefixes).toEqual(['/%7Euser/a|b%2F', '/~user/a%7Cb%2F'])
+})
+
+test('paths are normalized as at the sidecars', () => {
+  const RequestNormalization = { MergeSlashes: true, PathWithEscapedSlashesAction: 'UNESCAPE_AND_FORWARD' }
+  const state = serving({ Kind: 'mesh', HTTP: { Incoming: { RequestNormalization } } }, httpRoute('shop'))
+  expect(JSON.stringify(built(state, 'listener'))).toContain(
+    '"normalize_path":true,"merge_slashes":true,"path_with_escaped_slashes_action":"UNESCAPE_AND_FORWARD"',
+  )
+})
+
 test("weights multiply with a service's splitter, and its router does not apply", () => {
   const state = serving(
     { Kind: 'service-splitter', Name: 'shop', Splits: [{ Weight: 50 }, { Weight: 50, Service: 'next' }] },

@@ -398,6 +398,23 @@ describe('an ingress gateway', () => {
     ])
   })
 
+  test('normalizes paths as the sidecars do, in requests and in routes', () => {
+    const Routes = [{ Match: { HTTP: { PathPrefix: '/%7Euser/a|b' } } }]
+    const under = (RequestNormalization: object): ReturnType<typeof build> => {
+      const mesh = { Kind: 'mesh', HTTP: { Incoming: { RequestNormalization } } }
+      return build(
+        ingress({ Listeners }, [http, tcp, mesh, { Kind: 'service-router', Name: 'shop', Routes }]),
+      )
+    }
+    const built = under({ MergeSlashes: true, PathWithEscapedSlashesAction: 'REJECT_REQUEST' })
+    const listener = built['listener http:10.0.0.9:8080']
+    expect(find(listener, 'merge_slashes')).toEqual([true])
+    expect(find(listener, 'path_with_escaped_slashes_action')).toEqual(['REJECT_REQUEST'])
+    expect(find(built['route 8080'], 'prefix')).toEqual(['/~user/a%7Cb', '/'])
+    const raw = under({ InsecureDisablePathNormalization: true })
+    expect(find(raw['route 8080'], 'prefix')).toEqual(['/%7Euser/a|b', '/'])
+  })
+
   test('changes only its secret for a new leaf', () => {
     expect(renewed(state, { ...state, leaf: leafWith('new') })).toEqual(['secret leaf:edge'])
   })
