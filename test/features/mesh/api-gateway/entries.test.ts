@@ -131,6 +131,8 @@ test.each([
   ['has a byte order mark', { ...certificate, PrivateKey: `\uFEFF${certificate.PrivateKey}` }],
   ['neither a common name nor', selfSigned('/O=shop')],
   ['explicit curve parameters', selfSigned('/CN=shop', '-pkeyopt', 'ec_param_enc:explicit')],
+  ['may not sign', selfSigned('/CN=shop', '-addext', 'keyUsage=keyAgreement')],
+  ['may not sign', selfSigned('/CN=shop', '-addext', 'keyUsage=critical,keyAgreement,decipherOnly')],
   ['without must-staple', selfSigned('/O=shop/CN=shop', '-addext', 'tlsfeature=status_request')],
   ['Listeners[0].Name "A b" is invalid', gateway(web({ Name: 'A b' }))],
   ['Listeners has "web" more than once', gateway(web(), web({ Port: 1 }))],
@@ -167,6 +169,11 @@ test.each([
   const { text } = await send('PUT /v1/config', entry)
   expect(text).toContain(message)
   expect([text.includes(keyLine), labels()]).toEqual([false, []])
+})
+
+test('a certificate that may sign is accepted', async () => {
+  const entry = selfSigned('/CN=shop', '-addext', 'keyUsage=critical,digitalSignature,keyAgreement')
+  expect((await entryWorld().send('PUT /v1/config', entry)).status).toBe(200)
 })
 
 describe('the status', () => {

@@ -139,14 +139,24 @@ export function* inlineCertificateProblems({ certificate, privateKey }: InlineCe
 const explicitCurve = Buffer.from('06072a8648ce3d0101', 'hex')
 const mustStaple = Buffer.from('06082b06010505070118', 'hex')
 
+/** The extension `keyUsage` in DER, up to the byte whose highest bit is `digitalSignature`. */
+const keyUsage = /^(?:..)*?0603551d0f(?:0101ff)?040[45]030[23]0[0-7](..)/
+
+function maySign(raw: Buffer): boolean {
+  const [, bits = '80'] = keyUsage.exec(raw.toString('hex')) ?? []
+  return Number.parseInt(bits, 16) >= 0x80
+}
+
 /** OpenSSL reads these, and Envoy rejects them. It would keep the certificate before, and have none after its restart. */
-function* unloadable({ subject, subjectAltName, raw }: X509Certificate, privateKey: string): Problems {
+function* unloadable({ subject, subjectAltName, raw, publicKey }: X509Certificate, privateKey: string): Problems {
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/m.test(privateKey))
     yield 'PrivateKey has a byte order mark or other text before -----BEGIN; remove it'
   if (!subjectAltName && !/(?:^| \+ )CN=/m.test(subject))
     yield 'Certificate has neither a common name nor alternative names, and Envoy needs one of them'
   if (raw.includes(explicitCurve))
     yield 'Certificate has explicit curve parameters, which Envoy cannot read; have it issued for a key with a named curve'
+  if (publicKey.asymmetricKeyType === 'ec' && !maySign(raw))
+    yield 'Certificate has an ECDSA key that may not sign; have it issued with the key usage digitalSignature'
   if (raw.includes(mustStaple))
     yield 'Certificate demands OCSP stapling, which the gateway lacks; have it issued without must-staple'
 }
