@@ -34,7 +34,11 @@ export async function* derive<T>(
     const live = joined.get(key) ?? queries.join(query, token, wake)
     joined.set(key, live)
     used.add(key)
-    return live.answer as Answer<V>
+    const answer = live.answer as Answer<V>
+    // Any query may learn of it first, and none may take an upstream away for that.
+    if (answer.is === 'denied' && isTokenGone(query, answer.problem))
+      throw new WatchEnded('denied', answer.problem, true)
+    return answer
   }
   const leaveUnused = (): void => {
     for (const [key, live] of joined) {
@@ -70,6 +74,10 @@ export async function* derive<T>(
     end()
   }
 }
+
+/** A prepared query may have a token of its own, and another datacenter may not know ours yet. */
+const isTokenGone = ({ target }: Query<unknown>, problem: string): boolean =>
+  problem.endsWith('ACL not found') && !/^\/v1\/query\/|[?&]dc=/.test(target)
 
 /** For what a watch cannot do without. Undefined until it is known; ends the watch if the token is refused. */
 export function required<T>(answer: Answer<T>): { readonly value: T } | undefined {

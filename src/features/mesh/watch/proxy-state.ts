@@ -210,9 +210,12 @@ export interface MeshWatch {
 export class WatchEnded extends Error {
   /** `denied`: the token is unknown or lacks a right. `unsupported`: the service is no proxy that we can configure. */
   readonly reason: 'denied' | 'deregistered' | 'unsupported'
+  /** The token does not exist, so the refusal says nothing about its rights. */
+  readonly isTokenGone: boolean
 
-  constructor(reason: WatchEnded['reason'], message: string) {
+  constructor(reason: WatchEnded['reason'], message: string, isTokenGone = false) {
     super(message)
+    this.isTokenGone = isTokenGone
     this.reason = reason
   }
 }

@@ -141,7 +141,9 @@ class GrpcFeed implements Feed {
         // The other channels of the program go on, and this one recovers when the token gets the right.
         if (await isKnown()) {
           if (wasAccepted) listener.refusal = error.message
-          take({ resources: subject.denied, problems: [error.message] })
+          // The agent may still remember a token that was deleted. The program keeps what it has, as after the end of its stream.
+          if (error.isTokenGone) this.#changed.resolve()
+          else take({ resources: subject.denied, problems: [error.message] })
         }
       }
       await pause(this.#parts.clock, retryMs, cancellation)

@@ -153,6 +153,20 @@ test('a refusal fails calls only if the rights of the token are known', async ()
   expect(textOf('endpoints')).not.toContain('10.0.0.1')
 })
 
+test.each(['/v1/discovery-chain/shop', '/v1/health/service/shop'])(
+  'a channel keeps its instances if %s learns before the agent that the token was deleted',
+  async (path) => {
+    setService('shop', ['10.0.0.1'])
+    await ask(['shop'])
+    agent.set(path, 'ACL not found', { status: 403 })
+    await pass(1_000)
+    await pass(retryMs)
+    expect(textOf('endpoints')).toContain('10.0.0.1')
+    expect(textOf('route')).not.toContain('lacks')
+    expect(newest?.refusal).toContain('ACL not found')
+  },
+)
+
 const serverName = `${serverListenerPrefix}[::]:9090`
 
 test('a server without a service, or without an IP address, gets no listener', async () => {
@@ -190,4 +204,7 @@ test('a server denies all calls while its token is refused', async () => {
   setIntentions()
   await pass(retryMs)
   expect(isAllowed()).toBe(true)
+  agent.set(match, 'ACL not found', { status: 403 })
+  await pass(1_000)
+  expect(isAllowed(), 'a deleted token keeps the last rules').toBe(true)
 })

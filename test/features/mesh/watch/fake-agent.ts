@@ -62,7 +62,8 @@ const failure = (status: number, text: string): ApiReply => ({ status, headers: 
 
 function replyOf({ status, json, index, headers }: Stored, { path }: ApiRequest): ApiReply {
   const name = path.startsWith('/v1/agent/service/') ? 'X-Consul-Contenthash' : 'X-Consul-Index'
-  return { status, headers: { [name]: String(index), ...headers }, body: Buffer.from(JSON.stringify(json)) }
+  const text = status === 403 ? String(json) : JSON.stringify(json)
+  return { status, headers: { [name]: String(index), ...headers }, body: Buffer.from(text) }
 }
 
 export interface TargetWish {

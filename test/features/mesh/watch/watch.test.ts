@@ -270,6 +270,23 @@ test('a refused token ends the watch, but a refused upstream is only left out', 
   expect(seen.error).toMatchObject({ reason: 'denied', message: expect.stringContaining('ACL not found') })
 })
 
+test.each(['/v1/discovery-chain/db', '/v1/health/connect/db'])(
+  'a deleted token takes no upstream away, if %s learns of it first',
+  async (path) => {
+    const seen = await follow()
+    agent.set(path, 'ACL not found', { status: 403 })
+    await settle()
+    expect([seen.all.length, seen.error]).toMatchObject([1, { reason: 'denied' }])
+  },
+)
+
+test('a prepared query whose own token was deleted is only left out', async () => {
+  setSidecar('proxy', 'db', { DestinationType: 'prepared_query', DestinationName: 'near', LocalBindPort: 1 })
+  agent.set('/v1/query/near/execute?connect=true', 'ACL not found', { status: 403 })
+  const seen = await follow()
+  expect(seen.last()).toMatchObject({ problems: [expect.stringContaining('ACL not found')] })
+})
+
 test('each watch asks for the private key itself', async () => {
   await follow()
   agent.asked.length = 0

@@ -148,7 +148,10 @@ function maySign(raw: Buffer): boolean {
 }
 
 /** OpenSSL reads these, and Envoy rejects them. It would keep the certificate before, and have none after its restart. */
-function* unloadable({ subject, subjectAltName, raw, publicKey }: X509Certificate, privateKey: string): Problems {
+function* unloadable(
+  { subject, subjectAltName, raw, publicKey }: X509Certificate,
+  privateKey: string,
+): Problems {
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/m.test(privateKey))
     yield 'PrivateKey has a byte order mark or other text before -----BEGIN; remove it'
   if (!subjectAltName && !/(?:^| \+ )CN=/m.test(subject))
