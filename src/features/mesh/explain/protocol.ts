@@ -100,12 +100,12 @@ export function explainInboundLimit(service: string, config: Config): Finding[] 
 }
 
 /** Whether a gateway may change the path before it chooses a route. */
-export function isNormalizedFirst({ mesh }: Facts, { path }: Request): boolean {
+export function isNormalizedFirst({ mesh }: Facts, { path: requested }: Request): boolean {
   const rules = valueOf(mesh)?.http?.incoming?.requestNormalization
   return (
-    isAbnormal(path) ||
-    (rules?.mergeSlashes === true && path.includes('//')) ||
-    (/UNESCAPE|REJECT/.test(rules?.pathWithEscapedSlashesAction ?? '') && /%2f|%5c/i.test(path))
+    isAbnormal(requested) ||
+    (rules?.mergeSlashes === true && requested.includes('//')) ||
+    (/UNESCAPE|REJECT/.test(rules?.pathWithEscapedSlashesAction ?? '') && /%2f|%5c/i.test(requested))
   )
 }
 

@@ -75,9 +75,8 @@ export async function* derive<T>(
   }
 }
 
-/** A prepared query may have a token of its own, and another datacenter may not know ours yet. */
-const isTokenGone = ({ target }: Query<unknown>, problem: string): boolean =>
-  problem.endsWith('ACL not found') && !/^\/v1\/query\/|[?&]dc=/.test(target)
+const isTokenGone = ({ mayMissToken }: Query<unknown>, problem: string): boolean =>
+  !mayMissToken && problem.endsWith('ACL not found')
 
 /** For what a watch cannot do without. Undefined until it is known; ends the watch if the token is refused. */
 export function required<T>(answer: Answer<T>): { readonly value: T } | undefined {

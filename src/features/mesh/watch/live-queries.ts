@@ -15,6 +15,8 @@ export interface Query<T> {
   readonly variant?: string
   /** Each watch reads its first answer itself, so that a token that was just revoked gets nothing. */
   readonly checksToken?: boolean
+  /** It may answer `ACL not found` although the token exists: another datacenter may lag, and a prepared query has its own. */
+  readonly mayMissToken?: boolean
   /** Status 404 is an answer, and not a failure. */
   readonly mayBeAbsent?: boolean
   /** For endpoints that do not block like the others. */

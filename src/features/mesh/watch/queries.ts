@@ -150,6 +150,7 @@ export function endpointsQuery(selection: Selection, seeker: Seeker): Query<read
     subject: `the instances of ${quoted(service)} in ${datacenter}`,
     target: `/v1/health/${seeker.instances}/${escaped(service)}?stale${query}`,
     variant: String(onlyPassing),
+    mayMissToken: isRemote,
     decode: (reply) => endpointsOf(decodeJson(reply) as HealthRow[] | null, { onlyPassing, isRemote }),
   }
 }
@@ -191,6 +192,7 @@ export function preparedQuery(
     subject: `the prepared query ${quoted(name)}`,
     target: `/v1/query/${escaped(name)}/execute?stale&connect=true${place}`,
     variant: sni,
+    mayMissToken: true,
     // It cannot block. Without an index, it is polled.
     adapt: (handler) => async (request) => ({ ...(await handler(request)), headers: {} }),
     decode(reply) {

@@ -32,6 +32,7 @@ export function gatewaysQuery(datacenter: string, own: string): Query<Gateways> 
   return {
     subject: `the instances of ${name}`,
     target: `${gatewaysPath}?stale${isRemote ? `&dc=${encodeURIComponent(datacenter.toWellFormed())}` : ''}`,
+    mayMissToken: isRemote,
     mayBeAbsent: true,
     decode(reply) {
       if (reply.status === 404)
