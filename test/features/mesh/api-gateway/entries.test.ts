@@ -129,6 +129,10 @@ function selfSigned(subject: string, ...more: readonly string[]): object {
 test.each([
   ['Listeners is empty', gateway()],
   ['has a byte order mark', { ...certificate, PrivateKey: `\uFEFF${certificate.PrivateKey}` }],
+  [
+    'let each begin its line',
+    { ...certificate, Certificate: `${certificate.Certificate}\uFEFF${certificate.Certificate}` },
+  ],
   ['neither a common name nor', selfSigned('/O=shop')],
   ['explicit curve parameters', selfSigned('/CN=shop', '-pkeyopt', 'ec_param_enc:explicit')],
   ['may not sign', selfSigned('/CN=shop', '-addext', 'keyUsage=keyAgreement')],

@@ -129,6 +129,9 @@ export function* inlineCertificateProblems({ certificate, privateKey }: InlineCe
   if (!key) yield 'PrivateKey is not a private key in PEM without a passphrase'
   else if (!fitsEnvoy(key))
     yield `PrivateKey is of no use to Envoy; it must be RSA with at least ${rsaBitsMin} bits, or ECDSA with P-256, P-384 or P-521`
+  // Envoy would skip that certificate without a word, and callers would lack an issuer.
+  else if (/[^\n]-----BEGIN CERTIFICATE-----/.test(certificate))
+    yield 'Certificate has a byte order mark or other text before a -----BEGIN; let each begin its line'
   else if (!first) yield 'Certificate is not a certificate in PEM, or a chain of them'
   else if (!first.checkPrivateKey(key))
     yield 'Certificate does not begin with the certificate of PrivateKey; put that before its issuers'
