@@ -91,7 +91,7 @@ export const texts = {
   providerRefused: 'The identity provider answered: {reason}',
   askForRule:
     'The identity provider knows you, but this cluster gives your account no permissions. Send this message to its administrators.',
-  loginEnded: 'Your login has ended. Log in again to continue; your unsaved edits stay.',
+  loginEnded: 'Your login has ended, so this page is out of date. Log in again; your unsaved edits stay.',
   loginRenewed: 'You are logged in again, and can close this window',
   windowBlocked: 'The browser blocked the window for the login. Allow pop-ups for this page.',
   tokenNotDeleted: 'The token could not be deleted, so it stays valid until it expires: {reason}',

@@ -87,7 +87,7 @@ export const texts = {
   loginOfAnother: '本次登录不是从此标签页发起的，或者已经结束。请重新登录。',
   providerRefused: '身份提供方返回：{reason}',
   askForRule: '身份提供方已确认你的身份，但本集群没有授予该账号任何权限。请将以上信息发给集群管理员。',
-  loginEnded: '登录已失效。重新登录即可继续，未保存的修改会保留。',
+  loginEnded: '登录已失效，此页面不再更新。重新登录即可继续，未保存的修改会保留。',
   loginRenewed: '已重新登录，可以关闭此窗口',
   windowBlocked: '浏览器拦截了登录窗口。请允许本页弹出窗口。',
   tokenNotDeleted: '无法删除令牌，它在过期前仍然有效：{reason}',
