@@ -151,7 +151,10 @@ test('the overview names a service whose token lacks a permission', async () => 
   const check = { CheckID: 'cart', TTL: '1h' }
   await write('/v1/agent/service/register', { Name: 'cart', Check: check }, SecretID)
   await write(`/v1/acl/policy/${ID}`, rules('read'))
-  await write('/v1/agent/check/pass/cart', {})
+  // The agent's own token may report a new result, but not bring back a check that the catalog has lost.
+  await write('/v1/catalog/deregister', { Node: 'guarded', CheckID: 'cart' })
+  // With a new token, the agent reads the catalog at once.
+  await write('/v1/agent/token/config_file_service_registration', { Token: management })
   await logIn(management)
   await open()
   await page
