@@ -19,6 +19,7 @@ import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import { isApiPath } from '../routing/classify.ts'
 import { scopeOf } from '../routing/scope.ts'
 import type { RouteIndex } from '../routing/route-index.ts'
+import { endHead, watchHeads } from './arriving-heads.ts'
 import type { Audit } from './audit.ts'
 import { takeToken } from './caller-token.ts'
 import { closeWith, Connections, offerFirst, type PendingRequest, type UnderWay } from './connections.ts'
@@ -158,6 +159,7 @@ class HttpListener implements Listener {
     // As in Go, a client that closed its sending side, like `printf … | ncat`, can still read. Node's types lack this
     // option.
     Object.assign(this.#server, { httpAllowHalfOpen: true })
+    this.#server.on('connection', watchHeads)
     this.#server.on('connection', (socket: Socket) => this.#connections.add(socket))
     // As RFC 9110 allows, unknown expectations are ignored. Node would answer them itself.
     this.#server.on('checkExpectation', (incoming, response) => this.#answer(incoming, response))
@@ -221,7 +223,7 @@ class HttpListener implements Listener {
   /** Uses callbacks, so that a plain read creates only one promise here. */
   #answer(incoming: IncomingMessage, response: ServerResponse): void {
     const underWay = this.#connections.requestsOn(incoming.socket)
-    if (!underWay) return void incoming.resume()
+    if (!endHead(incoming.socket) || !underWay) return void incoming.resume()
     underWay.lastAnswer = response
     const target = incoming.url?.startsWith('/') ? incoming.url : originForm(incoming.url ?? '/')
     const mark = target.indexOf('?')
@@ -234,6 +236,7 @@ class HttpListener implements Listener {
     const asked: Asked = { incoming, response, path, route, query, underWay, cancellation, kind: 'read' }
     const batch = (this.#batch ??= this.#newBatch())
     const record = this.#parts.audit?.(auditedOf(asked))
+    const noRoom = hold(asked)
     const finish = (answer: ApiReply): void => {
       // If the client can still read this, the request was cancelled because the agent stops.
       const reply =
@@ -242,10 +245,11 @@ class HttpListener implements Listener {
       // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
       if (reply.stream) asked.kind = route?.isFile || isStreamedText(reply) ? 'read' : 'long'
       else underWay.remove(asked)
-      if (batch === this.#batch) batch.push({ asked, reply })
+      // A batch would keep all refused requests of this turn in memory.
+      if (batch === this.#batch && !noRoom) batch.push({ asked, reply })
       else this.#send(asked, reply)
     }
-    const reply = hold(asked) ?? this.#refusal(asked) ?? this.#reply(asked)
+    const reply = noRoom ?? this.#refusal(asked) ?? this.#reply(asked)
     if (reply instanceof Promise) void reply.then(finish)
     else finish(reply)
   }

@@ -3,6 +3,7 @@ import { connect, createServer, type Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { afterEach, expect, test, vi } from 'vitest'
 import { failure } from '../../../src/base/failure.ts'
+import { heldRequests } from '../../../src/base/system/held-requests.ts'
 import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../../src/ports/request.ts'
 import { ApiClient } from '../../../src/api/client/client.ts'
 import { startListener, type Listener } from '../../../src/api/index.ts'
@@ -448,4 +449,23 @@ test('after a file was refused halfway, the connection takes the next request', 
   socket.write(file)
   socket.write('GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n')
   expect(await readUntil(socket, 'second')).toContain('507')
+})
+
+test('unfinished headers count for the memory of long requests, and those without room are never handled', async () => {
+  const handler = vi.fn<ApiHandler>(() => Promise.resolve(reply('handled')))
+  const { listener } = await serve(handler)
+  const head = `GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n${`X: ${'a'.repeat(2_000)}\r\n`.repeat(40)}`
+  const release = heldRequests.hold(2 ** 50) as () => void
+  endings.push(release)
+  for (const end of ['', '\r\n']) {
+    const socket = (await dial(listener)).on('error', () => {}).resume()
+    socket.write(head + end)
+    await new Promise((closed) => socket.once('close', closed))
+    expect(socket.bytesRead).toBe(0)
+  }
+  expect(handler).not.toHaveBeenCalled()
+  release()
+  const socket = await dial(listener)
+  socket.write(`${head}\r\n`)
+  expect(await readUntil(socket, 'handled')).toContain('200 OK')
 })
