@@ -19,6 +19,15 @@ labelSelector:
   matchLabels: {{- include "proconsul.labels" . | nindent 4 }}
 {{- end }}
 
+{{/* An `acl:` whose lines are commented out is null. It would replace the chart's block, and so switch access control off. */}}
+{{- define "proconsul.dropNulls" }}
+{{- range $name, $value := . }}
+  {{- if kindIs "invalid" $value }}{{ $_ := unset $ $name }}
+  {{- else if kindIs "map" $value }}{{ include "proconsul.dropNulls" $value }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
 {{/* Kubernetes fills in each $(NAME) from the variables of the container, so no secret appears in a manifest. */}}
 {{- define "proconsul.config" }}
 {{- $top := first . }}{{ $role := last . }}{{ $values := $top.Values }}{{ $secrets := $values.secrets }}
@@ -61,7 +70,9 @@ labelSelector:
   {{- $_ := merge $config (dict "ports" (dict "https" 8501) "auto_reload_config" true) }}
   {{- if not $values.plainHttp }}{{ $_ := set $config "addresses" (dict "http" "127.0.0.1") }}{{ end }}
 {{- end }}
-{{- mergeOverwrite $config (get $values $role).config | toPrettyJson }}
+{{- $own := deepCopy ((get $values $role).config | default dict) }}
+{{- include "proconsul.dropNulls" $own }}
+{{- mergeOverwrite $config $own | toPrettyJson }}
 {{- end }}
 
 {{/* The template of a pod. The caller adds to its `spec`. */}}

@@ -167,6 +167,23 @@ export function testChart(apiServer: () => ApiServer): void {
   })
 
   test.each([
+    null,
+    {},
+    { acl: null, tls: null, encrypt: null },
+    { acl: { tokens: null }, tls: { internal_rpc: {} } },
+  ])('the config %j, as when its lines are commented out, switches nothing off', (config) => {
+    expect(render({ ...most, servers: { config }, clients: { enabled: true, config } })).toEqual(
+      render({ ...most, servers: {} }),
+    )
+  })
+
+  test('a chart that depends on it may have a condition', () => {
+    expect(render({ ...least, enabled: true })).toEqual(render(least))
+  })
+
+  test.each([
+    [{ secrets: null }, /missing property 'secrets'/],
+    [{ servers: { replicas: null } }, /missing property 'replicas'/],
     [{ image: { repository: '' } }, 'image.repository is missing'],
     [{ podNetworks: [] }, 'podNetworks is missing'],
     [{ podNetworks: ['10.0.0.300/16'] }, 'podNetworks has 10.0.0.300/16'],
