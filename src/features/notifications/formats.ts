@@ -36,7 +36,14 @@ const codeIn =
 /** Workflows answer 202 without a body. The older connectors put the status of a failed delivery into a text. */
 const teamsError: Format['errorIn'] = (answer) => {
   const status = /returned HTTP error (\d+)/.exec(answer)?.[1]
-  return status === undefined ? undefined : isRefusal(Number(status)) ? 'refused' : 'busy'
+  if (status === undefined) return answer.includes('delivery failed') ? 'refused' : undefined
+  return isRefusal(Number(status)) ? 'refused' : 'busy'
+}
+
+/** Webhooks tell errors by their status, but `chat.postMessage` answers them with 200. */
+const slackError: Format['errorIn'] = (answer) => {
+  if (!/^\s*\{\s*"ok"\s*:\s*false/.test(answer)) return undefined
+  return /"(?:rate_?limited|service_unavailable|request_timeout)"/.test(answer) ? 'busy' : 'refused'
 }
 
 /** Whether the status may be due to the message, and not to the load or the way to the receiver. */
@@ -103,6 +110,7 @@ export const formats = {
       '{ "text": "{{Title}}\\n{{Text}}", "mrkdwn": false, "unfurl_links": false, "unfurl_media": false }',
     escape: escapeSlack,
     pauseMs: 1_000,
+    errorIn: slackError,
   },
   dingtalk: {
     ...plain,

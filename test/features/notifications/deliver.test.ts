@@ -225,6 +225,9 @@ test.each([
   ['feishu', 400, '{"code":11232}', {}, { isRefusal: false }],
   ['feishu', 503, '<html>', {}, { isRefusal: false }],
   ['wecom', 200, '{"errcode":40058}', {}, { isRefusal: true }],
+  ['slack', 200, '{"ok":false,"error":"not_in_channel"}', {}, { isRefusal: true }],
+  ['slack', 200, '{"ok":false,"error":"ratelimited"}', {}, { isRefusal: false }],
+  ['teams', 200, 'Webhook message delivery failed with error: timeout', {}, { isRefusal: true }],
   ['teams', 200, 'Microsoft Teams endpoint returned HTTP error 429', {}, { isRefusal: false }],
 ])(
   '%s: the answer %i %s tells whether to blame the message, and how long to wait',
@@ -244,6 +247,14 @@ test.each([
   receiver.answer = () => [200, answer]
   await expect(send({ format })).rejects.toThrow(`the receiver did not accept the message: ${answer}`)
 })
+
+test.each(['ok', '', 'null', '{"ok":true,"message":{"ok":false}}', '{"success":true}'])(
+  'Slack, or a chat with its format, has accepted a message if it answers 200 with %j',
+  async (answer) => {
+    receiver.answer = () => [200, answer]
+    expect(await send({ format: 'slack' })).toBe(answer)
+  },
+)
 
 test.each(['resetAndDestroy', 'end'] as const)(
   'a connection that ends by %s is a refusal, and no connection is none',
