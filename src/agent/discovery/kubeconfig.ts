@@ -149,18 +149,19 @@ interface Login {
 
 async function loginOf(user: Entry, cluster: Fields, world: CloudWorld): Promise<Login> {
   const { token, exec, 'auth-provider': provider } = user.fields
-  if (exec) return fromPlugin(user, cluster, world)
-  if (provider) throw new Error(`${user.file}: auth-provider is not supported; use exec or a token`)
+  if (provider && !exec) throw new Error(`${user.file}: auth-provider is not supported; use exec or a token`)
   const fixed = isFilled(token) ? token : undefined
   // The file comes first, because it is renewed.
   const inFile = await contentOf(user, 'tokenFile').catch((error: unknown) =>
     fixed ? undefined : Promise.reject(error),
   )
-  return {
+  const own = {
     token: (inFile?.toString() ?? fixed)?.trim(),
     cert: await contentOf(user, 'client-certificate'),
     key: await contentOf(user, 'client-key'),
   }
+  // As in `kubectl`, a plugin runs only for a user without other credentials.
+  return exec && !own.token && !(own.cert && own.key) ? fromPlugin(user, cluster, world) : own
 }
 
 interface Plugin {

@@ -111,6 +111,16 @@ test('a credential plugin supplies the token', async () => {
   expect(cloud.asked[0]?.headers.authorization).toBe('Bearer of-plugin')
 })
 
+test('a token comes before a credential plugin, as for kubectl', async () => {
+  const cloud = await MockCloud.start(host, () => ({ items: [pod('10.0.0.1')] }))
+  const file = cloud.write(
+    'config',
+    kubeconfig(cloud.origin, '{ token: fixed, exec: { command: ./absent } }'),
+  )
+  expect((await cloud.find(`provider=k8s kubeconfig=${file}`)).failures).toEqual([])
+  expect(cloud.asked[0]?.headers.authorization).toBe('Bearer fixed')
+})
+
 test('the files in KUBECONFIG are merged, and the first definition wins', async () => {
   const cloud = await MockCloud.start(host, () => ({ items: [pod('10.0.0.1')] }))
   const files = [
