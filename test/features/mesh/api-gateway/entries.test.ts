@@ -133,6 +133,10 @@ test.each([
     'let each begin its line',
     { ...certificate, Certificate: `${certificate.Certificate}\uFEFF${certificate.Certificate}` },
   ],
+  [
+    'without its -----END',
+    { ...certificate, Certificate: `${certificate.Certificate}-----BEGIN DH PARAMETERS-----\nMIIB\n` },
+  ],
   ['neither a common name nor', selfSigned('/O=shop')],
   ['explicit curve parameters', selfSigned('/CN=shop', '-pkeyopt', 'ec_param_enc:explicit')],
   ['may not sign', selfSigned('/CN=shop', '-addext', 'keyUsage=keyAgreement')],

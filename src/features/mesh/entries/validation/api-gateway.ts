@@ -116,6 +116,12 @@ export function firstCertificate(pem: string): X509Certificate | undefined {
   return all.includes(undefined) ? undefined : all[0]
 }
 
+/** Envoy also reads the blocks that are no certificates. */
+function hasOpenBlock(pem: string): boolean {
+  const [, ...blocks] = pem.split(/^-----BEGIN /m)
+  return blocks.some((block) => !block.includes(`\n-----END ${block.split('-----', 1)[0]}-----`))
+}
+
 function fitsEnvoy({ asymmetricKeyType: type, asymmetricKeyDetails: details }: KeyObject): boolean {
   if (type === 'rsa') return (details?.modulusLength ?? 0) >= rsaBitsMin
   return type === 'ec' && ['prime256v1', 'secp384r1', 'secp521r1'].includes(details?.namedCurve ?? '')
@@ -133,6 +139,8 @@ export function* inlineCertificateProblems({ certificate, privateKey }: InlineCe
   else if (/[^\n]-----BEGIN CERTIFICATE-----/.test(certificate))
     yield 'Certificate has a byte order mark or other text before a -----BEGIN; let each begin its line'
   else if (!first) yield 'Certificate is not a certificate in PEM, or a chain of them'
+  else if (hasOpenBlock(certificate))
+    yield 'Certificate has a -----BEGIN without its -----END, which Envoy rejects; complete or remove that block'
   else if (!first.checkPrivateKey(key))
     yield 'Certificate does not begin with the certificate of PrivateKey; put that before its issuers'
   else yield* unloadable(first, privateKey)
