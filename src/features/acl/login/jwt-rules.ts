@@ -48,6 +48,11 @@ function timeOf(claims: Claims, name: string): number {
   throw authFailure(`failed to unmarshal claims: ${name} is not a time`)
 }
 
+/** Google leaves the scheme out of some of its tokens. Consul accepts those with discovery. */
+export const isIssuer = (claim: unknown, expected: string, isDiscovered: boolean): boolean =>
+  claim === expected ||
+  (isDiscovered && expected === 'https://accounts.google.com' && claim === 'accounts.google.com')
+
 /** With `isStrict`, rejects tokens that have an audience if the method has none. */
 export function checkAudience(claim: unknown, bound: readonly string[], isStrict: boolean): void {
   const audiences = [claim ?? []].flat()

@@ -6,7 +6,7 @@ import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.t
 import { listValues, singleValues, withheldNames, type Claims } from './claims.ts'
 import { discover, isWebUrl } from './discovery.ts'
 import { fetchJson, shownUrl } from './fetch-json.ts'
-import { checkAudience, checkOidcTimes, checkTimes, type Leeways } from './jwt-rules.ts'
+import { checkAudience, checkOidcTimes, checkTimes, isIssuer, type Leeways } from './jwt-rules.ts'
 import { readKeySet, rsaBitsMin, shortKeyFault, unverified, verifySignature } from './jwt-signature.ts'
 import type { KeySet } from './jwt-signature.ts'
 import { RemoteKeys } from './remote-keys.ts'
@@ -94,7 +94,7 @@ export class JwtAuth implements AuthMethod {
     const { BoundIssuer, BoundAudiences, OIDCDiscoveryURL } = this.#settings
     const claims = await this.#signedClaims(token)
     const expected = OIDCDiscoveryURL || BoundIssuer
-    if (expected !== '' && claims['iss'] !== expected) {
+    if (expected !== '' && !isIssuer(claims['iss'], expected, OIDCDiscoveryURL !== '')) {
       throw authFailure('error validating claims: the token has another issuer')
     }
     if (OIDCDiscoveryURL === '') checkTimes(claims, this.#leeways(), Date.now())

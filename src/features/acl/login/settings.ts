@@ -27,7 +27,11 @@ const ofJwt = {
 const ofOidc = {
   ...each(text, 'OIDCClientID', 'OIDCClientSecret'),
   OIDCClientAssertion: optional(
-    object({ Audience: list(text), PrivateKey: object({ PemKey: text }), KeyAlgorithm: text }),
+    object({
+      Audience: list(text),
+      PrivateKey: object(each(text, 'PemKey', 'PemCert', 'KeyID')),
+      KeyAlgorithm: text,
+    }),
   ),
   OIDCClientUsePKCE: optional(flag),
   ...each(list(text), 'OIDCScopes', 'OIDCACRValues', 'AllowedRedirectURIs'),

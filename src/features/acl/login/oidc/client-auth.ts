@@ -1,5 +1,5 @@
 /** How we prove to the provider that we are its client. */
-import { createPrivateKey, type KeyObject } from 'node:crypto'
+import { createPrivateKey, hash, type KeyObject, X509Certificate } from 'node:crypto'
 import { ClientSecretPost, modifyAssertion, PrivateKeyJwt } from 'openid-client'
 import type { ClientAuth } from 'openid-client'
 import { authFailure } from '../auth-method.ts'
@@ -36,11 +36,29 @@ function assertionAuth(assertion: NonNullable<OidcSettings['OIDCClientAssertion'
     throw authFailure(`'OIDCClientAssertion.KeyAlgorithm' must be RS256; got ${JSON.stringify(KeyAlgorithm)}`)
   }
   const algorithm = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' }
-  return PrivateKeyJwt(rsaKey(PrivateKey.PemKey).toCryptoKey(algorithm, false, ['sign']), {
-    [modifyAssertion](_, claims) {
+  const { PemKey, PemCert, KeyID } = PrivateKey
+  const key = rsaKey(PemKey)
+  const names = { ...(KeyID !== '' && { kid: KeyID }), ...(PemCert !== '' && thumbprintsOf(PemCert, key)) }
+  return PrivateKeyJwt(key.toCryptoKey(algorithm, false, ['sign']), {
+    [modifyAssertion](header, claims) {
+      Object.assign(header, names)
       if (Audience.length > 0) claims['aud'] = Audience.length === 1 ? Audience[0] : [...Audience]
     },
   })
+}
+
+/** Entra ID and AD FS find the client's key only by one of these. */
+function thumbprintsOf(pem: string, key: KeyObject): object {
+  const trouble = `'OIDCClientAssertion.PrivateKey.PemCert' must be the PEM-encoded certificate of PemKey`
+  let certificate: X509Certificate
+  try {
+    certificate = new X509Certificate(pem)
+  } catch {
+    throw authFailure(trouble)
+  }
+  if (!certificate.checkPrivateKey(key)) throw authFailure(trouble)
+  const { raw } = certificate
+  return { x5t: hash('sha1', raw, 'base64url'), 'x5t#S256': hash('sha256', raw, 'base64url') }
 }
 
 function rsaKey(pem: string): KeyObject {
