@@ -31,10 +31,15 @@ export function requireRegistration(rights: Rights, state: StateReader, asked: R
  */
 export function mayReportResults(rights: Rights, state: StateReader, asked: Registration): boolean {
   const { node, skipNodeUpdate, service, checks } = asked
-  const isResult = ({ status: _status, output: _output, ...rest }: CheckData): boolean => {
+  const isResult = ({ status, output: _output, ...rest }: CheckData): boolean => {
     const before = state.catalog.check(node.name, rest.id)
-    if (!before)
-      return isOwnMaintenance(rest) && state.catalog.service(node.name, rest.serviceId) !== undefined
+    if (rest.type === 'maintenance' && status !== 'critical') return false
+    if (!before) {
+      const isPlain = rest.type === 'maintenance' && sameContent(rest.definition, {})
+      return (
+        isOwnMaintenance(rest) && isPlain && state.catalog.service(node.name, rest.serviceId) !== undefined
+      )
+    }
     return Object.entries(rest).every(([key, value]) => sameContent(value, before[key as keyof CheckData]))
   }
   const areResults = skipNodeUpdate && !service && checks.length > 0 && checks.every(isResult)

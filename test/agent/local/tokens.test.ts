@@ -128,6 +128,11 @@ test("the right to a node allows only new results for its services' checks, and 
   expect(await healthOfWeb()).toEqual(['passing'])
   expect(await send('node', '?results', { Check })).toBe(200)
   expect(await healthOfWeb()).toEqual(['critical'])
+  const start = { ...Check, CheckID: '_service_maintenance:web', Type: 'maintenance' }
+  for (const change of [{ Status: 'passing' }, { Type: 'ttl' }, { Definition: { TCP: '10.0.0.1:80' } }])
+    expect(await send('node', '?results', { Check: { ...start, ...change } })).toBe(403)
+  expect(await send('node', '?results', { Check: start })).toBe(200)
+  expect(await send('node', '?results', { Check: { ...start, Status: 'passing' } })).toBe(403)
 })
 
 test('tokens survive a restart, in files that only their owner can read', async () => {
