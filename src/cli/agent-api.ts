@@ -48,6 +48,7 @@ export type Query = Readonly<Record<string, string | number | boolean | readonly
 export interface ApiCall {
   readonly query?: Query
   readonly body?: string | Uint8Array
+  readonly headers?: Readonly<Record<string, string>>
   /** This status is a valid answer too, beside 200. */
   readonly accept?: number
   /** Aborted when the result is no longer needed. */

@@ -389,6 +389,19 @@ test('login writes the token to a file that only its owner can read, and sends n
   expect(statSync(sink).mode & 0o777).toBe(0o600)
 })
 
+test('login deletes a token that it cannot write', async () => {
+  const [bearer, sink] = [join(folder, 'jwt'), join(folder, 'absent', 'token')]
+  writeFileSync(bearer, 'a.b.c')
+  const outcome = await run(
+    'login',
+    '-method=k8s',
+    `-bearer-token-file=${bearer}`,
+    `-token-sink-file=${sink}`,
+  )
+  expect([outcome.code, outcome.stderr]).toEqual([1, expect.stringContaining('Error writing token')])
+  expect(agent.asked.at(-1)).toBe(`POST /v1/acl/logout ${token.SecretID}`)
+})
+
 test('explain names the rule that decides', async () => {
   const { stdout } = await run('acl', 'explain', '-resource=key:shop/a:b', '-access=write')
   expect(stdout).toBe(

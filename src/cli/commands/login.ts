@@ -53,7 +53,7 @@ export const login = agentCommand({
       AuthMethod: method,
       ...(pairs && { Meta: Object.fromEntries(pairs) as Record<string, string> }),
     }
-    if (flags.type !== 'oidc') return keep(await logInWithFile(api, login, source), sink)
+    if (flags.type !== 'oidc') return keep(api, await logInWithFile(api, login, source), sink)
     if (source)
       throw new Refusal("Cannot use '-bearer-token-file' with -type=oidc, which logs in with a browser")
     const { logInWithBrowser } = await import('./oidc-login.ts')
@@ -61,7 +61,7 @@ export const login = agentCommand({
       address: flags['oidc-callback-listen-addr'] || 'localhost:8550',
       opensBrowser: !flags['no-browser'],
     }
-    return logInWithBrowser({ api, world }, { login, ...way, keep: (secret) => keep(secret, sink) })
+    return logInWithBrowser({ api, world }, { login, ...way, keep: (secret) => keep(api, secret, sink) })
   },
 })
 
@@ -73,10 +73,12 @@ async function logInWithFile(api: AgentApi, login: object, file: string | undefi
   return api.read<{ readonly SecretID: string }>(reply.body).SecretID
 }
 
-async function keep(secret: string, sink: string): Promise<void> {
+async function keep(api: AgentApi, secret: string, sink: string): Promise<void> {
   try {
     await replacePrivateFile(sink, secret)
   } catch (error) {
+    // Nobody else knows the token, and a job that restarts would leave one behind each time.
+    await api.send('POST', '/v1/acl/logout', { headers: { 'x-consul-token': secret } }).catch(() => {})
     throw new Refusal(`Error writing token to file sink: ${(error as Error).message}`)
   }
 }
