@@ -10,7 +10,11 @@ interface Exit {
 interface Container {
   readonly name?: string
   readonly ready?: boolean
-  readonly state?: { readonly terminated?: Exit; readonly waiting?: { readonly reason?: string } }
+  readonly state?: {
+    readonly running?: { readonly startedAt?: string }
+    readonly terminated?: Exit
+    readonly waiting?: { readonly reason?: string }
+  }
   readonly lastState?: { readonly terminated?: Exit }
 }
 
@@ -19,6 +23,7 @@ export interface RawPod extends RawObject {
     readonly phase?: string
     readonly reason?: string
     readonly message?: string
+    readonly conditions?: readonly { readonly type?: string; readonly lastTransitionTime?: string }[]
     readonly initContainerStatuses?: readonly Container[]
     readonly containerStatuses?: readonly Container[]
   }
@@ -30,6 +35,8 @@ export const stopped: Ending = { cause: 'stopped', output: 'the pod was stopped,
 /** A node that shuts down in order gives its pods one of these, with the phase `Failed`. */
 const shutdownReasons = new Set(['Terminated', 'NodeShutdown'])
 const ordinaryWaits = new Set(['ContainerCreating', 'PodInitializing'])
+/** A node may report an exit only after it has started the container again. */
+const reportMs = 30_000
 
 /** Undefined while the pod runs and nobody has asked it to stop. `pod` is undefined if it does not exist any more. */
 export function endingOf(name: string, pod: RawPod | undefined): Ending | undefined {
@@ -46,7 +53,15 @@ export function endingOf(name: string, pod: RawPod | undefined): Ending | undefi
 
 /** Undefined if nothing shows that the pod is more than slow. The text stays the same in a restart loop, which so writes nothing. */
 export function troubleOf(pod: RawPod): string | undefined {
-  return containersOf(pod).map(faultOf).find(Boolean)
+  const readiness = pod.status?.conditions?.find(({ type }) => type === 'Ready')
+  const unreadyAtMs = Date.parse(readiness?.lastTransitionTime ?? '')
+  // Kubernetes keeps the last exit for ever, also when the container has long recovered.
+  const hadRecovered = ({ state }: Container): boolean =>
+    unreadyAtMs - Date.parse(state?.running?.startedAt ?? '') > reportMs
+  return containersOf(pod)
+    .filter((container) => !hadRecovered(container))
+    .map(faultOf)
+    .find(Boolean)
 }
 
 const containersOf = ({ status }: RawPod): readonly Container[] =>

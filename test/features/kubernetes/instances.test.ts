@@ -243,6 +243,19 @@ test.each<[object, string | undefined, number?]>([
   expect(ending?.output.length ?? 0).toBeLessThanOrEqual(512)
 })
 
+test('an exit explains nothing if the pod was ready after it', () => {
+  const unreadySince = (lastTransitionTime: string): string | undefined => {
+    const state = { running: { startedAt: '2026-05-01T10:00:00Z' } }
+    const containerStatuses = [{ name: 'app', state, lastState: { terminated: { exitCode: 1 } } }]
+    return troubleOf(
+      aPod('web-1', { conditions: [{ type: 'Ready', lastTransitionTime }], containerStatuses }),
+    )
+  }
+  expect(unreadySince('2026-05-01T09:59:00Z')).toBe('its container app exited (exit code 1)')
+  expect(unreadySince('2026-05-01T10:00:02Z')).toBe('its container app exited (exit code 1)')
+  expect(unreadySince('2026-05-08T10:00:00Z')).toBeUndefined()
+})
+
 test('a pod that is only slow has no trouble', () => {
   const waiting = (reason: string): string | undefined =>
     troubleOf(aPod('web-1', { containerStatuses: [{ name: 'app', state: { waiting: { reason } } }] }))
