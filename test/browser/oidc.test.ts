@@ -151,6 +151,11 @@ test('an administrator edits the method without seeing its secret, adds a rule, 
   await page.getByRole('heading', { name: 'policy look' }).waitFor()
   expect(await read('/v1/acl/binding-rules', 'authmethod=sso')).toContain('audit')
 
+  await page.goto(`${ui}access/auth-methods/new`)
+  await page.getByLabel('Name', { exact: true }).fill('SSO')
+  await button('Create').click()
+  await alert('There is already an auth method named sso').waitFor()
+
   const ids = ['aaaaaaaa', 'bbbbbbbb'].map((start) => `${start}-2222-3333-4444-555555555555`)
   for (const AccessorID of ids)
     await admin.request('PUT', '/v1/acl/token', { body: JSON.stringify({ AccessorID, Description: 'twin' }) })

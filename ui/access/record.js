@@ -221,7 +221,16 @@ class RecordView {
     return this.#name === 'binding-rules' ? ruleBody(record) : record
   }
 
+  /** The agent would replace the method, and keep its binding rules for the new issuer. */
+  async #refuseTakenName() {
+    const wanted = this.#changes.Name?.toLowerCase()
+    const methods = /** @type {AccessRecord[]} */ (JSON.parse(await send('GET', '/v1/acl/auth-methods')))
+    const name = methods.find(({ Name }) => Name?.toLowerCase() === wanted)?.Name
+    if (name) throw new Error(say('methodExists', { name }))
+  }
+
   async #save() {
+    if (this.#name === 'auth-methods' && !this.#stored) await this.#refuseTakenName()
     const body = JSON.stringify(this.#body())
     const address = this.#id === '' ? this.#kind.item : `${this.#kind.item}/${encodeURIComponent(this.#id)}`
     const sent = this.#changes

@@ -269,7 +269,7 @@ export async function change(method, path, body) {
   return (await send(method, path, body)) === 'true'
 }
 
-/** Resolves with the response. @type {(method: 'PUT' | 'POST' | 'DELETE', path: string, body?: string | Uint8Array<ArrayBuffer>, onHeaders?: (headers: Headers) => void) => Promise<string>} */
+/** Resolves with the response. @type {(method: 'GET' | 'PUT' | 'POST' | 'DELETE', path: string, body?: string | Uint8Array<ArrayBuffer>, onHeaders?: (headers: Headers) => void) => Promise<string>} */
 export async function send(method, path, body, onHeaders) {
   const sent = ask(inDatacenter(path), { method, ...(body === undefined ? {} : { body }) })
   const response = await sent.catch(() => {

@@ -70,6 +70,7 @@ export const texts = {
   tokensValid: 'Its tokens are valid',
   tokensLast: 'tokens last {time}',
   methodConfig: 'Configuration (JSON)',
+  methodExists: 'There is already an auth method named {name}. Choose another name, or edit that one.',
   configIsNoJson: 'The configuration is not valid JSON: {reason}',
   selector: 'Selector',
   selectorHint: 'The rule applies to the accounts whose claims match.',

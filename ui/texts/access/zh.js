@@ -68,6 +68,7 @@ export const texts = {
   tokensValid: '令牌有效范围',
   tokensLast: '令牌有效期 {time}',
   methodConfig: '配置（JSON）',
+  methodExists: '已存在名为 {name} 的认证方式。请换一个名称，或编辑现有的认证方式。',
   configIsNoJson: '配置不是有效的 JSON：{reason}',
   selector: '选择器',
   selectorHint: '该规则适用于声明与之匹配的账号。',
