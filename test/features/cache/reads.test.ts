@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { failure } from '../../../src/base/failure.ts'
 import { UnconfirmedError } from '../../../src/base/unconfirmed-error.ts'
+import { apiRequest } from '../../../src/ports/request.ts'
 import { tokens } from '../../support/access-control.ts'
 import { nodesIn, TestHost, TestServer, wallStartMs, type Answered, type HostSettings } from './world.ts'
 
@@ -177,6 +178,25 @@ describe('without servers', () => {
     expect(watcher.reply).toBeUndefined()
     await host.pass(11_000)
     expect(watcher.reply?.text).toBe(before[1]?.text)
+  })
+
+  test('the last answer of another datacenter outlasts a minute in which a server does not know it', async () => {
+    const host = await hostWithWeb()
+    const { api } = host.reached
+    const joined: typeof api = (request) => api(request.path === web ? apiRequest('GET', web) : request)
+    const target = `${web}?cached&dc=dc2`
+    Object.assign(host.reached, { api: joined })
+    expect(nodesIn(await host.get(target))).toEqual(['n1'])
+    await host.pass(2_000)
+    Object.assign(host.reached, { api })
+    for (const ms of [0, 55_000]) {
+      await host.pass(ms)
+      const reply = await host.get(target)
+      expect([nodesIn(reply), reply.headers['X-Consul-Knownleader']]).toEqual([['n1'], 'false'])
+    }
+    const limited = await host.get(target, '', { 'cache-control': 'max-age=10' })
+    await host.pass(6_000)
+    expect([limited.text, (await host.get(target)).text]).toEqual(Array(2).fill('No path to datacenter'))
   })
 })
 

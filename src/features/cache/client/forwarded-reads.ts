@@ -24,6 +24,11 @@ export const patienceMs = 1_000
 /** `?cached` takes a last reply of this age instead of asking a server. A longer `max-age` would hide changes. */
 const reusedMs = 1_000
 
+/** A server that has just started knows no other datacenter until it has joined them again. */
+const rejoinMs = 60_000
+
+const isUnknownDatacenter = (reply: ApiReply): boolean => codeOf(reply) === 'dc.unknown'
+
 export interface ForwardParts {
   readonly cache: Cache
   readonly forward: ClassifiedHandler
@@ -75,7 +80,7 @@ export class ForwardedReads {
       const isDown = held.view.isDown(held.entry)
       const last = isDown || index === 0 ? this.#last(held, call) : undefined
       const reply = last && isDown ? undefined : await this.#ask(held, asked, last !== undefined)
-      if (reply && !isOutage(reply)) return reply
+      if (reply && !isOutage(reply) && !isUnknownDatacenter(reply)) return reply
       const fallback = this.#last(held, call)
       if (!fallback) return reply ?? forward(request)
       const leftMs = untilMs - clock.nowMs()
@@ -106,6 +111,8 @@ export class ForwardedReads {
     const { reply } = last
     if (isOutage(reply) || !held.view.head) return
     const key = keyOf(held, request)
+    const before = isUnknownDatacenter(reply) && this.#replies.get(key)
+    if (before && last.receivedAtMs - (before.unknownSinceMs ??= last.receivedAtMs) < rejoinMs) return
     if (reply.status !== 200 || reply.stream) return void this.#replies.delete(key)
     const { 'X-Cache': _, Age: __, ...headers } = reply.headers
     this.#replies.set(key, { ...last, reply: { ...reply, headers, body: ownBytes(reply.body) } })

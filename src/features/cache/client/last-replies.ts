@@ -11,6 +11,8 @@ export interface LastReply {
   readonly receivedAtMs: number
   /** A list of instances as rows, once the agent has had to correct its own. */
   sent?: Sent
+  /** Since when servers say that they do not know its datacenter. */
+  unknownSinceMs?: number
 }
 
 export class LastReplies extends BoundedMap<string, LastReply> {
