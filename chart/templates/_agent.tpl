@@ -19,11 +19,17 @@ labelSelector:
   matchLabels: {{- include "proconsul.labels" . | nindent 4 }}
 {{- end }}
 
-{{/* An `acl:` whose lines are commented out is null. It would replace the chart's block, and so switch access control off. */}}
-{{- define "proconsul.dropNulls" }}
-{{- range $name, $value := . }}
-  {{- if kindIs "invalid" $value }}{{ $_ := unset $ $name }}
-  {{- else if kindIs "map" $value }}{{ include "proconsul.dropNulls" $value }}
+{{/*
+Takes (list OWN CHART PATH). Null, as for an `acl:` whose lines are commented out, or a list would replace the chart's block, and so
+switch access control off. This drops the first and refuses the second.
+*/}}
+{{- define "proconsul.keepBlocks" }}
+{{- $own := first . }}{{ $chart := index . 1 }}{{ $path := last . }}
+{{- range $name, $value := $own }}
+  {{- $block := get $chart $name }}{{ $isBlock := kindIs "map" $block }}{{ $at := printf "%s.%s" $path $name }}
+  {{- if kindIs "invalid" $value }}{{ $_ := unset $own $name }}
+  {{- else if kindIs "map" $value }}{{ include "proconsul.keepBlocks" (list $value (ternary $block dict $isBlock) $at) }}
+  {{- else if $isBlock }}{{ fail (printf "%s would replace the settings that the chart has there: write it as a map, such as { name: value }" $at) }}
   {{- end }}
 {{- end }}
 {{- end }}
@@ -71,7 +77,7 @@ labelSelector:
   {{- if not $values.plainHttp }}{{ $_ := set $config "addresses" (dict "http" "127.0.0.1") }}{{ end }}
 {{- end }}
 {{- $own := deepCopy ((get $values $role).config | default dict) }}
-{{- include "proconsul.dropNulls" $own }}
+{{- include "proconsul.keepBlocks" (list $own $config (printf "%s.config" $role)) }}
 {{- mergeOverwrite $config $own | toPrettyJson }}
 {{- end }}
 

@@ -182,6 +182,10 @@ export function testChart(apiServer: () => ApiServer): void {
   })
 
   test.each([
+    [
+      { secrets: { firstToken: 'first' }, servers: { config: { acl: [{ down_policy: 'deny' }] } } },
+      'servers.config.acl would replace',
+    ],
     [{ secrets: null }, /missing property 'secrets'/],
     [{ servers: { replicas: null } }, /missing property 'replicas'/],
     [{ image: { repository: '' } }, 'image.repository is missing'],
