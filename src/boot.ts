@@ -4,6 +4,7 @@ import { startHost } from './agent/host.ts'
 import { Lifecycle, type RunningAgent, type StartAgent } from './agent/lifecycle.ts'
 import { joinOthers } from './agent/membership/join-cluster.ts'
 import { ConfiguredKey } from './agent/membership/new-key.ts'
+import { announceOutdatedHealth, outdatedHealth } from './agent/membership/outdated-health.ts'
 import { openGossip, openNetwork } from './agent/network.ts'
 import { reconfigure } from './agent/reconfigure.ts'
 import { restarting } from './agent/restarting.ts'
@@ -75,6 +76,8 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   )
   const { local } = host
   conditions.add(() => local.catalogSync.conditions())
+  if (server) conditions.add(() => outdatedHealth(pools.lan))
+  else shutdown.push(announceOutdatedHealth({ pool: pools.lan, sync: local.catalogSync, clock, log }))
   network.autoEncrypt?.onChange(() => local.syncSoon())
   const ports = { local, pool: pools.lan, catalog, tokens, callers: role.control?.callers }
   for (const feature of used) if (feature.start) shutdown.push(feature.start(ports))

@@ -138,6 +138,14 @@ test('the overview shows the watch, and the answer of its receiver to a test', a
   await row('pager').getByText('The receiver accepted the test').waitFor()
 })
 
+test('nodes with an old health are named once, and do not count against the servers that report them', async () => {
+  const json = ['one', 'two'].map((Node) => ({ Node, Code: 'health-outdated', Message: 'old on host-7' }))
+  await page.route('**/v1/internal/conditions*', (route) => route.fulfill({ json }))
+  await open()
+  await heading('The health of some nodes may be out of date').waitFor()
+  expect(await page.getByText('old on host-7').count()).toBe(1)
+})
+
 test('a condition does not replace the headline about services, and has a title in the language of the page', async () => {
   const json = [{ Node: 'other', Code: 'notifications-blocked', Message: 'its token may read no node' }]
   await page.route('**/v1/internal/conditions*', (route) => route.fulfill({ json }))

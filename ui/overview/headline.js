@@ -4,7 +4,7 @@ import { say, sentence } from '../parts/language.js'
 import { stateMark, stateWord } from '../parts/states.js'
 import { isOutage } from '../parts/vocabulary.js'
 import { outlook } from './servers.js'
-import { isOfNotifications } from './warnings.js'
+import { isOfClients, isOfNotifications } from './warnings.js'
 
 /**
  * @import { ServerCondition } from '../answers.d.ts'
@@ -48,8 +48,10 @@ function inNeed(causes) {
 
 /** While no node or service fails. @param {readonly ServerCondition[]} conditions @param {boolean} isPartial */
 function calm(conditions, isPartial) {
-  const count = new Set(conditions.filter((each) => !isOfNotifications(each)).map(({ Node }) => Node)).size
+  const ofServers = conditions.filter((each) => !isOfNotifications(each) && !isOfClients(each))
+  const count = new Set(ofServers.map(({ Node }) => Node)).size
   if (count > 0) return say('serversInTrouble', { count })
+  if (conditions.some(isOfClients)) return say('healthIsOutdated')
   if (conditions.length > 0) return say('notificationsInTrouble')
   return say(isPartial ? 'visibleIsWell' : 'allIsWell')
 }

@@ -16,6 +16,7 @@ const titles = /** @type {const} */ ([
   [/^(?:awaiting-snapshot|catching-up)$/, 'ofMissingState'],
   [/^(?:connections-refused|out-of-files)$/, 'ofDescriptors'],
   [/^(?:files-failing|log-incomplete|cache-not-saved)$/, 'ofWriting'],
+  [/^(?:health-outdated|catalog-refuses)$/, 'healthIsOutdated'],
   [/^docker-/, 'ofEngine'],
   [/^kubernetes-/, 'ofKubernetes'],
   [/^(?:probes|external-checks)-/, 'ofChecks'],
@@ -24,6 +25,9 @@ const titles = /** @type {const} */ ([
 
 /** A watch that fails says nothing about its server. @param {ServerCondition} condition */
 export const isOfNotifications = ({ Code }) => Code.startsWith('notifications-')
+
+/** It is about other nodes, and every server reports it. @param {ServerCondition} condition */
+export const isOfClients = ({ Code }) => Code === 'health-outdated'
 
 /**
  * @param {Self | undefined} self
@@ -41,9 +45,10 @@ export function warningsOf(self, services, ofServers) {
       .map(([Code, Message]) => ({ Node: node, Code, Message })),
     ...ofServers.filter(({ Node }) => Node !== node || otherDatacenter() !== ''),
   ]
+  const shown = all.filter((each) => !isOfClients(each) || each === all.find(isOfClients))
   return h(
     'div.warnings',
-    all.map((condition) => condition.Message && notice(condition)),
+    shown.map((condition) => condition.Message && notice(condition)),
     services.map(
       ({ ID, SyncError: reason }) =>
         reason &&
@@ -53,12 +58,14 @@ export function warningsOf(self, services, ofServers) {
 }
 
 /** @param {ServerCondition} condition */
-function notice({ Node: name, Code, Message }) {
+function notice(condition) {
+  const { Node: name, Code, Message } = condition
+  const state = h('span', { lang: 'en' }, Message)
   const [, title = 'ofAgent'] = titles.find(([pattern]) => pattern.test(Code)) ?? []
   return h(
     'div.notice.warning',
     { role: 'alert' },
     h('b', say(title)),
-    h('p', sentence('isNow', { name, state: h('span', { lang: 'en' }, Message) })),
+    h('p', isOfClients(condition) ? state : sentence('isNow', { name, state })),
   )
 }

@@ -23,6 +23,7 @@ export class TestAgent implements LocalNode {
     registrations: () => ({ node: this.#node, services: this.#services, checks: this.#checks }),
     published: () => this.published,
     isUnanswered: () => this.isBehind,
+    isCutOff: () => this.isBehind,
     conditions: () => [],
     changes: this.#listeners,
   }

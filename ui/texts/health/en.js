@@ -30,6 +30,7 @@ export const texts = {
   hasJoined: '{name} has joined',
   recovered: '{name}: no failing checks any more',
   node: 'Node',
+  healthIsOutdated: 'The health of some nodes may be out of date',
   notificationsInTrouble: 'Notifications need attention',
 
   // Servers

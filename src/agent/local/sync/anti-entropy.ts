@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
+import { failure } from '../../../base/failure.ts'
 import { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { type Random, shuffle } from '../../../base/random.ts'
@@ -41,6 +42,8 @@ export interface CatalogSync {
   published(): NodeContents | undefined
   /** Whether the last pass got no response at all. */
   isUnanswered(): boolean
+  /** The same, unless the cluster has no leader, which concerns all agents alike. */
+  isCutOff(): boolean
   /** Whether the catalog may show a wrong health for this node, because it refuses tokens. */
   conditions(): readonly Condition[]
   /** Notified after each local change. */
@@ -86,6 +89,7 @@ export class AntiEntropy implements CatalogSync {
   #failures = 0
   /** Number of passes in a row without any response. During that time changes wait for the next attempt. */
   #silences = 0
+  #lastRefusal: string | undefined
   #known: KnownContents | undefined
   /** After a failure, also the time of the next attempt, because it is unknown which changes took effect. */
   #readAtMs = 0
@@ -127,6 +131,10 @@ export class AntiEntropy implements CatalogSync {
 
   isUnanswered(): boolean {
     return this.#silences > 0
+  }
+
+  isCutOff(): boolean {
+    return this.isUnanswered() && !this.#lastRefusal?.includes(failure('raft.no-leader').message)
   }
 
   start(): void {
@@ -320,6 +328,7 @@ export class AntiEntropy implements CatalogSync {
 
   #judge({ answered, refusal }: Outcome): void {
     const { clock, log } = this.#parts
+    this.#lastRefusal = refusal
     this.#silences = answered ? 0 : this.#silences + 1
     if (refusal === undefined) {
       if (this.#failures >= quietFailures) {

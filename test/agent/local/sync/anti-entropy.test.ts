@@ -311,3 +311,18 @@ test('a result that no token may write is a condition', async () => {
   expect(agent.catalogSync.conditions()[0]?.message).toContain('refuses check service:web (ACL not found)')
   await agent.stop()
 })
+
+test.each([
+  ['connection refused', true],
+  ['No cluster leader', false],
+])('an agent whose requests fail with "%s" is cut off: %s', async (refusal, expected) => {
+  const { agent, catalog, clock } = await aWorld()
+  catalog.refusal = refusal
+  agent.start()
+  await clock.advanceUntil(() => agent.catalogSync.isUnanswered())
+  expect(agent.catalogSync.isCutOff()).toBe(expected)
+  catalog.refusal = undefined
+  await clock.advanceUntil(() => !agent.catalogSync.isUnanswered(), 1_000)
+  expect(agent.catalogSync.isCutOff()).toBe(false)
+  await agent.stop()
+})

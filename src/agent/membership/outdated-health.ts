@@ -1,0 +1,74 @@
+/**
+ * A client agent that cannot write to the catalog says so in gossip, which needs neither a token nor the server port. Servers
+ * turn that into a condition. Its instances keep their health, because an expired token must not cause an outage.
+ */
+import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { GossipPool } from '../../gossip/index.ts'
+import type { CatalogSync } from '../local/sync/anti-entropy.ts'
+import { serverOf } from './tags.ts'
+
+interface Parts {
+  readonly pool: Pick<GossipPool, 'self' | 'setTags' | 'members'>
+  readonly sync: Pick<CatalogSync, 'conditions' | 'isCutOff'>
+  readonly clock: Pick<Clock, 'after' | 'nowMs'>
+  readonly log: Pick<Logger, 'warn'>
+}
+
+const tag = 'outdated'
+
+/** By the value of the tag. */
+const reasons = {
+  token: 'the catalog refuses a token',
+  link: 'gossip works, but requests to the servers fail',
+} as const
+
+const pollMs = 2_000
+/** Each change of a tag goes to every agent, and a token may only be late. */
+const lastingMs = 30_000
+const namesMax = 10
+
+function reasonNow({ pool, sync }: Parts): keyof typeof reasons | undefined {
+  if (sync.conditions().length > 0) return 'token'
+  // Without any live server, nobody would listen.
+  const isHeard = (): boolean => pool.members().some((each) => each.status === 'alive' && serverOf(each))
+  return sync.isCutOff() && isHeard() ? 'link' : undefined
+}
+
+export function announceOutdatedHealth(parts: Parts): Stop {
+  const { pool, clock, log } = parts
+  let sinceMs: number | undefined
+  let told: string | undefined
+  const poll = (): void => {
+    cancel = clock.after(pollMs, poll)
+    const reason = reasonNow(parts)
+    sinceMs = reason && (sinceMs ?? clock.nowMs())
+    const lasting = sinceMs !== undefined && clock.nowMs() >= sinceMs + lastingMs ? reason : undefined
+    if (lasting === told) return
+    told = lasting
+    const { [tag]: _, ...others } = pool.self().tags
+    try {
+      pool.setTags(lasting ? { ...others, [tag]: lasting } : others)
+    } catch (error) {
+      log.warn('cannot tell the servers that the health of this node is out of date', { error })
+    }
+  }
+  let cancel = clock.after(pollMs, poll)
+  return () => cancel()
+}
+
+/** A member that has failed is critical in the catalog, which is not out of date. */
+export function outdatedHealth(pool: Pick<GossipPool, 'members'>): readonly Condition[] {
+  const outdated = pool.members().filter(({ status, tags }) => status === 'alive' && tags[tag])
+  const groups = Object.entries(reasons).flatMap(([value, reason]) => {
+    const names = outdated.flatMap(({ name, tags }) => (tags[tag] === value ? name : [])).toSorted()
+    const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
+    return names.length > 0 ? `${names.slice(0, namesMax).join(', ')}${more} (${reason})` : []
+  })
+  if (groups.length === 0) return []
+  const problem = `the catalog may show an old health for ${groups.join(' and for ')}`
+  const message = `${problem}, so failures there can go unnoticed; see the log of each such agent`
+  return [{ code: 'health-outdated', message }]
+}
