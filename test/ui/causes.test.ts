@@ -124,3 +124,12 @@ test('a sidecar that is gone has a row only if its service is not', () => {
     'gone service pay-sidecar-proxy',
   ])
 })
+
+test.each([
+  ['', true],
+  ['critical', true],
+  ['passing', false],
+])('a flapping service with the status "%s" is an outage: %s', (Status, expected) => {
+  const cause = { kind: 'service', name: 'web', state: 'flapping', timeline: { Status }, checks: [] }
+  expect(takesNoTraffic(cause as unknown as Parameters<typeof takesNoTraffic>[0])).toBe(expected)
+})

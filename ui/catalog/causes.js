@@ -41,6 +41,11 @@ export function stateOfNode({ state, checks }, timeline) {
   return state === alive || own === 'maintenance' ? own : 'critical'
 }
 
+/** Also a service that flaps, while it is down or has no instance. @param {Cause} cause */
+export const takesNoTraffic = ({ kind, state, timeline }) =>
+  isOutage(state) ||
+  (kind === 'service' && state === 'flapping' && (timeline?.Status === 'critical' || timeline?.Status === ''))
+
 /** A check that has not run yet explains less than one with output. @param {readonly Check[]} checks */
 export const worstChecksFirst = (checks) =>
   checks.toSorted((a, b) => rankOf(a.Status) - rankOf(b.Status) || Number(!a.Output) - Number(!b.Output))

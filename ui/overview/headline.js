@@ -1,8 +1,8 @@
 /** The state of the cluster in one sentence. */
+import { takesNoTraffic } from '../catalog/causes.js'
 import { h } from '../parts/dom.js'
 import { say, sentence } from '../parts/language.js'
 import { stateMark, stateWord } from '../parts/states.js'
-import { isOutage } from '../parts/vocabulary.js'
 import { outlook } from './servers.js'
 import { isOfClients, isOfNotifications } from './warnings.js'
 
@@ -26,7 +26,7 @@ export function headline(servers, causes, { conditions, isPartial }) {
     ({ kind, name }) => kind === 'node' && servers.some((each) => each.name === name),
   )
   const title = isLeaderless || (bad && onlyServers) ? bad : (inNeed(causes) ?? calm(conditions, isPartial))
-  const isRed = bad !== '' || causes.some(({ state }) => isOutage(state))
+  const isRed = bad !== '' || causes.some(takesNoTraffic)
   const state = isRed ? 'critical' : causes.length + conditions.length > 0 ? 'warning' : 'passing'
   return h('header.headline', h('h1', { tabindex: -1 }, stateMark(state), h('span', title)), h('p', hope))
 }
