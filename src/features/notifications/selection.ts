@@ -196,7 +196,11 @@ export class Selection {
       ({ since, status }) => since >= from || status === 'critical',
     )
     const all = checks.length > 0 ? checks : [memberEvidence(this.#at.state, member)]
-    return all.map((each) => ({ ...each, status: 'critical' }))
+    return all.map((each) => {
+      const passes = this.#at.state.catalog.check(each.node, each.checkId)?.status === 'passing'
+      const output = passes ? `check "${each.checkName}" passes at the moment` : each.output
+      return { ...each, status: 'critical', output }
+    })
   }
 
   /** Instances can also become too few by leaving, without any failing check. */

@@ -311,6 +311,14 @@ test('a flapping node is one message with its services', async () => {
   ])
 })
 
+test('a message about flapping does not give the output of a pass as the reason', async () => {
+  const world = new World()
+  await during(world, ...times(3, () => [5, node('critical'), 5, node('passing')]))
+  expect(await world.read(100)).toEqual([
+    '[FLAPPING] dc1: node n1\nn1: keeps failing: check "is it alive" passes at the moment',
+  ])
+})
+
 test('a filter on the state waits for `for`, also with a check that has failed for long', async () => {
   const world = new World(downOrGone)
   expect(await during(world, down(), up('web-2'), 100, down('web-2'), 10, up('web-2'), 100)).toEqual([])
