@@ -16,8 +16,9 @@ interface Cause {
 type Rows = readonly object[]
 
 const folder = join(import.meta.dirname, '../../ui/catalog')
-const { causesOf } = (await import(join(folder, 'causes.js'))) as {
+const { causesOf, takesNoTraffic } = (await import(join(folder, 'causes.js'))) as {
   causesOf: (nodes: Rows, services: Rows, failing: Rows, timelineOf: () => undefined) => Cause[]
+  takesNoTraffic: (cause: object) => boolean
 }
 const { listedServices } = (await import(join(folder, 'listed.js'))) as {
   listedServices: (summaries: Rows, timelines: Rows, failing: Rows) => Listed[]
@@ -131,5 +132,5 @@ test.each([
   ['passing', false],
 ])('a flapping service with the status "%s" is an outage: %s', (Status, expected) => {
   const cause = { kind: 'service', name: 'web', state: 'flapping', timeline: { Status }, checks: [] }
-  expect(takesNoTraffic(cause as unknown as Parameters<typeof takesNoTraffic>[0])).toBe(expected)
+  expect(takesNoTraffic(cause)).toBe(expected)
 })
