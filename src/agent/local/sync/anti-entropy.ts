@@ -95,6 +95,8 @@ export class AntiEntropy implements CatalogSync {
   #readAtMs = 0
   /** Why the token of the agent may not read the catalog. */
   #readDenial: string | undefined
+  /** Number of such reads in a row. Earlier failures do not count, since the first token follows the first election. */
+  #deniedReads = 0
   #outputsAtMs = 0
   #cancelPass = (): void => {}
   readonly #denials: Denials
@@ -115,7 +117,7 @@ export class AntiEntropy implements CatalogSync {
   conditions(): readonly Condition[] {
     const effect = 'so it may show a wrong health for this node'
     const message =
-      this.#readDenial !== undefined && this.#failures >= quietFailures
+      this.#deniedReads >= quietFailures
         ? `the catalog refuses the token of this agent (${this.#readDenial}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`
         : this.#denials.ofHealth(effect)
     return message === undefined ? [] : [{ code: 'catalog-refuses', message }]
@@ -236,9 +238,10 @@ export class AntiEntropy implements CatalogSync {
       this.#readAtMs = nowMs + this.#jittered(readEveryMs * clusterScale(clusterSize()))
       const found = await catalog.read()
       this.#readDenial = 'reason' in found && found.isDenied ? found.reason : undefined
+      this.#deniedReads = this.#readDenial === undefined ? 0 : this.#deniedReads + 1
       if ('reason' in found) {
         // Services with tokens of their own must still report their health. At a start, the token may only be late.
-        if (!found.isDenied || (!before && this.#failures < quietFailures))
+        if (!found.isDenied || (!before && this.#deniedReads <= quietFailures))
           return { answered: false, refusal: found.reason }
         this.#known ??= { node: undefined, services: new Map(), checks: new Map() }
       } else {
@@ -340,7 +343,7 @@ export class AntiEntropy implements CatalogSync {
       return
     }
     this.#failures += 1
-    const attempts = answered ? this.#failures : this.#silences
+    const attempts = this.#deniedReads || (answered ? this.#failures : this.#silences)
     const delayMs = this.#jittered(Math.min(retryMsMax, retryMsMin * 2 ** (attempts - 1)))
     this.#readAtMs = Math.min(this.#readAtMs, clock.nowMs() + delayMs)
     if (this.#failures !== quietFailures) return

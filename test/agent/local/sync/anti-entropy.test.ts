@@ -326,3 +326,23 @@ test.each([
   expect(agent.catalogSync.isCutOff()).toBe(false)
   await agent.stop()
 })
+
+test('a token that exists a moment after the first election causes neither a condition nor a long wait', async () => {
+  const { agent, catalog, clock } = await aWorld()
+  const pass = (ms: number) => {
+    const endMs = clock.nowMs() + ms
+    return clock.advanceUntil(() => clock.nowMs() >= endMs, 100)
+  }
+  catalog.refusal = 'No cluster leader'
+  agent.start()
+  await pass(20_000)
+  catalog.refusal = undefined
+  catalog.isAgentTokenGone = true
+  agent.syncSoon()
+  await pass(300)
+  expect(agent.catalogSync.conditions()).toEqual([])
+  catalog.isAgentTokenGone = false
+  await pass(2_000)
+  expect(catalog.node).not.toBeNull()
+  await agent.stop()
+})
