@@ -55,6 +55,8 @@ const retryMsMin = 250
 const retryMsMax = 30_000
 /** A new leader is elected soon, so only an outage beyond this many attempts is worth a warning. */
 const quietFailures = 4
+/** The first token follows the first election, and a new one takes a moment to reach every server. */
+const lateTokenMs = 3_000
 /** After losing the same leader, agents reconnect spread over this time, at most one in a millisecond. */
 const comebackMs = 500
 /** Enough that a thousand services are registered within a second, although each write waits for disks. */
@@ -95,8 +97,8 @@ export class AntiEntropy implements CatalogSync {
   #readAtMs = 0
   /** Why the token of the agent may not read the catalog. */
   #readDenial: string | undefined
-  /** Number of such reads in a row. Earlier failures do not count, since the first token follows the first election. */
-  #deniedReads = 0
+  /** The first and the last of such reads in a row. Their number says little, since events start passes too. */
+  #denied: { readonly fromMs: number; readonly untilMs: number } | undefined
   #outputsAtMs = 0
   #cancelPass = (): void => {}
   readonly #denials: Denials
@@ -117,7 +119,7 @@ export class AntiEntropy implements CatalogSync {
   conditions(): readonly Condition[] {
     const effect = 'so it may show a wrong health for this node'
     const message =
-      this.#deniedReads >= quietFailures
+      this.#deniedMs >= lateTokenMs
         ? `the catalog refuses the token of this agent (${this.#readDenial}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`
         : this.#denials.ofHealth(effect)
     return message === undefined ? [] : [{ code: 'catalog-refuses', message }]
@@ -197,6 +199,10 @@ export class AntiEntropy implements CatalogSync {
     })
   }
 
+  get #deniedMs(): number {
+    return this.#denied ? this.#denied.untilMs - this.#denied.fromMs : 0
+  }
+
   #readIn(delayMs: number): void {
     this.#readAtMs = Math.min(this.#readAtMs, this.#parts.clock.nowMs() + delayMs)
     this.#schedule()
@@ -238,10 +244,11 @@ export class AntiEntropy implements CatalogSync {
       this.#readAtMs = nowMs + this.#jittered(readEveryMs * clusterScale(clusterSize()))
       const found = await catalog.read()
       this.#readDenial = 'reason' in found && found.isDenied ? found.reason : undefined
-      this.#deniedReads = this.#readDenial === undefined ? 0 : this.#deniedReads + 1
+      this.#denied =
+        this.#readDenial === undefined ? undefined : { fromMs: this.#denied?.fromMs ?? nowMs, untilMs: nowMs }
       if ('reason' in found) {
         // Services with tokens of their own must still report their health. At a start, the token may only be late.
-        if (!found.isDenied || (!before && this.#deniedReads <= quietFailures))
+        if (!found.isDenied || (!before && this.#deniedMs < lateTokenMs))
           return { answered: false, refusal: found.reason }
         this.#known ??= { node: undefined, services: new Map(), checks: new Map() }
       } else {
@@ -343,8 +350,9 @@ export class AntiEntropy implements CatalogSync {
       return
     }
     this.#failures += 1
-    const attempts = this.#deniedReads || (answered ? this.#failures : this.#silences)
-    const delayMs = this.#jittered(Math.min(retryMsMax, retryMsMin * 2 ** (attempts - 1)))
+    const attempts = answered ? this.#failures : this.#silences
+    const backOffMs = this.#denied ? retryMsMin + this.#deniedMs : retryMsMin * 2 ** (attempts - 1)
+    const delayMs = this.#jittered(Math.min(retryMsMax, backOffMs))
     this.#readAtMs = Math.min(this.#readAtMs, clock.nowMs() + delayMs)
     if (this.#failures !== quietFailures) return
     log.warn('could not update this node in the catalog; retrying', { reason: refusal })

@@ -338,8 +338,11 @@ test('a token that exists a moment after the first election causes neither a con
   await pass(20_000)
   catalog.refusal = undefined
   catalog.isAgentTokenGone = true
-  agent.syncSoon()
-  await pass(300)
+  // Each event of a new cluster starts a pass.
+  for (let events = 0; events < 6; events++) {
+    agent.syncSoon()
+    await pass(100)
+  }
   expect(agent.catalogSync.conditions()).toEqual([])
   catalog.isAgentTokenGone = false
   await pass(2_000)
