@@ -14,6 +14,7 @@ export class TestAgent implements LocalNode {
   readonly refused = new Map<string, string>()
   isBehind = false
   published: NodeContents | undefined
+  settled = (): Promise<void> => Promise.resolve()
   readonly #host: TestHost
   readonly #node = aNode({ name: 'here' })
   readonly #services = new Map<string, ServiceData>()

@@ -158,6 +158,22 @@ test.each([
   expect(ownPorts(await host.get(web))).toEqual([8002])
 })
 
+test('a change during the first update after an outage counts until the catalog has it too', async () => {
+  const { host, agent } = await started()
+  const sent = Promise.withResolvers<void>()
+  agent.settled = () => sent.promise
+  agent.isBehind = true
+  agent.register({ id: 'web-2', name: 'web', port: 8002 })
+  expect(ownPorts(await host.get(web))).toEqual([8001, 8002])
+  agent.isBehind = false
+  expect(ownPorts(await host.get(web))).toEqual([8001, 8002])
+  await agent.sync()
+  sent.resolve()
+  await host.pass()
+  agent.deregister('web-2')
+  expect(ownPorts(await host.get(web))).toEqual([8001, 8002])
+})
+
 test('a registration that the catalog has refused does not appear', async () => {
   const { host, agent, cutOff } = await started()
   agent.register({ id: 'web-2', name: 'web', port: 8002 })

@@ -27,6 +27,8 @@ const refreshMs = 2_000
 export interface LocalNode {
   readonly catalogSync: CatalogSync
   denials(): ReadonlyMap<string, string>
+  /** Resolves when the catalog has every change made so far, or did not respond for a while. */
+  settled(): Promise<void>
 }
 
 export interface OwnNodeParts {
@@ -59,6 +61,8 @@ export class OwnNode {
   /** Undefined after a local change. */
   #host: OwnHost | undefined
   #overridesUsed: Content | undefined
+  /** Number of changes that readers have seen, and that the first update after an outage may lack. */
+  #unsent = 0
 
   constructor(parts: OwnNodeParts) {
     this.#parts = parts
@@ -87,6 +91,11 @@ export class OwnNode {
       isWaking = true
       clock.soon(() => {
         isWaking = false
+        if (this.#unsent > 0 || local.catalogSync.isUnanswered()) {
+          this.#unsent++
+          const done = (): number => this.#unsent--
+          void local.settled().then(done, done)
+        }
         for (const held of cache.held()) if (this.applies(held)) held.entry.wake()
       })
     })
@@ -102,6 +111,7 @@ export class OwnNode {
     return (
       view.isCutOff(entry) ||
       entry.contact?.knownLeader === false ||
+      this.#unsent > 0 ||
       this.#running.local.catalogSync.isUnanswered()
     )
   }
