@@ -244,8 +244,10 @@ export class AntiEntropy implements CatalogSync {
       this.#readAtMs = nowMs + this.#jittered(readEveryMs * clusterScale(clusterSize()))
       const found = await catalog.read()
       this.#readDenial = 'reason' in found && found.isDenied ? found.reason : undefined
+      // The request may have waited for a leader.
+      const untilMs = clock.nowMs()
       this.#denied =
-        this.#readDenial === undefined ? undefined : { fromMs: this.#denied?.fromMs ?? nowMs, untilMs: nowMs }
+        this.#readDenial === undefined ? undefined : { fromMs: this.#denied?.fromMs ?? untilMs, untilMs }
       if ('reason' in found) {
         // Services with tokens of their own must still report their health. At a start, the token may only be late.
         if (!found.isDenied || (!before && this.#deniedMs < lateTokenMs))
