@@ -1,7 +1,7 @@
 /**
  * Compares real agents with the model: `npm run model -- --minutes=N --seed=S`. Runs have the seeds S, S + 1 and so on.
  *
- *     --topic=mesh      registry (the default), mesh, alarms or datacenters
+ *     --topic=mesh      registry (the default), mesh, alarms, datacenters or tokens
  *     --runs=N          stop after so many runs
  *     --acl             with access control
  *     --threads         servers have threads for HTTP, and are read over HTTPS

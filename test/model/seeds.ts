@@ -10,6 +10,7 @@ export const seeds = {
   mesh: { open: [], withAccessControl: [1, 2] },
   alarms: { open: [], withAccessControl: [1] },
   datacenters: { open: [1], withAccessControl: [] },
+  tokens: { open: [], withAccessControl: [] },
 } satisfies Record<TopicName, Record<string, number[]>>
 
 /** Far beyond what a slow, busy machine needs. */

@@ -3,8 +3,9 @@ import { betweenDatacenters } from './datacenters/topic.ts'
 import { mesh } from './mesh/topic.ts'
 import { registry } from './registry/topic.ts'
 import type { Topic } from './run/topic.ts'
+import { tokens } from './tokens/topic.ts'
 
-export const topics = { registry, mesh, alarms, datacenters: betweenDatacenters } satisfies Record<
+export const topics = { registry, mesh, alarms, datacenters: betweenDatacenters, tokens } satisfies Record<
   string,
   Topic
 >

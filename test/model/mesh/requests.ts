@@ -22,6 +22,9 @@ export interface Request {
 }
 
 export const pathOf = (method: Method): string => `/shop.Shop/${method}`
+/** It begins with the path of the other method. */
+export const detourTo = (method: Method): string =>
+  `${pathOf(method === 'Admin' ? 'Name' : 'Admin')}/../${method}`
 export const applicationPort = (id: InstanceId): number => 8001 + instanceIds.indexOf(id)
 
 /** The gateway has one listener for all services, unless they speak TCP. */

@@ -11,7 +11,8 @@ import { firstMesh, isFollowed, removals, type MeshPlan } from './plan.ts'
 import { doorRegistration, pathOf, requestOf } from './requests.ts'
 import type { MeshSite } from './site.ts'
 
-const nameOf = ({ caller, destination, method }: Call): string => `${caller} → ${destination}/${method}`
+const nameOf = ({ caller, destination, method, isDetour }: Call): string =>
+  `${caller} → ${destination}/${isDetour ? '../' : ''}${method}`
 const textOf = (endings: Iterable<string>): string => `{${[...new Set(endings)].toSorted().join(', ')}}`
 
 export async function run(site: MeshSite, plan: MeshPlan, patienceMs: number): Promise<Outcome> {
@@ -23,7 +24,7 @@ export async function run(site: MeshSite, plan: MeshPlan, patienceMs: number): P
 }
 
 /** A gRPC library calls only services of gRPC, and a gRPC server takes no call of the built-in proxy. */
-function callsOf({ protocol, reader }: MeshPlan): Call[] {
+export function callsOf({ protocol, reader, hasDetours }: MeshPlan): Call[] {
   return callers
     .flatMap((caller) =>
       destinations.flatMap((destination) => methods.map((method) => ({ caller, destination, method }))),
@@ -32,6 +33,11 @@ function callsOf({ protocol, reader }: MeshPlan): Call[] {
       protocol === 'grpc' ? caller !== 'batch' || destination !== 'cart' : caller !== 'app',
     )
     .filter(({ method }) => protocol !== 'tcp' || method === 'Name')
+    .flatMap((call) =>
+      hasDetours && call.caller === 'door' && protocol !== 'tcp'
+        ? [call, { ...call, isDetour: true }]
+        : [call],
+    )
     .filter((call) => reader === undefined || reader === nameOf(call))
 }
 

@@ -19,7 +19,15 @@ import type { Call, Ending } from '../spec/calls.ts'
 import { instanceIds, instances } from '../spec/mesh.ts'
 import type { InstanceId, MeshOperation, Protocol, Provider } from '../spec/mesh.ts'
 import { callGrpc, callHttp1, endingOf, startApplication } from './applications.ts'
-import { applicationPort, callerRegistrations, pathOf, requestOf, tokenOf, upstreamPort } from './requests.ts'
+import {
+  applicationPort,
+  callerRegistrations,
+  detourTo,
+  pathOf,
+  requestOf,
+  tokenOf,
+  upstreamPort,
+} from './requests.ts'
 import type { Request } from './requests.ts'
 
 type Node = 's' | 'a' | 'b'
@@ -110,7 +118,11 @@ export class MeshSite {
   }
 
   /** The endings of so many calls. */
-  async call({ caller, destination, method }: Call, protocol: Protocol, count: number): Promise<Ending[]> {
+  async call(
+    { caller, destination, method, isDetour }: Call,
+    protocol: Protocol,
+    count: number,
+  ): Promise<Ending[]> {
     if (caller === 'app') {
       const calls = this.#grpcCalls.then(() =>
         (this.#peers.get('app') as Peer).call(destination, count, method),
@@ -122,7 +134,7 @@ export class MeshSite {
       host: this.agents.a.host,
       port: upstreamPort(caller, destination, protocol),
       authority: `${destination}.ingress.consul`,
-      path: pathOf(method),
+      path: isDetour ? detourTo(method) : pathOf(method),
     }
     const call = protocol === 'grpc' ? callGrpc : callHttp1
     return Promise.all(Array.from({ length: count }, () => call(address, AbortSignal.timeout(20_000))))

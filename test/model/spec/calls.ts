@@ -15,6 +15,8 @@ export interface Call {
   readonly caller: Caller
   readonly destination: Destination
   readonly method: Method
+  /** Its path leads to the method through `..`. A gateway normalizes it first, so no ending depends on that. */
+  readonly isDetour?: boolean
 }
 
 /** The instance that answers, or `failed`. */
