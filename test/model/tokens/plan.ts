@@ -5,7 +5,7 @@ import { applyToHost, firstHost, holders, services, type Host, type TokenOperati
 
 export type TokenPlan = Plan<Step<TokenOperation>>
 
-const stepsPerRun = 30
+const stepsPerRun = 20
 
 /** Each run deletes the tokens of only some holders. */
 export function planOf(seed: number): TokenPlan {

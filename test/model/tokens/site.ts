@@ -143,7 +143,7 @@ export class TokenSite {
     const settings = [
       patient,
       isServer ? capped : 'ports { grpc = 8502 }',
-      `acl { enabled = true, default_policy = "deny" ${isServer ? `, ${tokens}` : ''} }`,
+      `acl { enabled = true, default_policy = "deny", enable_token_persistence = true ${isServer ? `, ${tokens}` : ''} }`,
     ]
     const agent = new AgentProcess(`${net}.${isServer ? 1 : 11}`, name, [
       ...(isServer ? ['-server', '-bootstrap-expect=1'] : [`-retry-join=${net}.1`]),
