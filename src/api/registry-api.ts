@@ -8,6 +8,7 @@ import type { ApiConfig } from '../config/config.ts'
 import { Answers } from './reading/answers.ts'
 import { BlockingQueries } from './reading/blocking-queries.ts'
 import { copiedReads } from './reading/copied-reads.ts'
+import { withConfirmedRefusals } from './confirmed-refusals.ts'
 import { dispatcher, type DispatchParts } from './dispatch.ts'
 import type { RegistryContext } from './reading/registry-context.ts'
 import { recentCallers } from './recent-callers.ts'
@@ -60,11 +61,12 @@ export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig):
   const applied = (): number => registry.state.applied
   const bound = [...bindRoutes(registryRoutes, context), ...features.flatMap((handlers) => handlers(context))]
   const copied = copiedReads(routes, bound)
-  const answer = dispatcher(bound, {
+  const dispatch = dispatcher(bound, {
     routes,
     log,
     access: access && { ...access, applied, callers: recentCallers(access.callers, { clock, applied }) },
   })
+  const answer = access ? withConfirmedRefusals(dispatch, registry) : dispatch
   return (request) => {
     if (!request.route.isWrite) reads.add(1)
     request.lease?.onRepeat(countRead)

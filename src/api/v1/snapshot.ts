@@ -17,6 +17,7 @@ export async function saveSnapshot(context: RegistryContext, call: Call): Promis
   const forConsul = isForConsul(call.query.first('format'))
   const minor = minorOf(call.query.first('consul-version'), forConsul)
   await registry.readBarrier(mode)
+  await call.rights.renew()
   const { index: position, term, content } = registry.snapshot()
   // Consul continues to count from there. The indexes of our state may be ahead of our log.
   const index = forConsul ? registry.state.applied : position

@@ -1,0 +1,29 @@
+import { codeOf } from '../base/error-code.ts'
+import type { Registry } from '../ports/registry.ts'
+import type { ClassifiedHandler } from '../ports/route.ts'
+
+const refusals = new Set<string | undefined>([
+  'access.denied',
+  'access.unknown-token',
+  'access.not-bootstrapped',
+])
+
+/**
+ * Permissions are checked before a read waits for the leader, and a follower applies a new token or policy a moment after its author
+ * has the answer. So a refused read is repeated if the state was behind, unless its caller accepts an old answer.
+ */
+export function withConfirmedRefusals(
+  next: ClassifiedHandler,
+  registry: Pick<Registry, 'state' | 'contact' | 'readBarrier'>,
+): ClassifiedHandler {
+  return async (request) => {
+    const { applied } = registry.state
+    const reply = await next(request)
+    if (reply.status !== 403 || !refusals.has(codeOf(reply))) return reply
+    const { route, scope } = request
+    if (route.isWrite || scope.consistency === 'stale' || !registry.contact().knownLeader) return reply
+    // Without a leader, the local state decides.
+    await registry.readBarrier('default')?.catch(() => {})
+    return registry.state.applied === applied ? reply : next(request)
+  }
+}
