@@ -32,6 +32,12 @@ function send(agent: AgentProcess, target: string, token: string, init: RequestI
   return fetch(`http://${agent.host}:8500${target}`, { ...init, headers })
 }
 
+/** Reads the stream until `signal` aborts. `fetch` closes a response that nobody reads when it is garbage collected. */
+async function follow(target: string, token: string, signal: AbortSignal): Promise<void> {
+  const response = await send(host, target, token, { signal })
+  response.text().catch(() => {})
+}
+
 async function newToken(Rules: string): Promise<{ AccessorID: string; SecretID: string }> {
   const put = async (target: string, body: object) =>
     (await send(server, target, management, { method: 'PUT', body: JSON.stringify(body) })).json()
@@ -63,7 +69,7 @@ test('readers of a service appear with their way and token, but observers and de
   await operator.query.create({ Name: 'nearest', Service: { Service: 'db' } })
   await send(host, '/v1/health/service/DB?cached', app.SecretID)
   await send(host, '/v1/query/nearest/execute', app.SecretID)
-  await send(host, '/v1/watch/service/db', app.SecretID, { signal: stream.signal })
+  await follow('/v1/watch/service/db', app.SecretID, stream.signal)
   await send(host, '/v1/health/service/db', page.SecretID, { headers: { 'X-Proconsul-Observer': 'true' } })
   await send(host, '/v1/health/service/db', crypto.randomUUID())
   await dns.resolve4('db.service.consul')
@@ -115,7 +121,7 @@ test('readers of a key show whether they have its current version', async () => 
   await operator.kv.set('shop/colour', 'red')
   await send(host, '/v1/kv/shop/colour', management)
   await send(host, '/v1/kv/sh?keys', management)
-  await send(host, '/v1/watch/kv/shop/colour', management, { signal })
+  await follow('/v1/watch/kv/shop/colour', management, signal)
   await operator.kv.set('shop/colour', 'blue')
   const index = (await send(host, '/v1/kv/shop/?recurse', management)).headers.get('x-consul-index')
   send(host, `/v1/kv/shop/?recurse&index=${index}`, management, { signal }).catch(() => {})
