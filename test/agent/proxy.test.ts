@@ -126,6 +126,10 @@ test('the command line names a proxy that is down, or that it cannot use', async
   const ask = () => new ApiClient({ address: 'agent.example:8500' }).request('GET', '/')
   vi.stubEnv('HTTP_PROXY', `http://me:secret@${host}:1`)
   await expect(ask()).rejects.toThrow(`through the proxy ${host}:1: connect ECONNREFUSED`)
+  vi.stubEnv('HTTP_PROXY', `http://me:100%@${host}:1`)
+  await expect(ask()).rejects.toThrow(
+    `password for ${host}:1 has an invalid escape; write a percent sign as %25`,
+  )
   vi.stubEnv('HTTP_PROXY', `ftp://${host}:1`)
   expect(ask).toThrow('the proxy in HTTP_PROXY is invalid')
 })

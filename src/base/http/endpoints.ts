@@ -12,9 +12,18 @@ export function endpointOf({ protocol, hostname, port }: URL): {
   return { protocol, host, port: Number(port || (protocol === 'https:' ? 443 : 80)) }
 }
 
-/** `user:password`. Throws if a percent sign begins no escape. */
-export function loginOf({ username, password }: URL): string | undefined {
-  return username || password ? decodeURIComponent(`${username}:${password}`) : undefined
+/** Throws if a percent sign begins no escape. The error does not show the password. */
+export function userAndPassword({ username, password, host }: URL): [string, string] {
+  try {
+    return [decodeURIComponent(username), decodeURIComponent(password)]
+  } catch {
+    throw new Error(`the user or password for ${host} has an invalid escape; write a percent sign as %25`)
+  }
+}
+
+/** `user:password` */
+export function loginOf(url: URL): string | undefined {
+  return url.username || url.password ? userAndPassword(url).join(':') : undefined
 }
 
 /** A request to the proxy itself. Its certificate must have its own name, whatever the `Host` header says. */

@@ -2,6 +2,7 @@
 import { connect, type Socket } from 'node:net'
 import { type Address, formatAddress } from '../net/address.ts'
 import { parseIp } from '../net/ip.ts'
+import { userAndPassword } from './endpoints.ts'
 
 const version = 5
 const methods = { none: 0, password: 2 }
@@ -39,14 +40,14 @@ export async function openSocks(proxy: URL, target: Address, signal?: AbortSigna
   }
 }
 
-async function logIn(socket: Socket, { username, password }: URL): Promise<void> {
-  const offered = username ? [methods.none, methods.password] : [methods.none]
+async function logIn(socket: Socket, proxy: URL): Promise<void> {
+  const offered = proxy.username ? [methods.none, methods.password] : [methods.none]
   socket.write(Buffer.from([version, offered.length, ...offered]))
   const [spoken, method = -1] = await read(socket, 2)
   if (spoken !== version) throw new Error('the proxy does not speak SOCKS5')
   if (!offered.includes(method)) throw new Error('the proxy needs another kind of login, such as a password')
   if (method === methods.none) return
-  socket.write(Buffer.from([1, ...[username, password].map(decodeURIComponent).flatMap(withLength)]))
+  socket.write(Buffer.from([1, ...userAndPassword(proxy).flatMap(withLength)]))
   const [, status] = await read(socket, 2)
   if (status !== 0) throw new Error('the proxy refused the user or the password')
 }

@@ -128,7 +128,11 @@ describe('an HTTP check', () => {
   })
 
   test.each([
-    ['leads to a URL that is none', '/nonsense', 'URI malformed'],
+    [
+      'leads to a URL that is none',
+      '/nonsense',
+      'the user or password for web has an invalid escape; write a percent sign as %25',
+    ],
     ['leaves HTTP', '/other', 'the server switched to another protocol'],
   ])('is critical if the answer %s', async (_what, path, reason) => {
     const output = `Get "${base}${path}": ${reason}`
