@@ -5,7 +5,7 @@
  *     --runs=N          stop after so many runs
  *     --acl             with access control
  *     --threads         servers have threads for HTTP, and are read over HTTPS
- *     --release=0.4.0   run that release instead of the sources
+ *     --release=0.5.0   run that release instead of the sources
  *     --patience=30     seconds for which a reader may disagree once things are quiet
  *     --keep-going      report every difference, and shrink none
  *     --replay=FILE     run the plan that a failed run has saved
