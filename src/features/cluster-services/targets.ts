@@ -11,7 +11,7 @@ import { normalIp } from './placement.ts'
 import { agentFolder, ownerFolder } from './routes.ts'
 import type { Subject, View } from './tables.ts'
 
-/** Empty for a Unix socket, and if a server of 0.4.0 has passed the request on. */
+/** Empty for a Unix socket. */
 export function callerOf({ headers }: ApiRequest): string {
   const first = headers['x-forwarded-for']?.split(',')[0]?.trim() ?? ''
   // Some load balancers add the port.

@@ -11,10 +11,10 @@ import { usualChecks as settings } from '../../agent/local/builders.ts'
 import { clusterWorld } from './world.ts'
 
 const host = '10.1.0.7'
-type Peer = 'reaches' | 'fails' | 'is silent' | 'runs 0.4.0'
+type Peer = 'reaches' | 'fails' | 'is silent'
 
 /** One critical check, whose own server fails and asks for the removal. */
-async function disputed(peers: Peer[], { isOldProber = false } = {}) {
+async function disputed(peers: Peer[]) {
   const world = await clusterWorld()
   const { registry, clock } = world
   await world.register('a', host, { Check: { TCP: `${host}:1`, Interval: '1h' } })
@@ -33,12 +33,11 @@ async function disputed(peers: Peer[], { isOldProber = false } = {}) {
     for (let second = 0; second < seconds && world.nodes().length > 0; second++) {
       for (const Server of names) {
         const peer = peers[others.indexOf(Server)]
-        const IsWitness = peer ? peer !== 'runs 0.4.0' : !isOldProber
-        const roster = await coordinator.notePresence({ Server, IsFailing: false, IsWitness })
+        const roster = await coordinator.notePresence({ Server, IsFailing: false, IsWitness: true })
         const Status = peer === 'reaches' ? 'passing' : 'critical'
         const asked = peer === 'is silent' ? [] : peer ? roster.Repeats : roster.Runs
         await coordinator.accept({
-          Server: IsWitness ? Server : '',
+          Server,
           Results: peer || second === 0 ? [] : [{ ...result, Status, IsOverdue }],
           Runs: asked.map(({ ID }) => ({ ID, Status, Output: '' })),
         })
@@ -53,16 +52,12 @@ test.each<[Peer[], boolean]>([
   [[], true],
   [['fails'], true],
   [['fails', 'is silent'], true],
-  [['fails', 'runs 0.4.0'], true],
   [['fails', 'reaches'], false],
   [['is silent'], false],
-  [['runs 0.4.0', 'runs 0.4.0'], false],
 ])('with other servers %j, the instance is removed: %s', async (peers, isRemoved) => {
-  for (const isOldProber of [false, true]) {
-    const { world, serve } = await disputed(peers, { isOldProber })
-    await serve(80, true)
-    expect(world.nodes()).toEqual(isRemoved ? [] : [host])
-  }
+  const { world, serve } = await disputed(peers)
+  await serve(80, true)
+  expect(world.nodes()).toEqual(isRemoved ? [] : [host])
 })
 
 test('a disagreement is a condition for as long as it lasts, and then the instance can go', async () => {

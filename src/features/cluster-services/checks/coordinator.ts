@@ -46,8 +46,7 @@ export class Coordinator {
       ...parts,
       newId: () => parts.registry.newId(),
       serverOf: (key) => this.#serverOf(key),
-      witnesses: () =>
-        this.#seenWithin(presenceMs).flatMap(({ Server, IsWitness }) => (IsWitness ? Server : [])),
+      witnesses: () => this.#seenWithin(presenceMs).map(({ Server }) => Server),
       runAgain: ({ check }) => this.requestRun(check),
     })
   }
@@ -101,13 +100,12 @@ export class Coordinator {
   }
 
   #accept(
-    sender: string,
+    server: string,
     { Node: node, CheckID: id, Index: index, Status: status, Output: output, IsOverdue }: Result,
   ): Promise<void> {
     const { board, writer } = this.#parts
     const job = board.jobs.get(keyOf({ node, id }))
     if (IsOverdue && job?.check.modifyIndex === index) {
-      const server = sender || (this.#serverOf(job.key) ?? '')
       if (this.#isOnly(server)) return writer.deregister(job)
       this.#witnesses.askRemoval(job, server)
     }

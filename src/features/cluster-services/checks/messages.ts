@@ -13,7 +13,7 @@ export const readPresence = object(
     Server: text,
     /** All probes of this server fail, which may be its own fault. */
     IsFailing: flag,
-    /** It repeats the probes of others. Servers of 0.4.0 do not. */
+    /** Always true. Without it, a leader of 0.5.0 asks this server to repeat no probes. */
     IsWitness: flag,
   },
   lenient,
@@ -33,7 +33,7 @@ export const readRoster = object(
     Runs: list(readRunRequest),
     /** The checks of others that this server should probe once. */
     Repeats: list(readRunRequest),
-    /** The leader asks other servers before it removes an instance. One of 0.4.0 does not. */
+    /** Always true. Without it, a server of 0.5.0 asks for no removal unless it is the only one. */
     AsksWitnesses: flag,
   },
   lenient,
@@ -60,7 +60,6 @@ export type FinishedRun = ReturnType<typeof readRun>
 
 export const readReport = object(
   {
-    /** Empty from a server of 0.4.0. */
     Server: text,
     Results: list(readResult),
     Runs: list(readRun),

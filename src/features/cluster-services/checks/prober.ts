@@ -58,8 +58,6 @@ export class Prober {
   #servers: readonly string[] = []
   #requestedRuns = new Set<string>()
   #isNeeded = false
-  /** A leader of 0.4.0 would remove an instance on the word of one server, even if there are others. */
-  #mayAskRemoval = false
   /** All probes of this server have failed, and none has succeeded since. */
   #isFailing = false
   /** The others have taken over. This server keeps probing its old share to notice its recovery, and reports nothing. */
@@ -132,9 +130,8 @@ export class Prober {
     return [{ code: 'external-checks-refused', message }]
   }
 
-  #follow({ Servers, IsComplete, Runs, Repeats: repeats, AsksWitnesses }: Roster): void {
+  #follow({ Servers, IsComplete, Runs, Repeats: repeats }: Roster): void {
     this.#repeats.follow(repeats)
-    this.#mayAskRemoval = AsksWitnesses || (IsComplete && Servers.length === 1)
     const wasExcluded = this.#isExcluded
     // A new leader may not have heard from the servers that work.
     if (wasExcluded && !IsComplete) return
@@ -256,11 +253,7 @@ export class Prober {
     if (!last || this.#isExcluded) return
     const { key, check } = job
     const result = { status: last.status, output: this.#outputOf(last) }
-    const IsOverdue =
-      isFresh &&
-      this.#mayAskRemoval &&
-      last.status === 'critical' &&
-      isOverdue(job, this.#parts.clock.nowMs())
+    const IsOverdue = isFresh && last.status === 'critical' && isOverdue(job, this.#parts.clock.nowMs())
     if (!IsOverdue && !isNews(check, result)) return this.#line.report(key, undefined)
     const { node: Node, id: CheckID, modifyIndex: Index } = check
     this.#line.report(key, { Node, CheckID, Index, Status: result.status, Output: result.output, IsOverdue })

@@ -18,7 +18,7 @@ export interface WitnessParts {
   newId(): string
   /** The server that runs the check. */
   serverOf(key: string): string | undefined
-  /** The servers that are present and can repeat probes. */
+  /** The servers that are present. */
   witnesses(): readonly string[]
   /** Runs the check once more on its own server. */
   runAgain(job: Job): Promise<RunResult | undefined>
