@@ -19,11 +19,6 @@ const kinds = [
   'take-over',
 ] as const satisfies readonly Message['kind'][]
 
-/** The format level that a receiver must support. It would close the stream otherwise. */
-export function levelOf({ kind }: Message): number {
-  return kind === 'take-over' ? 5 : 1
-}
-
 /** Upper limit for the size of a message without its entries. */
 const messageBytesMax = 48
 

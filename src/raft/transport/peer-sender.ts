@@ -1,6 +1,6 @@
 import type { Message } from '../core/types.ts'
 import type { Frame } from '../../gen/proconsul/raft/v1/Frame.ts'
-import { encodeMessages, levelOf } from './codec.ts'
+import { encodeMessages } from './codec.ts'
 import { splitByUrgency } from './lanes.ts'
 import { OutgoingStream, type SecuredTarget, type StreamEvents } from '../../rpc/outgoing-stream.ts'
 import { raftService } from './service.ts'
@@ -54,8 +54,7 @@ export class PeerSender {
     // A frame is handled only once it has arrived completely, so
     // urgent messages never share one with appends.
     const { urgent, others } = splitByUrgency(messages)
-    const known = urgent.filter((message) => levelOf(message) <= stream.level)
-    this.#write(this.#isUrgentOpen ? (this.#urgent as Stream) : stream, known)
+    this.#write(this.#isUrgentOpen ? (this.#urgent as Stream) : stream, urgent)
     this.#write(stream, others)
     if (this.#queuedBytes > queueBytesMax) {
       this.#lose(`it stopped reading, and ${this.#queuedBytes} bytes are waiting`)

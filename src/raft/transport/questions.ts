@@ -5,7 +5,7 @@ import { raftService } from './service.ts'
 
 const timeoutMs = 3_000
 
-/** Resolves with undefined if the server does not answer in time, as one of 0.4.0 never does. */
+/** Resolves with undefined if the server does not answer in time. */
 export function ask(
   target: SecuredTarget & { readonly metadata: Readonly<Record<string, string>> },
   question: Buffer,
