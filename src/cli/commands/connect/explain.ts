@@ -79,7 +79,7 @@ function checked(asked: Asked): Question {
   }
 }
 
-/** Undefined if the agent lacks the endpoint. */
+/** Undefined if the agent lacks the endpoint, as Consul's does. */
 async function askAgent(api: AgentApi, asked: Asked): Promise<ExplanationJson | undefined> {
   const { status, body } = await api.send('GET', explainPath, {
     query: { ...asked },

@@ -156,8 +156,8 @@ export interface TokenRights {
   readonly Description?: string
   /** Absent if the token does not expire. */
   readonly ExpiresAtMs?: number
-  /** The newest change of the token, its roles and its policies. Absent on servers of release 0.4.0. */
-  readonly ModifyIndex?: number
+  /** The newest change of the token, its roles and its policies. */
+  readonly ModifyIndex: number
   readonly Policies: readonly {
     readonly Name: GrantedPolicy['name']
     readonly Rules: GrantedPolicy['rules']

@@ -10,7 +10,6 @@ import {
   isGrpc,
   isUnreachableTarget,
   onlyHeldBack,
-  stateOf,
   streamsOf,
   type Running,
   type Stream,
@@ -75,14 +74,13 @@ function nameOf(stream: Stream): string {
 }
 
 function ofStream(stream: Stream, { service, names, listener }: Use): Finding {
-  const { ProxyID, Service, Problem, LastRejection, Reason = '', Closed = [] } = stream
+  const { ProxyID, Service, State: state, Problem, LastRejection, Reason, Closed } = stream
   const name = `${nameOf(stream)} runs as ${isGrpc(stream) ? Service : ProxyID}`
   const rejected = LastRejection && oneLine(LastRejection.Message)
   const why = oneLine(
     Reason || Problem || (LastRejection?.Current ? `it rejected an update: ${rejected}` : ''),
   )
   const reason = why && `: ${why}`
-  const state = stateOf(stream)
   if (state === 'following') {
     const earlier =
       LastRejection && `; at ${LastRejection.At} it rejected what has since been replaced: ${rejected}`
@@ -177,7 +175,5 @@ export function whyDenyIsOpen(
 
 /** The Envoys on this host that run for a service although they are no longer registered. */
 export function straysOf({ streams }: Facts, service: string): Stream[] {
-  return (valueOf(streams) ?? []).filter(
-    (each) => each.Service === service && stateOf(each) === 'deregistered',
-  )
+  return (valueOf(streams) ?? []).filter((each) => each.Service === service && each.State === 'deregistered')
 }

@@ -10,7 +10,7 @@ import type { SidecarState } from '../watch/proxy-state.ts'
 import { proxyReport, reportLimits, reportPath } from './report.ts'
 
 const pauseMs = 1_000
-/** Consul's agents and those of 0.4.0 lack the endpoint. */
+/** Consul's agents lack the endpoint. */
 const unsupportedPauseMs = 30_000
 
 export class Reporter {

@@ -11,7 +11,7 @@ import type { Endpoint, TargetState } from './proxy-state.ts'
 import { headerOf, targetQuery, targetState, type Seeker } from './queries.ts'
 import type { Reading } from './upstream.ts'
 
-/** Consul and release 0.4.0 lack the endpoint. */
+/** Consul lacks the endpoint. */
 const modesQuery: Query<boolean> = {
   subject: 'whether the modes of mesh gateways are on',
   target: `${modesPath}?stale`,

@@ -15,7 +15,7 @@ export interface XdsContext {
   readonly reports: Pick<Reports, 'take'>
 }
 
-/** One row of `GET /v1/agent/connect/xds`. Agents of 0.4.0 send no field after `LastRejection`. */
+/** One row of `GET /v1/agent/connect/xds`. */
 export interface StreamJson {
   readonly ProxyID: string
   /** The destination of a sidecar, or the name of a gateway. Empty until the stream has a configuration. */
@@ -37,15 +37,15 @@ export interface StreamJson {
     /** False once the rejected resources have been replaced or removed. */
     readonly Current: boolean
   } | null
-  readonly State?: ProxyStateName
+  readonly State: ProxyStateName
   /** Why it does not follow, and since when. Both are empty otherwise. */
-  readonly Reason?: string
-  readonly Since?: string
-  readonly Connected?: boolean
+  readonly Reason: string
+  readonly Since: string
+  readonly Connected: boolean
   /** The services whose calls it refuses, because it rejected a rule for access or TLS. */
-  readonly Closed?: readonly string[]
+  readonly Closed: readonly string[]
   /** The services for which it keeps an older route or certificate. */
-  readonly HeldBack?: readonly { readonly Service: string; readonly Reason: string }[]
+  readonly HeldBack: readonly { readonly Service: string; readonly Reason: string }[]
   /** Only for a gRPC program that is an xDS server. */
   readonly Serves?: true
 }

@@ -40,7 +40,5 @@ async function readVersion(
   if (isUnresolved) return undefined
   const request = apiRequest('GET', '/v1/internal/acl/rights?consistent')
   const { status, body } = await api({ ...request, headers: secret === '' ? {} : { [tokenHeader]: secret } })
-  // Servers of release 0.4.0 give no index.
-  if (status !== 200 || !('ModifyIndex' in JSON.parse(body.toString()))) return undefined
-  return `${authorizer.id} ${hash('sha256', body, 'base64')}`
+  return status === 200 ? `${authorizer.id} ${hash('sha256', body, 'base64')}` : undefined
 }

@@ -100,13 +100,22 @@ export function stream(name: string, changes: Partial<Stream> = {}): Stream {
     Configured: true,
     Problem: '',
     LastRejection: null,
+    State: 'following',
+    Reason: '',
+    Since: '',
+    Connected: true,
+    Closed: [],
+    HeldBack: [],
     ...changes,
   }
 }
 
 export const rejecting = (name: string, Message: string, Current = true): Partial<Facts> => ({
   streams: known([
-    stream(name, { LastRejection: { Type: 'listener', Resources: [], Message, At: 'noon', Current } }),
+    stream(name, {
+      State: Current ? 'outdated' : 'following',
+      LastRejection: { Type: 'listener', Resources: [], Message, At: 'noon', Current },
+    }),
     stream('db'),
   ]),
 })
@@ -174,7 +183,7 @@ export const inUse = (listener: string): string =>
   `Error adding/updating listener(s) ${listener}: cannot bind '127.0.0.1:9191': Address already in use`
 
 export const builtIn = (name: string, changes: Partial<Stream> = {}): Stream =>
-  stream(name, { Client: 'proconsul', Protocol: 'http', State: 'following', ...changes })
+  stream(name, { Client: 'proconsul', Protocol: 'http', ...changes })
 export const grpc = (name: string, changes: Partial<Stream> = {}): Stream =>
   stream(name, { ProxyID: 'program', Client: 'gRPC Go', ...changes })
 export const running = (...streams: Stream[]): Partial<Facts> => ({ streams: known(streams) })

@@ -197,7 +197,7 @@ test.each<[string, Partial<Facts>, string, string]>([
   ],
   [
     'Envoy without a configuration',
-    { streams: known([stream('db', { Configured: false })]) },
+    { streams: known([stream('db', { Configured: false, State: 'waiting' })]) },
     'unknown',
     'gets no configuration',
   ],

@@ -10,7 +10,7 @@ function versionWith(reply: () => Promise<ApiReply>, { id = 'cached', clock = ne
   return rightsVersion('secret', { api: reply, callers, clock })
 }
 
-const rightsAt = (ModifyIndex: number | undefined) => async () => jsonReply({ ModifyIndex, Policies: [] })
+const rightsAt = (ModifyIndex: number) => async () => jsonReply({ ModifyIndex, Policies: [] })
 
 test('the version changes with the answer of the server, and with what the agent remembers', async () => {
   const first = await versionWith(rightsAt(1))
@@ -22,7 +22,6 @@ test('the version changes with the answer of the server, and with what the agent
 
 test.each([
   ['refuses the token', async () => ({ ...(await rightsAt(1)()), status: 403 })],
-  ['gives no index', rightsAt(undefined)],
   ['cannot be reached', () => Promise.reject(new Error('no server'))],
 ])('there is no version if the server %s', async (_, reply) => {
   expect(await versionWith(reply)).toBeUndefined()

@@ -17,7 +17,7 @@ export interface CaSettings {
   /** See `Keeper.ableToSign`. */
   readonly ableToSign: (before: Authority | undefined, next: Authority) => Promise<Authority>
   readonly vaults: Vaults
-  /** The running agents of earlier releases, which cannot get a leaf or an intermediate from Vault. */
+  /** The running agents that announce a format level below that of Vault, as `format_level` makes them do. */
   readonly agentsWithoutProof: () => readonly string[]
 }
 

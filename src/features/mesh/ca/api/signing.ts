@@ -34,7 +34,7 @@ const readBody = decode.object({
   PublicKey: decode.text,
   Service: decode.text,
   DNSNames: decode.list(decode.text),
-  /** See `proofOf`. Servers of 0.4.0 refuse it, so agents send it only after `mesh.needs-proof`. */
+  /** See `proofOf`. Agents send it only after `mesh.needs-proof`. */
   Proof: decode.text,
 })
 

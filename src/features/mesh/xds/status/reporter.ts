@@ -5,15 +5,7 @@ import type { Stop } from '../../../../base/stop.ts'
 import type { GossipPool } from '../../../../gossip/index.ts'
 import type { DefaultPolicy } from '../../intentions/intention.ts'
 import { encodeReport, reportTag, withStrays } from './host-report.ts'
-import {
-  isGrpc,
-  runningOf,
-  stateOf,
-  streamsOf,
-  type Registered,
-  type Running,
-  type Stream,
-} from './running.ts'
+import { isGrpc, runningOf, streamsOf, type Registered, type Running, type Stream } from './running.ts'
 
 export interface ReporterParts {
   readonly pool: Pick<GossipPool, 'self' | 'setTags'>
@@ -52,7 +44,7 @@ export function startReporter(parts: ReporterParts): Stop {
   let refused: string | undefined
   const publish = (): boolean => {
     const streams = parts.streams()
-    const strays = streams.flatMap((each) => (stateOf(each) === 'deregistered' ? each.Service : []))
+    const strays = streams.flatMap((each) => (each.State === 'deregistered' ? each.Service : []))
     const report = withStrays(encodeReport(runningByInstance(parts, streams), ownPolicy), strays)
     const { [reportTag]: published, ...others } = pool.self().tags
     if (report === published || (report !== undefined && report === refused)) return false

@@ -1,9 +1,8 @@
 /** What runs as an instance, and whether it follows its agent. */
 import type { StreamJson } from '../handlers.ts'
 
-/** A row of `/v1/agent/connect/xds?all`. Agents of 0.4.0 lack some fields. */
-export type Stream = Omit<StreamJson, Newer> & Partial<Pick<StreamJson, Newer>>
-type Newer = 'State' | 'Reason' | 'Since' | 'Connected' | 'Closed' | 'HeldBack'
+/** A row of `/v1/agent/connect/xds?all`. */
+export type Stream = StreamJson
 
 /** `native`: a program that speaks mutual TLS with the help of the HTTP API. */
 export type Program = 'envoy' | 'built-in' | 'grpc' | 'native'
@@ -31,12 +30,6 @@ export function clientOf(stream: Stream): Running['client'] {
   return stream.Protocol === 'http' ? 'built-in' : 'envoy'
 }
 
-/** Agents of 0.4.0 do not say it. */
-export function stateOf({ State, Configured, Problem, LastRejection }: Stream): StreamJson['State'] {
-  const derived = Problem || LastRejection?.Current ? 'outdated' : 'following'
-  return State ?? (Configured ? derived : 'waiting')
-}
-
 export function streamsOf({ id, kind, service }: Registered, all: readonly Stream[]): Stream[] {
   return all.filter((each) =>
     kind === '' ? each.Service === service && isGrpc(each) : each.ProxyID === id && !isGrpc(each),
@@ -50,9 +43,9 @@ export const isUnreachableTarget = (missing: string): boolean =>
 
 /** The services for which it keeps an older route, if that is all that it lacks. */
 export function onlyHeldBack(stream: Stream): readonly string[] | undefined {
-  const { HeldBack = [], Reason = '', Problem, LastRejection } = stream
+  const { State, HeldBack, Reason, Problem, LastRejection } = stream
   const isCause = HeldBack.some((each) => Reason.includes(each.Reason))
-  const isOnly = stateOf(stream) === 'outdated' && isCause && !Problem && !LastRejection?.Current
+  const isOnly = State === 'outdated' && isCause && !Problem && !LastRejection?.Current
   return isOnly ? HeldBack.map(({ Service }) => Service) : undefined
 }
 
@@ -62,10 +55,10 @@ export function runningOf(streams: readonly Stream[]): Running {
   const [first, second] = clients
   if (!first) return unseen
   const client = second ? 'any' : first
-  if (streams.some((each) => stateOf(each) !== 'following' && !onlyHeldBack(each)))
+  if (streams.some((each) => each.State !== 'following' && !onlyHeldBack(each)))
     return { state: 'behind', client }
   const isComplete = streams.every(
-    (each) => stateOf(each) === 'following' && (each.Missing ?? []).every(isUnreachableTarget),
+    (each) => each.State === 'following' && (each.Missing ?? []).every(isUnreachableTarget),
   )
   return { state: isComplete ? 'following' : 'lacking', client }
 }
