@@ -42,7 +42,7 @@ export interface ApiRequest {
 export interface Peer {
   /** Its IP address; empty if it is unknown. */
   readonly address: string
-  /** It runs Consul or Proconsul 0.3. */
+  /** It runs Consul. */
   readonly isLegacy: boolean
   /** It keeps following the answer until the request is cancelled. */
   readonly isSubscribed?: boolean

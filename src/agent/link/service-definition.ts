@@ -30,5 +30,5 @@ export const guardedLinkService: typeof linkService = {
   },
 }
 
-/** A key in the metadata of a stream. Agents of 0.3 do not send it. */
+/** A key in the metadata of a stream. Without it, a server of 0.5.0 takes the agent for one that does not report its readers. */
 export const currentAgentKey = 'link-revision'

@@ -12,7 +12,6 @@ import { isWriteMethod } from '../../ports/route.ts'
 import type { LinkLimits } from './limits.ts'
 import { Outbox } from './outbox.ts'
 import { readRelayMark, streamedIfLong } from './relayed-replies.ts'
-import { currentAgentKey } from './service-definition.ts'
 import { StreamedBodies } from './streamed-bodies.ts'
 
 export type IncomingStream = ServerDuplexStream<Frames__Output, Frames>
@@ -44,7 +43,7 @@ export class LinkSession {
     this.#stream = stream
     this.#handler = handler
     const address = peerAddress(stream.getPeer(), { hasPort: true })
-    this.#peer = { address, isLegacy: stream.metadata.get(currentAgentKey).length === 0 }
+    this.#peer = { address, isLegacy: false }
     this.#limits = limits
     this.#arriving = arriving
     this.#outbox = new Outbox(stream)

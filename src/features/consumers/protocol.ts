@@ -26,7 +26,7 @@ export interface Row {
   readonly ageMs: number
   readonly isWatching: boolean
   readonly index: number
-  /** Only for a client of xDS: the service that it acts for, or empty. `via` is `watch`, which servers of 0.4 accept. */
+  /** Only for a client of xDS: the service that it acts for, or empty. `via` is `watch`, as agents of 0.5.0 send and expect it. */
   readonly xdsCaller?: string | undefined
 }
 

@@ -1,5 +1,5 @@
 /** Asks all agents of the datacenter to report their readers of one subject. */
-import { formatTag, releaseTag } from '../../agent/membership/tags.ts'
+import { releaseTag } from '../../agent/membership/tags.ts'
 import { failure } from '../../base/failure.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 import { encodeQuestion, gossipQueryName, type Outcome, type Subject } from './protocol.ts'
@@ -65,10 +65,8 @@ export class Rounds {
   }
 }
 
-/** The release counts too, because `format_level` can make an agent announce an older format. */
-export function recordsReaders({ tags }: PoolMember): boolean {
-  return Number(tags[formatTag]) >= 4 || !/^0\.[0-3]\./.test(tags[releaseTag] ?? '0.0.')
-}
+/** Agents of Consul do not. */
+export const recordsReaders = ({ tags }: PoolMember): boolean => releaseTag in tags
 
 /** Gossip needs a few more rounds for each tenfold size: 1.5 s up to 9 agents, 3 s for 2,000. */
 const timeoutMs = (members: number): number => 1_000 + 500 * Math.ceil(Math.log10(members + 1))

@@ -10,7 +10,7 @@ import type { PoolMember, QueryListener } from '../../../src/gossip/index.ts'
 
 const id = '11111111-2222-4333-8444-555555555555'
 const web = { topic: 'service', name: 'web' } as const
-const member = (name: string, status = 'alive', tags: object = { format: '4' }) =>
+const member = (name: string, status = 'alive', tags: object = { proconsul: '0.5.0' }) =>
   ({ name, status, tags }) as PoolMember
 
 function poolOf(members: readonly PoolMember[]) {
@@ -24,8 +24,8 @@ function poolOf(members: readonly PoolMember[]) {
 
 test('a round of 2,000 agents waits neither for failed ones nor for those that cannot report', async () => {
   const alive = Array.from({ length: 2_000 }, (_, at) => member(`host-${at}`))
-  const older = [member('consul', 'alive', {}), member('old', 'alive', { format: '3', proconsul: '0.3.0' })]
-  const { rounds, answer } = poolOf([...alive, ...older, member('dead', 'failed'), member('gone', 'left')])
+  const consul = member('consul', 'alive', {})
+  const { rounds, answer } = poolOf([...alive, consul, member('dead', 'failed'), member('gone', 'left')])
   const round = rounds.ask(web)
   for (const { name } of alive) answer(name)
   expect(await round).toEqual({ id, unreached: ['dead'], isPartial: false })
