@@ -60,7 +60,7 @@ export interface ServiceSummary {
   Tags: string[] | null
   Nodes: string[] | null
   InstanceCount: number
-  /** Of the instances that a search has found. Servers of release 0.4.0 omit it. */
+  /** Of the instances that a search has found. */
   FirstID?: string
   ChecksPassing: number
   ChecksWarning: number
@@ -221,7 +221,7 @@ export interface Silence extends Origin {
   ExpiresAt: string
 }
 
-/** A row of `/v1/operator/notifications`. Servers of release 0.4.0 omit what is optional. */
+/** A row of `/v1/operator/notifications`. */
 export interface Watch {
   Name: string
   Format: string
@@ -230,8 +230,8 @@ export interface Watch {
   LastDelivery: string | null
   Error: string
   Blocked: string
-  Warnings?: string[]
-  LastSkipped?: string
+  Warnings: string[]
+  LastSkipped: string
 }
 
 /** A row of `/v1/catalog/overrides`. */
@@ -365,9 +365,9 @@ export interface Timeline {
   SinceIsExact: boolean
   Strip: string
   Checks?: { CheckID: string; Status: RecordedStatus }[]
-  /** Servers of release 0.4.0 omit this and what follows. */
-  State?: State
-  StateSince?: string
+  State: State
+  StateSince: string
+  /** Only of a service. */
   Instances?: Record<
     'Total' | 'Healthy' | 'Passing' | 'Warning' | 'Critical' | 'Starting' | 'Maintenance',
     number

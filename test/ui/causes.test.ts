@@ -110,12 +110,6 @@ test('the servers decide the state, and a service that they do not know yet is n
   expect(causes([], services, failing, timelines)).toEqual(['flapping service shaky'])
 })
 
-test('the status of release 0.4.0 becomes a state', () => {
-  const timelines = [timeline('a', { Status: 'critical' }), timeline('b', { Status: 'warning' })]
-  const services = [service('a', ['host-1'], 1), service('b', ['host-1', 'host-2'], 1)]
-  expect(listedServices(services, timelines, []).map(({ state }) => state)).toEqual(['down', 'degraded'])
-})
-
 test('a sidecar that is gone has a row only if its service is not', () => {
   const gone = ['cart', 'cart-sidecar-proxy', 'pay-sidecar-proxy'].map((name) =>
     timeline(name, { State: 'gone' }),

@@ -1,6 +1,6 @@
 /** Services as lists show them: with their state and their proxies, and also if they are gone. */
 import { countsOf, worst } from '../parts/counts.js'
-import { isFailure, isMaintenance, rankOf, stateOf, stateOfCounts } from '../parts/vocabulary.js'
+import { isFailure, isMaintenance, rankOf, stateOfCounts } from '../parts/vocabulary.js'
 
 /**
  * @import { Check, ServiceSummary, Timeline } from '../answers.d.ts'
@@ -26,16 +26,15 @@ export function listedServices(summaries, timelines, failing) {
   const byName = new Map(timelines.map((row) => [row.ServiceName.toLowerCase(), row]))
   const present = new Set(summaries.map(({ Name }) => Name.toLowerCase()))
   const absent = timelines.filter(
-    (row) => isFailure(stateOf(row)) && !present.has(row.ServiceName.toLowerCase()),
+    (row) => isFailure(row.State) && !present.has(row.ServiceName.toLowerCase()),
   )
   const paused = failing.filter(isMaintenance)
-  const hasStates = timelines[0]?.State !== undefined
   const rated = [...summaries, ...absent.map(withoutInstances)].map((service) => {
     const timeline = byName.get(service.Name.toLowerCase())
     const instances = instancesOf(service, timeline, paused)
     const counted = stateOfCounts(instances)
     // The timeline of a new service may arrive a moment after the service.
-    const state = timeline ? stateOf(timeline) : hasStates && counted === 'down' ? 'starting' : counted
+    const state = timeline?.State ?? (timelines.length > 0 && counted === 'down' ? 'starting' : counted)
     return { ...service, state, instances, timeline }
   })
   return withProxies(rated, failing)

@@ -4,7 +4,7 @@ import { h } from '../parts/dom.js'
 import { dateOf, lengthOf, minuteOf, say } from '../parts/language.js'
 import { optional } from '../parts/live.js'
 import { toneOf } from '../parts/states.js'
-import { stateOf, stateOfChecks } from '../parts/vocabulary.js'
+import { stateOfChecks } from '../parts/vocabulary.js'
 import { axis } from './axis.js'
 
 /**
@@ -81,7 +81,7 @@ export class Timelines {
   stateOfInstance = (instance) => {
     const timeline = this.ofInstance(instance)
     const state = stateOfChecks(instance.Checks, timeline)
-    return state === 'critical' && !timeline && this.all?.[0]?.State ? 'starting' : state
+    return state === 'critical' && !timeline && this.all?.length ? 'starting' : state
   }
 
   /** @param {string} key */
@@ -98,9 +98,7 @@ export class Timelines {
 }
 
 /** “Critical for 12 min”. @param {Timeline} timeline */
-export function since(timeline) {
-  const { Since, StateSince = Since, SinceIsExact } = timeline
-  const state = stateOf(timeline)
+export function since({ State: state, StateSince, Since, SinceIsExact }) {
   const began = new Date(StateSince)
   const ms = clusterNow() - began.getTime()
   const isExact = SinceIsExact || StateSince !== Since

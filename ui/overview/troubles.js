@@ -6,7 +6,7 @@ import { h } from '../parts/dom.js'
 import { reason } from '../parts/health.js'
 import { list, say, sentence, verbatim } from '../parts/language.js'
 import { stateMark, stateWord, toneOf } from '../parts/states.js'
-import { isFailure, stateOf } from '../parts/vocabulary.js'
+import { isFailure } from '../parts/vocabulary.js'
 
 /**
  * @import { Cause } from '../catalog/causes.js'
@@ -45,7 +45,7 @@ function row(cause, silences, actions) {
   const { kind, name, state, timeline, service, down = [] } = cause
   const isGone = state === 'gone'
   // Gossip reports a failed node before the history does.
-  const isCurrent = timeline && isFailure(stateOf(timeline))
+  const isCurrent = timeline && isFailure(timeline.State)
   return h(
     'li',
     { key: `${kind} ${name}` },

@@ -46,7 +46,7 @@ export class Watches {
     const { Name: name, Format, Receiver, Error, Blocked, Warnings, LastSkipped } = watch
     const { state, text } = conditionOf(watch)
     const answer = this.#answers.get(name)
-    const problems = [Blocked, Error, ...(Warnings ?? []), LastSkipped].filter(Boolean)
+    const problems = [Blocked, Error, ...Warnings, LastSkipped].filter(Boolean)
     return h(
       'li',
       { key: name },
@@ -65,11 +65,7 @@ export class Watches {
             answer && sentence(answer.Accepted ? 'trialAccepted' : 'trialRefused', { answer: answer.Answer }),
           ),
         ),
-        // Servers of release 0.4.0 send no trial messages.
-        h(
-          'span.amount',
-          Warnings !== undefined && h('button', { onclick: () => this.#askToTry(name) }, say('sendTrial')),
-        ),
+        h('span.amount', h('button', { onclick: () => this.#askToTry(name) }, say('sendTrial'))),
       ),
     )
   }
@@ -94,7 +90,7 @@ export class Watches {
 function conditionOf({ Blocked, Error, Queued, Warnings, LastDelivery }) {
   if (Blocked) return { state: 'critical', text: say('watchBlocked') }
   if (Error) return { state: 'critical', text: say('watchFailing', { count: Queued }) }
-  if (Warnings?.length) return { state: 'warning', text: say('watchLimited') }
+  if (Warnings.length > 0) return { state: 'warning', text: say('watchLimited') }
   const deliveredAt = Date.parse(LastDelivery ?? '')
   if (!(deliveredAt > 0)) return { state: 'passing', text: say('watchReady') }
   return { state: 'passing', text: say('lastMessage', { time: lengthOf(clusterNow() - deliveredAt) }) }

@@ -39,13 +39,6 @@ export const isFailure = (state) => rankOf(state) < rankOf('starting')
 /** It takes no traffic, although it should. Only this is red. @param {State} state */
 export const isOutage = (state) => rankOf(state) < rankOf('flapping')
 
-/** Servers of release 0.4.0 only have a status. @param {Timeline} timeline @returns {State} */
-export function stateOf({ Node, Status, State }) {
-  if (State) return State
-  if (Node === '' && Status === 'critical') return 'down'
-  return Node === '' && Status === 'warning' ? 'degraded' : Status || 'gone'
-}
-
 /**
  * Of a service whose timeline the reader does not get.
  *
