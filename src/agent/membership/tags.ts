@@ -31,7 +31,7 @@ export const versionsTag = 'kv_versions'
 
 /**
  * Another one: how large a state a server can hold, e.g. `40265318/memory/full`, `4194304/disk/m40265318/short` or
- * `none/setting`. Release 0.4.0 reads it up to `/full`.
+ * `none/setting`.
  */
 export const capacityTag = 'capacity'
 
@@ -40,7 +40,7 @@ export interface Capacity {
   readonly bytes: number
   readonly source: 'memory' | 'disk' | 'setting'
   readonly isDiskFull: boolean
-  /** What its memory could hold, if the source is the disk. Release 0.4.0 does not say. */
+  /** What its memory could hold, if the source is the disk. */
   readonly memoryBytes?: number
   /** Its disk is too small for the state, which the disks of a majority can store. */
   readonly isShort?: boolean

@@ -100,7 +100,7 @@ function changeOf({
 }: EntryJson): string {
   if (states[Kind]) return states[Kind]
   if (Kind === 'registration') return To === 'starting' ? 'registered, starting' : 'registered'
-  // Older servers send no cause.
+  // A later release may add causes.
   if (Kind === 'deregistration') return (endings[Cause] ?? endings['']) + exitCodeBeside(Output, ExitCode)
   const owner = Inherited ? 'node ' : ''
   if (Kind === 'maintenance') return `${owner}maintenance ${To === 'maintenance' ? 'began' : 'ended'}`

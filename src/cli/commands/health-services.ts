@@ -36,8 +36,6 @@ export const healthServices = agentCommand({
       failing,
       filter,
     })
-    if (rows.some(({ Instances }) => !Instances))
-      throw new Refusal('The server that answered does not know the states of services; update it to 0.5.0')
     rows.sort((a, b) => urgency(a) - urgency(b) || compareText(a.ServiceName, b.ServiceName))
     if (flags.json) world.print(`${JSON.stringify(rows, undefined, 2)}\n`)
     else if (rows.length === 0) world.complain('No services match the given query.')

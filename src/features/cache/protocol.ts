@@ -52,7 +52,7 @@ export interface Head {
   readonly epoch: string
   /** Identifies the rights of the token. Absent while access control is disabled. */
   readonly rights?: string | undefined
-  /** The token may read all of these, also names that the server does not know. Absent from release 0.4.0. */
+  /** The token may read all of these, also names that the server does not know. Absent in files of release 0.4.0. */
   readonly readsAll?: readonly ('node' | 'service')[] | undefined
   /** By the wall clock. Absent if the token does not expire. */
   readonly expiresAtMs?: number | undefined

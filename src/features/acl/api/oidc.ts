@@ -78,8 +78,7 @@ export async function finishOidcLogin(context: AclContext, { request }: Call): P
     issuer: body.Iss,
     clientNonce: body.ClientNonce,
     nowMs: registry.nowMs(),
-    // Client agents of 0.4.0 do not pass the address on.
-    address: request.headers[socketHeader] ?? request.peer?.address ?? '',
+    address: request.headers[socketHeader] ?? '',
     cancellation: request.cancellation,
     tokens: access,
   })
