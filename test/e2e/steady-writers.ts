@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { AgentProcess } from '../support/agent-process.ts'
 
 interface Write {
@@ -18,12 +19,23 @@ export class SteadyWriters {
   longestPauseMs = 0
   /** What the cluster did not take; the writer goes on with the next key. */
   readonly refusals: string[] = []
+  /** After each acknowledged write. It leaves the processors to others while nothing endangers a write. */
+  restMs = 0
   #isOver = false
-  readonly #writers: readonly Promise<void>[]
+  readonly #writerCount: number
+  #writers: readonly Promise<void>[] = []
 
   constructor(agent: AgentProcess, writers = 4) {
     this.#agent = agent
-    this.#writers = Array.from({ length: writers }, () => this.#write())
+    this.#writerCount = writers
+    this.start()
+  }
+
+  /** Only needed after `stop`. */
+  start(): void {
+    this.#isOver = false
+    this.#lastMs = performance.now()
+    this.#writers = Array.from({ length: this.#writerCount }, () => this.#write())
   }
 
   get acknowledged(): number {
@@ -44,6 +56,7 @@ export class SteadyWriters {
       this.longestPauseMs = Math.max(this.longestPauseMs, endedMs - this.#lastMs)
       this.#lastMs = endedMs
       this.#acknowledged.push({ key, beganMs, endedMs })
+      if (this.restMs > 0) await sleep(this.restMs)
     }
   }
 

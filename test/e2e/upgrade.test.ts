@@ -15,7 +15,7 @@ import { SteadyWriters } from './steady-writers.ts'
 
 const net = await claimNet()
 
-const oldLevel = newestLevel - 1
+const restMs = 50
 let old: string
 beforeAll(() => {
   old = oldRelease(lastRelease)
@@ -43,6 +43,7 @@ async function start(settings: object = {}): Promise<void> {
   for (const agent of [...cluster.servers, client]) agent.program = old
   await cluster.start(client)
   writers = new SteadyWriters(client)
+  writers.restMs = restMs
   endings.push(() => writers.stop())
 }
 
@@ -60,9 +61,18 @@ interface Health {
   readonly Servers: readonly { readonly Name: string; readonly Healthy: boolean; readonly Voter: boolean }[]
 }
 
+/** So that writes are on their way when a server or its leadership ends. */
+async function underLoad(action: () => Promise<unknown>): Promise<void> {
+  writers.restMs = 0
+  const count = writers.acknowledged
+  await eventually('the writers are busy', () => writers.acknowledged > count + 20)
+  await action()
+  writers.restMs = restMs
+}
+
 /** Puts the other release in the place of a server, as a service manager does. */
 async function replace(server: AgentProcess, program: string): Promise<void> {
-  await server.kill('SIGTERM')
+  await underLoad(() => server.kill('SIGTERM'))
   server.program = program
   await server.start()
   await eventually(`${server.name} has caught up`, async () => {
@@ -70,7 +80,7 @@ async function replace(server: AgentProcess, program: string): Promise<void> {
     return Healthy && Servers.length === 3 && Servers.every(({ Voter }) => Voter)
   })
   const count = writers.acknowledged
-  await eventually('the writers go on', () => writers.acknowledged > count + 100)
+  await eventually('the writers go on', () => writers.acknowledged > count + 20)
 }
 
 async function levelOf(server: AgentProcess): Promise<string | undefined> {
@@ -109,36 +119,59 @@ async function expectLevel(level: number): Promise<void> {
 
 async function lead(server: AgentProcess): Promise<void> {
   const { Member } = await server.get<{ Member: { Tags: { id: string } } }>('/v1/agent/self')
-  await eventually(`${server.name} leads`, async () => {
-    await client.api.request('POST', '/v1/operator/raft/transfer-leader', { query: `id=${Member.Tags.id}` })
-    return (await cluster.leader()) === server
-  })
-}
-
-async function save(agent: AgentProcess, ...flags: readonly string[]): Promise<string> {
-  const backup = join(folder, 'backup.snap')
-  const outcome = await run(['snapshot', 'save', `-http-addr=${agent.host}:8500`, ...flags, backup])
-  expect(outcome).toMatchObject({ code: 0 })
-  return backup
-}
-
-async function restore(agent: AgentProcess, backup: string, savedMs: number): Promise<void> {
-  await client.put('/v1/kv/later', 'x')
-  // An election on the way, which a busy machine may cause, gives a restore up.
-  await writers.during(savedMs, () =>
-    eventually('the backup is restored', async () => {
-      const { code, stderr } = await run(['snapshot', 'restore', `-http-addr=${agent.host}:8500`, backup])
-      if (code !== 0 && !/leader/.test(stderr)) throw new Error(stderr)
-      return code === 0
+  await underLoad(() =>
+    eventually(`${server.name} leads`, async () => {
+      await client.api.request('POST', '/v1/operator/raft/transfer-leader', { query: `id=${Member.Tags.id}` })
+      return (await cluster.leader()) === server
     }),
   )
+}
+
+async function save(agent: AgentProcess, query = ''): Promise<Buffer> {
+  const { status, body } = await agent.api.request('GET', '/v1/snapshot', { query })
+  expect(status).toBe(200)
+  return body
+}
+
+/** Resolves with the error, which is empty after a success. */
+type Restoring = () => Promise<string>
+
+const byRequest =
+  (agent: AgentProcess, backup: Buffer): Restoring =>
+  async () => {
+    const { status, body } = await agent.api.request('PUT', '/v1/snapshot', { body: backup })
+    return status === 200 ? '' : `${status} ${body.toString()}`
+  }
+
+async function restore(savedMs: number, attempt: Restoring): Promise<void> {
+  await client.put('/v1/kv/later', 'x')
+  await writers.during(savedMs, async () => {
+    // An election on the way, which a busy machine may cause, gives a restore up.
+    const { error } = await eventually('the restore ends', async () => {
+      const text = await attempt()
+      return !/leader/.test(text) && { error: text }
+    })
+    expect(error).toBe('')
+  })
   expect((await client.api.request('GET', '/v1/kv/later')).status).toBe(404)
   await expectAgreement()
 }
 
-async function saveAndRestore(agent: AgentProcess, ...flags: readonly string[]): Promise<void> {
+async function saveAndRestore(agent: AgentProcess, query = ''): Promise<void> {
   const savedMs = performance.now()
-  await restore(agent, await save(agent, ...flags), savedMs)
+  await restore(savedMs, byRequest(agent, await save(agent, query)))
+}
+
+/** With the command of this release. */
+async function saveAndRestoreByCommand(agent: AgentProcess): Promise<void> {
+  const savedMs = performance.now()
+  const snapshot = (verb: string) =>
+    run(['snapshot', verb, `-http-addr=${agent.host}:8500`, join(folder, 'backup.snap')])
+  expect(await snapshot('save')).toMatchObject({ code: 0 })
+  await restore(savedMs, async () => {
+    const { code, stderr } = await snapshot('restore')
+    return code === 0 ? '' : `${code} ${stderr}`
+  })
 }
 
 /** Writes records of format level 4 under this name. A protected service has lost all instances, and replaces one. */
@@ -181,6 +214,37 @@ async function expectFeatures(Name: string): Promise<void> {
   })
 }
 
+/** Writes records that only format level 5 has. The service is gone afterwards. */
+async function useLevel5(server: AgentProcess, Name: string): Promise<void> {
+  const at = { Node: 'outside', Address: cluster.host(100) }
+  await server.put('/v1/catalog/register', { ...at, Service: { Service: `${Name}-job` } })
+  await server.put('/v1/catalog/deregister?cause=crashed', { Node: at.Node, ServiceID: `${Name}-job` })
+  await server.put('/v1/health/silence', { Service: Name, Reason: 'upgrade', TTL: '1h' })
+  const Listeners = [{ Name: 'web', Port: 8080, Protocol: 'http' }]
+  await server.put('/v1/config', { Kind: 'api-gateway', Name: `${Name}-edge`, Listeners })
+  await expectAgreement()
+}
+
+async function expectLevel5(Name: string): Promise<void> {
+  const has = async (target: string, fields: object): Promise<void> =>
+    expect(await client.get(target)).toContainEqual(expect.objectContaining(fields))
+  await has(`/v1/health/history?service=${Name}-job`, { Cause: 'crashed' })
+  await has('/v1/health/silences', { Service: Name })
+  await has('/v1/config/api-gateway', { Name: `${Name}-edge` })
+}
+
+async function backupOfNewestLevel(): Promise<Buffer> {
+  const newer = new AgentProcess(cluster.host(20), 'newer', ['-dev'])
+  try {
+    await newer.start()
+    await eventually('it has the newest level', async () => (await levelOf(newer)) === String(newestLevel))
+    await newer.put('/v1/kv/newer', 'x')
+    return await save(newer)
+  } finally {
+    await newer.kill()
+  }
+}
+
 async function replaceClient(program: string): Promise<void> {
   await client.kill()
   client.program = program
@@ -188,67 +252,65 @@ async function replaceClient(program: string): Promise<void> {
   expect(await eventually('the client finds a server', () => writers.lost(client))).toEqual([])
 }
 
-test('servers are upgraded one by one, the leader first, without failed requests', async () => {
+/** Both releases have the same newest level, so no setting is needed to go back. */
+test('servers are upgraded one by one, the leader first, and all agents go back, without failed requests', async () => {
   await start()
   const first = await cluster.leader()
   const others = cluster.servers.filter((server) => server !== first)
   await replace(first, proconsul)
 
-  // Only the leader may convert Consul's format, because the result has the newest level of its release.
   await lead(others[0] as AgentProcess)
-  await saveAndRestore(first, '-format=consul')
+  await saveAndRestore(first, 'format=consul')
   await lead(first)
-  await saveAndRestore(client, '-format=consul')
+  await saveAndRestore(client, 'format=consul')
   await useFeatures(first, 'under-new')
-  await saveAndRestore(client)
+  await useLevel5(first, 'under-new')
+  await saveAndRestoreByCommand(client)
   await lead(others[0] as AgentProcess)
   await useFeatures(first, 'under-old')
-  await expectLevel(oldLevel)
+  await useLevel5(first, 'under-old')
 
-  for (const server of others) await replace(server, proconsul)
-  await expectLevel(newestLevel)
-  await expectNothingLost()
-  await replaceClient(proconsul)
-  for (const name of ['under-new', 'under-old']) await expectFeatures(name)
-})
-
-test('with the format level held down, all agents can go back, also after restoring a backup of the newest level', async () => {
-  await start()
-  configure({ format_level: oldLevel })
-  for (const server of cluster.servers) await replace(server, proconsul)
-
-  const newer = new AgentProcess(cluster.host(20), 'newer', ['-dev'])
-  endings.push(() => newer.kill())
-  await newer.start()
-  await eventually('it has the newest level', async () => (await levelOf(newer)) === String(newestLevel))
-  await newer.put('/v1/kv/newer', 'x')
-  await restore(client, await save(newer), 0)
-  await newer.kill()
-  await useFeatures(await cluster.leader(), 'shop')
-  await expectLevel(oldLevel)
-
-  configure({})
-  for (const server of cluster.servers) await replace(server, old)
-  await expectNothingLost()
-  for (const program of [proconsul, old]) {
+  const expectAllWith = async (program: string): Promise<void> => {
+    await expectLevel(newestLevel)
+    await expectNothingLost()
     await replaceClient(program)
-    await expectFeatures('shop')
-    expect(await client.get('/v1/kv/newer')).toHaveLength(1)
+    for (const name of ['under-new', 'under-old'])
+      await Promise.all([expectFeatures(name), expectLevel5(name)])
   }
+  for (const server of others) await replace(server, proconsul)
+  await expectAllWith(proconsul)
+  writers.start()
+  for (const server of cluster.servers) await replace(server, old)
+  await expectAllWith(old)
 })
 
-test('a cluster that was held at format level 3 is upgraded, can go back, and rises when the setting goes', async () => {
+test('a format level that is held down allows going back, also after a backup of the newest level, and rises with the last server', async () => {
   await start({ format_level: 3 })
-  const first = cluster.servers[0] as AgentProcess
+  const [first, second, last] = cluster.servers as [AgentProcess, AgentProcess, AgentProcess]
   await replace(first, proconsul)
   await lead(first)
   await saveAndRestore(client)
   await replace(first, old)
-  for (const server of cluster.servers) await replace(server, proconsul)
+
+  configure({ format_level: 4 })
+  for (const server of [first, second]) await replace(server, proconsul)
+  await lead(first)
+  // The conversion has the newest level, so the leader must lower it.
+  await saveAndRestore(client, 'format=consul')
   await expectLevel(3)
+  await replace(last, proconsul)
+  await expectLevel(4)
+
+  await restore(0, byRequest(client, await backupOfNewestLevel()))
+  await useFeatures(await cluster.leader(), 'shop')
+  await replace(last, old)
+  await expectLevel(4)
+
   configure({})
   for (const server of cluster.servers) await server.put('/v1/agent/reload')
   await expectLevel(newestLevel)
-  await useFeatures(first, 'shop')
+  await useLevel5(first, 'shop')
   await expectNothingLost()
+  await Promise.all([expectFeatures('shop'), expectLevel5('shop')])
+  expect(await client.get('/v1/kv/newer')).toHaveLength(1)
 })
