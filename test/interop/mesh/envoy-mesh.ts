@@ -96,11 +96,11 @@ export class EnvoyMesh {
   }
 
   /** A replaced filter chain closes its connections after a second, so that tests notice it. */
-  startEnvoy(id: string): EnvoyProcess {
+  startEnvoy(id: string, grpcPort = 8502): EnvoyProcess {
     const envoy = new EnvoyProcess({
       agent: this.host,
       admin: `${this.host}:${this.#adminPort++}`,
-      flags: [`-proxy-id=${id}`, `-grpc-addr=${this.host}:8502`],
+      flags: [`-proxy-id=${id}`, `-grpc-addr=${this.host}:${grpcPort}`],
       options: ['--drain-time-s', '1', '--disable-hot-restart'],
     })
     this.envoys.set(id, envoy)

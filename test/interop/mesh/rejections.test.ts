@@ -1,23 +1,60 @@
-/** Real Envoy rejects something. Writes refuse such patterns now, so they come from a snapshot of release 0.4.0. */
+/** Real Envoy rejects something. Writes refuse such patterns now, so they come from snapshots, as those of 0.4.0 may have them. */
 import { copyFileSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFailed, test } from 'vitest'
+import { openArchive } from '../../../src/archive/read-archive.ts'
+import { writeArchive } from '../../../src/archive/write-archive.ts'
+import type { EntryData } from '../../../src/features/mesh/entries/entry.ts'
+import { entryTable } from '../../../src/features/mesh/entries/table.ts'
+import { changeEntries } from '../../../src/features/mesh/writes/apply.ts'
 import type { StreamJson } from '../../../src/features/mesh/xds/handlers.ts'
-import { proconsul } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { findProgram } from '../../support/find-program.ts'
 import { claimNet } from '../../support/loopback-net.ts'
-import { oldRelease } from '../../support/old-release.ts'
+import { newStore } from '../../support/new-store.ts'
 import { OpensslAuthority } from '../../support/openssl.ts'
 import { call, EnvoyMesh, greetingOf, httpApplication, tcpApplication } from './envoy-mesh.ts'
 
+/** A snapshot of the agent, whose entries have `refused` wherever they had the text `accepted`. */
+async function snapshotWith({ agent }: EnvoyMesh, accepted: string, refused: string): Promise<Buffer> {
+  const { meta, state } = await openArchive([(await agent.api.request('GET', '/v1/snapshot')).body])
+  const store = newStore()
+  const restore = store.restore()
+  for await (const chunk of state) restore.add(chunk)
+  restore.finish(meta.Index)
+  const changes = [...store.table(entryTable).rows().all()].map((entry) => ({
+    put: JSON.parse(JSON.stringify(entry), (_, each) => (each === accepted ? refused : each)) as EntryData,
+  }))
+  const Index = meta.Index + 1
+  expect(store.apply(Index, { ...changeEntries(changes), isReplicated: true })).toEqual({ done: true })
+  return buffer(writeArchive({ meta: { ...meta, Index }, state: [...store.snapshot()], nowMs: Date.now() }))
+}
+
+/** Starts a relay to the gRPC port. The result makes it drop what the present clients send from then on. */
+async function startRelay(mesh: EnvoyMesh, port: number): Promise<() => void> {
+  const clients: Socket[] = []
+  const relay = createServer((client) => {
+    const agent = connect({ host: mesh.host, port: 8502 })
+    client.on('error', () => {}).on('close', () => agent.destroy())
+    agent.on('error', () => {}).on('close', () => client.destroy())
+    clients.push(client.pipe(agent).pipe(client))
+  })
+  await mesh.serve(relay, port)
+  return () => {
+    for (const client of clients) client.unpipe().resume()
+  }
+}
+
 describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
-  const PathRegex = String.raw`/users/[\x{4e00}-\x{9fa5}]+`
+  const [PathRegex, badRegex] = ['/users/[a-z]+', String.raw`/users/[\x{4e00}-\x{9fa5}]+`]
   const outside = ['a', 'b', 'c', 'd', 'e']
   let mesh: EnvoyMesh
   let snapshot: Buffer
+  let withBadRules: Buffer
   let withBadTls: Buffer
+  let muteShop: () => void
   const SDS = { ClusterName: 'absent', CertResource: 'mail' }
 
   const statusOf = async (name: string, path = '/'): Promise<number> =>
@@ -72,7 +109,6 @@ describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
 
   beforeAll(async () => {
     mesh = new EnvoyMesh(await claimNet())
-    mesh.agent.program = oldRelease('0.4.0')
     await mesh.start()
     for (const [index, Name] of [...outside, 'shop'].entries()) {
       await mesh.serve(httpApplication(Name), 9000 + index)
@@ -95,24 +131,33 @@ describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
       'the catalog has all',
       async () => (await mesh.agent.get<[]>('/v1/catalog/service/door')).length,
     )
-    snapshot = (await mesh.agent.api.request('GET', '/v1/snapshot')).body
+    snapshot = await snapshotWith(mesh, PathRegex, badRegex)
     await allowAll()
-    const Services = [{ Name: 'a', Hosts: ['*'], TLS: { SDS } }]
+    await mesh.intend('shop', { door: [{ Action: 'allow', HTTP: { PathRegex } }] })
+    withBadRules = await snapshotWith(mesh, PathRegex, badRegex)
+    await allowAll()
+    const Services = [{ Name: 'a', Hosts: ['any.example'], TLS: { SDS } }]
     await listen({ Protocol: 'http', TLS: { SDS }, Services })
-    withBadTls = (await mesh.agent.api.request('GET', '/v1/snapshot')).body
+    withBadTls = await snapshotWith(mesh, 'any.example', '*')
     await listen()
-    await mesh.startEnvoys('door', 'exit', 'shop-proxy')
+    muteShop = await startRelay(mesh, 8510)
+    mesh.startEnvoy('shop-proxy', 8510)
+    await mesh.startEnvoys('door', 'exit')
     await answers({ a: 200, b: 200, c: 200, d: 200, shop: 200 })
   })
 
   beforeEach(() => onTestFailed(() => console.error(mesh.output())))
   afterAll(() => mesh.stop())
 
-  test('rules that a running Envoy has rejected under 0.4.0 close their service after the upgrade', async () => {
-    await mesh.intend('shop', { door: [{ Action: 'allow', HTTP: { PathRegex } }] })
-    await eventually('Envoy rejects them', () => mesh.agent.output.includes('rejected its configuration'))
+  test('rules whose rejection the agent never heard of close their service after its restart', async () => {
+    await shows('shop-proxy', { State: 'following' })
+    muteShop()
+    expect((await mesh.agent.api.request('PUT', '/v1/snapshot', { body: withBadRules })).status).toBe(200)
+    await eventually('Envoy rejects them', () =>
+      mesh.envoys.get('shop-proxy')?.output.includes('invalid escape'),
+    )
+    await answers({ shop: 200 })
     await mesh.agent.kill()
-    mesh.agent.program = proconsul
     await mesh.start()
     await shows('shop-proxy', { Closed: ['shop'] })
     await answers({ a: 200, shop: 403 })
