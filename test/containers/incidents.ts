@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually, patienceMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { Receiver } from '../support/receiver.ts'
 import { output } from './engine.ts'
@@ -115,8 +115,13 @@ function reaches({ api }: Scene, service: string, filter: string): Promise<unkno
   return eventually(`${service} has ${filter}`, look)
 }
 
+/** The slowest message follows a deregistration after a minute. */
 function announced({ about }: Scene, service: string, event: string): Promise<Message> {
-  return eventually(`the ${event} of ${service}`, () => about(service).find(({ Event }) => Event === event))
+  return eventually(
+    `the ${event} of ${service}`,
+    () => about(service).find(({ Event }) => Event === event),
+    2 * patienceMs,
+  )
 }
 
 async function startAndFail(scene: Scene, service: string): Promise<string> {

@@ -44,7 +44,9 @@ export class Program {
 
   /** Resolves once `look` sees something true; fails with what the program wrote if it ends before. */
   async ready(look: () => Promise<unknown>, limitMs?: number): Promise<void> {
-    await eventually(`${this.name} serves`, async () => !this.#running || (await look()), limitMs)
+    // While it starts, its answers may be anything.
+    const serves = () => look().catch((cause: unknown) => Promise.reject(new Error(String(cause), { cause })))
+    await eventually(`${this.name} serves`, async () => !this.#running || (await serves()), limitMs)
     if (!this.#running) throw new Error(`${this.name} ended early:\n${this.output}`)
   }
 

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually, patienceMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { endOf } from './program.ts'
@@ -230,10 +230,14 @@ test("Consul's servers register themselves with their new IDs", async () => {
   showOutput()
   for (const [at, { host, name }] of after.entries()) {
     const id = readFileSync(join(folder, `after-${at}`, 'node-id'), 'utf8')
-    await eventually(`${name} is in the catalog with its ID`, async () => {
-      // A reload makes the agent compare its node with the catalog, which it otherwise does once a minute.
-      await asManager(host).request('PUT', '/v1/agent/reload')
-      return (await asManager(host).request('GET', `/v1/catalog/node/${name}`)).body.includes(id)
-    })
+    await eventually(
+      `${name} is in the catalog with its ID`,
+      async () => {
+        // A reload makes the agent compare its node with the catalog, which it otherwise does once a minute.
+        await asManager(host).request('PUT', '/v1/agent/reload')
+        return (await asManager(host).request('GET', `/v1/catalog/node/${name}`)).body.includes(id)
+      },
+      2 * patienceMs,
+    )
   }
 })

@@ -2,7 +2,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { join } from 'node:path'
 import { ApiClient } from '../../src/api/client/client.ts'
-import { eventually } from './eventually.ts'
+import { eventually, PermanentError, statusError } from './eventually.ts'
 
 /** The command of the clone, which runs the sources. */
 export const fromSources = join(import.meta.dirname, '../../bin/proconsul')
@@ -53,6 +53,7 @@ export class AgentProcess {
   readonly #args: readonly string[]
   #child: ChildProcess | undefined
   #exited: Promise<number | null> = Promise.resolve(null)
+  #hasCrashed = false
 
   constructor(host: string, name: string, args: readonly string[]) {
     this.host = host
@@ -74,12 +75,14 @@ export class AgentProcess {
     const env = { ...process.env, ...noAuthorities, ...this.environment }
     const child = spawn(this.program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     this.#child = child
+    this.#hasCrashed = false
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (chunk) => (this.output += String(chunk)))
     // Not `exit`, which may come before the last lines that it wrote.
     this.#exited = new Promise((resolve) =>
       child.on('close', (code, signal) => {
         if (signal && !child.killed) this.output += `--- ended by ${signal}, which no test sent\n`
+        this.#hasCrashed = code !== 0 && !child.killed
         resolve(code)
       }),
     )
@@ -119,19 +122,21 @@ export class AgentProcess {
 
   /** The parsed answer of a GET; throws unless the status is 200. */
   async get<T>(target: string): Promise<T> {
-    const [path = '', query = ''] = target.split('?')
-    const { status, body } = await this.api.request('GET', path, { query })
-    if (status !== 200) throw new Error(`${this.name}: GET ${target}: ${status} ${body.toString()}`)
-    return JSON.parse(body.toString()) as T
+    return JSON.parse(await this.#send('GET', target)) as T
   }
 
   /** Throws unless the status is 200; returns the body's text. */
-  async put(target: string, body: string | object = ''): Promise<string> {
+  put(target: string, body: string | object = ''): Promise<string> {
+    return this.#send('PUT', target, { body: typeof body === 'string' ? body : JSON.stringify(body) })
+  }
+
+  async #send(method: string, target: string, options: { readonly body?: string } = {}): Promise<string> {
+    // A refused connection would count as "not yet".
+    if (this.#hasCrashed) throw new PermanentError(`${this.name} has crashed:\n${this.output}`)
     const [path = '', query = ''] = target.split('?')
-    const bytes = typeof body === 'string' ? body : JSON.stringify(body)
-    const reply = await this.api.request('PUT', path, { query, body: bytes })
-    if (reply.status !== 200)
-      throw new Error(`${this.name}: PUT ${target}: ${reply.status} ${reply.body.toString()}`)
-    return reply.body.toString()
+    const { status, body } = await this.api.request(method, path, { query, ...options })
+    if (status !== 200)
+      throw statusError(status, `${this.name}: ${method} ${target}: ${status} ${body.toString()}`)
+    return body.toString()
   }
 }
