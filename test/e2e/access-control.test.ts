@@ -15,7 +15,7 @@ const settings = join(folder, 'acl.hcl')
 const configure = (text: string): void => writeFileSync(settings, text)
 configure('')
 const flags = [`-config-file=${settings}`]
-const cluster = new TestCluster(net, flags)
+const cluster = TestCluster.withDefaultTiming(net, flags)
 const client = cluster.client(4, 'web-1', flags)
 const agents = [...cluster.servers, client]
 

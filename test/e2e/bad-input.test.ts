@@ -11,7 +11,7 @@ import { claimNet } from '../support/loopback-net.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const net = await claimNet()
-const cluster = new TestCluster(net)
+const cluster = TestCluster.withDefaultTiming(net)
 const [server] = cluster.servers as [AgentProcess]
 
 beforeAll(() => cluster.start())

@@ -6,8 +6,7 @@ import { TestCluster } from '../support/test-cluster.ts'
 
 const net = await claimNet()
 
-/** As usual: the last test waits until servers say that there is no leader. */
-const cluster = new TestCluster(net, ['-hcl=performance { rpc_hold_timeout = "7s" }'])
+const cluster = TestCluster.withDefaultTiming(net)
 const client = cluster.client(9, 'client-1')
 
 beforeAll(async () => {

@@ -14,11 +14,11 @@ interface Instance {
   Checks: { CheckID: string; Status: string }[]
 }
 
-const cluster = new TestCluster(net)
+const cluster = TestCluster.withDefaultTiming(net)
 const web = cluster.client(5, 'web-1')
 const everyone = [...cluster.servers, web]
 // All other tests start the bundle.
-for (const agent of everyone) agent.program = fromSources
+for (const agent of everyone.slice(-2)) agent.program = fromSources
 let application: Server
 let applicationStatus = 200
 
@@ -93,15 +93,15 @@ test('the leader may die: another is elected, nothing is lost, the dead one is f
   await web.put('/v1/kv/after', 'written without it')
   await eventually('the shop is there', async () => (await passing()).length === 1)
   expect((await web.api.request('GET', '/v1/kv/before', { query: 'raw' })).body.toString()).toBe('kept')
-  await eventually('the dead server is failed', async () => {
-    const { stdout } = await command('members', '-status=failed')
-    return stdout.includes(dead.name)
-  })
   const health = await eventually('the catalog says so', async () => {
     const checks = await web.get<{ Status: string; CheckID: string }[]>(`/v1/health/node/${dead.name}`)
     return checks.find(({ Status }) => Status === 'critical')
   })
   expect(health.CheckID).toBe('serfHealth')
+  await eventually('the dead server is failed', async () => {
+    const { stdout } = await command('members', '-status=failed')
+    return stdout.includes(dead.name)
+  })
 
   await dead.start()
   await eventually('it has caught up by itself', async () => {

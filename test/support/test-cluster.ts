@@ -23,11 +23,23 @@ export class TestCluster {
   readonly #further: AgentProcess[] = []
   readonly #net: string
   readonly #datacenter: string
+  readonly #timing: readonly string[]
+
+  /** With the timing that ships. An election can then happen whenever the machine is busy. */
+  static withDefaultTiming(net: string, flags: readonly string[] = []): TestCluster {
+    return new TestCluster(net, flags, 'dc1', [])
+  }
 
   /** `net` comes from `claimNet`. `flags` are for the first three servers, beside those that they need. */
-  constructor(net: string, flags: readonly string[] = [], datacenter = 'dc1') {
+  constructor(
+    net: string,
+    flags: readonly string[] = [],
+    datacenter = 'dc1',
+    timing: readonly string[] = patience,
+  ) {
     this.#net = net
     this.#datacenter = datacenter
+    this.#timing = timing
     this.servers = [1, 2, 3].map((number) => {
       const args = [
         '-server',
@@ -35,7 +47,7 @@ export class TestCluster {
         '-bootstrap-expect=3',
         `-data-dir=${this.dataDir(number)}`,
         `-datacenter=${datacenter}`,
-        ...patience,
+        ...timing,
         ...flags,
       ]
       if (number > 1) args.push(`-join=${this.host(1)}`)
@@ -50,7 +62,7 @@ export class TestCluster {
   /** A client agent, not yet started. `number` is the last part of its address. */
   client(number: number, name: string, flags: readonly string[] = []): AgentProcess {
     const args = [
-      ...patience,
+      ...this.#timing,
       ...flags,
       `-data-dir=${this.dataDir(number)}`,
       `-datacenter=${this.#datacenter}`,
@@ -67,7 +79,7 @@ export class TestCluster {
    */
   server(number: number, name: string, { hosts, dataDir, flags = [] }: ServerOrigin): AgentProcess {
     const args = [
-      ...patience,
+      ...this.#timing,
       ...flags,
       '-server',
       '-bootstrap-expect=3',
