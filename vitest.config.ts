@@ -1,14 +1,18 @@
 import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { filesMax, filesMin } from './test/support/admission.ts'
 import { LongestFirst } from './test/support/longest-first.ts'
 import { groups } from './test/suites.ts'
 
+// Workers inherit it. Without it, each strips the types of all that it imports again.
+process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/tests')
+
 const inProcess = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 1 } }
 const globalSetup = 'test/support/build-bundle.ts'
 
-/** Node.js loads the sources itself. Vite would turn each use of an import into a call, and only mocks need that. */
-const sources = new RegExp(`^${RegExp.escape(import.meta.dirname)}/src/`)
+/** Node.js loads the files itself. Vite would transform each, and turn each use of an import into a call; only mocks need that. */
+const native = { experimental: { viteModuleRunner: false, nodeLoader: false } }
 
 /** Programs of other languages are built to run once, so their tools leave out what pays off later. */
 const quickBuilds = {
@@ -23,9 +27,10 @@ const projects = [
     include: groups.unit,
     ...inProcess,
     isolate: false,
-    server: { deps: { external: [sources] } },
+    ...native,
   },
-  { name: 'isolated', include: groups.isolated, ...inProcess },
+  { name: 'isolated', include: groups.isolated, ...inProcess, ...native },
+  { name: 'mocking', include: groups.mocking, ...inProcess },
   // Process tests mainly wait, so more of them run than there are processors. `admission.ts` decides how many.
   {
     name: 'shared',
@@ -33,6 +38,7 @@ const projects = [
     globalSetup: [globalSetup, 'test/support/admission-host.ts'],
     setupFiles: 'test/support/await-admission.ts',
     env: quickBuilds,
+    ...native,
     maxWorkers: filesMax,
     sequence: { groupOrder: 2 },
   },
@@ -40,10 +46,18 @@ const projects = [
     name: 'browser',
     include: groups.browser,
     globalSetup,
+    ...native,
     maxWorkers: filesMin,
     sequence: { groupOrder: 3 },
   },
-  { name: 'alone', include: groups.alone, globalSetup, maxWorkers: 1, sequence: { groupOrder: 4 } },
+  {
+    name: 'alone',
+    include: groups.alone,
+    globalSetup,
+    ...native,
+    maxWorkers: 1,
+    sequence: { groupOrder: 4 },
+  },
 ]
 
 export default defineConfig({
@@ -55,6 +69,7 @@ export default defineConfig({
     hookTimeout: 600_000,
     // CommonJS packages look here as they look to Node.
     deps: { interopDefault: false },
+    setupFiles: ['test/support/cpu-time.ts', 'test/support/save-compile-cache.ts'],
     sequence: { sequencer: LongestFirst },
     projects: projects.map((test) => ({ extends: true, test })),
   },

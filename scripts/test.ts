@@ -2,7 +2,8 @@
  * Runs checks and test suites, and ends with a line `N passed, N failed`. `test/suites.ts` lists the suites.
  *
  *     npm test                      types, lint, unit, sim and smoke
- *     npm test -- rest              all other suites; .ci/run installs what they need
+ *     npm test -- rest              the other suites of CI; .ci/run installs what they need
+ *     npm test -- prerelease        the suites that CI leaves out
  *     npm test -- unit              one suite, or several
  *     npm test -- unit test/state   only files whose path contains this
  *     npm test -- unit -t "kv"      options go to vitest
@@ -13,7 +14,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { constants, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { allowedSkips } from '../test/allowed-skips.ts'
-import { quickSuites, suites } from '../test/suites.ts'
+import { prereleaseSuites, quickSuites, suites } from '../test/suites.ts'
 import { failuresIn, type Report } from './test-report.ts'
 import { outdatedEntries, skipsIn, type Skip } from './test-skips.ts'
 
@@ -29,20 +30,24 @@ const environment = { ...process.env, PATH: `${bin}:${process.env['PATH']}` }
 
 const code = 'src sdk ui test scripts bench'
 const checks = new Map([
-  ['types', ['tsc -p .', 'tsc -p ui']],
+  // Each further checker repeats much of the work.
+  ['types', ['tsc -p . --checkers 1', 'tsc -p ui --checkers 1']],
   ['lint', [`oxlint --type-aware --quiet ${code}`, `oxfmt --check ${code}`]],
 ])
-const quickFiles = quickSuites.flatMap((name) => suites[name] ?? [])
-const filesOf = new Map(Object.entries(suites)).set(
-  'rest',
-  Object.values(suites)
-    .flat()
-    .filter((file) => !quickFiles.includes(file)),
-)
+const filesIn = (names: readonly string[]): string[] => names.flatMap((name) => suites[name] ?? [])
+const outsideRest = filesIn([...quickSuites, ...prereleaseSuites])
+const filesOf = new Map(Object.entries(suites))
+  .set(
+    'rest',
+    filesIn(Object.keys(suites)).filter((file) => !outsideRest.includes(file)),
+  )
+  .set('prerelease', filesIn(prereleaseSuites))
 
 function succeeds([name = '', ...args]: readonly string[], isInBackground = false): Promise<boolean> {
   return new Promise((resolve) => {
-    const child = spawn(name, args, { stdio: 'inherit', env: environment })
+    // The compiler and the linter are Go programs, and need a third less CPU time on one thread.
+    const env = isInBackground ? { ...environment, GOMAXPROCS: '1' } : environment
+    const child = spawn(name, args, { stdio: 'inherit', env })
     if (isInBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
     child
       .on('error', (error) => console.error(`${name} cannot be started: ${error.message}`))

@@ -26,9 +26,13 @@ mkdirSync(join(folder, 'test'))
 symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
 for (const name of ['test', 'test-report', 'test-skips', 'test-times'])
   cpSync(join(root, `scripts/${name}.ts`), join(folder, `scripts/${name}.ts`))
-cpSync(join(root, 'test/support/processor-times.ts'), join(folder, 'test/support/processor-times.ts'))
+for (const name of ['processor-times', 'file-times'])
+  cpSync(join(root, `test/support/${name}.ts`), join(folder, `test/support/${name}.ts`))
 write('package.json', '{ "type": "module" }')
-write('test/suites.ts', `export const suites = { unit: ['${file}'] }, quickSuites = ['unit']`)
+write(
+  'test/suites.ts',
+  `export const suites = { unit: ['${file}'] }, quickSuites = ['unit'], prereleaseSuites = []`,
+)
 write(
   file,
   `import { describe, test } from 'vitest'

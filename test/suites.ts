@@ -7,17 +7,22 @@ const filesOf = (pattern: string): string[] => globSync(`test/${pattern}.test.ts
 const without = (all: readonly string[], some: readonly string[]): string[] =>
   all.filter((file) => !some.includes(file))
 
+/** Most of their time goes to the compilers of Go and Java. */
+const languages = filesOf('interop/{examples,spring,cluster-services}')
+
 /** Suites that start agents or other programs. */
 const processSuites = {
   e2e: filesOf('e2e/**/*'),
   releases: filesOf('releases/**/*'),
   compat: filesOf('compat/**/*'),
-  interop: filesOf('interop/**/*'),
+  interop: without(filesOf('interop/**/*'), languages),
+  languages,
   browser: filesOf('browser/**/*'),
   containers: filesOf('containers/**/*'),
   install: filesOf('install/**/*'),
   chaos: filesOf('chaos/**/*'),
-  model: filesOf('model/**/*'),
+  model: without(filesOf('model/**/*'), filesOf('model/deep')),
+  'model-deep': filesOf('model/deep'),
 }
 const processFiles = Object.values(processSuites).flat()
 const inProcessFiles = without(filesOf('**/*'), processFiles)
@@ -30,6 +35,11 @@ const deep = [
   ...filesOf('mutations/**/*'),
   ...filesOf('{fuzz/fuzz,state/usage/calibration}'),
   ...filesOf('{raft/store/{segmented-log,level-log},config/any-file,cli/migrate/copy,gossip/core/scale}'),
+  ...filesOf(
+    '{skips,cli/bundle,raft/store/snapshot-files,dns/{hostile,answer/composer},gossip/core/network}',
+  ),
+  ...filesOf('state/{model,snapshot-blocks,long-services,long-lists,catalog/large-nodes}'),
+  ...filesOf('features/{protection/properties,cache/same-answers,overrides/room,mesh/catalog/any-mesh}'),
 ]
 
 export const suites: Readonly<Record<string, readonly string[]>> = {
@@ -40,32 +50,30 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
   ...processSuites,
 }
 
-/** What `npm test` runs. `.ci/run` adds the rest. */
+/** What `npm test` runs. */
 export const quickSuites: readonly string[] = ['unit', 'sim', 'smoke']
+
+/** What only `.ci/run --full` runs, before a release. Keep this list short. */
+export const prereleaseSuites: readonly string[] = ['install', 'languages', 'model-deep']
 
 /** These keep the processors busy, which would cause elections and failed hosts in the tests beside them. */
 const heavy = [...filesOf('e2e/{leader-loss,sdk-traffic,far-apart,catch-up}'), ...filesOf('interop/migrate')]
-
-/** They start first, in this order. From the list of slowest files that each run prints. */
-export const longest = [
-  '{install/install,containers/cluster,browser/views}',
-  '{model/{open,access-control},interop/{examples,kubernetes/*},e2e/upgrade,browser/{access,graph,keyboard,languages,mesh,on-call}}',
-  '{chaos/chaos,e2e/{diverged,manual,membership,repair},model/{mesh,alarms},install/*}',
-  '{e2e/{at-rest,lost-datacenters,quota,total-loss},interop/{backup-store,cluster-services,replace-servers,serf,spring}}',
-  '{e2e/{snapshot,access-control,tour,majority},sim/deep,raft/crash/crash}',
-].flatMap(filesOf)
 
 /**
  * Mocks, timers, the heap and the environment belong to the process, and the hooks of `loading.ts` to its first importer. Reading a
  * variable with a default, such as a seed, changes nothing.
  */
 const changesProcess = /\bvi\.|\bprocess\.(?:chdir|env\b(?!\['\w+'\] \?\? ))|--expose-gc|\/loading\.ts'/
-const isolated = inProcessFiles.filter((file) => changesProcess.test(readFileSync(join(root, file), 'utf8')))
+const mocksModules = /\bvi\.(?:mock|doMock)\(/
+const matching = (pattern: RegExp): string[] =>
+  inProcessFiles.filter((file) => pattern.test(readFileSync(join(root, file), 'utf8')))
+const [isolated, mocking] = [matching(changesProcess), matching(mocksModules)]
 
 /** The projects of vitest. */
 export const groups = {
   unit: without(inProcessFiles, isolated),
-  isolated,
+  isolated: without(isolated, mocking),
+  mocking,
   shared: without(processFiles, [...heavy, ...processSuites.browser]),
   // Chromium aborts its requests when a network interface comes or goes, as those of Docker do.
   browser: processSuites.browser,

@@ -5,8 +5,8 @@ import { outcomes, violationsIn } from './outcomes.ts'
 import { runSeeds } from './run-seeds.ts'
 
 test('further seeds violate no guarantee of Raft either', async () => {
-  const seen = await outcomes(101, 200)
-  expect(seen).toHaveLength(200)
+  const seen = await outcomes(21, 280)
+  expect(seen).toHaveLength(280)
   expect(violationsIn(seen)).toEqual([])
 })
 

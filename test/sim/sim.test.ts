@@ -6,8 +6,8 @@ import { expect, test } from 'vitest'
 import { outcomes, violationsIn } from './outcomes.ts'
 
 test('no faults violate the guarantees of Raft, and afterwards the servers agree and make progress', async () => {
-  const seen = await outcomes(1, 100)
-  expect(seen).toHaveLength(100)
+  const seen = await outcomes(1, 20)
+  expect(seen).toHaveLength(20)
   expect(violationsIn(seen)).toEqual([])
 })
 

@@ -29,7 +29,6 @@ export async function setup(): Promise<(() => void) | undefined> {
   try {
     const program = buildBundle(root, folder)
     process.env['PROCONSUL'] = program
-    process.env['NODE_COMPILE_CACHE'] = join(folder, 'compile-cache')
     process.env['PROCONSUL_COMPILE_CACHE'] = join(folder, 'compile-cache')
     await fillCompileCache(program, join(folder, 'data'))
   } catch (error) {
