@@ -7,6 +7,8 @@ import { eventually } from './eventually.ts'
 /** In bytes, after a full garbage collection. */
 export interface KeptMemory {
   readonly heap: number
+  /** The part of the heap that is compiled code: machine code, bytecode and their metadata. */
+  readonly code: number
   /** Outside the heap, and so outside its limit. */
   readonly buffers: number
   readonly resident: number
