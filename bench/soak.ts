@@ -1,9 +1,10 @@
 /**
  * Shows whether agents keep more and more: runs three servers and two client agents with every feature under a steady load
- * with ever-new names, while agents fail and return. Prints what each uses every minute, and exits with code 1 unless that
- * ends on a plateau. It builds its own bundle, with the short retention times of `soak/shortened.ts`.
+ * with ever-new names, while agents are killed and return. Prints what each uses every minute, and each failure. Exits with
+ * code 0 if it passed, 1 if it failed, and 2 if it has no verdict (`soak/verdict.ts`). It builds its own bundle, with the short
+ * retention times of `soak/shortened.ts`.
  *
- *     node scripts/run.mjs bench/soak.ts [--minutes=60] [--rate=10]
+ *     node scripts/run.mjs bench/soak.ts [--minutes=60] [--rate=10] [--kill-every=5]
  */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,183 +12,225 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
 import { keptMemory, withMemoryProbe } from '../test/support/agent-memory.ts'
-import { eventually } from '../test/support/eventually.ts'
+import { eventually, patienceMs } from '../test/support/eventually.ts'
 import { Receiver } from '../test/support/receiver.ts'
 import { bundleWith } from './bundles.ts'
 import type { BenchAgent } from './clusters.ts'
 import { option } from './option.ts'
 import { processorTime } from './processor-time.ts'
-import { clusterWithEveryFeature } from './soak/cluster.ts'
-import { ask, Deployment, oneOf, restarting } from './soak/deployment.ts'
-import { plateauOf, type Tolerance } from './soak/plateau.ts'
+import { clusterWithEveryFeature, lockNet } from './soak/cluster.ts'
+import { Deployment, oneOf, restarting } from './soak/deployment.ts'
+import { Outcomes, type Failure, type Outage } from './soak/outcomes.ts'
+import { describe, printGrowth, printHead, printLoad, printRow, timeOf } from './soak/report.ts'
+import { AgentError, ask, askJson, using } from './soak/requests.ts'
 import { shortenedConstants } from './soak/shortened.ts'
+import { columns, fullPlan, usageOf, verdictOf, type Plan, type Run, type Usage } from './soak/verdict.ts'
 
-const minutes = option('minutes', 60)
-/** Operations per second, of which some are several requests. A deployment comes with every fiftieth. */
-const rate = option('rate', 10)
+const plan: Plan = {
+  minutes: option('minutes', fullPlan.minutes),
+  rate: option('rate', fullPlan.rate),
+  killEveryMinutes: option('kill-every', fullPlan.killEveryMinutes),
+}
+if (!Object.values(plan).every((value) => Number.isInteger(value) && value > 0))
+  throw new Error('--minutes, --rate and --kill-every take whole numbers above 0')
+
 const operationsPerDeployment = 50
 const deploymentMs = 90_000
 const runningMax = 1_000
-/** More would mean that the load has not reached the features. */
-const failedShareMax = 0.1
-const MiB = 1_048_576
 
-const tolerances: Readonly<Record<string, Tolerance>> = {
-  'heap MB': { share: 0.03, amount: 1 },
-  'buffers MB': { share: 0.03, amount: 0.5 },
-  'resident MB': { share: 0.05, amount: 0 },
-  'snapshot KB': { share: 0.05, amount: 0 },
-  // They follow the requests in progress, and so the speed of the machine.
-  descriptors: { share: 0.5, amount: 0 },
-}
-
+await lockNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-soak-'))
 const receiver = await Receiver.start()
 const cluster = clusterWithEveryFeature(bundleWith(shortenedConstants), folder, receiver.origin)
 const [, , failingServer, , failingClient] = cluster.agents as BenchAgent[] & Record<2 | 4, BenchAgent>
 Object.assign(process.env, withMemoryProbe)
 
-const load = { isOver: false, running: 0 }
-const outcomes = new Map<string, { done: number; failed: number; lastError: string }>()
-const deployed = new Set<Deployment>()
+const load = { beganAtMs: performance.now(), isOver: false, isInterrupted: false }
+const outcomes = new Outcomes()
+const running = new Set<Promise<unknown>>()
+/** With the operations that are running on each. */
+const deployed = new Map<Deployment, Set<Promise<unknown>>>()
+const samples = new Map(cluster.agents.map((agent): [BenchAgent, (Usage | undefined)[]] => [agent, []]))
+const leaders: string[] = []
+let secondsOfKilledAgents = 0
+
+const nowMs = (): number => performance.now() - load.beganAtMs
+const isServer = (agent: BenchAgent): boolean => cluster.servers.includes(agent)
+const nameOf = (agent: BenchAgent): string =>
+  `${isServer(agent) ? 'server' : 'client'} ${cluster.agents.indexOf(agent) + 1}`
+
+function noteFailure(operation: string, fromMs: number, error: Error): void {
+  // Ctrl-C also stops the agents.
+  if (load.isInterrupted) return
+  const agent = error instanceof AgentError ? error.agent : undefined
+  const failure: Failure = {
+    operation,
+    agent: agent && { name: nameOf(agent), isServer: isServer(agent) },
+    fromMs,
+    untilMs: nowMs(),
+    error: error.message.replaceAll(/\s+/g, ' ').slice(0, 300),
+  }
+  console.log(outcomes.noteFailure(failure) ? 'expected' : 'UNEXPLAINED', describe(failure))
+}
+
+function track<T>(work: Promise<T>, among: Set<Promise<unknown>>): Promise<T> {
+  among.add(work)
+  return work.finally(() => among.delete(work))
+}
 
 /** Resolves with whether it worked. */
-async function attempt(what: string, work: () => Promise<unknown>): Promise<boolean> {
-  const outcome = outcomes.get(what) ?? { done: 0, failed: 0, lastError: '' }
-  outcomes.set(what, outcome)
-  load.running += 1
+async function attempt(operation: string, work: () => Promise<unknown>): Promise<boolean> {
+  const fromMs = nowMs()
   try {
-    await work()
-    outcome.done += 1
+    await track(work(), running)
+    outcomes.noteDone(operation)
     return true
   } catch (error) {
-    outcome.failed += 1
-    outcome.lastError = String(error).replaceAll(/\s+/g, ' ').slice(0, 160)
+    noteFailure(operation, fromMs, error as Error)
     return false
-  } finally {
-    load.running -= 1
   }
 }
 
+/** Repeats each step until it works, since what is left behind would look like a leak. */
+async function remove({ removals }: Deployment): Promise<void> {
+  const untilMs = nowMs() + patienceMs
+  for (const removal of removals)
+    while (!load.isOver && !(await attempt('step of a removal', removal)) && nowMs() < untilMs)
+      await sleep(3_000)
+}
+
 async function deployAndRemove(): Promise<void> {
-  const deployment = new Deployment(cluster)
-  if (await attempt('deploy', () => deployment.deploy())) deployed.add(deployment)
+  const [deployment, operations] = [new Deployment(cluster), new Set<Promise<unknown>>()]
+  if (await attempt('deploy', () => deployment.deploy())) deployed.set(deployment, operations)
   await sleep(deploymentMs)
   deployed.delete(deployment)
-  // For its last operations.
-  await sleep(20_000)
-  await attempt('remove', () => deployment.remove())
+  // The pause keeps the number of services steady, however long the last operations take.
+  await Promise.all([sleep(20_000), ...operations])
+  await remove(deployment)
+}
+
+function operate(): void {
+  const [deployment, operations] = oneOf([...deployed])
+  void track(attempt(...oneOf(Object.entries(deployment.operations))), operations)
 }
 
 async function operateSteadily(): Promise<void> {
-  const beganAtMs = performance.now()
   for (let begun = 0; !load.isOver; await sleep(100)) {
-    for (const due = ((performance.now() - beganAtMs) / 1_000) * rate; begun < due; begun++) {
-      if (load.running >= runningMax) continue
-      if (begun % operationsPerDeployment === 0) void deployAndRemove()
-      else if (deployed.size > 0) void attempt(...oneOf(Object.entries(oneOf([...deployed]).operations)))
+    for (const due = (nowMs() / 1_000) * plan.rate; begun < due; begun++) {
+      if (running.size >= runningMax)
+        noteFailure('begin', nowMs(), new Error(`${runningMax} operations are still running`))
+      else if (begun % operationsPerDeployment === 0) void deployAndRemove()
+      else if (deployed.size > 0) operate()
     }
   }
 }
 
-async function untilServing({ api, host }: BenchAgent): Promise<void> {
-  await eventually(`${host} gets a leaf`, () => ask(api, 'GET /v1/agent/connect/ca/leaf/first'))
+/** A session needs a leader, and a node that the catalog holds to be alive. */
+async function serve(agent: BenchAgent): Promise<true> {
+  await ask(agent, 'GET /v1/agent/connect/ca/leaf/first')
+  const { ID } = await askJson<{ ID: string }>(agent, 'PUT /v1/session/create', { body: { TTL: '10s' } })
+  await ask(agent, `PUT /v1/session/destroy/${ID}`)
+  return true
 }
 
-/** Always the same two agents fail, so that the others grow old. */
-async function failAndReturn(minute: number): Promise<void> {
-  if (minute % 5 !== 0) return
-  const failing = minute % 10 === 0 ? failingServer : failingClient
-  restarting.add(failing)
-  await cluster.kill(failing)
+async function untilAllServe(): Promise<void> {
+  for (const agent of cluster.agents) await eventually(`${nameOf(agent)} serves`, () => serve(agent))
+}
+
+function processorSecondsOf({ process }: BenchAgent): number {
+  const isRunning = process?.exitCode === null && process.signalCode === null
+  return isRunning && process.pid ? processorTime(process.pid) : 0
+}
+
+async function killAndRestart(agent: BenchAgent): Promise<void> {
+  const role = agent === (await cluster.leader()) ? 'leader' : isServer(agent) ? 'follower' : 'client'
+  const outage: Outage = { agent: nameOf(agent), role, fromMs: nowMs(), untilMs: Infinity }
+  outcomes.outages.push(outage)
+  console.log(`${timeOf(outage.fromMs)} ${outage.agent} is killed, as ${role}`)
+  secondsOfKilledAgents += processorSecondsOf(agent)
+  restarting.add(agent)
+  await cluster.kill(agent)
   await sleep(5_000)
-  cluster.startAgent(failing)
-  await attempt('restart', () => untilServing(failing))
-  restarting.delete(failing)
+  if (load.isOver) return
+  cluster.startAgent(agent)
+  const isBack = await attempt('restart', untilAllServe)
+  restarting.delete(agent)
+  outage.untilMs = nowMs()
+  if (isBack) console.log(`${timeOf(outage.untilMs)} all agents serve`)
 }
 
-async function snapshotBytes({ api }: BenchAgent): Promise<number> {
-  return gunzipSync((await api.request('GET', '/v1/snapshot', { query: 'stale' })).body).length
-}
-
-/** In the order of `tolerances`, and then the processor time. */
-async function usedBy(agent: BenchAgent): Promise<number[]> {
+async function usedBy(agent: BenchAgent): Promise<Usage> {
   const pid = agent.process?.pid
-  await ask(agent.api, 'GET /v1/agent/metrics?format=prometheus')
-  const { heap, buffers, resident } = await keptMemory(pid)
+  await ask(agent, 'GET /v1/agent/metrics?format=prometheus')
+  const kept = await using(agent, () => keptMemory(pid))
   // All servers have the same state.
-  const snapshot = agent === cluster.servers[0] ? await snapshotBytes(agent) : 0
-  const descriptors = readdirSync(`/proc/${pid}/fd`).length
-  return [heap / MiB, buffers / MiB, resident / MiB, snapshot / 1_024, descriptors, processorTime(pid ?? 0)]
+  const snapshot = agent === cluster.servers[0] ? await ask(agent, 'GET /v1/snapshot?stale') : undefined
+  const snapshotBytes = snapshot ? gunzipSync(snapshot.body).length : 0
+  return usageOf(kept, snapshotBytes, readdirSync(`/proc/${pid}/fd`).length)
 }
-
-const samples = new Map(cluster.agents.map((agent): [BenchAgent, number[][]] => [agent, []]))
-const printRow = (...cells: readonly unknown[]): void => console.log(`| ${cells.join(' | ')} |`)
-const nameOf = (agent: BenchAgent): string =>
-  `${cluster.servers.includes(agent) ? 'server' : 'client'} ${cluster.agents.indexOf(agent) + 1}`
 
 async function sample(minute: number): Promise<void> {
+  const leader = await cluster.leader()
   for (const [agent, series] of samples) {
-    let used: number[] = []
-    await attempt('measure', async () => (used = await usedBy(agent)))
-    series.push(used)
-    printRow(minute, nameOf(agent), ...used.map((value) => value.toFixed(1)))
+    let usage: Usage | undefined
+    await attempt('measure', async () => (usage = await usedBy(agent)))
+    series.push(usage)
+    const values = [...columns.map((column) => usage?.[column] ?? NaN), processorSecondsOf(agent)]
+    const name = agent === leader ? `${nameOf(agent)}, leader` : nameOf(agent)
+    printRow(minute, name, ...values.map((value) => value.toFixed(1)))
   }
+  leaders.push(nameOf(leader))
 }
-
-/** Returns what has grown. */
-function judgeGrowth(): string[] {
-  console.log()
-  printRow('Median of the second and the last third', ...Object.keys(tolerances))
-  return [...samples].flatMap(([agent, series]) => {
-    const plateaus = Object.entries(tolerances).map(([column, tolerance], at) => ({
-      column,
-      ...plateauOf(
-        series.map((used) => used[at] ?? NaN),
-        tolerance,
-      ),
-    }))
-    printRow(
-      nameOf(agent),
-      ...plateaus.map(({ earlier, later }) => `${earlier.toFixed(1)}, ${later.toFixed(1)}`),
-    )
-    return plateaus.filter(({ isFlat }) => !isFlat).map(({ column }) => `${column} of ${nameOf(agent)} grew`)
-  })
-}
-
-/** Returns what has not worked. */
-function judgeLoad(): string[] {
-  console.log()
-  printRow('Operation', 'Done', 'Failed', 'Last error')
-  for (const [what, { done, failed, lastError }] of outcomes) printRow(what, done, failed, lastError)
-  console.log(`\n${receiver.requests.length} notifications`)
-  const failing = [...outcomes].filter(([, { done, failed }]) => failed > failedShareMax * (done + failed))
-  const silent = receiver.requests.length === 0 ? ['no notification arrived'] : []
-  return [...failing.map(([what]) => `"${what}" failed too often`), ...silent]
-}
-
-const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve))
 
 async function soak(): Promise<void> {
   await cluster.start()
-  for (const agent of cluster.agents) await untilServing(agent)
-  printRow('minute', 'agent', ...Object.keys(tolerances), 'processor s')
+  await untilAllServe()
+  printHead('minute', 'agent', ...columns, 'processor s')
+  load.beganAtMs = performance.now()
   void operateSteadily()
-  const beganAtMs = performance.now()
-  for (let minute = 1; minute <= minutes; minute++) {
-    await sleep(Math.max(0, beganAtMs + minute * 60_000 - performance.now()))
+  for (let minute = 1; minute <= plan.minutes; minute++) {
+    await sleep(Math.max(0, minute * 60_000 - nowMs()))
     await sample(minute)
-    if (minute < minutes) await failAndReturn(minute)
+    const kills = minute / plan.killEveryMinutes
+    // Always the same two agents, so that the others grow old.
+    if (Number.isInteger(kills) && minute < plan.minutes)
+      await killAndRestart(kills % 2 === 0 ? failingServer : failingClient)
   }
+  load.isOver = true
+  // An operation that hangs must count as a failure.
+  await Promise.allSettled(running)
 }
 
+function printProcessorTime(): void {
+  const agents = cluster.agents.reduce((sum, agent) => sum + processorSecondsOf(agent), secondsOfKilledAgents)
+  const own = processorTime(process.pid)
+  console.log(`Processor time: ${agents.toFixed(0)} s for the agents, ${own.toFixed(0)} s for the load`)
+}
+
+const interrupted = new Promise<void>((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve))
+
 try {
-  await Promise.race([soak(), interrupted])
-  load.isOver = true
-  const findings = [...judgeGrowth(), ...judgeLoad()]
-  console.log(findings.length === 0 ? 'Verdict: a plateau' : `Verdict: ${findings.join('; ')}`)
-  process.exitCode = findings.length === 0 ? 0 : 1
+  await Promise.race([soak(), interrupted.then(() => (load.isInterrupted = true))])
+  const run: Run = {
+    plan,
+    isInterrupted: load.isInterrupted,
+    series: [...samples].map(([agent, samples]) => ({
+      agent: nameOf(agent),
+      isServer: isServer(agent),
+      samples,
+    })),
+    leaders,
+    outcomes,
+    notifications: receiver.requests.length,
+  }
+  printGrowth(run)
+  printLoad(run)
+  printProcessorTime()
+  const { text, exitCode } = verdictOf(run)
+  console.log(text)
+  process.exitCode = exitCode
 } finally {
+  load.isOver = true
   await cluster.stop()
   rmSync(folder, { recursive: true })
 }

@@ -1,10 +1,12 @@
 /** Three servers and two client agents with every feature enabled. */
 import { execFileSync } from 'node:child_process'
 import { randomBytes, randomUUID } from 'node:crypto'
+import { tryLock } from '../../test/support/port-lock.ts'
 import { BenchCluster } from '../clusters.ts'
 import { steadyProduct } from '../products.ts'
 import { shortenedSettings } from './shortened.ts'
 
+/** Tests claim their subnets outside 127.0.0.0/16, and no unit test names this one. */
 const net = 58
 /** Of the instances, also those whose hosts have no agent. Nothing listens there. */
 export const instanceAddress = `127.0.${net}.100`
@@ -27,6 +29,12 @@ const common = [
 /** HCL has no dots in names. */
 const asBlocks = (setting: string): string =>
   setting.replace(/^(\w+)\.(.*)/, (_, block: string, rest: string) => `${block} { ${asBlocks(rest)} }`)
+
+/** Lasts until this process ends. A second soak would send its load to the agents of the first. */
+export async function lockNet(): Promise<void> {
+  if (!(await tryLock(`127.0.${net}.254`, 8_299)))
+    throw new Error(`another soak uses 127.0.${net}.0/24; wait for its end, or stop it`)
+}
 
 /** Creates the certificates in `folder`. Notifications go to `receiver`. */
 export function clusterWithEveryFeature(program: string, folder: string, receiver: string): BenchCluster {

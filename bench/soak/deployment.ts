@@ -2,50 +2,21 @@
 import { randomUUID } from 'node:crypto'
 import { finished } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ApiClient } from '../../src/api/client/client.ts'
 import { DnsClient } from '../../test/support/dns-client.ts'
-import { eventually } from '../../test/support/eventually.ts'
 import { SimulatedEnvoy } from '../../test/support/simulated-envoy.ts'
 import type { BenchAgent, BenchCluster } from '../clusters.ts'
-import { httpsPort, instanceAddress, xdsPort } from './cluster.ts'
+import { instanceAddress, xdsPort } from './cluster.ts'
+import { ask, askJson, using } from './requests.ts'
 
-const patienceMs = 20_000
 const instances = [0, 1, 2]
+const dnsCodes = { found: 0, absent: 3 }
 
 const below = (end: number): number => Math.floor(Math.random() * end)
 export const oneOf = <T>(from: readonly T[]): T => from[below(from.length)] as T
 const value = (): string => 'v'.repeat(50 + below(500))
 
-interface Request {
-  readonly body?: string | object
-  readonly token?: string
-}
-
-/** Throws unless the status is 200, or 404 for what may have gone. */
-export async function ask(api: ApiClient, line: string, { body = '', token }: Request = {}): Promise<Buffer> {
-  const [method = '', path = '', query = ''] = line.split(/[ ?]/)
-  const reply = await api.request(method, path, {
-    query,
-    body: typeof body === 'string' ? body : JSON.stringify(body),
-    headers: token ? { 'X-Consul-Token': token } : {},
-    signal: AbortSignal.timeout(patienceMs),
-  })
-  const mayBeGone = path.startsWith('/v1/kv/') || method === 'DELETE' || path.includes('deregister')
-  if (reply.status === 200 || (reply.status === 404 && mayBeGone)) return reply.body
-  throw new Error(`${reply.status} ${reply.body.toString()}`)
-}
-
-/** Agents that get no new requests. */
+/** Agents that get only the requests that no other can answer: those about their own instances. */
 export const restarting = new Set<BenchAgent>()
-
-const secureClients = new Map<BenchAgent, ApiClient>()
-
-function overHttps(agent: BenchAgent): ApiClient {
-  const address = `https://${agent.host}:${httpsPort}`
-  const api = secureClients.get(agent) ?? new ApiClient({ address, tls: { rejectUnauthorized: false } })
-  secureClients.set(agent, api)
-  return api
-}
 
 export class Deployment {
   readonly #name = `app-${randomUUID().slice(0, 13)}`
@@ -62,7 +33,7 @@ export class Deployment {
   }
 
   async deploy(): Promise<void> {
-    const [name, home, AccessorID] = [this.#name, this.#home.api, randomUUID()]
+    const [name, home, AccessorID] = [this.#name, this.#home, randomUUID()]
     this.#removals.push(() => ask(this.#any(), `DELETE /v1/kv/${name}/?recurse`))
     this.#removals.push(() => ask(this.#any(), `DELETE /v1/acl/token/${AccessorID}`))
     const token = { AccessorID, SecretID: this.#secret, ServiceIdentities: [{ ServiceName: name }] }
@@ -92,10 +63,9 @@ export class Deployment {
     await ask(this.#any(), 'POST /v1/query', { body: { Name: name, Service: { Service: name } } })
   }
 
-  /** Repeats each step until it works, since what is left behind would look like a leak. */
-  async remove(): Promise<void> {
-    for (const removal of this.#removals.toReversed())
-      await eventually(`${this.#name} is removed`, () => removal().catch(() => sleep(1_000, false)))
+  /** The steps that remove it, in their order. Each can be repeated. */
+  get removals(): readonly (() => Promise<unknown>)[] {
+    return this.#removals.toReversed()
   }
 
   readonly operations: Readonly<Record<string, () => Promise<unknown>>> = {
@@ -103,17 +73,16 @@ export class Deployment {
     'expiring key': () =>
       ask(this.#any(), `PUT /v1/kv/expiring/${randomUUID()}?expire=10s`, { body: value() }),
     'read key': () => ask(this.#any(), `GET /v1/kv/${this.#name}/${below(3)}`),
-    'cached keys': () => ask(this.#home.api, `GET /v1/kv/${this.#name}/?recurse&stale`),
+    'cached keys': () => ask(this.#home, `GET /v1/kv/${this.#name}/?recurse&stale`),
     'cached health': () =>
       ask(this.#any(), `GET /v1/health/service/${this.#name}?cached`, { token: this.#secret }),
     'read over HTTPS': () =>
-      ask(
-        overHttps(oneOf(this.#running())),
-        `GET /v1/health/service/${this.#name}?filter=Service.Port!=${below(1e4)}`,
-      ),
+      ask(this.#any(), `GET /v1/health/service/${this.#name}?filter=Service.Port!=${below(1e4)}`, {
+        isSecure: true,
+      }),
     'list services': () => ask(this.#any(), 'GET /v1/catalog/services?stale'),
     'check result': () =>
-      ask(this.#home.api, `PUT /v1/agent/check/update/service:${this.#name}-${oneOf(instances)}`, {
+      ask(this.#home, `PUT /v1/agent/check/update/service:${this.#name}-${oneOf(instances)}`, {
         body: { Status: oneOf(['passing', 'warning', 'critical']), Output: randomUUID() },
       }),
     heartbeat: () => ask(this.#server(), `PUT /v1/agent/check/pass/service:${this.#name}-ttl`),
@@ -134,7 +103,7 @@ export class Deployment {
           Sources: [{ Name: randomUUID(), Action: 'allow' }],
         },
       }),
-    leaf: () => ask(this.#home.api, `GET /v1/agent/connect/ca/leaf/${this.#name}`, { token: this.#secret }),
+    leaf: () => ask(this.#home, `GET /v1/agent/connect/ca/leaf/${this.#name}`, { token: this.#secret }),
     'xDS stream': () => this.#configureProxy(),
     event: () => ask(this.#any(), `PUT /v1/event/fire/${this.#name}`, { body: randomUUID() }),
   }
@@ -143,28 +112,24 @@ export class Deployment {
     return this.#cluster.agents.filter((agent) => !restarting.has(agent))
   }
 
-  #any(): ApiClient {
-    return oneOf(this.#running()).api
+  #any(): BenchAgent {
+    return oneOf(this.#running())
   }
 
-  #server(): ApiClient {
-    return oneOf(this.#running().filter((agent) => this.#cluster.servers.includes(agent))).api
+  #server(): BenchAgent {
+    return oneOf(this.#running().filter((agent) => this.#cluster.servers.includes(agent)))
   }
 
-  async #register(api: ApiClient, ID: string, service: object): Promise<void> {
-    this.#removals.push(() => ask(api, `PUT /v1/agent/service/deregister/${ID}`))
+  async #register(agent: BenchAgent, ID: string, service: object): Promise<void> {
+    this.#removals.push(() => ask(agent, `PUT /v1/agent/service/deregister/${ID}`))
     const body = { ID, Address: instanceAddress, Port: 8_080, ...service }
-    await ask(api, 'PUT /v1/agent/service/register', { body })
+    await ask(agent, 'PUT /v1/agent/service/register', { body })
   }
 
-  async #removeQuery(): Promise<true> {
-    const queries = JSON.parse(String(await ask(this.#any(), 'GET /v1/query'))) as {
-      ID: string
-      Name: string
-    }[]
+  async #removeQuery(): Promise<void> {
+    const queries = await askJson<{ ID: string; Name: string }[]>(this.#any(), 'GET /v1/query')
     const own = queries.find(({ Name }) => Name === this.#name)
     if (own) await ask(this.#any(), `DELETE /v1/query/${own.ID}`)
-    return true
   }
 
   #override(): Promise<unknown> {
@@ -174,38 +139,58 @@ export class Deployment {
   }
 
   async #resolve(name: string): Promise<void> {
+    const agent = this.#any()
     const question = { name: `${name}.consul`, type: oneOf(['A', 'SRV'] as const), tcp: below(4) === 0 }
-    await new DnsClient(oneOf(this.#running()).host).ask(question)
+    await using(agent, async () => {
+      const { code } = await new DnsClient(agent.host).ask(question)
+      // All instances may be critical.
+      if (code !== dnsCodes.found && code !== dnsCodes.absent) throw new Error(`DNS response code ${code}`)
+    })
   }
 
   async #lock(): Promise<void> {
-    const api = this.#any()
-    const session = await ask(api, 'PUT /v1/session/create', { body: { TTL: '10s', Behavior: 'delete' } })
-    const { ID } = JSON.parse(String(session)) as { ID: string }
-    await ask(api, `PUT /v1/kv/lock/${ID}?acquire=${ID}`, { body: 'held' })
+    const agent = this.#any()
+    const body = { TTL: '10s', Behavior: 'delete' }
+    const { ID } = await askJson<{ ID: string }>(agent, 'PUT /v1/session/create', { body })
+    await ask(agent, `PUT /v1/kv/lock/${ID}?acquire=${ID}`, { body: 'held' })
     // The others expire.
-    if (below(2)) await ask(api, `PUT /v1/session/destroy/${ID}`)
+    if (below(2)) await ask(agent, `PUT /v1/session/destroy/${ID}`)
   }
 
   async #block(): Promise<void> {
-    const [api, path] = [this.#any(), `/v1/health/service/${this.#name}`]
-    const { headers } = await api.request('GET', path)
-    await ask(api, `GET ${path}?index=${String(headers['x-consul-index'] ?? 1)}&wait=10s`)
+    const [agent, path] = [this.#any(), `/v1/health/service/${this.#name}`]
+    const { headers } = await ask(agent, `GET ${path}`)
+    await ask(agent, `GET ${path}?index=${String(headers['x-consul-index'] ?? 1)}&wait=10s`)
   }
 
-  async #follow(): Promise<void> {
-    const { status, body } = await this.#any().open('GET', `/v1/watch/service/${this.#name}`)
-    await finished(body.resume(), { signal: AbortSignal.timeout(10_000) }).catch(() => body.destroy())
-    if (status !== 200) throw new Error(`status ${status}`)
+  #follow(): Promise<void> {
+    const agent = this.#any()
+    return using(agent, async (signal) => {
+      const { status, body } = await agent.api.open('GET', `/v1/watch/service/${this.#name}`, { signal })
+      try {
+        if (status !== 200) throw new Error(`status ${status}`)
+        await Promise.race([finished(body.resume()), sleep(10_000)])
+      } finally {
+        body.destroy()
+      }
+    })
   }
 
-  async #configureProxy(): Promise<void> {
-    const envoy = new SimulatedEnvoy(`http://${this.#home.host}:${xdsPort}`, `${this.#name}-proxy`)
-    try {
-      await sleep(5_000)
-      await eventually('the proxy has its configuration', () => envoy.isComplete, patienceMs)
-    } finally {
-      envoy.close()
-    }
+  /** Unlike Envoy, the simulation does not connect again, so the end of its stream is a failure. */
+  #configureProxy(): Promise<void> {
+    return using(this.#home, async (signal) => {
+      const envoy = new SimulatedEnvoy(`http://${this.#home.host}:${xdsPort}`, `${this.#name}-proxy`)
+      const [ended, configured] = [Promise.withResolvers<never>(), Promise.withResolvers<void>()]
+      signal.addEventListener('abort', () => ended.reject(signal.reason))
+      envoy.onChange = (error) => {
+        if (error) ended.reject(error)
+        else if (envoy.isComplete) configured.resolve()
+      }
+      try {
+        await Promise.race([ended.promise, Promise.all([configured.promise, sleep(5_000)])])
+      } finally {
+        envoy.close()
+      }
+    })
   }
 }

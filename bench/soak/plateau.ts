@@ -7,19 +7,20 @@ export interface Tolerance {
 }
 
 export interface Plateau {
-  /** The medians of the second and the last third. The first is for filling caps and compiling code. */
+  /** The medians of the last two windows. What precedes them is for filling caps and compiling code. */
   readonly earlier: number
   readonly later: number
   readonly isFlat: boolean
 }
 
-const median = (values: readonly number[]): number =>
-  values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN
+function median(samples: readonly number[]): number {
+  const values = samples.filter(Number.isFinite).toSorted((a, b) => a - b)
+  return values[values.length >> 1] ?? NaN
+}
 
-/** `samples` are evenly spaced, with NaN for those that failed. Without samples, nothing is flat. */
-export function plateauOf(samples: readonly number[], { share, amount }: Tolerance): Plateau {
-  const third = (at: number): number =>
-    median(samples.slice((at * samples.length) / 3, ((at + 1) * samples.length) / 3).filter(Number.isFinite))
-  const [earlier, later] = [third(1), third(2)]
+/** `samples` are evenly spaced, with NaN for those that failed. A window has `length` of them. Without samples, nothing is flat. */
+export function plateauOf(samples: readonly number[], length: number, { share, amount }: Tolerance): Plateau {
+  const earlier = median(samples.slice(-2 * length, -length))
+  const later = median(samples.slice(-length))
   return { earlier, later, isFlat: later - earlier <= Math.max(share * earlier, amount) }
 }
