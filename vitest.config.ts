@@ -51,11 +51,11 @@ const projects = [
     sequence: { groupOrder: 3 },
   },
   {
-    name: 'alone',
-    include: groups.alone,
+    name: 'heavy',
+    include: groups.heavy,
     globalSetup,
     ...native,
-    maxWorkers: 1,
+    maxWorkers: 2,
     sequence: { groupOrder: 4 },
   },
 ]

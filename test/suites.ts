@@ -77,5 +77,5 @@ export const groups = {
   shared: without(processFiles, [...heavy, ...processSuites.browser]),
   // Chromium aborts its requests when a network interface comes or goes, as those of Docker do.
   browser: processSuites.browser,
-  alone: heavy,
+  heavy,
 }
