@@ -2,16 +2,25 @@ import { afterAll, expect, test } from 'vitest'
 import { proconsul } from '../support/agent-process.ts'
 import { describeDifference, describeSteps } from './run/report.ts'
 import { Runner } from './run/runner.ts'
+import type { Plan } from './run/topic.ts'
 import { topicNamed, type TopicName } from './topics.ts'
 
 /** Together they take about five minutes. */
 export const seeds = {
   registry: { open: [2, 3, 21, 23], withAccessControl: [2, 19, 26, 250] },
-  mesh: { open: [], withAccessControl: [1, 2] },
+  mesh: { open: [], withAccessControl: [1, 2, 77] },
   alarms: { open: [], withAccessControl: [1] },
   datacenters: { open: [1], withAccessControl: [] },
-  tokens: { open: [], withAccessControl: [] },
+  tokens: { open: [], withAccessControl: [7, 279] },
 } satisfies Record<TopicName, Record<string, number[]>>
+
+/** Runs that end early. Seed 77 is only there to send paths with `..` to an ingress gateway with a router. */
+const stepsMax: Readonly<Record<string, number>> = { 'mesh 77': 11 }
+
+/** The plan of a seed as the tests run it. */
+export function shortened<Each extends Plan>(name: TopicName, plan: Each): Each {
+  return { ...plan, steps: plan.steps.slice(0, stepsMax[`${name} ${plan.seed}`]) }
+}
 
 /** Far beyond what a slow, busy machine needs. */
 const patienceMs = 90_000
@@ -28,7 +37,7 @@ export function testSeeds(name: TopicName, hasAccessControl: boolean, answersPer
   test.each<number>(seeds[name][hasAccessControl ? 'withAccessControl' : 'open'])(
     'every reader agrees with the model in the run with seed %i',
     async (seed) => {
-      const plan = topic.planOf(seed, hasAccessControl)
+      const plan = shortened(name, topic.planOf(seed, hasAccessControl))
       const { differences, answers, steps } = await runner.run(plan, patienceMs)
       const again = `npm run model -- --topic=${name} --seed=${seed} --runs=1${flags}`
       if (differences.length > 0) console.log(`${describeSteps(plan)}\n${runner.log}`)

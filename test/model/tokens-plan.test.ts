@@ -1,9 +1,13 @@
-/** The rules for deleted tokens and for detours, without agents. `npm run model` compares them with real ones. */
+/** The rules for deleted tokens and for detours, and what the seeds of the tests cover of them, without agents. */
 import { expect, test } from 'vitest'
-import { planOf as meshPlanOf } from './mesh/plan.ts'
+import { firstMesh, planOf as meshPlanOf } from './mesh/plan.ts'
 import { callsOf } from './mesh/run.ts'
+import { seeds, shortened } from './seeds.ts'
+import { endingsOf, type Call } from './spec/calls.ts'
+import { applyToMesh, type GatewayKind, type Mesh } from './spec/mesh.ts'
 import { applyToHost, firstHost, type Holder, type Host, type TokenOperation } from './spec/tokens.ts'
 import { planOf, possible, removals } from './tokens/plan.ts'
+import { situations, situationsIn } from './tokens/situations.ts'
 
 const after = (operations: readonly TokenOperation[], host = firstHost): Host =>
   operations.reduce((before, operation) => applyToHost(before, operation), host)
@@ -44,10 +48,47 @@ test('each plan is possible, and its removals bring back the first host', () => 
   }
 })
 
-test('every third seed of the mesh sends detours, and only to the gateway', () => {
-  const callers = (seed: number): string[] => {
-    const calls = callsOf({ ...meshPlanOf(seed, true), protocol: 'http' })
-    return [...new Set(calls.filter(({ isDetour }) => isDetour).map(({ caller }) => caller))]
-  }
-  expect([1, 2, 3].map(callers)).toEqual([[], [], ['door']])
+test('the seeds of the tests meet every situation in which a deleted token has caused a fault', () => {
+  const met = seeds.tokens.withAccessControl.flatMap((seed) =>
+    situationsIn(shortened('tokens', planOf(seed))),
+  )
+  expect(new Set(met)).toEqual(new Set(Object.keys(situations)))
+})
+
+const meshPlans = seeds.mesh.withAccessControl.map((seed) => shortened('mesh', meshPlanOf(seed, true)))
+
+test('the seeds of the tests have each protocol of the mesh', () => {
+  expect(new Set(meshPlans.map(({ protocol }) => protocol))).toEqual(new Set(['tcp', 'http', 'grpc']))
+})
+
+/** The detours that the tests certainly send to such a gateway: a run compares each when its ending has changed. */
+function detoursAt(gateway: GatewayKind): { readonly mesh: Mesh; readonly call: Call }[] {
+  return meshPlans
+    .filter((plan) => plan.gateway === gateway)
+    .flatMap((plan) => {
+      const detours = callsOf(plan).filter(({ isDetour }) => isDetour)
+      let [mesh, compared] = [firstMesh(plan), firstMesh(plan)]
+      return plan.steps.flatMap(({ operation, isQuiet }, at) => {
+        mesh = applyToMesh(mesh, operation) ?? mesh
+        if (!isQuiet && at < plan.steps.length - 1) return []
+        const changed = detours.filter((call) => endsElsewhere(call, mesh, compared))
+        compared = mesh
+        return changed.map((call) => ({ mesh, call }))
+      })
+    })
+}
+
+const endsElsewhere = (call: Call, mesh: Mesh, other: Mesh): boolean =>
+  endingsOf(mesh, call).certain.some((each) => !endingsOf(other, call).possible.includes(each))
+
+test('the seeds of the tests send a detour whose ending depends on a router of an ingress gateway', () => {
+  const detours = detoursAt('ingress-gateway')
+  expect(detours.filter(({ mesh, call }) => endsElsewhere(call, mesh, { ...mesh, routers: {} }))).not.toEqual(
+    [],
+  )
+})
+
+test('the seeds of the tests send a detour through an API gateway to an instance', () => {
+  const endings = detoursAt('api-gateway').flatMap(({ mesh, call }) => endingsOf(mesh, call).certain)
+  expect(endings.filter((each) => each !== 'failed')).not.toEqual([])
 })

@@ -27,8 +27,6 @@ export interface MeshPlan extends Plan<Step<MeshOperation>> {
   /** Of all services. */
   readonly protocol: Protocol
   readonly gateway: GatewayKind
-  /** The gateway also gets paths with `..`. */
-  readonly hasDetours?: boolean
 }
 
 const stepsPerRun = 40
@@ -43,7 +41,6 @@ export function planOf(seed: number, hasAccessControl: boolean): MeshPlan {
     hasAccessControl,
     protocol: dice.pick(['tcp', 'http', 'grpc', 'grpc']),
     gateway: seed % 2 === 0 ? 'api-gateway' : 'ingress-gateway',
-    hasDetours: seed % 3 === 0,
   }
   return { ...plan, steps: new Planner(dice, firstMesh(plan), hasAccessControl).plan(seed % 2 === 0) }
 }

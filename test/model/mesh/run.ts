@@ -24,7 +24,7 @@ export async function run(site: MeshSite, plan: MeshPlan, patienceMs: number): P
 }
 
 /** A gRPC library calls only services of gRPC, and a gRPC server takes no call of the built-in proxy. */
-export function callsOf({ protocol, reader, hasDetours }: MeshPlan): Call[] {
+export function callsOf({ protocol, reader }: MeshPlan): Call[] {
   return callers
     .flatMap((caller) =>
       destinations.flatMap((destination) => methods.map((method) => ({ caller, destination, method }))),
@@ -34,9 +34,7 @@ export function callsOf({ protocol, reader, hasDetours }: MeshPlan): Call[] {
     )
     .filter(({ method }) => protocol !== 'tcp' || method === 'Name')
     .flatMap((call) =>
-      hasDetours && call.caller === 'door' && protocol !== 'tcp'
-        ? [call, { ...call, isDetour: true }]
-        : [call],
+      call.caller === 'door' && protocol !== 'tcp' ? [call, { ...call, isDetour: true }] : [call],
     )
     .filter((call) => reader === undefined || reader === nameOf(call))
 }
@@ -128,13 +126,15 @@ class Run {
     return this.#site.ready()
   }
 
-  /** Calls cost handshakes, so a step makes some of those whose endings have changed, and a few others. */
+  /** Calls cost handshakes, so a step makes some of those whose endings have changed, all such detours, and a few others. */
   #changedAndSome(): Call[] {
     const expected = (mesh: Mesh | undefined, call: Call): string =>
       JSON.stringify(mesh && endingsOf(mesh, call))
     const all = [...this.#calls]
     const changed = all.filter((call) => expected(this.#compared, call) !== expected(this.#mesh, call))
-    return [...new Set([...this.#dice.some(changed, 8), ...this.#dice.some(all, 3)])]
+    const detours = changed.filter(({ isDetour }) => isDetour)
+    const direct = changed.filter(({ isDetour }) => !isDetour)
+    return [...new Set([...detours, ...this.#dice.some(direct, 8), ...this.#dice.some(all, 3)])]
   }
 
   async #compare(calls: readonly Call[]): Promise<void> {
