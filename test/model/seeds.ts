@@ -5,14 +5,17 @@ import { Runner } from './run/runner.ts'
 import type { Plan } from './run/topic.ts'
 import { topicNamed, type TopicName } from './topics.ts'
 
-/** Together they take about five minutes. */
+/** What CI runs. */
 export const seeds = {
-  registry: { open: [2, 3, 21, 23], withAccessControl: [2, 19, 26, 250] },
+  registry: { open: [3, 23], withAccessControl: [2, 250] },
   mesh: { open: [], withAccessControl: [1, 2, 77] },
   alarms: { open: [], withAccessControl: [1] },
   datacenters: { open: [1], withAccessControl: [] },
   tokens: { open: [], withAccessControl: [7, 279] },
 } satisfies Record<TopicName, Record<string, number[]>>
+
+/** What `.ci/run --full` adds for the registry. They have no further kinds of operations, but other sequences and readers. */
+export const deepSeeds = { open: [2, 21], withAccessControl: [19, 26] }
 
 /** Runs that end early. Seed 77 is only there to send paths with `..` to an ingress gateway with a router. */
 const stepsMax: Readonly<Record<string, number>> = { 'mesh 77': 11 }
@@ -26,7 +29,12 @@ export function shortened<Each extends Plan>(name: TopicName, plan: Each): Each 
 const patienceMs = 90_000
 
 /** One test for each seed, on one cluster. A run must compare more than `answersPerStep`. */
-export function testSeeds(name: TopicName, hasAccessControl: boolean, answersPerStep: number): void {
+export function testSeeds(
+  name: TopicName,
+  hasAccessControl: boolean,
+  answersPerStep: number,
+  from: Readonly<Record<'open' | 'withAccessControl', readonly number[]>> = seeds[name],
+): void {
   const topic = topicNamed(name)
   // Each other file covers servers without threads.
   const hasThreads = name === 'registry' && hasAccessControl
@@ -34,7 +42,7 @@ export function testSeeds(name: TopicName, hasAccessControl: boolean, answersPer
   const flags = `${hasAccessControl ? ' --acl' : ''}${hasThreads ? ' --threads' : ''}`
   afterAll(() => runner.stop())
 
-  test.each<number>(seeds[name][hasAccessControl ? 'withAccessControl' : 'open'])(
+  test.each<number>(from[hasAccessControl ? 'withAccessControl' : 'open'])(
     'every reader agrees with the model in the run with seed %i',
     async (seed) => {
       const plan = shortened(name, topic.planOf(seed, hasAccessControl))
