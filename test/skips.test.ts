@@ -57,7 +57,7 @@ async function outcomeOf(allowed: readonly AllowedSkip[], ...options: readonly s
     'unit',
     ...options,
   ]
-  const { code, stdout } = await run(runner, {}, 'sh')
+  const { code, stdout } = await run(runner, { RECORD_TIMES: '' }, 'sh')
   const lines = stdout.trim().split('\n')
   const after = (word: string): string[] =>
     lines
