@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { RegistrationFiles } from '../../src/agent/local/files/registration-files.ts'
 import { stateMachine } from '../../src/server/machine.ts'
 import { openArchive } from '../../src/archive/read-archive.ts'
 import { newestLevel } from '../../src/base/format-level.ts'
@@ -12,14 +13,18 @@ import { EntryType, type Entry } from '../../src/raft/core/types.ts'
 import { Interpreter } from '../../src/raft/driver/interpreter.ts'
 import { FileSnapshotStore, DiskLog } from '../../src/raft/index.ts'
 import { authorOf, type StateStore, timeOf } from '../../src/state/index.ts'
+import { BlockReader } from '../../src/state/snapshot/blocks.ts'
 import { FrameReader } from '../../src/state/snapshot/frames.ts'
-import { kinds } from '../../src/state/snapshot/snapshot-format.ts'
+import { blockKind, kinds } from '../../src/state/snapshot/snapshot-format.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { memoryFolder } from '../support/memory-folder.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { newStore } from '../support/new-store.ts'
 import { rootTable } from '../../src/features/mesh/ca/tables.ts'
+import { instanceTable } from '../../src/features/cluster-services/tables.ts'
+import { overrideTable } from '../../src/features/overrides/table.ts'
+import { silenceTable } from '../../src/features/notifications/silences/table.ts'
 import { preparedQueries } from '../../src/features/queries/table.ts'
 
 const net = await claimNet()
@@ -81,7 +86,7 @@ const jsonOf = <T>(release: string, name: string): T =>
 
 const bytesOf = (state: StateStore): Buffer => Buffer.concat([...state.snapshot()])
 
-const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0']
+const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0']
 const servers = releases.flatMap((release) => [
   { release, name: 'killed' },
   { release, name: 'stopped' },
@@ -154,6 +159,16 @@ const written = [
     ]),
     missing: [kinds.indexOffset] as number[],
   },
+  {
+    release: '0.5.0',
+    level: 5,
+    // Protection begins with 72 instead of 70.
+    codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
+      [2, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111, 122],
+      [72, 92, 130, 140, 141, 142, 170, 175],
+    ),
+    missing: [kinds.indexOffset] as number[],
+  },
 ]
 
 test.each(written)('every kind of entry, command and record of $release is there', async (expected) => {
@@ -175,7 +190,12 @@ test.each(written)('every kind of entry, command and record of $release is there
   expect(entries).toEqual(new Set(Object.values(EntryType)))
   expect(commands).toEqual(new Set(codes))
   const records = new Set<number>()
-  new FrameReader((kind) => records.add(kind)).add((await saved(release, 'killed')).state)
+  const blocks = new BlockReader()
+  new FrameReader((kind, body) => {
+    records.add(kind)
+    if (kind === blockKind) for (const [inBlock] of blocks.unpack(body)) records.add(inBlock)
+  }).add((await saved(release, 'killed')).state)
+  expect(records.delete(blockKind)).toBe(level >= 5)
   const { schema } = newStore()
   const known = [...Object.values(kinds), ...schema.kinds.map(({ kind }) => kind)]
   expect(records).toEqual(
@@ -210,6 +230,8 @@ test.each(releases)('a client of %s keeps its services and checks, with their re
     `-data-dir=${unpack(release, 'client')}`,
     '-enable-script-checks',
   ])
+  // Its check of a container must not reach an engine of this machine.
+  client.environment = { DOCKER_HOST: `unix://${join(folder, 'no-engine.sock')}` }
   await client.start()
   try {
     // `SyncError` says how far this run has come in reaching a server.
@@ -232,23 +254,28 @@ async function expectAnswers(agent: AgentProcess, answers: Record<string, object
     expect(await agent.get(target), target).toMatchObject(answer)
 }
 
-describe('the records of format level 4', () => {
+async function stateIn(release: string): Promise<StateStore> {
+  const { state, index } = await saved(release, 'killed')
+  const store = newStore()
+  const restore = store.restore()
+  restore.add(state)
+  restore.finish(index)
+  return store
+}
+
+describe.each(['0.4.0', '0.5.0'])('the records of the features of %s', (release) => {
   const clusterServices = '-hcl=cluster_services { enabled = true allowed_cidrs = ["127.0.44.128/25"] }'
 
-  test('of a server of 0.4.0 give the same answers, and its authority goes on signing', async () => {
-    const dataDir = unpack('0.4.0', 'killed')
+  test('of a server give the same answers, and its authority goes on signing', async () => {
+    const dataDir = unpack(release, 'killed')
     expect(['raft/metadata', 'raft-owner'].filter((file) => !existsSync(join(dataDir, file)))).toEqual([])
     const flags = ['-server', '-bootstrap-expect=1', `-data-dir=${dataDir}`, clusterServices]
     const server = new AgentProcess(`${net}.1`, 'killed', flags)
-    const backup = newStore()
-    const restore = backup.restore()
-    const { state, index } = await saved('0.4.0', 'killed')
-    restore.add(state)
-    restore.finish(index)
+    const backup = await stateIn(release)
     await server.start()
     try {
       await eventually('it leads', () => server.put('/v1/kv/first', '2'))
-      await expectAnswers(server, jsonOf('0.4.0', 'answers'))
+      await expectAnswers(server, jsonOf(release, 'answers'))
       expect(JSON.stringify(await server.get('/v1/health/history?service=shop&since=87600h'))).toContain(
         'down',
       )
@@ -265,14 +292,34 @@ describe('the records of format level 4', () => {
     }
   })
 
-  test('in the cache of a client of 0.4.0 are answered without servers', async () => {
-    const flags = [`-data-dir=${unpack('0.4.0', 'cached')}`]
+  test('in the cache of a client are answered without servers', async () => {
+    const flags = [`-data-dir=${unpack(release, 'cached')}`]
     const client = new AgentProcess(`${net}.2`, 'cached', flags)
     await client.start()
     try {
-      await expectAnswers(client, jsonOf('0.4.0', 'cached'))
+      await expectAnswers(client, jsonOf(release, 'cached'))
     } finally {
       await client.kill()
     }
   })
+})
+
+test('a server of 0.5.0 has silences, logins of people, callers and the IDs of overridden nodes', async () => {
+  const state = await stateIn('0.5.0')
+  const having = (fields: object): unknown => expect.arrayContaining([expect.objectContaining(fields)])
+  expect(state.table(silenceTable).rows().all()).toEqual(having({ service: 'db', reason: 'migration' }))
+  expect(state.access.all('authMethods').run().value).toEqual(
+    having({ type: 'oidc', salt: expect.any(String) }),
+  )
+  expect(state.access.all('tokens').run().value).toEqual(having({ person: 'mei@example.com' }))
+  expect(state.table(instanceTable).rows().all()).toEqual(having({ id: 'moved', caller: expect.any(String) }))
+  expect(state.table(overrideTable).rows().all()).toEqual(
+    having({ node: 'named', nodeId: expect.any(String) }),
+  )
+})
+
+test('a client of 0.5.0 still knows why its container has ended', async () => {
+  const files = new RegistrationFiles(unpack('0.5.0', 'client'), silentLogger)
+  await files.load()
+  expect(files.endings.of('client:a:80')).toMatchObject({ cause: 'crashed', exitCode: 3 })
 })

@@ -12,7 +12,7 @@ import { aCheck, aNode, aPreparedQuery, aService } from '../state/builders.ts'
 /** A function for a command that depends on the state, as those of a leader do. */
 export type Planned = Command | ((store: StateStore) => Command)
 
-const nowMs = 1_700_000_000_000
+export const nowMs = 1_700_000_000_000
 const rarely = { freq: 4, nil: undefined }
 
 /** The store belongs to the older release, so its tables are found by name. */

@@ -32,9 +32,12 @@ async function writeFailures(server: AgentProcess, receiver: Receiver): Promise<
   const instances = await server.get<{ Node: string; ServiceID: string }[]>('/v1/catalog/service/shop')
   const { Node, ServiceID } = instances.find((each) => each.ServiceID === 'shop-4') ?? {}
   await server.put('/v1/catalog/deregister', { Node, ServiceID })
+  // From level 5, new instances are only protected if most of them fail.
   await eventually('a failed instance is protected', async () => {
-    for (const verb of ['pass', 'fail']) await server.put(`/v1/agent/check/${verb}/service:shop-1?note=down`)
-    return (await server.get<unknown[]>('/v1/health/service/shop?passing')).length === 3
+    for (const verb of ['pass', 'fail'])
+      for (const id of ['shop-1', 'shop-3'])
+        await server.put(`/v1/agent/check/${verb}/service:${id}?note=down`)
+    return (await server.get<unknown[]>('/v1/health/service/shop?passing')).length > 1
   })
   await eventually('the failure is announced', () => receiver.requests.length > 0)
   const seen = receiver.requests.length
@@ -98,21 +101,18 @@ export async function writeLevel4(server: AgentProcess, receiver: Receiver): Pro
   await writeExpiringKeys(server)
 }
 
-/** What the release answers about these records, by target. None of it depends on the time. */
-export async function level4Answers(server: AgentProcess): Promise<Record<string, unknown>> {
-  const targets = [
-    'catalog/service/shop',
-    'health/checks/shop',
-    'catalog/overrides',
-    'catalog/service/db',
-    'catalog/service/api',
-    'catalog/connect/cart',
-    'config/service-defaults',
-    'config/service-splitter/cart',
-    'connect/intentions',
-    'connect/intentions/check?source=web&destination=db',
-    'kv/expiring',
-    'kv/versioned?history',
-  ].map((target) => `/v1/${target}`)
-  return Object.fromEntries(await Promise.all(targets.map(async (each) => [each, await server.get(each)])))
-}
+/** What the release answers about these records does not depend on the time. */
+export const level4Targets = [
+  'catalog/service/shop',
+  'health/checks/shop',
+  'catalog/overrides',
+  'catalog/service/db',
+  'catalog/service/api',
+  'catalog/connect/cart',
+  'config/service-defaults',
+  'config/service-splitter/cart',
+  'connect/intentions',
+  'connect/intentions/check?source=web&destination=db',
+  'kv/expiring',
+  'kv/versioned?history',
+]

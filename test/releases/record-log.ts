@@ -1,5 +1,5 @@
 /**
- * Writes `0.4.0/log.json.gz`: a seeded log with every command of that release, and what its code makes of it. The logs of
+ * Writes `0.5.0/log.json.gz`: a seeded log with every command of that release, and what its code makes of it. The logs of
  * older releases come from earlier versions of this script.
  *
  *     node scripts/run.mjs test/releases/record-log.ts
@@ -8,14 +8,16 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
+import { endPause } from '../../src/features/mesh/mesh-gateways/pause.ts'
 import type { Command } from '../../src/state/index.ts'
 import { anyAccessChange, anyCommand, anyToken, queryIds } from '../state/any-command.ts'
 import { anAutopilot, aPreparedQuery, aSession, aNode } from '../state/builders.ts'
 import { oldSources } from '../support/old-release.ts'
 import { anyLevel4Command, protectionStories, type Planned } from './level-4-commands.ts'
+import { anyLevel5Command, atLevel5, followingStory, pausedMode, statesStory } from './level-5-commands.ts'
 import { replay, type Formats, type RecordedLog } from './replay.ts'
 
-const release = '0.4.0'
+const release = '0.5.0'
 const load = (file: string) => import(join(oldSources(release), 'src', file))
 const state = await load('state/index.ts')
 const { loadTables } = await load('features/feature.ts')
@@ -74,22 +76,31 @@ const bootstrap = fc.record({
   token: anyToken,
   resetIndex: fc.constantFrom(0, 0, 7),
 })
-const mixed: fc.Arbitrary<Planned> = fc.oneof(
-  { weight: 60, arbitrary: anyLevel4Command },
-  { weight: 20, arbitrary: anyCommand },
-  { weight: 2, arbitrary: anyAccessChange },
-  bootstrap,
-)
+const mixed = (newest: fc.Arbitrary<Planned>): fc.Arbitrary<Planned> =>
+  fc.oneof(
+    { weight: 60, arbitrary: newest },
+    { weight: 20, arbitrary: anyCommand },
+    { weight: 2, arbitrary: anyAccessChange },
+    bootstrap,
+  )
+/** The log of 0.4.0 has more of level 4. Here it only has to leave records of all kinds for the rise to level 5. */
 const plan: readonly Planned[] = [
   { type: 'set-metadata', key: 'cluster-id', value: 'first' },
   { type: 'set-autopilot', settings: anAutopilot(), cas: 0 },
-  { type: 'raise-format-level', level: 3 },
-  ...sample(anyCommand, 1, 50),
   { type: 'raise-format-level', level: 4 },
   { type: 'limit-key-versions', limits: { perKey: 3, bytes: 8_192 } },
   { type: 'limit-health-history', bytesMax: 16_384 },
-  ...[0.5, 1].flatMap(protectionStories),
-  ...[2, 3, 4].flatMap((round) => [...boundQuery(round), ...sample(mixed, round, 600)]),
+  ...sample(mixed(anyLevel4Command), 1, 150),
+  pausedMode,
+  { type: 'raise-format-level', level: 5 },
+  // Until the leader converts them, services keep the protection of level 4.
+  ...sample(anyLevel4Command, 2, 50),
+  endPause,
+  { type: 'limit-health-history', bytesMax: 16_384 },
+  ...statesStory,
+  ...followingStory,
+  ...protectionStories(0.5).map(atLevel5),
+  ...[2, 3].flatMap((round) => [...boundQuery(round), ...sample(mixed(anyLevel5Command), round, 500)]),
 ]
 
 const store = formats.newStore()

@@ -2,7 +2,7 @@
  * Writes the data directories that later releases must open: runs an older release, has it write every kind of command
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.4.0
+ *     node scripts/run.mjs test/releases/record.ts 0.5.0
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
@@ -14,7 +14,8 @@ import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { oldRelease, type Release } from '../support/old-release.ts'
 import { Receiver } from '../support/receiver.ts'
-import { level4Answers, level4Flags, writeLevel4 } from './record-level-4.ts'
+import { level4Flags, level4Targets, writeLevel4 } from './record-level-4.ts'
+import { level5Targets, riseToLevel5, startAndCrashContainer, writeLevel5 } from './record-level-5.ts'
 
 const release = process.argv[2] as Release
 const program = oldRelease(release)
@@ -29,6 +30,9 @@ const accessFlags = release === '0.1.0' ? [] : [`-hcl=${access}`]
 const isBefore030 = release === '0.1.0' || release === '0.2.0'
 const consulFlags = isBefore030 ? [] : ['-accept-consul-agents']
 const isBefore040 = isBefore030 || release === '0.3.0'
+const isBefore050 = isBefore040 || release === '0.4.0'
+/** A server of 0.5.0 begins at format level 4. */
+const levelFile = join(folder, 'level.hcl')
 const agents: AgentProcess[] = []
 /** It accepts only the first notification, so that later ones stay in the queue. */
 const receiver = await Receiver.start()
@@ -154,13 +158,17 @@ async function writeLocks(server: AgentProcess): Promise<void> {
     const next = await session(server, { Behavior: 'delete' })
     return (await server.put(`/v1/kv/brief?acquire=${next}`, '2')) === 'true'
   })
-  const long = await session(server, { LockDelay: '60s' })
-  await server.put(`/v1/kv/delayed?acquire=${long}`, '1')
-  await server.put(`/v1/session/destroy/${long}`)
   const Service = { Service: 'db', Near: '_agent', Failover: { Datacenters: ['dc2'] }, Tags: ['primary'] }
   await server.api.request('POST', '/v1/query', {
     body: Buffer.from(JSON.stringify({ Name: 'find-db', Service, DNS: { TTL: '10s' } })),
   })
+}
+
+/** It lasts only a minute, so it comes last. */
+async function writeLockDelay(server: AgentProcess): Promise<void> {
+  const long = await session(server, { LockDelay: '60s' })
+  await server.put(`/v1/kv/delayed?acquire=${long}`, '1')
+  await server.put(`/v1/session/destroy/${long}`)
 }
 
 /** Access control, which 0.1.0 does not have. */
@@ -216,7 +224,8 @@ async function writeAsConsul(server: AgentProcess): Promise<void> {
 /** Every kind of entry of the log, also a restore that worked and one that was given up. */
 async function fill(server: AgentProcess): Promise<void> {
   await server.put('/v1/kv/restored', 'yes')
-  const backup = await save(server, 'early')
+  const saveEarly = (): Promise<Buffer> => save(server, 'early')
+  const backup = await (isBefore050 ? saveEarly() : riseToLevel5(server, levelFile, saveEarly))
   await server.put('/v1/kv/restored', 'no')
   await server.api.request('PUT', '/v1/snapshot', { body: backup })
   await server.api.request('PUT', '/v1/snapshot', { body: backup.subarray(0, backup.length - 20) })
@@ -224,16 +233,21 @@ async function fill(server: AgentProcess): Promise<void> {
   await writeKeys(server)
   await writeLocks(server)
   if (release !== '0.1.0') await writeAccess(server)
-  if (isBefore030) return
-  await writeVersions(server)
-  await writeAsConsul(server)
+  if (!isBefore030) {
+    await writeVersions(server)
+    await writeAsConsul(server)
+  }
   if (!isBefore040) await writeLevel4(server, receiver)
+  if (!isBefore050) await writeLevel5(server)
+  await writeLockDelay(server)
 }
 
 async function startServer(host: string, name: string): Promise<AgentProcess> {
+  writeFileSync(levelFile, isBefore050 ? '' : 'format_level = 4')
   const server = agent(host, name, [
     '-server',
     '-bootstrap-expect=1',
+    `-config-file=${levelFile}`,
     ...accessFlags,
     ...consulFlags,
     ...(isBefore040 ? [] : level4Flags(receiver)),
@@ -251,10 +265,15 @@ function writeJson(name: string, value: unknown): void {
   writeFileSync(join(target, name), `${JSON.stringify(value, undefined, 2)}\n`)
 }
 
+async function answersOf(server: AgentProcess): Promise<Record<string, unknown>> {
+  const targets = [...level4Targets, ...(isBefore050 ? [] : level5Targets)].map((target) => `/v1/${target}`)
+  return Object.fromEntries(await Promise.all(targets.map(async (each) => [each, await server.get(each)])))
+}
+
 async function recordServers(): Promise<void> {
   const killed = await startServer('127.0.44.1', 'killed')
   await fill(killed)
-  if (!isBefore040) writeJson('answers.json', await level4Answers(killed))
+  if (!isBefore040) writeJson('answers.json', await answersOf(killed))
   await save(killed, 'killed')
   await killed.kill()
   pack('killed')
@@ -293,8 +312,12 @@ const checks = {
 }
 
 async function recordClient(): Promise<void> {
-  const client = agent('127.0.44.3', 'client', ['-enable-local-script-checks', '-enable-script-checks'])
-  await client.start()
+  const client = agent('127.0.44.3', 'client', [
+    '-enable-local-script-checks',
+    '-enable-script-checks',
+    ...(isBefore050 ? [] : ['-hcl=docker { register = true }']),
+  ])
+  await (isBefore050 ? client.start() : startAndCrashContainer(client, join(folder, 'engine.sock')))
   await client.put('/v1/agent/service/register', {
     ID: 'web-1',
     Name: 'web',
@@ -341,12 +364,23 @@ async function recordCache(): Promise<void> {
   await eventually('it leads', () => server.put('/v1/kv/first', '1'))
   await writeCatalog(server)
   const targets = ['health/service/db', 'catalog/service/db', 'catalog/node/outside', 'catalog/services']
+  const subjects = ['service:db', 'node:outside', 'services:']
+  if (!isBefore050) {
+    // Without servers, it answers for its own services from their registrations and the saved overrides.
+    await client.put('/v1/agent/service/register', { Name: 'own', Port: 80 })
+    const override = { Node: client.name, ServiceID: 'own', Maintenance: 'disks' }
+    await eventually('its service is overridden', () => server.put('/v1/catalog/override', override))
+    targets.push('health/checks/own')
+    subjects.push(`reply:/v1/catalog/overrides?node=${client.name}`)
+  }
   const answers: Record<string, unknown> = {}
   const file = join(client.dataDir, 'cache.jsonl')
   await eventually('the cache is saved', async () => {
     for (const each of targets) answers[`/v1/${each}?stale`] = await client.get(`/v1/${each}?stale`)
     const text = readFileSync(file, 'utf8')
-    return ['service:db', 'node:outside', 'services:'].every((subject) => text.includes(`"${subject}"`))
+    const isOverridden =
+      isBefore050 || [text, JSON.stringify(answers)].every((each) => each.includes('disks'))
+    return isOverridden && subjects.every((subject) => text.includes(`"${subject}"`))
   })
   writeJson('cached.json', answers)
   await client.kill()
