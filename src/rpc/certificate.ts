@@ -1,7 +1,8 @@
 /** Creates X.509 certificates. Import this only when needed, because the library takes 70 ms and 16 MiB. */
-import { createHash, createPublicKey, randomBytes, sign, type KeyObject, X509Certificate } from 'node:crypto'
+import { createHash, createPublicKey, randomBytes, type KeyObject, X509Certificate } from 'node:crypto'
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
 import * as x509 from '@peculiar/asn1-x509'
+import { signatureOf } from '../base/tls/keys.ts'
 
 /** The parts of a name, such as the common name, by their usual abbreviations. */
 export type CertificateName = Readonly<Partial<Record<keyof typeof nameParts, string>>>
@@ -62,8 +63,7 @@ const algorithms: Readonly<Record<string, x509.AlgorithmIdentifier>> = {
  */
 export function createCertificate(request: CertificateRequest): string {
   const { issuer, subject, publicKey, notBefore, notAfter } = request
-  const keyType = issuer.key.asymmetricKeyType ?? ''
-  const algorithm = algorithms[keyType] ?? ecdsaWithSha256
+  const algorithm = algorithms[issuer.key.asymmetricKeyType ?? ''] ?? ecdsaWithSha256
   const content = new x509.TBSCertificate({
     version: x509.Version.v3,
     serialNumber: arrayOf(positive(request.serialNumber ?? randomBytes(16))),
@@ -75,7 +75,7 @@ export function createCertificate(request: CertificateRequest): string {
     extensions: new x509.Extensions(extensionsOf(request)),
   })
   const bytes = Buffer.from(AsnConvert.serialize(content))
-  const signature = sign(keyType === 'ed25519' ? null : 'sha256', bytes, issuer.key)
+  const signature = signatureOf(bytes, issuer.key)
   return pemOf(content, arrayOf(signature))
 }
 

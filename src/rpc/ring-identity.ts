@@ -1,7 +1,8 @@
 /** The identity of this agent for agents with the same gossip keys. */
-import { generateKeyPairSync, type KeyObject } from 'node:crypto'
+import type { KeyObject } from 'node:crypto'
 import type { SecureContext } from 'node:tls'
 import { Listeners } from '../base/listeners.ts'
+import { newKeyPair } from '../base/tls/keys.ts'
 import { createTlsContext } from '../base/tls/sockets.ts'
 import { agentName, type PoolName } from './agent-name.ts'
 import { deriveAuthority, issueFrom, type DerivedAuthority } from './derived-authority.ts'
@@ -24,7 +25,7 @@ export class RingIdentity {
    * The key pair stays the same when the gossip key changes. A new connection can therefore prove the
    * identity of the agent on older ones, which can then stay open.
    */
-  readonly #own = generateKeyPairSync('ed25519')
+  readonly #own = newKeyPair('ed25519')
   readonly #listeners = new Listeners()
   #authorities = new Map<KeyObject, DerivedAuthority>()
   #context: SecureContext | undefined

@@ -1,10 +1,11 @@
 /** For `auto_encrypt.tls`: requests a certificate from a server, and a new one before it expires or when it is refused. */
-import { generateKeyPairSync, X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import { Listeners } from '../../base/listeners.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
+import { newKeyPair } from '../../base/tls/keys.ts'
 import type { KeyRing } from '../../rpc/ring-identity.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
 import { apiRequest, type ApiHandler } from '../../ports/request.ts'
@@ -159,7 +160,7 @@ export class AutoEncrypt implements TlsSource {
   /** Uses the first valid certificate that a server issues. Resolves with what went wrong; undefined if no server is known. */
   async #request(parts: Parts, token: string): Promise<readonly Problem[] | undefined> {
     const { link, servers, ring, node, wanted, wallNowMs, log } = parts
-    const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    const keys = newKeyPair()
     const publicKey = keys.publicKey.export({ type: 'spki', format: 'pem' }).toString()
     const https = wanted.forHttps && { https: { dnsNames: wanted.dnsSan, ipAddresses: wanted.ipSan } }
     const question: CertificateQuestion = { node, publicKey, proof: proofOf(ring, publicKey), ...https }

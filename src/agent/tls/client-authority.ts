@@ -1,15 +1,9 @@
 /** For `auto_encrypt.allow_tls`: servers issue certificates to clients that have none. */
-import {
-  X509Certificate,
-  createHmac,
-  createPrivateKey,
-  createPublicKey,
-  generateKeyPairSync,
-  timingSafeEqual,
-} from 'node:crypto'
+import { X509Certificate, createHmac, createPrivateKey, createPublicKey, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'
 import { failure } from '../../base/failure.ts'
 import { jsonExcess } from '../../base/syntax/json-limits.ts'
+import { newKeyPair } from '../../base/tls/keys.ts'
 import type { KeyRing } from '../../rpc/ring-identity.ts'
 import { clientAuthorityName } from '../../rpc/agent-name.ts'
 import type { Caller } from '../../ports/access.ts'
@@ -35,7 +29,7 @@ const httpsLevel = 4
 /** A certificate followed by its key, in PEM, for the state of the cluster. */
 export async function createClientAuthority(): Promise<string> {
   const { createCertificate } = await import('../../rpc/certificate.ts')
-  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const { publicKey, privateKey } = newKeyPair()
   const issuer = { name, key: privateKey }
   const certificate = createCertificate({
     subject: name,

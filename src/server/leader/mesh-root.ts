@@ -1,4 +1,4 @@
-import { generateKeyPairSync } from 'node:crypto'
+import { newKeyPair } from '../../base/tls/keys.ts'
 
 const validYears = 10
 
@@ -8,7 +8,7 @@ const validYears = 10
  */
 export async function createMeshRoot(clusterId: string, nowMs: number): Promise<string> {
   const { createCertificate } = await import('../../rpc/certificate.ts')
-  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const { publicKey, privateKey } = newKeyPair()
   const name = { CN: `Proconsul CA ${clusterId.slice(0, 8)}` }
   const notAfter = new Date(nowMs)
   notAfter.setUTCFullYear(notAfter.getUTCFullYear() + validYears)

@@ -1,4 +1,5 @@
-import { generateKeyPairSync, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
+import { newKeyPair } from '../../../base/tls/keys.ts'
 import { parseFlags, type FlagTable } from '../../../config/flags.ts'
 import type { Command } from '../../command.ts'
 import { Refusal } from '../../refusal.ts'
@@ -51,7 +52,7 @@ export const caCreate: Command = {
     checkName('domain', domain)
     const furtherDomains = values['additional-name-constraint'] ?? []
     const { createCertificate } = await import('../../../rpc/certificate.ts')
-    const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    const { publicKey, privateKey } = newKeyPair()
     const serialNumber = randomBytes(16)
     // Programs tell authorities apart by name.
     const name = { CN: values['common-name'] || `Proconsul Agent CA ${serialNumber.toString('hex')}` }

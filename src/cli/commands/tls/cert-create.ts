@@ -1,6 +1,7 @@
-import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto'
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { isIP } from 'node:net'
+import { newKeyPair } from '../../../base/tls/keys.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../../config/flags.ts'
 import { readPair, UnusableFile } from '../../../config/tls-files.ts'
 import type { Command } from '../../command.ts'
@@ -71,7 +72,7 @@ export const certCreate: Command = {
     const { certFile, keyFile } = freeNames(`${dc}-${role}-${domain}`)
     const { notBefore, notAfter } = validityOf(values.days ?? 365)
     const { createCertificate } = await import('../../../rpc/certificate.ts')
-    const own = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    const own = newKeyPair()
     const certificate = createCertificate({
       subject: { CN: `${role}.${dc}.${domain}` },
       publicKey: own.publicKey,

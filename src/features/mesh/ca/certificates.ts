@@ -2,12 +2,11 @@
 import {
   createPrivateKey,
   createPublicKey,
-  generateKeyPair,
   randomBytes,
   type KeyObject,
   type X509Certificate,
 } from 'node:crypto'
-import { promisify } from 'node:util'
+import { newKeyPairInBackground } from '../../../base/tls/keys.ts'
 import { createCertificate, ownIdOf, pathLengthOf } from '../../../rpc/certificate.ts'
 import type { Unstamped } from '../../../state/index.ts'
 import { bitsOf, supportedKeys, withColons, type Signer } from './authority.ts'
@@ -15,17 +14,11 @@ import { invalid, type Settings } from './configuration.ts'
 import { certificatesIn, normalPem } from './pem.ts'
 import type { StoredRoot } from './tables.ts'
 
-const generate = promisify(generateKeyPair)
-
 /** Other clocks may be behind by this much. */
 const toleranceMs = 60_000
 
 export async function newKey({ PrivateKeyType, PrivateKeyBits }: Settings): Promise<KeyObject> {
-  const pair =
-    PrivateKeyType === 'rsa'
-      ? await generate('rsa', { modulusLength: PrivateKeyBits })
-      : await generate('ec', { namedCurve: `P-${PrivateKeyBits}` })
-  return pair.privateKey
+  return (await newKeyPairInBackground(PrivateKeyType, PrivateKeyBits)).privateKey
 }
 
 export const pemOf = (key: KeyObject): string =>

@@ -2,7 +2,8 @@
  * Proves that we have a private key, with a certificate request (PKCS #10) that has no names. Vault signs no bare public key.
  * Only the key and the signature vary, so agents need no library for ASN.1.
  */
-import { createPublicKey, sign, type KeyObject } from 'node:crypto'
+import { createPublicKey, type KeyObject } from 'node:crypto'
+import { signatureOf } from '../../../base/tls/keys.ts'
 
 /** A key that wants a certificate. */
 export interface ProvenKey {
@@ -22,7 +23,7 @@ export function proofOf(key: KeyObject): string {
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' })
   const content = element(sequence, versionAndSubject, publicKey, noAttributes)
   const algorithm = key.asymmetricKeyType === 'rsa' ? rsaWithSha256 : ecdsaWithSha256
-  const signature = element(bitString, Buffer.of(0), sign('sha256', content, key))
+  const signature = element(bitString, Buffer.of(0), signatureOf(content, key))
   const text = element(sequence, content, algorithm, signature).toString('base64')
   return `-----BEGIN CERTIFICATE REQUEST-----\n${text.replace(/.{1,64}/g, '$&\n')}-----END CERTIFICATE REQUEST-----\n`
 }

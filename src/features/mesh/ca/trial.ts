@@ -1,7 +1,8 @@
 /** Finds out whether proxies can use a root. Import this only when needed, like `certificates.ts`. */
-import { generateKeyPairSync, type X509Certificate } from 'node:crypto'
+import type { X509Certificate } from 'node:crypto'
 import { AsnConvert } from '@peculiar/asn1-schema'
 import { id_ce_nameConstraints, NameConstraints } from '@peculiar/asn1-x509'
+import { newKeyPair } from '../../../base/tls/keys.ts'
 import { handshakeWithItself } from '../../../base/tls/self-check.ts'
 import { contentOf } from '../../../rpc/certificate.ts'
 import { serviceUri } from '../names.ts'
@@ -63,7 +64,7 @@ export async function chainProblem(
   { signer, trustDomain, nowMs }: Trial,
   { chain, trusted }: Path,
 ): Promise<string | undefined> {
-  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const { publicKey, privateKey } = newKeyPair()
   const uri = serviceUri({ trustDomain, datacenter: 'trial', service: 'trial' })
   const leaf = signLeaf(signer, { publicKey, uri, dnsNames: [], nowMs, lifetimeMs: 3_600_000 })
   const options = { cert: joinPem([leaf, ...chain]), key: pemOf(privateKey), ca: trusted }

@@ -1,10 +1,10 @@
 /** Gets a leaf, and renews it by the clock and after a new root. Its key is made here, and stays in memory. */
-import { generateKeyPairSync } from 'node:crypto'
 import { codeOf } from '../../../../base/error-code.ts'
 import { failure } from '../../../../base/failure.ts'
 import { Listeners } from '../../../../base/listeners.ts'
 import type { Meter } from '../../../../base/metrics.ts'
 import type { Stop } from '../../../../base/stop.ts'
+import { newKeyPair } from '../../../../base/tls/keys.ts'
 import { decodeJson, exponentialBackoff } from '../../../../follow/follow.ts'
 import { apiRequest, replyOf, type ApiHandler, type ApiReply } from '../../../../ports/request.ts'
 import type { Tools } from '../../../../ports/tools.ts'
@@ -137,7 +137,7 @@ export class RenewedLeaf {
   }
 
   async #attempt(): Promise<void> {
-    const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    const { privateKey, publicKey } = newKeyPair()
     const PublicKey = publicKey.export({ type: 'spki', format: 'pem' }).toString()
     let reply = await this.#ask({ PublicKey })
     if (codeOf(reply) === 'mesh.needs-proof')

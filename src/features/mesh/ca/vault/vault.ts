@@ -1,8 +1,9 @@
 /** What Vault does for the authority. It has all keys: that of the root in one engine, and those of intermediates in another. */
-import { generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto'
+import { randomBytes, X509Certificate } from 'node:crypto'
 import type { Clock } from '../../../../base/clock.ts'
 import { failure } from '../../../../base/failure.ts'
 import type { Listeners } from '../../../../base/listeners.ts'
+import { newKeyPair } from '../../../../base/tls/keys.ts'
 import { alternativeNamesOf, asSelfIssued } from '../../../../rpc/certificate.ts'
 import { readSigningRequest } from '../../../../rpc/signing-request.ts'
 import { serviceUri } from '../../names.ts'
@@ -248,7 +249,7 @@ export class Vault {
     intermediate: X509Certificate,
     trustDomain: string,
   ): Promise<{ leaf: string; key: string }> {
-    const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    const { publicKey, privateKey } = newKeyPair()
     const uri = serviceUri({ trustDomain, datacenter: 'trial', service: 'trial' })
     const request = { publicKey, proof: proofOf(privateKey), uri, dnsNames: [], lifetimeMs: trialMs }
     return { leaf: await this.#leaf(intermediate, request), key: pemOf(privateKey) }
