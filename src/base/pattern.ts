@@ -3,6 +3,7 @@ import { unlimited, type Budget } from './budget.ts'
 import { failure } from './failure.ts'
 import { ownText } from './own-text.ts'
 import { patternCost } from './pattern-cost.ts'
+import { processLocal } from './system/process-local.ts'
 
 /**
  * A regular expression in Go's syntax (RE2). Its run time is linear, but a character may take as many steps as there are
@@ -42,12 +43,11 @@ const statesBytesMax = 2 * 1_048_576
 const bytesPerUnit = 150
 
 /** Those that have a program, by their source. Oldest first. */
-const loaded = new Map<string, LoadedPattern>()
-let loadedBytes = 0
+const loaded = processLocal(() => ({ patterns: new Map<string, LoadedPattern>(), bytes: 0 }))
 
 /** Throws `pattern.malformed`, or `limits.too-costly` before compiling. */
 export function compilePattern(source: string, budget: Budget = unlimited): Pattern {
-  const known = loaded.get(source)
+  const known = loaded.patterns.get(source)
   const cost = known?.cost ?? compileCost(source)
   // Also for a known one, so that the answer does not depend on earlier requests.
   budget.spend(cost)
@@ -95,11 +95,11 @@ class LoadedPattern implements Pattern {
   }
 
   #load(budget: Budget): Program {
-    const twin = loaded.get(this.#source)
+    const twin = loaded.patterns.get(this.#source)
     budget.spend(this.cost)
     const program = new Program(compile(this.#source))
     if (twin) twin.#drop()
-    loaded.set(this.#source, this)
+    loaded.patterns.set(this.#source, this)
     this.#program = program
     this.#weigh(program)
     return program
@@ -107,18 +107,18 @@ class LoadedPattern implements Pattern {
 
   #weigh({ statesBytes }: Program): void {
     const bytes = Math.ceil(this.cost * bytesPerUnit) + statesBytes
-    loadedBytes += bytes - this.#bytes
+    loaded.bytes += bytes - this.#bytes
     this.#bytes = bytes
-    if (loadedBytes <= programsBytesMax) return
-    for (const other of loaded.values()) {
+    if (loaded.bytes <= programsBytesMax) return
+    for (const other of loaded.patterns.values()) {
       if (other !== this) other.#drop()
-      if (loadedBytes <= programsBytesMax) return
+      if (loaded.bytes <= programsBytesMax) return
     }
   }
 
   #drop(): void {
-    loaded.delete(this.#source)
-    loadedBytes -= this.#bytes
+    loaded.patterns.delete(this.#source)
+    loaded.bytes -= this.#bytes
     this.#bytes = 0
     this.#program = undefined
   }

@@ -2,6 +2,7 @@
 import { performance } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers'
 import type { Clock } from './clock.ts'
+import { processLocal } from './system/process-local.ts'
 
 /** Work that may be paused wherever it yields. No step should take more than a millisecond. */
 export type Steps<T = unknown> = Iterable<unknown, T>
@@ -13,7 +14,7 @@ const sliceMs = 2
 /** Work on more items waits for its first turn too, so that many long requests together delay others no more than one. */
 const shortItemsMax = 1_000
 
-const waiting: (() => void)[] = []
+const waiting = processLocal<(() => void)[]>(() => [])
 
 /** All requests share these turns, and only one of them continues in each. */
 const sharedTurns: Turns = {
@@ -61,8 +62,12 @@ export class TimeSlice {
  * in the shared turns, so a flood of them does not starve other long work.
  */
 export class TurnQueue {
-  readonly #slice = new TimeSlice(sharedTurns, 0.5)
+  readonly #slice: TimeSlice
   #last: Promise<void> = Promise.resolve()
+
+  constructor(shareOfWait = 0.5) {
+    this.#slice = new TimeSlice(sharedTurns, shareOfWait)
+  }
 
   /** The time of the work that directly follows counts. */
   wait(): Promise<void> {
@@ -77,18 +82,17 @@ const jobsMax = 3
  * turns, so the many jobs of one do not hold up the others. A job must not wait for another job of the same queue.
  */
 export function fewAtATime(): <T>(owner: string, job: () => Promise<T>) => Promise<T> {
-  const lastOf = new Map<string, Promise<void>>()
-  const ready: (() => void)[] = []
-  let running = 0
+  const lastOf = processLocal(() => new Map<string, Promise<void>>())
+  const jobs = processLocal(() => ({ running: 0, ready: [] as (() => void)[] }))
   const run = async <T>(job: () => Promise<T>): Promise<T> => {
-    if (running < jobsMax) running++
-    else await new Promise<void>((resolve) => ready.push(resolve))
+    if (jobs.running < jobsMax) jobs.running++
+    else await new Promise<void>((resolve) => jobs.ready.push(resolve))
     try {
       return await job()
     } finally {
-      const next = ready.shift()
+      const next = jobs.ready.shift()
       if (next) next()
-      else running--
+      else jobs.running--
     }
   }
   return (owner, job) => {

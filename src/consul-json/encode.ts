@@ -1,5 +1,6 @@
 import { SharedRoom } from '../base/shared-room.ts'
 import { forEachInSteps, isShort, TimeSlice } from '../base/steps.ts'
+import { processLocal } from '../base/system/process-local.ts'
 
 export function encodeJson(value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value))
@@ -18,7 +19,7 @@ const pieceLength = 262_144
 /** Shorter lists never wait for others. */
 const uncountedBytesMax = 1_048_576
 /** The pieces of all lists that are being encoded. */
-const collecting = new SharedRoom(2 * wholeBytesMax)
+const collecting = processLocal(() => new SharedRoom(2 * wholeBytesMax))
 
 /** Returns undefined to omit the row. It may run again later, with the same result. */
 type RowText<Row> = (row: Row) => string | undefined

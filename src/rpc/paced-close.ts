@@ -3,11 +3,11 @@
  * them restarts, which would delay Raft's heartbeats as a storm of handshakes does.
  */
 import type { Socket } from 'node:net'
+import { processLocal } from '../base/system/process-local.ts'
 
 const stepsPerTurn = 32
 
-const waiting: (() => void)[] = []
-let stepsInTurn = 0
+const steps = processLocal(() => ({ inTurn: 0, waiting: [] as (() => void)[] }))
 
 /** The socket counts as destroyed at once, but is released, and emits `close`, a few turns later if many others do too. */
 export function paceClose(socket: Socket): void {
@@ -17,13 +17,13 @@ export function paceClose(socket: Socket): void {
 }
 
 function pace(step: () => void): void {
-  if (stepsInTurn === 0) setImmediate(nextTurn)
-  if (stepsInTurn >= stepsPerTurn) return void waiting.push(step)
-  stepsInTurn += 1
+  if (steps.inTurn === 0) setImmediate(nextTurn)
+  if (steps.inTurn >= stepsPerTurn) return void steps.waiting.push(step)
+  steps.inTurn += 1
   step()
 }
 
 function nextTurn(): void {
-  stepsInTurn = 0
-  for (const step of waiting.splice(0, stepsPerTurn)) pace(step)
+  steps.inTurn = 0
+  for (const step of steps.waiting.splice(0, stepsPerTurn)) pace(step)
 }

@@ -12,6 +12,7 @@ import {
 } from '../../base/http/client.ts'
 import { formatAddress, parseAddress } from '../../base/net/address.ts'
 import { trusting } from '../../base/net/trust.ts'
+import { processLocal } from '../../base/system/process-local.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -69,7 +70,7 @@ export interface EngineRequest {
 const answerBytesMax = 64 * 1_048_576
 
 /** What paths begin with, such as `/v1.47`, for each engine. */
-const prefixes = new Map<string, string>()
+const prefixes = processLocal(() => new Map<string, string>())
 
 /** Resolves when the head of a successful response has arrived. */
 export async function sendToEngine(address: EngineAddress, request: EngineRequest): Promise<IncomingMessage> {

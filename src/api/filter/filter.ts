@@ -1,6 +1,7 @@
 import { BoundedMap } from '../../base/bounded-map.ts'
 import { Budget, steppedUnitsMax } from '../../base/budget.ts'
 import { failure } from '../../base/failure.ts'
+import { processLocal } from '../../base/system/process-local.ts'
 import type { QueryString } from '../query-string.ts'
 import { compile, Unfit, type Test } from './compile.ts'
 import type { Fields } from './fields.ts'
@@ -26,7 +27,7 @@ interface Compiled {
 const none: Filter = { form: '', keep: () => true, spent: () => 0, renew() {} }
 
 /** Watchers repeat their requests. Oldest first. */
-const compiled = new WeakMap<Fields, Map<string, Compiled>>()
+const compiled = processLocal(() => new WeakMap<Fields, Map<string, Compiled>>())
 const compiledMax = 200
 /** In characters. Longer expressions are not cached, because each may take dozens of times its length. */
 const keptLengthMax = 1_000

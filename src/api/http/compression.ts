@@ -3,6 +3,7 @@ import { promisify } from 'node:util'
 import { constants, createGzip, gzip } from 'node:zlib'
 import { ThreadShare } from '../../base/files/thread-share.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
+import { processLocal } from '../../base/system/process-local.ts'
 
 /** Compressing smaller responses has no benefit. */
 export const gzipBytesMin = 1_400
@@ -10,11 +11,11 @@ export const gzipBytesMin = 1_400
 const shortBytesMax = 131_072
 
 const level = constants.Z_BEST_SPEED
-const threads = new ThreadShare(1 / 8)
+const threads = processLocal(() => new ThreadShare(1 / 8))
 const compress = promisify(gzip)
 
 /** By source buffer, so that a response for many clients is compressed only once. */
-const compressed = new WeakMap<Buffer, Promise<Buffer>>()
+const compressed = processLocal(() => new WeakMap<Buffer, Promise<Buffer>>())
 
 export function gzipped(body: Buffer): Promise<Buffer> {
   const known = compressed.get(body)

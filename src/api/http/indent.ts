@@ -1,4 +1,5 @@
 import { TimeSlice } from '../../base/steps.ts'
+import { processLocal } from '../../base/system/process-local.ts'
 
 /** Indentation grows with the square of the depth, so a short text with deeply nested values could fill the memory. */
 const indentedCharactersMax = 8_388_608
@@ -7,7 +8,7 @@ const indentedCharactersMax = 8_388_608
  * By the original bytes, so that all clients that receive the same response share one indented copy. The reference becomes
  * weak once the copy exists, so that it does not stay in memory as long as a cached response does.
  */
-const copies = new WeakMap<Buffer, Promise<Buffer> | WeakRef<Buffer>>()
+const copies = processLocal(() => new WeakMap<Buffer, Promise<Buffer> | WeakRef<Buffer>>())
 
 export function indented(json: Buffer): Buffer | Promise<Buffer> {
   const known = copies.get(json)

@@ -3,6 +3,7 @@ import type { ServerResponse } from 'node:http'
 import { getHeapStatistics } from 'node:v8'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { formatBytes, MiB } from '../../base/syntax/bytes.ts'
+import { processLocal } from '../../base/system/process-local.ts'
 
 export const countedBytesMin: number = MiB
 
@@ -56,6 +57,6 @@ function count<Key>(counts: Map<Key, number>, key: Key, change: number): number 
 }
 
 /** Of this thread. */
-export const unreadAnswers: UnreadAnswers = new UnreadAnswers(
-  Math.max(64 * MiB, getHeapStatistics().heap_size_limit / 8),
+export const unreadAnswers = processLocal(
+  () => new UnreadAnswers(Math.max(64 * MiB, getHeapStatistics().heap_size_limit / 8)),
 )

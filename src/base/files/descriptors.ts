@@ -6,6 +6,7 @@ import type { EventEmitter } from 'node:events'
 import { readFileSync, readdirSync, statSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
 import { report } from 'node:process'
+import { processLocal } from '../system/process-local.ts'
 
 /** The part of the reserve that each kind of socket must leave free. */
 const reserveLeft = {
@@ -143,4 +144,6 @@ function reportedLimit(): number {
 }
 
 /** The limit applies to the process, so all agents that a program embeds share this budget. */
-export const descriptors = new DescriptorBudget({ nowMs: () => performance.now(), count: countOwn })
+export const descriptors = processLocal(
+  () => new DescriptorBudget({ nowMs: () => performance.now(), count: countOwn }),
+)

@@ -3,6 +3,7 @@ import { write, writeSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { processLocal } from '../system/process-local.ts'
 
 const writeSome = promisify(write)
 
@@ -33,7 +34,7 @@ export interface LogTrouble {
 }
 
 /** The writers with pending lines or a failure. */
-const unsettled = new Set<LineWriter>()
+const unsettled = processLocal(() => new Set<LineWriter>())
 
 export class LineWriter {
   readonly #target: LineTarget

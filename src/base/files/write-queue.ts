@@ -4,6 +4,7 @@
  */
 import { performance } from 'node:perf_hooks'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
+import { processLocal } from '../system/process-local.ts'
 import { isOverQuota } from './disk-space.ts'
 import { ThreadShare } from './thread-share.ts'
 
@@ -103,4 +104,4 @@ export function isDiskFull(error: unknown): boolean {
 }
 
 /** The thread pool belongs to the process, so all agents that a program embeds share this queue. */
-export const fileWrites = new WriteQueue()
+export const fileWrites = processLocal(() => new WriteQueue())

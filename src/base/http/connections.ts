@@ -4,6 +4,7 @@ import type { LookupFunction } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { isSocks, type Proxy, proxyOf } from '../net/proxy.ts'
 import type { Trust } from '../net/trust.ts'
+import { processLocal } from '../system/process-local.ts'
 import { endpointOf, loginOf, toProxyOptions } from './endpoints.ts'
 
 export type ClientTls = Trust &
@@ -41,7 +42,7 @@ export interface Hop {
 const kept: AgentOptions = { keepAlive: true, keepAliveMsecs: 15_000, timeout: 90_000 }
 
 /** Agents that keep nothing, which all clients can share. */
-const sharedAgents = new Map<string, Agent>()
+const sharedAgents = processLocal(() => new Map<string, Agent>())
 
 export class Connections {
   readonly #settings: ConnectionSettings

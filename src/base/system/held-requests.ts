@@ -4,6 +4,7 @@
  */
 import { getHeapStatistics } from 'node:v8'
 import { failure, type RegistryError } from '../failure.ts'
+import { processLocal } from './process-local.ts'
 
 /** Parsed parameters, such as a filter, take this many times their length. */
 export const parsedFactor = 16
@@ -34,4 +35,4 @@ export class HeldRequests {
 }
 
 /** All ports share the heap. */
-export const heldRequests: HeldRequests = new HeldRequests(getHeapStatistics().heap_size_limit / 4)
+export const heldRequests = processLocal(() => new HeldRequests(getHeapStatistics().heap_size_limit / 4))

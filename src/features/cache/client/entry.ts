@@ -1,6 +1,7 @@
 /** One subject in the cache of one token. */
 import { Listeners } from '../../../base/listeners.ts'
 import type { Stop } from '../../../base/stop.ts'
+import { processLocal } from '../../../base/system/process-local.ts'
 import { patch } from '../edits.ts'
 import { kindOf, type Change, type Head, type Kind, type Subject } from '../protocol.ts'
 import { shapes } from '../rows.ts'
@@ -29,13 +30,13 @@ export interface Origin extends Pick<Head, 'epoch' | 'rights'> {
   readonly applied: number
 }
 
-let lastId = 0
+const ids = processLocal(() => ({ last: 0 }))
 
 export class Entry {
   readonly subject: Subject
   readonly kind: Kind
   /** No other entry ever has it. */
-  readonly topic = `cache:${++lastId}`
+  readonly topic = `cache:${++ids.last}`
   content: Content | undefined
   bytes = 0
   origin: Origin | undefined

@@ -1,5 +1,6 @@
 /** Everything that one Envoy needs, as a pure function of its state. */
 import { invariant } from '../../../base/invariant.ts'
+import { processLocal } from '../../../base/system/process-local.ts'
 import type { ApiGatewayState, MeshGatewayState, ProxyState } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { ingressResources } from './ingress.ts'
@@ -10,13 +11,15 @@ import { sidecarResources } from './sidecar.ts'
 import { terminatingResources } from './terminating.ts'
 import { rootsSecret } from './tls.ts'
 
-let apiGatewayResources: ((state: ApiGatewayState) => Resource[]) | undefined
-let meshGatewayResources: ((state: MeshGatewayState) => Resource[]) | undefined
+type Resources<State> = (state: State) => Resource[]
+const loaded = processLocal<{ api?: Resources<ApiGatewayState>; mesh?: Resources<MeshGatewayState> }>(
+  () => ({}),
+)
 
 /** Must have ended before `envoyResources` gets such a gateway. Few agents serve one. */
 export async function loadGatewayResources(kind: 'api-gateway' | 'mesh-gateway'): Promise<void> {
-  if (kind === 'api-gateway') apiGatewayResources ??= (await import('./api-gateway.ts')).apiGatewayResources
-  else meshGatewayResources ??= (await import('./mesh-gateway.ts')).meshGatewayResources
+  if (kind === 'api-gateway') loaded.api ??= (await import('./api-gateway.ts')).apiGatewayResources
+  else loaded.mesh ??= (await import('./mesh-gateway.ts')).meshGatewayResources
 }
 
 /** A resource whose part of the state is the same object as before is the same object too. */
@@ -44,12 +47,12 @@ const withFetchTimeout = memoized((resource: Resource, timeoutMs: number): Resou
 function ownResources(state: ProxyState): Resource[] {
   if (state.kind === 'connect-proxy') return sidecarResources(state)
   if (state.kind === 'api-gateway') {
-    invariant(apiGatewayResources, 'the code for API gateways is loaded before its first use')
-    return apiGatewayResources(state)
+    invariant(loaded.api, 'the code for API gateways is loaded before its first use')
+    return loaded.api(state)
   }
   if (state.kind === 'mesh-gateway') {
-    invariant(meshGatewayResources, 'the code for mesh gateways is loaded before its first use')
-    return meshGatewayResources(state)
+    invariant(loaded.mesh, 'the code for mesh gateways is loaded before its first use')
+    return loaded.mesh(state)
   }
   return state.kind === 'ingress-gateway' ? ingressResources(state) : terminatingResources(state)
 }

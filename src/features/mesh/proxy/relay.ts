@@ -1,6 +1,7 @@
 /** Copies bytes between a plain and an encrypted connection, with back pressure and half-close. */
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
+import { processLocal } from '../../../base/system/process-local.ts'
 import { BlockPool, BlockWriter, largeBytesMin } from './block-writer.ts'
 import { readShared } from './shared-reads.ts'
 
@@ -28,7 +29,7 @@ export interface Traffic {
 /** A direction stops reading while so much waits to be written. */
 const bufferedBytesMax = 262_144
 /** 16 MiB, for all connections. */
-const pool = new BlockPool(256)
+const pool = processLocal(() => new BlockPool(256))
 
 export function relay(ends: Ends, traffic: Traffic): void {
   const { plain, secure } = ends

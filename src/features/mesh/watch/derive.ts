@@ -1,5 +1,6 @@
 /** Computes a value from live queries, and again whenever one of them changes. */
-import { TimeSlice } from '../../../base/steps.ts'
+import { TurnQueue } from '../../../base/steps.ts'
+import { processLocal } from '../../../base/system/process-local.ts'
 import type { Answer, LiveQueries, LiveQuery, Query } from './live-queries.ts'
 import { WatchEnded, type WatchRequest } from './proxy-state.ts'
 
@@ -11,14 +12,10 @@ export type Compute<T> = (read: Read, previous: T | undefined) => T | undefined 
 
 /** Under full load, the computations still get this share of the time that other work takes. */
 const shareOfWait = 0.25
-const slice = new TimeSlice(undefined, shareOfWait)
-let queue: Promise<void> = Promise.resolve()
+const queue = processLocal(() => new TurnQueue(shareOfWait))
 
 /** One change can concern every proxy. All watches wait in one queue, which lets other work run between its slices. */
-export function untilTurn(): Promise<void> {
-  queue = queue.then(() => (slice.isUsedUp ? slice.renew() : undefined))
-  return queue
-}
+export const untilTurn = (): Promise<void> => queue.wait()
 
 export async function* derive<T>(
   queries: LiveQueries,

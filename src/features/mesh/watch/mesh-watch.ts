@@ -1,4 +1,5 @@
 /** Follows all that proxies need, over the HTTP API. */
+import { processLocal } from '../../../base/system/process-local.ts'
 import { parseServiceUri } from '../names.ts'
 import type { readApiGateway } from './api-gateway.ts'
 import { derive, required, type Read } from './derive.ts'
@@ -22,7 +23,8 @@ import { keepIfSame, keepUnchanged } from './unchanged.ts'
 import { Reading, readUpstream } from './upstream.ts'
 
 /** Few agents serve these kinds. */
-const loaded: { 'api-gateway'?: typeof readApiGateway; 'mesh-gateway'?: typeof readMeshGateway } = {}
+const loaded: { 'api-gateway'?: typeof readApiGateway; 'mesh-gateway'?: typeof readMeshGateway } =
+  processLocal(() => ({}))
 
 export async function loadGatewayReader(kind: keyof typeof loaded): Promise<void> {
   if (kind === 'api-gateway') loaded[kind] = (await import('./api-gateway.ts')).readApiGateway
