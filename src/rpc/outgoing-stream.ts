@@ -6,10 +6,9 @@ import {
   type ClientDuplexStream,
   type StatusObject,
 } from '@grpc/grpc-js'
-import { firstLevel } from '../base/format-level.ts'
 import type { CallTarget, ChannelSecurity, OutgoingCredentials } from './credentials.ts'
 import { windowBytes } from './receive-window.ts'
-import { levelMetadata, sharedLevel } from './stream-level.ts'
+import { levelMetadata } from './stream-level.ts'
 
 /** For both ends; a server adds its limits in `serverOptions`. */
 export const streamOptions: ChannelOptions = {
@@ -74,7 +73,6 @@ export class OutgoingStream<Sent, Received> {
   #onFailure: ChannelSecurity['onFailure']
   #forget = (): void => {}
   #ended = false
-  #level = firstLevel
 
   constructor(target: StreamTarget<Sent, Received>, events: StreamEvents<Received>) {
     const { method, metadata = {}, openTimeoutMs } = target
@@ -96,11 +94,6 @@ export class OutgoingStream<Sent, Received> {
     this.#call.on('status', ({ code, details }: StatusObject) => this.#end(details || `${status[code]}`))
     // Every error is also reported as a status.
     this.#call.on('error', () => {})
-  }
-
-  /** The format level that both ends support. Until the server has responded, this is the first level. */
-  get level(): number {
-    return this.#level
   }
 
   /**
@@ -128,7 +121,6 @@ export class OutgoingStream<Sent, Received> {
     if (this.#ended) return
     clearTimeout(this.#openTimer)
     this.#onFailure = undefined
-    this.#level = sharedLevel(metadata)
     const certificate = this.#call.getAuthContext()?.sslPeerCertificate?.raw
     if (this.#follow && certificate)
       this.#forget = this.#follow({ certificate, end: (reason) => this.#end(reason) })

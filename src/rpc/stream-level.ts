@@ -1,11 +1,4 @@
-import type { Metadata } from '@grpc/grpc-js'
-import { firstLevel, newestLevel } from '../base/format-level.ts'
+import { newestLevel } from '../base/format-level.ts'
 
-/** Both ends of a stream send the newest format level that they support, because they reject unknown messages. */
+/** Both ends of a stream send the newest format level that they support. Agents of 0.5.0 read it, to know what they may send. */
 export const levelMetadata = { format: String(newestLevel) } as const
-
-/** Returns the highest format level that both ends support. */
-export function sharedLevel(metadata: Metadata): number {
-  const [theirLevel = firstLevel] = metadata.get('format')
-  return Math.min(newestLevel, Number(theirLevel))
-}

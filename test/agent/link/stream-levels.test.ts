@@ -8,9 +8,9 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { GrpcPeerTransport } from '../../../src/raft/index.ts'
 import { plainText } from '../../../src/rpc/credentials.ts'
 import { OutgoingStream, streamOptions } from '../../../src/rpc/outgoing-stream.ts'
-import { sharedLevel } from '../../../src/rpc/stream-level.ts'
 import { raftService } from '../../../src/raft/transport/service.ts'
 
+const newest = [String(newestLevel)]
 const ends: (() => void)[] = []
 afterEach(() => {
   for (const end of ends.splice(0)) end()
@@ -18,12 +18,12 @@ afterEach(() => {
 
 type Target = ConstructorParameters<typeof OutgoingStream<never, unknown>>[0]
 
-/** Resolves with the level of a stream to a server, before and after that has answered. */
-async function levelsOf(
+/** Resolves with the level that a server announces. */
+async function levelOf(
   method: Target['method'],
   metadata: Record<string, string>,
   prepare: (server: Server) => void,
-): Promise<readonly [number, number]> {
+): Promise<unknown> {
   const server = new Server(streamOptions)
   prepare(server)
   ends.push(() => server.forceShutdown())
@@ -34,20 +34,19 @@ async function levelsOf(
   return new Promise((resolve, reject) => {
     const place = { address: `127.0.11.4:${port}`, datacenter: 'dc1', credentials: plainText }
     const target = { ...place, method, metadata, openTimeoutMs: 60_000 }
-    const stream: OutgoingStream<never, unknown> = new OutgoingStream<never, unknown>(target, {
-      onOpen: () => resolve([before, stream.level]),
+    const stream = new OutgoingStream<never, unknown>(target, {
+      onOpen: (told) => resolve(told.get('format')),
       onMessage: () => {},
       onEnd: (reason) => reject(new Error(reason)),
     })
-    const before = stream.level
     ends.push(() => stream.close())
   })
 }
 
-test('agents of this release use all that they know with one another', async () => {
+test('servers announce their level on links and to their peers', async () => {
   const link = new LinkService(() => Promise.reject(new Error('nobody asks')), 'dc1')
-  expect(await levelsOf(linkService.Exchange, { datacenter: 'dc1' }, (server) => link.addTo(server))).toEqual(
-    [1, newestLevel],
+  expect(await levelOf(linkService.Exchange, { datacenter: 'dc1' }, (server) => link.addTo(server))).toEqual(
+    newest,
   )
 
   const parts = {
@@ -59,25 +58,17 @@ test('agents of this release use all that they know with one another', async () 
   const transport = new GrpcPeerTransport(parts, { node: 'b', cluster: 'dc1' })
   transport.start({ onMessages: () => {}, onLost: () => {}, onSnapshot: async () => {} })
   const names = { from: 'a', to: 'b', cluster: 'dc1' }
-  expect(await levelsOf(raftService.Exchange, names, (server) => transport.addTo(server))).toEqual([
-    1,
-    newestLevel,
-  ])
+  expect(await levelOf(raftService.Exchange, names, (server) => transport.addTo(server))).toEqual(newest)
   await transport.close()
 })
 
-test.each([
-  ['0.1.0, which tells nothing', {}, 1],
-  ['a later release', { format: '9' }, newestLevel],
-])('with %s, they use the features that both support', async (_, told, level) => {
-  let heard = 0
+test('an agent announces its level when it opens a stream', async () => {
+  let heard: unknown
   const Exchange = (stream: ServerDuplexStream<object, object>): void => {
-    heard = sharedLevel(stream.metadata)
+    heard = stream.metadata.get('format')
     stream.on('error', () => {})
-    stream.sendMetadata(Metadata.fromHttp2Headers(told))
+    stream.sendMetadata(new Metadata())
   }
-  const levels = await levelsOf(linkService.Exchange, {}, (server) =>
-    server.addService(linkService, { Exchange }),
-  )
-  expect([...levels, heard]).toEqual([1, level, newestLevel])
+  await levelOf(linkService.Exchange, {}, (server) => server.addService(linkService, { Exchange }))
+  expect(heard).toEqual(newest)
 })
