@@ -44,8 +44,11 @@ export class Program {
 
   /** Resolves once `look` sees something true; fails with what the program wrote if it ends before. */
   async ready(look: () => Promise<unknown>, limitMs?: number): Promise<void> {
-    // While it starts, its answers may be anything.
-    const serves = () => look().catch((cause: unknown) => Promise.reject(new Error(String(cause), { cause })))
+    // While it starts, it may answer with something other than JSON.
+    const serves = () =>
+      look().catch((cause: unknown) => {
+        throw cause instanceof SyntaxError ? new Error(String(cause), { cause }) : cause
+      })
     await eventually(`${this.name} serves`, async () => !this.#running || (await serves()), limitMs)
     if (!this.#running) throw new Error(`${this.name} ended early:\n${this.output}`)
   }
