@@ -90,7 +90,7 @@ function moduleState(code: string): string[] {
   const textOf = (node?: ESTree.Span | null): string => (node ? code.slice(node.start, node.end) : '')
   const isState = (name: string, declaration: ESTree.Node, value: ESTree.Node | null): boolean => {
     if (/^processLocal\b/.test(textOf(value))) return false
-    const isOpenList = /^\[\]/.test(textOf(value)) && !/readonly |as const/.test(textOf(declaration))
+    const isOpenList = textOf(value).startsWith('[]') && !/readonly |as const/.test(textOf(declaration))
     const isData = /^\w+$/.test(name) && /^(?:[[{]|new (?:Map|Set)\b)/.test(textOf(value))
     return isOpenList || nodesOf(value).some(keepsState) || (isData && isChanged(name, code))
   }
