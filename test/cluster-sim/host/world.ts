@@ -100,6 +100,21 @@ export interface Simulation {
   readonly bundles: Bundles
   /** The run fails with `BusyLoop` if one simulated second has more events. */
   readonly eventsPerSecondMax?: number
+  /** Evaluates the modules anew for each agent. That is slow, and must not change the hash. */
+  readonly isolatesModules?: boolean
+  /** Gets all that enters the hash. The first difference between two runs shows a leak. */
+  readonly onTrace?: (entry: TraceEntry) => void
+}
+
+export type TraceKind = 'tcp' | 'udp' | 'disk' | 'log'
+
+export interface TraceEntry {
+  readonly atMs: number
+  readonly process: string | undefined
+  readonly kind: TraceKind
+  readonly data: string | Uint8Array
+  /** Of the run so far. */
+  readonly hash: number
 }
 
 export interface Result<T> {

@@ -1,0 +1,68 @@
+import { refusing } from '../modules/restrict.ts'
+import { statsOf, type OpenFile } from './open-file.ts'
+import { promised } from './operation.ts'
+
+type Data = string | Uint8Array
+
+/** What `open` of `node:fs/promises` returns. */
+export class FileHandle {
+  readonly #file: OpenFile
+
+  constructor(file: OpenFile) {
+    this.#file = file
+  }
+
+  get fd(): number {
+    return this.#file.fd
+  }
+
+  read(
+    buffer: Uint8Array,
+    offset = 0,
+    length = buffer.length - offset,
+    position?: number | null,
+  ): Promise<object> {
+    return promised(() => ({
+      buffer,
+      bytesRead: this.#file.read(buffer.subarray(offset, offset + length), position),
+    }))
+  }
+
+  write(data: Data, offset = 0, length?: number, position?: number | null): Promise<object> {
+    const bytes = typeof data === 'string' ? Buffer.from(data) : data.subarray(offset).subarray(0, length)
+    return promised((sync) => ({ buffer: data, bytesWritten: this.#file.write(bytes, position, sync) }))
+  }
+
+  async writeFile(data: Data | AsyncIterable<Data> | Iterable<Data>): Promise<void> {
+    const chunks = typeof data === 'string' || data instanceof Uint8Array ? [data] : data
+    for await (const chunk of chunks) await promised((sync) => this.#file.writeAll(chunk, sync))
+  }
+
+  truncate(size = 0): Promise<void> {
+    return promised(() => this.#file.truncate(size))
+  }
+
+  stat(): Promise<object> {
+    return promised(() => statsOf(this.#file.inode))
+  }
+
+  sync(): Promise<void> {
+    return promised((sync) => void sync(this.#file.inode))
+  }
+
+  datasync(): Promise<void> {
+    return this.sync()
+  }
+
+  close(): Promise<void> {
+    return promised(() => this.#file.release())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}
+
+const others =
+  'appendFile chmod chown createReadStream createWriteStream readFile readLines readableWebStream readv utimes writev'
+Object.assign(FileHandle.prototype, refusing('FileHandle', others.split(' ')))

@@ -1,0 +1,30 @@
+import { kernel } from '../kernel/kernel.ts'
+
+/** The mount option `commit` of ext4. */
+const commitIntervalMs = 5_000
+
+/** The changes to folders that are not durable yet. As in ext4, they reach the disk in order, and each of them whole. */
+export class Journal {
+  #changes: { readonly atMs: number; readonly undo: () => void }[] = []
+
+  record(undo: () => void): void {
+    this.#commitIfDue()
+    this.#changes.push({ atMs: kernel().nowMs, undo })
+  }
+
+  commit(): void {
+    this.#changes = []
+  }
+
+  losePower(): void {
+    this.#commitIfDue()
+    const keptCount = kernel().random.below(this.#changes.length + 1)
+    for (const { undo } of this.#changes.slice(keptCount).toReversed()) undo()
+    this.commit()
+  }
+
+  #commitIfDue(): void {
+    const [oldest] = this.#changes
+    if (oldest && oldest.atMs + commitIntervalMs <= kernel().nowMs) this.commit()
+  }
+}

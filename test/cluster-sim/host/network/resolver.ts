@@ -1,0 +1,44 @@
+/** `lookup` of `node:dns`, which calls getaddrinfo in the thread pool. */
+import type { LookupAddress, LookupOptions } from 'node:dns'
+import { isIP } from 'node:net'
+import { current } from '../kernel/kernel.ts'
+import { loopback } from './address.ts'
+
+type Answer = (error: NodeJS.ErrnoException | null, found: string | LookupAddress[], family?: number) => void
+
+const hostsFileMs = 0.1
+
+export function lookup(name: string, options: LookupOptions | Answer, answer?: Answer): void {
+  if (typeof options === 'function') return lookup(name, {}, options)
+  const report = (address: string | undefined): void => {
+    if (address === undefined) answer?.(notFound(name), [])
+    else if (options.all) answer?.(null, [{ address, family: isIP(address) }])
+    else answer?.(null, address, isIP(address))
+  }
+  if (isIP(name)) return process.nextTick(report, name)
+  const { machine, threads } = current()
+  const inHostsFile =
+    name === 'localhost' ? loopback : name === machine.hostName ? machine.address : undefined
+  threads.submit({
+    isLookup: true,
+    start: () => (inHostsFile === undefined ? machine.lookupMs : hostsFileMs),
+    report: () => report(inHostsFile ?? machine.network.addressByName.get(name)),
+  })
+}
+
+export function lookupAsPromise(
+  name: string,
+  options: LookupOptions = {},
+): Promise<LookupAddress | LookupAddress[]> {
+  return new Promise((resolve, reject) =>
+    lookup(name, options, (error, found, family = 4) => {
+      if (error) reject(error)
+      else resolve(typeof found === 'string' ? { address: found, family } : found)
+    }),
+  )
+}
+
+function notFound(hostname: string): Error {
+  const error = new Error(`getaddrinfo ENOTFOUND ${hostname}`)
+  return Object.assign(error, { code: 'ENOTFOUND', syscall: 'getaddrinfo', hostname })
+}
