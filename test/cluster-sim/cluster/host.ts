@@ -1,0 +1,130 @@
+/** A machine with its agent, which a service manager restarts on failure. */
+import { Agent } from 'node:http'
+import type { AgentProcess, Machine, Release, Signal } from '../host/world.ts'
+import type { Run } from '../run.ts'
+import { configOf } from './config.ts'
+import { jsonOf, send, type Reply, type Sending } from './http.ts'
+import { secrets } from './tokens.ts'
+
+export type Datacenter = 'east' | 'west'
+
+export interface Role {
+  readonly isServer: boolean
+  readonly datacenter: Datacenter
+}
+
+export const [dataDir, peersFile, backupFile] = ['/data', '/data/raft/peers.json', '/backups/latest.snap']
+const configFile = '/etc/agent.json'
+const restartMs = 3_000
+
+export class Host {
+  name: string
+  readonly isServer: boolean
+  readonly datacenter: Datacenter
+  readonly machine: Machine
+  release: Release = 'current'
+  /** Settings of this host alone. */
+  readonly config: Record<string, unknown> = {}
+  readonly tokens: { agent?: string | undefined; dns?: string | undefined } = {}
+  /** It is off for good. */
+  isRetired = false
+  /** An operation controls its process. */
+  isBusy = false
+  /** Since when the present process runs without a pause. */
+  runningSinceMs = Infinity
+  readonly #run: Run
+  readonly #connections = new Agent({ keepAlive: true })
+  #process: AgentProcess | undefined
+  #isWanted = false
+
+  constructor(run: Run, name: string, role: Role, machine: Machine) {
+    this.#run = run
+    this.name = name
+    this.isServer = role.isServer
+    this.datacenter = role.datacenter
+    this.machine = machine
+  }
+
+  get address(): string {
+    return this.machine.address
+  }
+
+  start(): void {
+    this.#isWanted = true
+    if (this.#process) return
+    this.#writeConfig()
+    const process = this.machine.startAgent([`-config-file=${configFile}`], this.release, (line) =>
+      this.#run.log(this, line),
+    )
+    this.#process = process
+    this.runningSinceMs = this.#run.world.nowMs
+    void process.exited.then(({ crash }) => this.#onExit(crash))
+  }
+
+  /** Resolves when the process has ended. Without a signal, the caller ends it. */
+  async stop(signal?: Signal): Promise<void> {
+    this.#isWanted = false
+    if (signal) this.#process?.signal(signal)
+    await this.#process?.exited
+  }
+
+  async powerOff(): Promise<void> {
+    const stopped = this.stop()
+    this.machine.powerOff()
+    await stopped
+  }
+
+  async pause(forMs: number): Promise<void> {
+    const resume = this.#process?.pause()
+    this.runningSinceMs = Infinity
+    await this.#run.world.sleep(forMs)
+    resume?.()
+    if (this.#process) this.runningSinceMs = this.#run.world.nowMs
+  }
+
+  /** An agent that is still starting would die of the signal, so this waits until it answers or has ended. */
+  async reload(): Promise<void> {
+    for (; this.#process; await this.#run.world.sleep(1_000)) {
+      this.#writeConfig()
+      const reply = await this.ask('PUT /v1/agent/reload', { token: secrets.recovery })
+      if (reply.status === 200) return
+    }
+  }
+
+  /** As an operator on this host, unless another token is given. */
+  ask(line: string, sending: Sending = {}): Promise<Reply> {
+    if (!this.machine.isOn)
+      return Promise.resolve({ status: 0, headers: {}, body: Buffer.from('the host is off') })
+    return send(this.#connections, this.address, line, { token: secrets.management, ...sending })
+  }
+
+  /** Undefined unless the status is 200. */
+  async get<T>(target: string, sending?: Sending): Promise<T | undefined> {
+    const reply = await this.ask(`GET ${target}`, sending)
+    return reply.status === 200 ? jsonOf<T>(reply) : undefined
+  }
+
+  /** By code. Undefined if the agent does not answer. */
+  async conditions(): Promise<Record<string, string> | undefined> {
+    type Self = { Stats: { conditions?: Record<string, string> } }
+    const self = await this.get<Self>('/v1/agent/self', { token: secrets.recovery })
+    return self && (self.Stats.conditions ?? {})
+  }
+
+  #writeConfig(): void {
+    this.machine.disk.write(configFile, JSON.stringify(configOf(this, this.#run.settings)))
+  }
+
+  async #onExit(crash: string | undefined): Promise<void> {
+    this.#process = undefined
+    this.runningSinceMs = Infinity
+    if (crash) this.#run.fail('no-crash', `${this.name} crashes: ${crash}`)
+    if (!this.#isWanted) return
+    // An agent may refuse to run, but that is only excused while something else disturbs its host.
+    if (this.#run.disruptions.isCalm(this, 0)) this.#run.fail('no-crash', `${this.name} ends without a cause`)
+    const end = this.#run.disruptions.begin([this], { aftermathMs: 15_000, mayShow: ['failing'] })
+    await this.#run.world.sleep(restartMs)
+    end()
+    if (this.#isWanted) this.start()
+  }
+}

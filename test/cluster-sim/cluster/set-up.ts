@@ -1,0 +1,43 @@
+/** Starts the cluster of a run, and its users. */
+import type { Run } from '../run.ts'
+import { followAnswers } from '../users/readers.ts'
+import { contend } from '../users/locks.ts'
+import { queryName } from '../users/questions.ts'
+import type { Host } from './host.ts'
+
+const setUpMs = 60_000
+
+export async function setUp(run: Run): Promise<void> {
+  const { cluster, settings, world, programs } = run
+  const deadline = setTimeout(() => run.fail('converges', 'the cluster does not form'), setUpMs)
+  world.network.latencyMs = settings.latencyMs
+  const servers = Array.from({ length: settings.servers }, () => cluster.addServer())
+  const clients = ['a', 'b'].map((name) => cluster.add(name, { isServer: false, datacenter: 'east' }))
+  const old = { none: [], clients, some: [servers.at(-1), clients[0]], all: cluster.hosts }[
+    settings.oldRelease
+  ]
+  for (const host of old) if (host) host.release = '0.5.0'
+  for (const server of servers) cluster.group.add(server)
+  cluster.publishServers()
+  for (const server of servers) server.start()
+  if (settings.hasAccessControl) await run.tokens.setUp()
+  for (const client of clients) client.start()
+  await run.until(setUpMs, () => isFormed(run))
+
+  const query = { Name: queryName, Service: { Service: 'web', Failover: { Datacenters: ['west'] } } }
+  await cluster.insist('POST /v1/query', { body: query })
+  await run.keys.setUp()
+  for (let count = 0; count < settings.instances; count++)
+    programs.deploy('web', clients[count % 2] as Host, 0)
+  programs.deploy('db', clients[1] as Host, 0)
+  await run.until(setUpMs, () => programs.instances.every(({ hasPassed }) => hasPassed))
+  await run.backups.take(cluster.anyHost())
+  for (const host of cluster.hosts) followAnswers(run, host)
+  if (settings.hasLocks) for (const client of clients) void contend(run, client)
+  clearTimeout(deadline)
+}
+
+async function isFormed({ cluster }: Run): Promise<boolean> {
+  const nodes = await cluster.anyHost().get<unknown[]>('/v1/health/state/passing')
+  return nodes?.length === cluster.hosts.length && cluster.isHealthy()
+}

@@ -1,0 +1,173 @@
+/** The command `npm run simulate`. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { availableParallelism, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { expectedFailureOf } from './expected-failures.ts'
+import { buildBundles } from './host/bundle.ts'
+import { mutations } from './mutations.ts'
+import type { Plan } from './plan.ts'
+import type { Outcome } from './search/attempt.ts'
+import { Search } from './search/search.ts'
+import { select, shrink, type Selection } from './search/shrink.ts'
+import { commandFor, storyOf } from './search/story.ts'
+import { Worker } from './search/workers.ts'
+import { plainSettings, type Settings } from './settings.ts'
+
+const usage = `Simulates whole clusters, and checks their promises.
+
+Search:  npm run simulate -- --minutes=10
+  --from=N         the first seed; by default a random one
+  --runs=N         stop after so many runs
+  --workers=N      processes; by default one for each processor
+  --keep-going     list every unexpected failure, and shrink none
+  --pairs          list the pairs of operations that have not met
+
+Replay:  npm run simulate -- --seed=N
+  --keep=2,5       only these steps
+  --plain=A,B      these settings have their plain values
+  --plan=FILE      instead of --seed: a saved plan
+  --shrink         look for the shortest run that fails in the same way
+  --save=FILE      save the plan
+  --log            print the logs of all agents too
+
+Both:
+  --mutation=NAME  plant a bug of test/cluster-sim/mutations.ts`
+
+const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const
+const options = {
+  ...{ minutes: text, from: text, runs: text, workers: text, 'keep-going': flag, pairs: flag },
+  ...{ seed: text, keep: text, plain: text, plan: text, shrink: flag, save: text, log: flag },
+  ...{ mutation: text, help: flag },
+}
+
+function refuse(problem: string): never {
+  console.error(`${problem}\nFor all flags, run: npm run simulate -- --help`)
+  process.exit(2)
+}
+
+function parse() {
+  try {
+    return parseArgs({ options }).values
+  } catch (error) {
+    return refuse((error as Error).message)
+  }
+}
+
+const values = parse()
+
+function numberOf(name: 'minutes' | 'from' | 'runs' | 'workers' | 'seed', fallback: number): number {
+  const number = Number(values[name] ?? fallback)
+  const isValid = number > 0 && (name === 'minutes' || values[name] === undefined || Number.isInteger(number))
+  return isValid
+    ? number
+    : refuse(
+        `--${name}=${values[name]} is not valid; give a ${name === 'minutes' ? '' : 'whole '}number above 0`,
+      )
+}
+
+function oneOf<Name extends string>(
+  flagName: string,
+  name: string,
+  table: Readonly<Record<Name, unknown>>,
+): Name {
+  return Object.hasOwn(table, name)
+    ? (name as Name)
+    : refuse(`--${flagName}=${name} is not valid; give one of ${Object.keys(table).join(', ')}`)
+}
+
+function selection(): Selection {
+  if (!/^\d+(,\d+)*$/.test(values.keep ?? '0'))
+    refuse(`--keep=${values.keep} is not valid; give numbers of steps, such as 2,5`)
+  const plain =
+    values.plain?.split(',').map((name) => oneOf<keyof Settings>('plain', name, plainSettings)) ?? []
+  return { seed: numberOf('seed', 1), keep: values.keep?.split(',').map(Number), plain }
+}
+
+function savedPlan(file: string): Plan {
+  try {
+    const { seed, settings, steps } = JSON.parse(readFileSync(file, 'utf8')) as Plan
+    return { seed: numberOf('seed', seed), settings: { ...plainSettings, ...settings }, steps: [...steps] }
+  } catch (error) {
+    return refuse(
+      `--plan=${file} is no plan (${(error as Error).message}); give a file that --save has written`,
+    )
+  }
+}
+
+if (values.help) {
+  console.log(usage)
+  process.exit(0)
+}
+if (values.plan && values.shrink) refuse('--shrink needs --seed, not --plan')
+const edit =
+  values.mutation === undefined ? undefined : mutations[oneOf('mutation', values.mutation, mutations)]
+const replayed = values.plan ? savedPlan(values.plan) : values.seed ? select(selection()) : undefined
+const bounds = {
+  firstSeed: numberOf('from', 1 + (Date.now() % 1_000_000_000)),
+  runs: numberOf('runs', Infinity),
+  minutes: numberOf('minutes', values.runs ? Infinity : 2),
+  keepsGoing: values['keep-going'],
+}
+const workers = Array.from({ length: numberOf('workers', availableParallelism()) }, () => new Worker())
+const [worker] = workers as [Worker]
+const folder = mkdtempSync(join(tmpdir(), 'proconsul-simulate-'))
+process.on('exit', () => {
+  for (const each of workers) each.stop()
+  rmSync(folder, { recursive: true, force: true })
+})
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130))
+
+const needsOldRelease = replayed?.settings.oldRelease !== 'none'
+const bundles = await buildBundles(folder, {
+  releases: needsOldRelease ? ['current', '0.5.0'] : ['current'],
+  ...(edit && { edit }),
+})
+process.exit((await (replayed ? replay(replayed) : search())) ? 0 : 1)
+
+/** Resolves with whether nothing unexpected has failed. */
+async function search(): Promise<boolean> {
+  console.log(`Searching from seed ${bounds.firstSeed} …`)
+  const running = new Search(bundles, bounds)
+  await running.run(workers, ({ plan, violation }) =>
+    console.log(
+      `After ${Math.round(running.elapsedMs / 1_000)} s, seed ${plan.seed} breaks "${violation?.promise}": ${violation?.text}`,
+    ),
+  )
+  console.log(`${running.coverage.describe(values.pairs)}\n${running.summary()}`)
+  const [first] = running.unexpected
+  if (first && !bounds.keepsGoing) await explain(first)
+  return !first
+}
+
+async function replay(plan: Plan): Promise<boolean> {
+  const outcome = await worker.attempt({ plan, bundles, keepsLog: values.log })
+  if (values.log) process.stdout.write(`${outcome.log.join('\n')}\n`)
+  if (values.shrink && outcome.violation) await explain(outcome)
+  else await print(outcome)
+  return !outcome.violation
+}
+
+async function explain(failure: Outcome): Promise<void> {
+  console.log(`\nShrinking seed ${failure.plan.seed} …`)
+  const kindOf = (outcome: Outcome): string => `${outcome.violation?.promise} ${expectedFailureOf(outcome)}`
+  const fails = async (plan: Plan): Promise<boolean> =>
+    kindOf(await worker.attempt({ plan, bundles })) === kindOf(failure)
+  const shortest = await shrink(failure.plan.seed, failure.violation?.atMs ?? Infinity, fails)
+  await print(await worker.attempt({ plan: select(shortest), bundles }))
+  console.log(
+    `Replay it with: ${commandFor(shortest)}${values.mutation ? ` --mutation=${values.mutation}` : ''}`,
+  )
+}
+
+async function print(outcome: Outcome): Promise<void> {
+  const expected = expectedFailureOf(outcome)
+  if (values.save) writeFileSync(values.save, `${JSON.stringify(outcome.plan, undefined, 2)}\n`)
+  const report = [
+    storyOf(outcome),
+    ...(expected ? [`It matches the expected failure "${expected}".`] : []),
+    `Hash: ${outcome.hash}`,
+  ]
+  // A pipe must have taken all of it before the process exits.
+  await new Promise((written) => process.stdout.write(`${report.join('\n')}\n`, written))
+}

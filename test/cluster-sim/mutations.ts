@@ -1,0 +1,76 @@
+import type { SourceEdit } from './host/world.ts'
+
+export interface Mutation extends SourceEdit {
+  /** What users would see. */
+  readonly effect: string
+}
+
+export const mutations: Readonly<Record<string, Mutation>> = {
+  'restored-lock-never-released': {
+    file: 'src/state/tables/kv-table.ts',
+    find: `this.#locks.set(lockSlot(record.session, record.key), record.key)`,
+    replace: `this.#locks.set(lockSlot(record.key, record.session), record.key)`,
+    effect: 'A lock that a server loaded from a snapshot or a backup stays held after its session has ended.',
+  },
+  'restore-announced-once': {
+    file: 'src/server/leader/leader.ts',
+    find: `return onChange(state, [metadataTopic], () => announceLeader(pool))`,
+    replace: `return state.watch([metadataTopic], () => announceLeader(pool))`,
+    effect:
+      'After a restore under the founding leader, or a second one under a later leader, the catalog shows the services and health of the backup for up to a minute.',
+  },
+  'ttl-renewal-not-saved': {
+    file: 'src/agent/local/local-services.ts',
+    find: `this.#saveState(id)\n    return isNews`,
+    replace: `if (isNews) this.#saveState(id)\n    return isNews`,
+    effect:
+      'After a crash of its agent, a TTL check that was renewed in time is critical at once or expires early.',
+  },
+  'forwarded-write-repeated': {
+    file: 'src/server/handler.ts',
+    find: `if (!(error instanceof LinkLost) || !error.permitsAnother(request)) return replyOf(error)`,
+    replace: `if (!(error instanceof LinkLost)) return replyOf(error)`,
+    effect:
+      'A write whose reply is lost between the leader and a follower is applied twice, so it overwrites a later write, or a check-and-set that succeeded answers false.',
+  },
+  'cache-stays-with-cut-off-server': {
+    file: 'src/features/cache/server/publisher.ts',
+    find: `nowMs - stream.openedAtMs > outdatedMs`,
+    replace: `nowMs - stream.sentAtMs > outdatedMs`,
+    effect:
+      'A client agent whose server is cut off from the leader gives old DNS and cached answers for minutes, although it can reach current servers.',
+  },
+  'full-acl-copy-keeps-deleted': {
+    file: 'src/features/acl/replication.ts',
+    find: `(isWhole ? [...known.keys()] : removed).filter(`,
+    replace: `removed.filter(`,
+    effect:
+      'A token or policy that is deleted while the secondary datacenter changes its leader, or that a restore removes or brings back, stays valid there for ever.',
+  },
+  'unreachable-datacenter-is-nxdomain': {
+    file: 'src/dns/directory/remote-directory.ts',
+    find: `reply.status === 403 || codeOf(reply) === 'dc.unknown'`,
+    replace: `reply.status === 403 || codeOf(reply)?.startsWith('dc.') === true`,
+    effect: 'While another datacenter is unreachable, DNS says that its services and nodes do not exist.',
+  },
+  'failover-drops-slow-answer': {
+    file: 'src/features/queries/failover.ts',
+    find: `  await Promise.race([Promise.all(answers), over])\n`,
+    replace: ``,
+    effect:
+      'A prepared query finds no instances if its failover datacenter takes more than a second to answer, as during an election there.',
+  },
+  'refuted-member-never-fails': {
+    file: 'src/gossip/core/swim.ts',
+    find: `peer.suspicion = undefined\n    peer.incarnation = update.incarnation`,
+    replace: `peer.incarnation = update.incarnation`,
+    effect: 'A host that once refuted a suspicion stays alive and passing when it later really fails.',
+  },
+  'watches-silent-after-restore': {
+    file: 'src/features/notifications/notifier.ts',
+    find: `this.#stopUnless(() => false)\n    this.#startMissing()`,
+    replace: `this.#startMissing()`,
+    effect:
+      'After a restore, no failure or recovery is announced until the next election, and no condition says so.',
+  },
+}

@@ -1,0 +1,41 @@
+/** What happens to the second datacenter, which has one server. */
+import { followAnswers } from '../users/readers.ts'
+import { separate } from './network.ts'
+import { drawDuration, fault, reconnectMs, routine, seconds, sustain } from './operation.ts'
+
+/** Gossip between datacenters is slower. */
+const wanReconnectMs = reconnectMs + 15_000
+
+export const datacenterOperations = {
+  'found-datacenter': routine({
+    needs: { hasSecondDatacenter: true },
+    draw: () => ({}),
+    async perform(run, _, tell) {
+      const { cluster, disruptions } = run
+      if (cluster.west || !run.settings.hasSecondDatacenter) return
+      tell('the datacenter west starts with the server w1, and an instance of web')
+      const host = cluster.add('w1', { isServer: true, datacenter: 'west' })
+      host.config['bootstrap_expect'] = 1
+      cluster.group.add(host)
+      const end = disruptions.begin([host, 'wan'], { aftermathMs: 20_000 })
+      host.isBusy = true
+      await run.tokens.provide()
+      host.start()
+      host.isBusy = false
+      end()
+      run.programs.deploy('web', host, 0)
+      followAnswers(run, host)
+    },
+  }),
+
+  'cut-datacenters': fault({
+    needs: { hasSecondDatacenter: true },
+    draw: (dice) => ({ forMs: drawDuration(dice) }),
+    async perform(run, { forMs }, tell) {
+      const { west } = run.cluster
+      if (!west) return
+      tell(`the datacenters are cut off from each other for ${seconds(forMs)}`)
+      await sustain(run, ['wan'], { aftermathMs: wanReconnectMs }, forMs, separate(run, [west]))
+    },
+  }),
+}

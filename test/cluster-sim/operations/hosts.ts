@@ -1,0 +1,225 @@
+/** What happens to hosts and the processes of their agents. */
+import { dataDir, type Host } from '../cluster/host.ts'
+import type { Signal } from '../host/world.ts'
+import type { Run } from '../run.ts'
+import {
+  control,
+  drawClient,
+  drawDuration,
+  drawHostFault,
+  drawTarget,
+  fault,
+  listOf,
+  reconnectMs,
+  seconds,
+  startMs,
+  sustain,
+  whileSilent,
+} from './operation.ts'
+
+/** The others wait 20 s for an agent that has announced a restart. */
+const announcedRestartMs = 10_000
+
+/** Stops the agents, and starts them again after `forMs`. */
+export async function restart(
+  run: Run,
+  hosts: readonly Host[],
+  signal: Signal,
+  forMs: number,
+  meanwhile?: () => void,
+): Promise<void> {
+  const ends = hosts.map((host) => {
+    const leaves = signal === 'SIGTERM' && (!host.isServer || run.settings.leavesOnTerminate)
+    const isAnnounced =
+      signal === 'SIGUSR2' &&
+      !host.isServer &&
+      forMs < announcedRestartMs &&
+      run.disruptions.isConnected(host, 0)
+    const mayShow = leaves ? (['failing', 'absent'] as const) : isAnnounced ? [] : whileSilent(run)
+    return run.disruptions.begin([host], { aftermathMs: startMs, mayShow, silence: leaves ? 'left' : 'dead' })
+  })
+  await Promise.all(hosts.map((host) => host.stop(signal)))
+  await run.world.sleep(forMs)
+  meanwhile?.()
+  for (const host of hosts) host.start()
+  for (const end of ends) end()
+}
+
+/** The host and its programs die. `meanwhile` runs before it boots again, and says how long its agent is disturbed beyond its start. */
+export async function reboot(run: Run, host: Host, forMs: number, meanwhile?: () => void): Promise<void> {
+  const end = run.disruptions.begin([host], {
+    aftermathMs: startMs,
+    mayShow: whileSilent(run),
+    silence: 'dead',
+  })
+  for (const instance of run.programs.registered(host)) instance.change({ program: 'dead' })
+  await host.powerOff()
+  await run.world.sleep(forMs)
+  meanwhile?.()
+  host.machine.powerOn()
+  host.start()
+  end()
+}
+
+async function startPrograms({ programs, world }: Run, host: Host, afterMs: number): Promise<void> {
+  await world.sleep(afterMs)
+  for (const instance of programs.registered(host)) if (host.machine.isOn) void programs.start(instance, 0)
+}
+
+const signalled = (signal: Signal, verb: string) =>
+  fault({
+    draw: drawHostFault,
+    perform: async (run, { host, forMs }, tell) =>
+      control([await run.cluster.find(host)], (agent) => {
+        tell(`the agent ${agent.name} ${verb}, and starts again after ${seconds(forMs)}`)
+        return restart(run, [agent], signal, forMs)
+      }),
+  })
+
+export const hostOperations = {
+  kill: signalled('SIGKILL', 'is killed'),
+  terminate: signalled('SIGTERM', 'gets SIGTERM'),
+  restart: signalled('SIGUSR2', 'stops for a restart'),
+
+  upgrade: fault({
+    needs: { oldRelease: 'all' },
+    draw: (dice, settings) => ({ host: drawTarget(dice, settings) }),
+    perform: async (run, { host }, tell) =>
+      control([await run.cluster.find(host)], async (agent) => {
+        if (agent.release === 'current') return
+        tell(`${agent.name} is upgraded from ${agent.release}`)
+        await restart(run, [agent], 'SIGUSR2', 500, () => (agent.release = 'current'))
+      }),
+  }),
+
+  pause: fault({
+    draw: drawHostFault,
+    perform: async (run, { host, forMs }, tell) =>
+      control([await run.cluster.find(host)], async (agent) => {
+        tell(`the agent ${agent.name} is paused for ${seconds(forMs)}`)
+        const disruption = {
+          aftermathMs: reconnectMs,
+          mayShow: whileSilent(run),
+          silence: 'unreachable',
+        } as const
+        await Promise.all([agent.pause(forMs), sustain(run, [agent], disruption, forMs)])
+      }),
+  }),
+
+  'power-loss': fault({
+    draw: (dice, settings) => ({
+      ...drawHostFault(dice, settings),
+      programsAfterMs: dice.pick([0, 0, 30_000]),
+    }),
+    perform: async (run, { host, forMs, programsAfterMs }, tell) =>
+      control([await run.cluster.find(host)], async (agent) => {
+        tell(
+          `${agent.name} loses power for ${seconds(forMs)}; its programs start ${seconds(programsAfterMs)} after its agent`,
+        )
+        await reboot(run, agent, forMs)
+        await startPrograms(run, agent, programsAfterMs)
+      }),
+  }),
+
+  blackout: fault({
+    draw: (dice) => ({ forMs: drawDuration(dice), spreadMs: dice.pick([0, 3_000, 15_000]) }),
+    perform: (run, { forMs, spreadMs }, tell) =>
+      control(run.cluster.hosts, async (...hosts) => {
+        tell(
+          `all hosts lose power for ${seconds(forMs)}, and boot ${seconds(spreadMs)} apart: ${listOf(hosts.toReversed())}`,
+        )
+        const cycle = (host: Host, at: number): Promise<void> =>
+          reboot(run, host, forMs + at * spreadMs).then(() => startPrograms(run, host, 0))
+        await Promise.all(hosts.toReversed().map(cycle))
+      }),
+  }),
+
+  'lose-host': fault({
+    draw: (dice) => ({ host: drawClient(dice) }),
+    perform: async (run, { host }, tell) =>
+      control([await run.cluster.find(host)], async (agent) => {
+        if (run.cluster.hosts.filter(({ isServer }) => !isServer).length < 2) return
+        tell(`${agent.name} dies for good`)
+        run.disruptions.begin([agent], { aftermathMs: 0, mayShow: whileSilent(run), silence: 'dead' })
+        for (const instance of run.programs.registered(agent)) instance.change({ program: 'dead' })
+        await agent.powerOff()
+        agent.isRetired = true
+        await run.world.sleep(reconnectMs)
+      }),
+  }),
+
+  reinstall: fault({
+    draw: (dice) => ({
+      host: drawClient(dice),
+      forMs: drawDuration(dice),
+      tokenAfterMs: dice.pick([0, 30_000]),
+    }),
+    perform: async (run, { host, forMs, tokenAfterMs }, tell) =>
+      control([await run.cluster.find(host)], async (agent) => {
+        const lateMs = run.settings.hasAccessControl ? tokenAfterMs : 0
+        tell(
+          `${agent.name} dies, and is installed again without its services after ${seconds(forMs)}; its token comes ${seconds(lateMs)} later`,
+        )
+        await reboot(run, agent, forMs, () => {
+          agent.machine.disk.remove(dataDir)
+          for (const instance of run.programs.registered(agent)) run.programs.noteEnd(instance, false)
+          if (lateMs > 0) agent.tokens.agent = undefined
+        })
+        const end = run.disruptions.begin([agent], { aftermathMs: startMs, mayShow: ['failing', 'absent'] })
+        await run.world.sleep(lateMs)
+        if (lateMs > 0) await run.tokens.replace(agent, 'agent')
+        end()
+      }),
+  }),
+
+  rename: fault({
+    draw: (dice) => ({
+      host: drawClient(dice),
+      signal: dice.pick(['SIGKILL', 'SIGTERM', 'SIGUSR2']),
+      forMs: dice.pick([200, 2_000]),
+    }),
+    perform: async (run, { host, signal, forMs }, tell) =>
+      control([await run.cluster.find(host)], async (agent) => {
+        const name = `${agent.name[0]}${Number(agent.name.slice(1) || 1) + 1}`
+        tell(`${agent.name} gets ${signal}, and starts as ${name}`)
+        const end = run.disruptions.begin([agent], { aftermathMs: startMs, mayShow: ['failing', 'absent'] })
+        await restart(run, [agent], signal, forMs, () => (agent.name = name))
+        end()
+      }),
+  }),
+
+  'new-address': fault({
+    draw: drawHostFault,
+    perform: async (run, { host, forMs }, tell) =>
+      control([await run.cluster.find(host)], async (agent) => {
+        const { cluster } = run
+        // Servers change their addresses one at a time.
+        if (
+          agent.isServer &&
+          (cluster.servers.some((other) => other !== agent && other.isBusy) || !(await cluster.isHealthy()))
+        )
+          return
+        const address = cluster.newAddress(agent.datacenter)
+        tell(`${agent.name} reboots, and has the address ${address} after ${seconds(forMs)}`)
+        const end = run.disruptions.begin([agent], { aftermathMs: reconnectMs, mayShow: whileSilent(run) })
+        await reboot(run, agent, forMs, () => {
+          agent.machine.address = address
+          cluster.publishServers()
+        })
+        end()
+        await startPrograms(run, agent, 0)
+      }),
+  }),
+
+  'force-leave': fault({
+    draw: (dice) => ({ host: drawClient(dice), prunes: dice.chance(0.5) }),
+    async perform(run, { host, prunes }, tell) {
+      const agent = await run.cluster.find(host)
+      if (!agent) return
+      tell(`an operator runs force-leave${prunes ? ' -prune' : ''} for ${agent.name}`)
+      const end = run.disruptions.begin([agent], { aftermathMs: reconnectMs, mayShow: ['failing', 'absent'] })
+      await run.cluster.anyHost().ask(`PUT /v1/agent/force-leave/${agent.name}${prunes ? '?prune' : ''}`)
+      end()
+    },
+  }),
+}

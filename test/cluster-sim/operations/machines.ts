@@ -1,0 +1,74 @@
+/** What happens to the clock, the disk and the resolver of a machine. */
+import type { Host } from '../cluster/host.ts'
+import type { Run } from '../run.ts'
+import { drawClient, drawDuration, drawHostFault, fault, seconds, startMs, sustain } from './operation.ts'
+
+export const machineOperations = {
+  'clock-jump': fault({
+    draw: (dice, settings) => ({
+      ...drawHostFault(dice, settings),
+      hours: dice.pick([-80, -1, -0.03, 0.03, 1, 80]),
+    }),
+    async perform(run, { host, forMs, hours }, tell) {
+      const agent = await run.cluster.find(host)
+      if (!agent) return
+      tell(`the clock of ${agent.name} is off by ${hours} h for ${seconds(forMs)}`)
+      const jump = (sign: number): void => void (agent.machine.clockOffsetMs += sign * hours * 3_600_000)
+      jump(1)
+      await sustain(run, [agent, 'clocks', 'receiver'], { aftermathMs: startMs }, forMs, () => jump(-1))
+    },
+  }),
+
+  'full-disk': fault({
+    draw: drawHostFault,
+    async perform(run, { host, forMs }, tell) {
+      const agent = await run.cluster.find(host)
+      if (!agent) return
+      tell(`the disk of ${agent.name} is full for ${seconds(forMs)}`)
+      const filledMs = run.world.nowMs
+      await sustain(run, [agent], { aftermathMs: startMs }, forMs, agent.machine.disk.fill())
+      await run.world.sleep(startMs)
+      if (agent.runningSinceMs > filledMs) registerAgain(run, agent)
+    },
+  }),
+
+  'slow-disk': fault({
+    draw: (dice, settings) => ({ ...drawHostFault(dice, settings), delayMs: dice.pick([30, 400, 8_000]) }),
+    async perform(run, { host, forMs, delayMs }, tell) {
+      const agent = await run.cluster.find(host)
+      if (!agent) return
+      tell(`each operation on the disk of ${agent.name} takes ${delayMs} ms, for ${seconds(forMs)}`)
+      await sustain(
+        run,
+        [agent],
+        { aftermathMs: startMs + delayMs },
+        forMs,
+        agent.machine.disk.slowDown(delayMs),
+      )
+    },
+  }),
+
+  'slow-resolver': fault({
+    needs: { check: 'http-by-name' },
+    // Each is below the timeout of a check.
+    draw: (dice) => ({
+      host: drawClient(dice),
+      forMs: drawDuration(dice),
+      lookupMs: dice.pick([2_000, 5_000, 8_000]),
+    }),
+    async perform(run, { host, forMs, lookupMs }, tell) {
+      const agent = await run.cluster.find(host)
+      if (!agent || agent.machine.lookupMs >= 1_000) return
+      tell(`each lookup on ${agent.name} takes ${seconds(lookupMs)}, for ${seconds(forMs)}`)
+      const { machine } = agent
+      const usualMs = machine.lookupMs
+      machine.lookupMs = lookupMs
+      await sustain(run, [agent], { aftermathMs: startMs }, forMs, () => (machine.lookupMs = usualMs))
+    },
+  }),
+}
+
+/** An agent that restarts before it could save its registrations has earlier ones. */
+function registerAgain({ programs }: Run, host: Host): void {
+  for (const instance of programs.instances) if (instance.definition.host === host) programs.publish(instance)
+}

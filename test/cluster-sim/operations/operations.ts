@@ -1,0 +1,32 @@
+/** Everything that happens in the life of a cluster. */
+import type { Run } from '../run.ts'
+import { datacenterOperations } from './datacenters.ts'
+import { hostOperations } from './hosts.ts'
+import { machineOperations } from './machines.ts'
+import { networkOperations } from './network.ts'
+import type { Operation, Tell } from './operation.ts'
+import { recoveryOperations } from './recovery.ts'
+import { serverOperations } from './servers.ts'
+import { serviceOperations } from './services.ts'
+import { tokenOperations } from './tokens.ts'
+
+export const operations = {
+  ...hostOperations,
+  ...machineOperations,
+  ...networkOperations,
+  ...serverOperations,
+  ...recoveryOperations,
+  ...tokenOperations,
+  ...datacenterOperations,
+  ...serviceOperations,
+}
+
+export type OperationName = keyof typeof operations
+
+/** The name of an operation, with what it has drawn. */
+export type Parameters = {
+  [Name in OperationName]: { readonly type: Name } & ReturnType<(typeof operations)[Name]['draw']>
+}[OperationName]
+
+export const perform = (run: Run, parameters: Parameters, tell: Tell): Promise<void> =>
+  (operations[parameters.type] as Operation<object>).perform(run, parameters, tell)

@@ -1,0 +1,187 @@
+/** How operators change the set of servers, by docs/operating.md. */
+import { dataDir, type Host } from '../cluster/host.ts'
+import type { Run } from '../run.ts'
+import { followAnswers } from '../users/readers.ts'
+import { restart } from './hosts.ts'
+import {
+  control,
+  drawDuration,
+  drawServer,
+  fault,
+  listOf,
+  reconnectMs,
+  routine,
+  seconds,
+  startMs,
+  type Tell,
+} from './operation.ts'
+
+const needs = { servers: 3 } as const
+const patienceMs = 90_000
+const serversMax = 6
+
+/** The operator makes one change at a time, and only to a healthy cluster. Then they wait until it is healthy again. */
+export async function change(run: Run, work: () => Promise<void>): Promise<void> {
+  const { cluster } = run
+  if (cluster.isChanging) return
+  cluster.isChanging = true
+  if (await cluster.isHealthy()) {
+    await work()
+    await awaitHealth(run)
+  }
+  cluster.isChanging = false
+}
+
+async function awaitHealth(run: Run): Promise<boolean> {
+  const { cluster } = run
+  const isHealthy = await run.until(patienceMs, () => cluster.isHealthy())
+  for (const host of isHealthy ? cluster.voters('east') : []) if (host.isRetired) cluster.group.delete(host)
+  for (const host of isHealthy ? cluster.servers : []) cluster.group.add(host)
+  return isHealthy
+}
+
+/** Until the operator has seen it vote, it counts as a disturbed voter. */
+export async function startServer(run: Run, host: Host): Promise<void> {
+  const { cluster } = run
+  const end = run.disruptions.begin([host], { aftermathMs: startMs })
+  cluster.group.add(host)
+  cluster.publishServers()
+  host.start()
+  followAnswers(run, host)
+  const votes = async (): Promise<boolean> =>
+    (await cluster.raftServers())?.some(
+      ({ Address, Voter }) => Voter && Address === `${host.address}:8300`,
+    ) ?? false
+  await run.tokens.provide()
+  await run.until(patienceMs, votes)
+  end()
+}
+
+/** The host is off for good. It counts as a failed voter until the operator has seen that it is none. */
+export async function retire(run: Run, host: Host): Promise<void> {
+  run.disruptions.begin([host], { aftermathMs: 0, mayShow: ['failing', 'absent'], silence: 'left' })
+  for (const instance of run.programs.registered(host)) instance.change({ program: 'dead' })
+  await host.powerOff()
+  host.isRetired = true
+}
+
+async function addServers(run: Run, count: number, tell: Tell): Promise<void> {
+  const added = Array.from({ length: count }, () => run.cluster.addServer())
+  tell(`the servers ${listOf(added)} are added`)
+  await control(added, async () => void (await Promise.all(added.map((host) => startServer(run, host)))))
+}
+
+/** If anything disturbs the servers meanwhile, they may not be able to leave. Then the operator starts them again. */
+async function removeServers(run: Run, old: readonly Host[], tell: Tell): Promise<void> {
+  const { cluster, disruptions, world, settings } = run
+  const rest = cluster.servers.filter((host) => !old.includes(host))
+  await control(old, async () => {
+    const beganMs = world.nowMs
+    if (!cluster.servers.every((host) => disruptions.isCalm(host, 0))) return
+    tell(
+      `${listOf(old)} ${settings.leavesOnTerminate ? 'get SIGTERM' : 'leave one after the other'}, and their hosts are removed`,
+    )
+    const end = disruptions.begin(old, { aftermathMs: startMs, mayShow: ['failing', 'absent'] })
+    const leave = async (host: Host): Promise<void> => {
+      const stopped = host.stop()
+      await host.ask('PUT /v1/agent/leave', { timeoutMs: 30_000 })
+      await Promise.race([stopped, world.sleep(20_000)])
+      await host.stop('SIGKILL')
+    }
+    if (settings.leavesOnTerminate) await Promise.all(old.map((host) => host.stop('SIGTERM')))
+    else for (const host of old) await leave(host)
+    if (rest.every((host) => disruptions.isCalm(host, world.nowMs - beganMs))) {
+      await Promise.all(old.map((host) => retire(run, host)))
+      cluster.publishServers()
+    } else {
+      tell(`${listOf(old)} start again`)
+      for (const host of old) host.start()
+    }
+    end()
+  })
+}
+
+export const serverOperations = {
+  'transfer-leadership': routine({
+    draw: () => ({}),
+    async perform({ cluster }, _, tell) {
+      if (cluster.servers.length === 1) return
+      tell('an operator transfers the leadership')
+      await cluster.anyHost().ask('POST /v1/operator/raft/transfer-leader')
+    },
+  }),
+
+  'stop-servers': fault({
+    draw: (dice) => ({
+      forMs: drawDuration(dice),
+      signal: dice.pick(['SIGKILL', 'SIGTERM']),
+      spares: dice.pick([0, 0, 1]),
+    }),
+    perform: (run, { forMs, signal, spares }, tell) =>
+      control(run.cluster.servers.slice(run.cluster.servers.length > 1 ? spares : 0), (...servers) => {
+        tell(`${listOf(servers)} get ${signal}, and start again after ${seconds(forMs)}`)
+        return restart(run, servers, signal, forMs)
+      }),
+  }),
+
+  'empty-server': fault({
+    needs,
+    draw: (dice) => ({ host: drawServer(dice), forMs: drawDuration(dice) }),
+    perform: (run, { host, forMs }, tell) =>
+      change(run, async () =>
+        control([await run.cluster.find(host)], async (server) => {
+          if (run.cluster.servers.length < 3) return
+          tell(`${server.name} loses its data directory, and starts again after ${seconds(forMs)}`)
+          const end = run.disruptions.begin([server], {
+            aftermathMs: reconnectMs,
+            mayShow: ['failing', 'absent'],
+          })
+          await restart(run, [server], 'SIGKILL', forMs, () => server.machine.disk.remove(dataDir))
+          for (const instance of run.programs.registered(server)) run.programs.publish(instance)
+          await run.world.sleep(5_000)
+          await awaitHealth(run)
+          end()
+        }),
+      ),
+  }),
+
+  'replace-server': fault({
+    needs,
+    draw: (dice) => ({ host: drawServer(dice), forMs: drawDuration(dice), keepsAddress: dice.chance(0.5) }),
+    perform: (run, { host, forMs, keepsAddress }, tell) =>
+      change(run, async () =>
+        control([await run.cluster.find(host)], async (server) => {
+          if (run.cluster.servers.length < 3) return
+          tell(`${server.name} dies for good`)
+          await retire(run, server)
+          await run.world.sleep(forMs)
+          const successor = run.cluster.addServer(keepsAddress ? server.address : undefined)
+          tell(`${successor.name} replaces it${keepsAddress ? ' at the same address' : ''}`)
+          await control([successor], () => startServer(run, successor))
+        }),
+      ),
+  }),
+
+  grow: fault({
+    draw: (dice) => ({ count: dice.pick([1, 2, 2]) }),
+    perform: (run, { count }, tell) =>
+      change(run, async () => {
+        if (run.cluster.servers.length + count <= serversMax) await addServers(run, count, tell)
+      }),
+  }),
+
+  /** As an autoscaling group does: it adds new servers, and ends as many of the oldest once all are healthy. */
+  'roll-servers': fault({
+    needs,
+    draw: (dice) => ({ count: dice.pick([1, 2, 3, 3]) }),
+    perform: (run, { count }, tell) =>
+      change(run, async () => {
+        const { servers } = run.cluster
+        if (servers.length + count <= serversMax) await addServers(run, count, tell)
+        if (!(await awaitHealth(run))) return
+        await run.world.sleep(startMs + 1_000)
+        const surplus = run.cluster.servers.slice(0, -3)
+        if (surplus.length > 0 && (await run.cluster.isHealthy())) await removeServers(run, surplus, tell)
+      }),
+  }),
+}

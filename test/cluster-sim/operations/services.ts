@@ -1,0 +1,161 @@
+/** What happens to the instances of services, and to the receiver of their alarms. */
+import type { Dice } from '../../model/run/dice.ts'
+import type { Run } from '../run.ts'
+import { services, type Instance, type Service } from '../truth/instance.ts'
+import { drawDuration, fault, routine, seconds, sustain, type Operation, type Tell } from './operation.ts'
+
+interface Choice {
+  readonly service: Service
+  /** Of the registered instances, counted round. */
+  readonly number: number
+}
+
+const drawChoice = (dice: Dice): Choice => ({ service: dice.pick(services), number: dice.pick([0, 1, 2]) })
+const drawWarmUp = (dice: Dice): number => dice.pick([0, 0, 6_000, 20_000])
+
+/** An operation on an instance whose host is on. */
+function onInstance<Own extends object>(
+  draw: (dice: Dice) => Own,
+  perform: (run: Run, instance: Instance, parameters: Own, tell: Tell) => Promise<void> | void,
+): Operation<Choice & Own> {
+  return routine({
+    draw: (dice) => ({ ...drawChoice(dice), ...draw(dice) }),
+    async perform(run, parameters, tell) {
+      const own = run.programs
+        .registered()
+        .filter(({ definition }) => definition.service === parameters.service && definition.host.machine.isOn)
+      const instance = own[parameters.number % own.length]
+      if (instance) await perform(run, instance, parameters, tell)
+    },
+  })
+}
+
+const canRun = ({ reality, definition }: Instance): boolean =>
+  reality.isRegistered && definition.host.machine.isOn
+
+async function crash(run: Run, instance: Instance, forMs: number, warmUpMs: number): Promise<void> {
+  instance.change({ program: 'dead' })
+  await run.world.sleep(forMs)
+  if (canRun(instance)) await run.programs.start(instance, warmUpMs)
+}
+
+export const serviceOperations = {
+  deploy: routine({
+    draw: (dice) => ({
+      service: dice.pick(services),
+      host: dice.pick(['a', 'a', 'b', 'b', 'last-server']),
+      warmUpMs: drawWarmUp(dice),
+    }),
+    async perform(run, { service, host, warmUpMs }, tell) {
+      const agent = await run.cluster.find(host)
+      if (!agent?.machine.isOn) return
+      tell(
+        `${run.programs.deploy(service, agent, warmUpMs).name} is deployed, and warms up for ${seconds(warmUpMs)}`,
+      )
+      await run.world.sleep(warmUpMs)
+    },
+  }),
+
+  deregister: onInstance(
+    () => ({}),
+    (run, instance, _, tell) => {
+      tell(`${instance.name} is deregistered`)
+      run.programs.deregister(instance)
+    },
+  ),
+
+  move: onInstance(
+    (dice) => ({ warmUpMs: drawWarmUp(dice) }),
+    async (run, instance, { warmUpMs }, tell) => {
+      const { service, host } = instance.definition
+      tell(
+        `${instance.name} registers with the address ${run.programs.deploy(service, host, warmUpMs, instance).definition.address}`,
+      )
+      await run.world.sleep(warmUpMs)
+    },
+  ),
+
+  'fail-check': onInstance(
+    (dice) => ({ forMs: drawDuration(dice) }),
+    async (run, instance, { forMs }, tell) => {
+      if (instance.reality.program !== 'healthy') return
+      tell(`${instance.name} fails its check for ${seconds(forMs)}`)
+      instance.change({ program: 'failing' })
+      await run.world.sleep(forMs)
+      if (canRun(instance) && (instance as Instance).reality.program === 'failing')
+        instance.change({ program: 'healthy' })
+    },
+  ),
+
+  crash: onInstance(
+    (dice) => ({ forMs: drawDuration(dice), warmUpMs: drawWarmUp(dice) }),
+    (run, instance, { forMs, warmUpMs }, tell) => {
+      tell(
+        `${instance.name} crashes, restarts after ${seconds(forMs)}, and warms up for ${seconds(warmUpMs)}`,
+      )
+      return crash(run, instance, forMs, warmUpMs)
+    },
+  ),
+
+  'crash-for-good': onInstance(
+    (dice) => ({ deregisterAfterMs: dice.pick([0, 15_000, 15_000]) }),
+    async (run, instance, { deregisterAfterMs }, tell) => {
+      tell(
+        `${instance.name} crashes for good${deregisterAfterMs > 0 ? `, and is deregistered after ${seconds(deregisterAfterMs)}` : ''}`,
+      )
+      instance.change({ program: 'dead' })
+      await run.world.sleep(deregisterAfterMs)
+      if (deregisterAfterMs > 0 && canRun(instance)) run.programs.deregister(instance)
+    },
+  ),
+
+  'restart-loop': onInstance(
+    (dice) => ({
+      rounds: dice.pick([3, 6]),
+      downMs: dice.pick([3_000, 11_000]),
+      upMs: dice.pick([1_000, 6_000]),
+    }),
+    async (run, instance, { rounds, downMs, upMs }, tell) => {
+      tell(`${instance.name} crashes ${rounds} times, each for ${seconds(downMs)} after ${seconds(upMs)}`)
+      for (let round = 0; round < rounds; round++) {
+        await crash(run, instance, downMs, 0)
+        await run.world.sleep(upMs)
+      }
+    },
+  ),
+
+  maintain: onInstance(
+    (dice) => ({ forMs: drawDuration(dice) }),
+    async (run, instance, { forMs }, tell) => {
+      tell(`${instance.name} is in maintenance for ${seconds(forMs)}`)
+      const set = (each: Instance, isInMaintenance: boolean): void => {
+        each.change({ isInMaintenance })
+        run.programs.publish(each)
+      }
+      set(instance, true)
+      await run.world.sleep(forMs)
+      // It may have moved meanwhile.
+      for (const each of run.programs.registered())
+        if (each.definition.id === instance.definition.id) set(each, false)
+    },
+  ),
+
+  'write-burst': routine({
+    draw: (dice) => ({ count: dice.pick([10, 40]), bytes: dice.pick([10, 3_000, 400_000]) }),
+    async perform(run, { count, bytes }, tell) {
+      tell(`a program writes ${count} values of ${bytes} bytes`)
+      const write = (): Promise<boolean> => run.keys.write(undefined, bytes)
+      for (let done = 0; done < count; done += 5) await Promise.all(Array.from({ length: 5 }, write))
+    },
+  }),
+
+  'fail-receiver': fault({
+    draw: (dice) => ({ forMs: drawDuration(dice) }),
+    perform(run, { forMs }, tell) {
+      tell(`the receiver answers with status 503 for ${seconds(forMs)}`)
+      run.receiver.faults++
+      // The leader retries at least every 30 s.
+      return sustain(run, ['receiver'], { aftermathMs: 30_000 }, forMs, () => run.receiver.faults--)
+    },
+  }),
+}

@@ -1,0 +1,40 @@
+/** What a seed decides before its run: the settings, a few kinds of operations, and the steps. */
+import { Dice } from '../model/run/dice.ts'
+import { operations, type OperationName, type Parameters } from './operations/operations.ts'
+import { drawSettings, type Settings } from './settings.ts'
+
+/** A step begins at its time, whatever the others do, and does nothing if it is impossible then. So any step can be left out. */
+export type Step = Parameters & { readonly atMs: number }
+
+export interface Plan {
+  /** It also decides what the readers ask, and all timing. */
+  readonly seed: number
+  readonly settings: Settings
+  readonly steps: readonly Step[]
+}
+
+const names = Object.keys(operations) as OperationName[]
+const [faults, routines] = [true, false].map((isFault) =>
+  names.filter((name) => operations[name].isFault === isFault),
+) as [OperationName[], OperationName[]]
+
+export function planOf(seed: number): Plan {
+  const dice = new Dice(seed)
+  // Few kinds make each of their pairs likely.
+  const kinds = {
+    faults: dice.some(faults, dice.pick([1, 2, 2, 3, 4])),
+    routines: dice.some(routines, dice.pick([2, 3, 5])),
+  }
+  const needs = [...kinds.faults, ...kinds.routines].map((name) => operations[name].needs)
+  const settings = Object.assign(drawSettings(dice), ...needs) as Settings
+  const steps: Step[] = []
+  const add = (type: OperationName, atMs: number): void =>
+    void steps.push({ type, atMs, ...operations[type].draw(dice, settings) } as Step)
+  if (settings.hasSecondDatacenter) add('found-datacenter', dice.pick([0, 0, 30_000]))
+  let atMs = 0
+  for (let count = dice.pick([8, 12, 18]); count > 0; count--) {
+    atMs += dice.pick([0, 300, 2_000, 5_000, 10_000, 20_000, 40_000]) + dice.pick([0, 7, 130, 610])
+    add(dice.pick(dice.chance(0.45) ? kinds.faults : kinds.routines), atMs)
+  }
+  return { seed, settings, steps }
+}

@@ -1,0 +1,171 @@
+/** One life of a cluster: its set-up, the overlapping steps of a plan, and the healing. It ends at the first broken promise. */
+import { Cluster } from './cluster/cluster.ts'
+import { outside } from './cluster/config.ts'
+import type { Host } from './cluster/host.ts'
+import { setUp } from './cluster/set-up.ts'
+import { Tokens } from './cluster/tokens.ts'
+import type { World } from './host/world.ts'
+import { perform } from './operations/operations.ts'
+import type { Plan, Step } from './plan.ts'
+import type { Settings } from './settings.ts'
+import { differenceIn } from './truth/convergence.ts'
+import { Disruptions } from './truth/disruptions.ts'
+import type { PromiseName, Violation } from './truth/promises.ts'
+import { Backups } from './users/backups.ts'
+import { Keys } from './users/keys.ts'
+import { Lock } from './users/locks.ts'
+import { Programs } from './users/programs.ts'
+import { Receiver } from './users/receiver.ts'
+
+/** A step that had an effect. Its times count from the end of the set-up. */
+export interface Action {
+  readonly step: Step
+  readonly fromMs: number
+  /** Undefined if it lasted until the end of the run. */
+  untilMs?: number
+}
+
+export interface Report {
+  readonly violation: (Violation & { readonly atMs: number }) | undefined
+  readonly story: readonly string[]
+  readonly actions: readonly Action[]
+  readonly answers: number
+  readonly log: readonly string[]
+}
+
+/** No step needs longer, unless the cluster is stuck. */
+const stepMsMax = 400_000
+/** After the aftermath of the last fault, all readers are judged strictly for that long. */
+const observationMs = 50_000
+const convergenceMs = 30_000
+
+export class Run {
+  readonly world: World
+  readonly seed: number
+  readonly settings: Settings
+  readonly cluster: Cluster
+  readonly disruptions: Disruptions
+  readonly tokens = new Tokens(this)
+  readonly backups = new Backups(this)
+  readonly lock = new Lock()
+  readonly keys: Keys
+  readonly programs: Programs
+  readonly receiver: Receiver
+  /** How many were judged. */
+  answers = 0
+  readonly #steps: readonly Step[]
+  readonly #story: string[] = []
+  readonly #actions: Action[] = []
+  readonly #log: string[] | undefined
+  readonly #ended = Promise.withResolvers<void>()
+  #violation: Report['violation']
+  #startMs = 0
+
+  constructor(world: World, { seed, settings, steps }: Plan, keepsLog: boolean) {
+    this.world = world
+    this.seed = seed
+    this.settings = settings
+    this.#steps = steps
+    this.#log = keepsLog ? [] : undefined
+    world.addMachine(outside.address)
+    this.cluster = new Cluster(this)
+    this.disruptions = new Disruptions(this.cluster)
+    this.keys = new Keys(this)
+    this.programs = new Programs(this)
+    this.every(1_000, () => this.programs.instances.forEach((instance) => instance.update()))
+    this.receiver = new Receiver(this)
+  }
+
+  get report(): Report {
+    const log = this.#log ?? []
+    return {
+      violation: this.#violation,
+      story: this.#story,
+      actions: this.#actions,
+      answers: this.answers,
+      log,
+    }
+  }
+
+  live(): Promise<void> {
+    return Promise.race([this.#ended.promise, this.#live()])
+  }
+
+  fail(promise: PromiseName, text: string): void {
+    this.#violation ??= { promise, text, atMs: this.#elapsedMs }
+    this.#ended.resolve()
+  }
+
+  tell(text: string): void {
+    const line = `${(this.#elapsedMs / 1_000).toFixed(1).padStart(6)} s  ${text}`
+    this.#story.push(line)
+    this.#log?.push(line)
+  }
+
+  log(host: Host, line: string): void {
+    this.#log?.push(`${(this.#elapsedMs / 1_000).toFixed(3).padStart(8)} ${host.name}  ${line.trimEnd()}`)
+    if (/(^|\\n) {4}at /.test(line))
+      this.fail('no-crash', `${host.name} logs a stack trace: ${line.slice(0, 600)}`)
+  }
+
+  hasHappened(type: Step['type']): boolean {
+    return this.#actions.some(({ step }) => step.type === type)
+  }
+
+  every(intervalMs: number, work: () => void): void {
+    setInterval(work, intervalMs)
+  }
+
+  /** Resolves with whether `holds` became true in time. */
+  async until(limitMs: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
+    for (
+      const untilMs = this.world.nowMs + limitMs;
+      this.world.nowMs < untilMs;
+      await this.world.sleep(1_000)
+    )
+      if (await holds()) return true
+    return false
+  }
+
+  get #elapsedMs(): number {
+    return this.world.nowMs - this.#startMs
+  }
+
+  async #live(): Promise<void> {
+    await setUp(this)
+    this.#startMs = this.world.nowMs
+    await Promise.all(this.#steps.map((step) => this.#take(step)))
+    await this.world.sleep(Math.max(0, this.disruptions.overAtMs - this.world.nowMs))
+    this.tell('all faults are over')
+    await Promise.all([this.#converge(), this.world.sleep(observationMs)])
+    if (!this.settings.endsWithElection || this.cluster.servers.length === 1) return
+    await this.#take({ type: 'transfer-leadership', atMs: this.#elapsedMs })
+    await this.world.sleep(15_000)
+    await this.#converge()
+  }
+
+  async #take(step: Step): Promise<void> {
+    await this.world.sleep(step.atMs - this.#elapsedMs)
+    let action: Action | undefined
+    const deadline = setTimeout(async () => {
+      this.fail('converges', `the step ${step.type} does not end: ${await differenceIn(this)}`)
+    }, stepMsMax)
+    await perform(this, step, (text) => {
+      if (!action) this.#actions.push((action = { step, fromMs: this.#elapsedMs }))
+      this.tell(text)
+    })
+    clearTimeout(deadline)
+    if (action) action.untilMs = this.#elapsedMs
+  }
+
+  async #converge(): Promise<void> {
+    let difference: string | undefined
+    for (
+      const untilMs = this.world.nowMs + convergenceMs;
+      this.world.nowMs < untilMs;
+      await this.world.sleep(5_000)
+    )
+      if (!(difference = await differenceIn(this))) return
+    this.fail('converges', String(difference))
+  }
+}

@@ -1,0 +1,30 @@
+/** Runs one plan in this process. */
+import { simulate } from '../host/simulate.ts'
+import type { Bundles } from '../host/world.ts'
+import type { Plan } from '../plan.ts'
+import { Run, type Report } from '../run.ts'
+
+export interface Attempt {
+  readonly plan: Plan
+  readonly bundles: Bundles
+  readonly keepsLog?: boolean
+}
+
+export interface Outcome extends Report {
+  readonly plan: Plan
+  readonly hash: string
+  readonly simulatedMs: number
+}
+
+/** Throws if the simulator itself fails. */
+export async function attempt({ plan, bundles, keepsLog = false }: Attempt): Promise<Outcome> {
+  let run: Run | undefined
+  const { outcome, hash, simulatedMs } = await simulate({ seed: plan.seed, bundles }, (world) => {
+    run = new Run(world, plan, keepsLog)
+    return run.live()
+  })
+  if ('error' in outcome && outcome.error.name !== 'BusyLoop')
+    throw new Error(`seed ${plan.seed}: ${outcome.error.stack}`)
+  if ('error' in outcome) run?.fail('no-crash', outcome.error.message)
+  return { ...(run as Run).report, plan, hash, simulatedMs }
+}

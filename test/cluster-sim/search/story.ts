@@ -1,0 +1,26 @@
+/** A run, as its reader wants it. */
+import { promises } from '../truth/promises.ts'
+import type { Outcome } from './attempt.ts'
+import { unusualSettings, type Selection } from './shrink.ts'
+
+export function storyOf({ plan, story, violation }: Outcome): string {
+  const settings = unusualSettings(plan.settings).map((name) => `${name} = ${plan.settings[name]}`)
+  const ending = violation
+    ? [
+        `${(violation.atMs / 1_000).toFixed(1).padStart(6)} s  BROKEN: ${violation.text}`,
+        `Promise "${violation.promise}": ${promises[violation.promise]}`,
+      ]
+    : ['Every promise holds.']
+  return [`Seed ${plan.seed}, with ${settings.join(', ') || 'plain settings'}:`, ...story, ...ending].join(
+    '\n',
+  )
+}
+
+export function commandFor({ seed, keep, plain }: Selection): string {
+  const flags = [
+    `--seed=${seed}`,
+    ...(keep ? [`--keep=${keep.join() || 0}`] : []),
+    ...(plain.length > 0 ? [`--plain=${plain.join()}`] : []),
+  ]
+  return `npm run simulate -- ${flags.join(' ')}`
+}

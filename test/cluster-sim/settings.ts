@@ -1,0 +1,69 @@
+/** How the cluster of a run is set up. */
+import type { Dice } from '../model/run/dice.ts'
+import type { Definition } from './truth/instance.ts'
+
+export interface Settings {
+  readonly servers: 1 | 3
+  /** Only the first server has `bootstrap_expect`, and it is 1. */
+  readonly firstServerBootstraps: boolean
+  readonly hasAccessControl: boolean
+  /** The token of an agent may write its node, but read no service. */
+  readonly hasNarrowAgentTokens: boolean
+  readonly hasSecondDatacenter: boolean
+  /** The hosts that start with 0.5.0. */
+  readonly oldRelease: 'none' | 'clients' | 'some' | 'all'
+  readonly leavesOnTerminate: boolean
+  /** `reconnect_timeout` is 20 s instead of three days. */
+  readonly forgetsQuickly: boolean
+  readonly raftMultiplier: number
+  readonly latencyMs: number
+  /** Of `web`, at the start. `db` has one. */
+  readonly instances: number
+  readonly check: Definition['check'] | 'mixed'
+  readonly hasRemovableInstances: boolean
+  readonly hasLocks: boolean
+  readonly writeEveryMs: number
+  /** After healing, another server becomes the leader, and all must agree once more. */
+  readonly endsWithElection: boolean
+}
+
+/** The shrinker moves towards these, and a story names only the others. */
+export const plainSettings: Settings = {
+  servers: 3,
+  firstServerBootstraps: false,
+  hasAccessControl: false,
+  hasNarrowAgentTokens: false,
+  hasSecondDatacenter: false,
+  oldRelease: 'none',
+  leavesOnTerminate: false,
+  forgetsQuickly: false,
+  raftMultiplier: 5,
+  latencyMs: 0.2,
+  instances: 2,
+  check: 'http',
+  hasRemovableInstances: false,
+  hasLocks: false,
+  writeEveryMs: 4_000,
+  endsWithElection: false,
+}
+
+export function drawSettings(dice: Dice): Settings {
+  return {
+    servers: dice.pick([1, 3, 3, 3]),
+    firstServerBootstraps: dice.chance(0.2),
+    hasAccessControl: dice.chance(0.4),
+    hasNarrowAgentTokens: dice.chance(0.3),
+    hasSecondDatacenter: dice.chance(0.15),
+    oldRelease: dice.chance(0.12) ? dice.pick(['clients', 'some', 'all']) : 'none',
+    leavesOnTerminate: dice.chance(0.25),
+    forgetsQuickly: dice.chance(0.15),
+    raftMultiplier: dice.pick([1, 5, 5]),
+    latencyMs: dice.pick([0.2, 0.2, 4]),
+    instances: dice.pick([1, 2, 2, 6]),
+    check: dice.pick(['ttl', 'http', 'http-by-name', 'mixed']),
+    hasRemovableInstances: dice.chance(0.3),
+    hasLocks: dice.chance(0.4),
+    writeEveryMs: dice.pick([1_000, 4_000, 20_000]),
+    endsWithElection: dice.chance(0.3),
+  }
+}

@@ -1,0 +1,89 @@
+/** What must be true of a cluster in which nothing has happened for a while. */
+import type { Host } from '../cluster/host.ts'
+import { describeReply } from '../cluster/http.ts'
+import type { Run } from '../run.ts'
+
+/** They wait for an operator, or stay for an hour on purpose. */
+const lastingConditions = ['notifications-skipped', 'diverged-files', 'damaged-files']
+const alive = 1
+
+/** The first difference. */
+export async function differenceIn(run: Run): Promise<string | undefined> {
+  const { cluster } = run
+  for (const host of cluster.hosts) {
+    const difference =
+      (await inMembers(run, host)) ??
+      (await inNodes(run, host)) ??
+      (await inWrites(run, host)) ??
+      (await inConditions(host))
+    if (difference) return `at ${host.name}, ${difference}`
+  }
+  if (await cluster.isHealthy()) return undefined
+  const members = (await cluster.raftServers())?.map(
+    ({ Address, Voter }) => `${Address}${Voter ? '' : ' without a vote'}`,
+  )
+  return `autopilot does not have exactly ${cluster.servers.map(({ name }) => name).join(', ')} as healthy voters; Raft has ${members?.join(', ')}`
+}
+
+function compare(
+  what: string,
+  actual: string[] | undefined,
+  { cluster }: Run,
+  { datacenter }: Host,
+): string | undefined {
+  const expected = cluster.hosts
+    .filter((host) => host.datacenter === datacenter)
+    .map(({ name, address }) => `${name} ${address}`)
+  const [missing, extra] = [
+    expected.filter((row) => !actual?.includes(row)),
+    actual?.filter((row) => !expected.includes(row)) ?? [],
+  ]
+  if (missing.length > 0) return `the ${what} lack ${missing.join(', ')}`
+  return extra.length > 0 ? `the ${what} still have ${extra.join(', ')}` : undefined
+}
+
+async function inMembers(run: Run, host: Host): Promise<string | undefined> {
+  type Member = { Name: string; Addr: string; Status: number }
+  const reply = await host.ask('GET /v1/agent/members')
+  if (reply.status !== 200) return `the list of members gets ${describeReply(reply)}`
+  const members = (JSON.parse(reply.body.toString()) as Member[]).filter(({ Status }) => Status === alive)
+  return compare(
+    'alive members',
+    members.map(({ Name, Addr }) => `${Name} ${Addr}`),
+    run,
+    host,
+  )
+}
+
+async function inNodes(run: Run, host: Host): Promise<string | undefined> {
+  const reply = await host.ask('GET /v1/internal/ui/nodes')
+  if (reply.status !== 200) return `a default read gets ${describeReply(reply)}`
+  type Node = { Node: string; Address: string; Checks: { CheckID: string; Status: string }[] }
+  const nodes = JSON.parse(reply.body.toString()) as Node[]
+  const unchecked = nodes.find(({ Checks }) => !Checks.some(({ CheckID }) => CheckID === 'serfHealth'))
+  if (unchecked) return `the node ${unchecked.Node} has no serfHealth`
+  const healthy = nodes.filter(({ Checks }) =>
+    Checks.some(({ CheckID, Status }) => CheckID === 'serfHealth' && Status === 'passing'),
+  )
+  return compare(
+    'healthy nodes',
+    healthy.map(({ Node, Address }) => `${Node} ${Address}`),
+    run,
+    host,
+  )
+}
+
+async function inWrites({ cluster }: Run, host: Host): Promise<string | undefined> {
+  for (const datacenter of cluster.west ? ['east', 'west'] : ['east']) {
+    const reply = await host.ask(`PUT /v1/kv/probe?dc=${datacenter}`)
+    if (reply.status !== 200) return `a write to ${datacenter} gets ${describeReply(reply)}`
+  }
+  return undefined
+}
+
+async function inConditions(host: Host): Promise<string | undefined> {
+  const [remaining] = Object.entries((await host.conditions()) ?? {}).filter(
+    ([code]) => !lastingConditions.includes(code),
+  )
+  return remaining && `the condition ${remaining[0]} remains: ${remaining[1].slice(0, 200)}`
+}

@@ -1,0 +1,91 @@
+/** Which faults excuse what, and for how long. Whatever no disruption excuses must work. */
+import type { Cluster } from '../cluster/cluster.ts'
+import type { Datacenter, Host } from '../cluster/host.ts'
+import type { Undo } from '../host/world.ts'
+
+export type Health = 'absent' | 'failing' | 'healthy'
+
+/** `all` disturbs every host, and `wan` the way between the datacenters. */
+export type Subject = Host | 'all' | 'wan' | 'receiver' | 'clocks'
+
+export interface Disruption {
+  /** How long the cluster may need to recover from it, such as the longest back-off. */
+  readonly aftermathMs: number
+  /** What the catalog may meanwhile say of the instances of a disturbed host, whatever their health. */
+  readonly mayShow?: readonly Health[]
+  /** The agent is silent, so the others must notice: it still runs, has died, or was asked to leave. */
+  readonly silence?: 'unreachable' | 'dead' | 'left'
+}
+
+interface Episode extends Disruption {
+  readonly subjects: readonly Subject[]
+  readonly fromMs: number
+  endMs: number
+}
+
+/** How long a host and a majority must be undisturbed before a change has reached everybody. */
+export const propagationMs = 10_000
+
+export class Disruptions {
+  readonly #cluster: Cluster
+  readonly #episodes: Episode[] = []
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  begin(subjects: readonly Subject[], disruption: Disruption): Undo {
+    const episode = { ...disruption, subjects, fromMs: this.#nowMs, endMs: Infinity }
+    this.#episodes.push(episode)
+    return () => void (episode.endMs = Math.min(episode.endMs, this.#nowMs))
+  }
+
+  /** When the aftermath of the last one that has ended is over. */
+  get overAtMs(): number {
+    const ended = this.#episodes.filter(({ endMs }) => endMs < Infinity)
+    return Math.max(0, ...ended.map(({ endMs, aftermathMs }) => endMs + aftermathMs))
+  }
+
+  isCalm(subject: Subject, forMs: number): boolean {
+    return !this.#episodes.some((episode) => this.#disturbs(episode, subject, forMs))
+  }
+
+  /** The same majority of the voters was undisturbed for all that time. */
+  hasQuorum(datacenter: Datacenter, forMs: number): boolean {
+    const voters = this.#cluster.voters(datacenter)
+    return 2 * voters.filter((voter) => this.isCalm(voter, forMs)).length > voters.length
+  }
+
+  /** The host had all that it needs from others. A secondary datacenter gets its tokens from the primary. */
+  isConnected(host: Host, forMs: number): boolean {
+    if (!this.isCalm(host, forMs) || !this.hasQuorum(host.datacenter, forMs)) return false
+    return host.datacenter === 'east' || !this.#cluster.settings.hasAccessControl || this.hasWan(forMs)
+  }
+
+  hasWan(forMs: number): boolean {
+    const servers = [...this.#cluster.voters('east'), ...this.#cluster.voters('west')]
+    return this.isCalm('wan', forMs) && servers.every((server) => this.isCalm(server, forMs))
+  }
+
+  mayShow(host: Host): Health[] {
+    return this.#episodes.flatMap((episode) => (this.#disturbs(episode, host, 0) && episode.mayShow) || [])
+  }
+
+  /** In which ways the agent has been silent for all that time. */
+  silences(host: Host, forMs: number): NonNullable<Disruption['silence']>[] {
+    const lasting = this.#episodes.filter(
+      ({ subjects, fromMs, endMs }) =>
+        endMs === Infinity && fromMs <= this.#nowMs - forMs && subjects.includes(host),
+    )
+    return lasting.flatMap(({ silence }) => silence ?? [])
+  }
+
+  #disturbs({ subjects, endMs, aftermathMs }: Episode, subject: Subject, forMs: number): boolean {
+    if (endMs + aftermathMs < this.#nowMs - forMs) return false
+    return subjects.includes(subject) || (subject !== 'receiver' && subjects.includes('all'))
+  }
+
+  get #nowMs(): number {
+    return this.#cluster.world.nowMs
+  }
+}

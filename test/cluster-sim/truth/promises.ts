@@ -1,0 +1,29 @@
+/** What must hold in every run. No check knows which operations a run has; it only asks what the disruptions excuse. */
+export const promises = {
+  'no-crash': 'No agent crashes, logs a stack trace, or spins.',
+  durable: 'A default read has every acknowledged write.',
+  fresh: 'An answer is as fresh as it claims, and as the manual promises.',
+  wakes: 'A blocking query ends when its answer is outdated.',
+  listed: 'A registered instance is never reported as absent.',
+  unlisted: 'A deregistered instance leaves every answer.',
+  offered: 'A healthy instance on an undisturbed host gets traffic.',
+  withheld: 'A failing or unreachable instance gets no traffic.',
+  available: 'An undisturbed agent answers while a majority of the servers is undisturbed.',
+  'one-holder': 'A lock has one holder at a time, and its fencing token grows.',
+  'session-lasts': 'A session that is renewed on an undisturbed host does not end.',
+  'lock-passes': 'The lock of a holder that is gone passes to one who waits.',
+  authorized: 'A valid token is accepted.',
+  revoked: 'A deleted, narrowed or expired token is refused.',
+  'outage-announced': 'The receiver hears of every lasting outage.',
+  'recovery-announced': 'The receiver hears of every lasting recovery.',
+  'true-message': 'No alarm comes without a failure, and no recovery during an outage.',
+  'has-condition': 'An agent that cannot do its job has a condition.',
+  converges: 'After healing, members, voters, nodes and readers agree, and no condition remains.',
+}
+
+export type PromiseName = keyof typeof promises
+
+export interface Violation {
+  readonly promise: PromiseName
+  readonly text: string
+}

@@ -1,0 +1,54 @@
+/** The operator's latest backup, and what the cluster may lose when it goes back to an earlier state. */
+import type { Host } from '../cluster/host.ts'
+import type { Undo } from '../host/world.ts'
+import type { Run } from '../run.ts'
+import type { Fact } from '../truth/fact.ts'
+
+type KeyFact = Fact<number | 'absent'>
+
+/** What each key may have been in an earlier state. */
+export type Past = ReadonlyMap<KeyFact, readonly (number | 'absent')[]>
+
+export interface Rewind {
+  /** The cluster certainly has that state now. */
+  confirm(): void
+  readonly end: Undo
+}
+
+export class Backups {
+  latest: { readonly bytes: Buffer; readonly past: Past } | undefined
+  /** When the cluster last went back, or `Infinity` while it does. Sessions and tokens from before may have ended or returned. */
+  rewoundMs = -Infinity
+  readonly #run: Run
+
+  constructor(run: Run) {
+    this.#run = run
+  }
+
+  pastSince(oldestMs: number): Past {
+    return new Map([...this.#run.keys.facts.values()].map((fact) => [fact, fact.since(oldestMs)]))
+  }
+
+  async take(host: Host): Promise<void> {
+    const askedMs = this.#run.world.nowMs
+    const { status, body } = await host.ask('GET /v1/snapshot')
+    if (status === 200) this.latest = { bytes: body, past: this.pastSince(askedMs) }
+  }
+
+  /** Until agents have corrected it, the catalog may show each instance as it ever was. */
+  rewind(past: Past): Rewind {
+    const { programs, disruptions, world } = this.#run
+    const confirmations = [...past].map(([fact, values]) => fact.propose(...values))
+    const end = disruptions.begin(['all'], { aftermathMs: 20_000, mayShow: ['absent', 'failing', 'healthy'] })
+    for (const instance of programs.instances) instance.recall(instance.fact.since(-Infinity))
+    this.rewoundMs = Infinity
+    return {
+      confirm: () => confirmations.forEach((confirm) => confirm()),
+      end: () => {
+        this.rewoundMs = world.nowMs
+        programs.bereft.clear()
+        end()
+      },
+    }
+  }
+}

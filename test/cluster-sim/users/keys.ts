@@ -1,0 +1,57 @@
+/** A program that keeps writing keys through changing agents. */
+import { Dice } from '../../model/run/dice.ts'
+import { secrets } from '../cluster/tokens.ts'
+import type { Run } from '../run.ts'
+import { Fact } from '../truth/fact.ts'
+
+/** `k/constant` is written only once. */
+export const keyNames = ['k/constant', 'k/1', 'k/2', 'k/deep/3'] as const
+export type KeyName = (typeof keyNames)[number]
+
+/** Each value begins with the number of its write. */
+export const versionOf = (value: Buffer): number => Number.parseInt(value.toString('latin1', 0, 12))
+
+export class Keys {
+  /** The number of the write whose value a key has. */
+  readonly facts: ReadonlyMap<KeyName, Fact<number | 'absent'>>
+  readonly #run: Run
+  readonly #dice: Dice
+  #writes = 0
+
+  constructor(run: Run) {
+    this.#run = run
+    this.#dice = new Dice(run.seed + 2)
+    this.facts = new Map(keyNames.map((key) => [key, new Fact<number | 'absent'>(run.world, 'absent')]))
+  }
+
+  async setUp(): Promise<void> {
+    for (const [key, fact] of this.facts) {
+      await this.#run.cluster.insist(`PUT /v1/kv/${key}`, { body: '0' })
+      fact.assume([0])
+    }
+    this.#run.every(this.#run.settings.writeEveryMs, () => void this.write())
+  }
+
+  /** Resolves with whether the write was acknowledged. */
+  async write(
+    host = this.#run.cluster.anyHost(),
+    bytes: number = this.#dice.pick([10, 10, 3_000]),
+  ): Promise<boolean> {
+    const key = this.#dice.pick(keyNames.slice(1))
+    const verb = this.#dice.pick(['put', 'put', 'put', 'txn', 'delete', 'delete-tree'])
+    const version = verb.startsWith('delete') ? 'absent' : ++this.#writes
+    const value = String(version).padEnd(bytes, ' ')
+    const [line, body] = (
+      {
+        put: [`PUT /v1/kv/${key}`, value],
+        txn: ['PUT /v1/txn', [{ KV: { Verb: 'set', Key: key, Value: btoa(value) } }]],
+        delete: [`DELETE /v1/kv/${key}`, ''],
+        'delete-tree': [`DELETE /v1/kv/${key}?recurse`, ''],
+      } as const
+    )[verb]
+    const confirm = this.facts.get(key)?.propose(version)
+    const { status } = await host.ask(line, { body, token: secrets.programs })
+    if (status === 200) confirm?.()
+    return status === 200
+  }
+}

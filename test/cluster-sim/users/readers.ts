@@ -1,0 +1,160 @@
+/** The programs on a host that read over HTTP and DNS. Each answer is judged when it arrives, and a blocking query also while it waits. */
+import { Dice } from '../../model/run/dice.ts'
+import { modes, type Mode } from '../../model/spec/answers.ts'
+import { decodeReply, encodeQuestion } from '../../support/dns-client.ts'
+import type { Host } from '../cluster/host.ts'
+import { describeReply, jsonOf, type Reply } from '../cluster/http.ts'
+import { secrets } from '../cluster/tokens.ts'
+import type { Run } from '../run.ts'
+import { propagationMs } from '../truth/disruptions.ts'
+import { verdictOn, type Answer } from '../truth/verdict.ts'
+import { Availability } from './availability.ts'
+import { dnsQuestions, httpQuestions, type Question } from './questions.ts'
+
+/** Ages are whole seconds, and a follower applies an entry a little after it hears of it. */
+const slackMs = 2_500
+/** Within this time, a default blocking query notices that its server no longer follows the leader. */
+const abandonMs = 25_000
+/** Within this time, a copy notices that its server is disturbed, and has moved to another. */
+const failoverMs = 2 * propagationMs
+
+const watchersPerHost = 4
+const [noError, nameError] = [0, 3]
+
+export function followAnswers(run: Run, host: Host): void {
+  new Readers(run, host).start()
+}
+
+class Readers {
+  readonly #run: Run
+  readonly #host: Host
+  readonly #dice: Dice
+  readonly #availability: Availability
+  /** The copies at this agent have had everything up to then. */
+  #syncedMs = -Infinity
+
+  constructor(run: Run, host: Host) {
+    this.#run = run
+    this.#host = host
+    this.#dice = new Dice(run.seed + 100 + run.cluster.everyHost.indexOf(host))
+    this.#availability = new Availability(run, host)
+  }
+
+  start(): void {
+    const [run, host, dice] = [this.#run, this.#host, this.#dice]
+    const hasWest = run.settings.hasSecondDatacenter
+    const [overHttp, overDns] = [
+      httpQuestions(host.datacenter, hasWest),
+      dnsQuestions(host.datacenter, hasWest),
+    ]
+    for (const question of dice.some(
+      overHttp.filter(({ canBlock }) => canBlock),
+      watchersPerHost,
+    ))
+      void this.#watch(question, dice.pick(modes.slice(0, 4)))
+    run.every(1_000, () => {
+      if (run.disruptions.isConnected(host, failoverMs)) this.#syncedMs = run.world.nowMs - failoverMs
+      if (host.runningSinceMs === Infinity) return
+      if (dice.chance(0.5)) void this.#resolve(dice.pick(overDns))
+      else void this.#read(dice.pick(overHttp), dice.pick(modes), '')
+    })
+  }
+
+  async #resolve(question: Question): Promise<void> {
+    const { world } = this.#run
+    const { machine, address } = this.#host
+    const askedMs = world.nowMs
+    const query = encodeQuestion({ name: question.target, type: 'A', ednsBytes: 4_096 })
+    const bytes = await world.exchange(machine, { host: address, port: 8600 }, query, 6_000)
+    const reply = bytes && decodeReply(bytes)
+    const isAnswer = reply?.code === noError || reply?.code === nameError
+    if (!question.crossesWan)
+      this.#availability.note('DNS', askedMs, isAnswer ? undefined : `code ${reply?.code}`)
+    if (!isAnswer) return
+    const addresses = reply.answers.map(({ data }) => data)
+    const label = `DNS for ${question.target}${reply.code === nameError ? ' (NXDOMAIN)' : ''}`
+    this.#judge(label, question, addresses, this.#promisedMs(question, askedMs), 'stale')
+  }
+
+  /** Resolves with the reply if it is an answer. */
+  async #read(question: Question, mode: Mode, wait: string): Promise<Reply | undefined> {
+    const askedMs = this.#run.world.nowMs
+    const headers = mode.cacheControl ? { 'cache-control': mode.cacheControl } : {}
+    const sending = { token: secrets.programs, headers, ...(wait && { timeoutMs: Infinity }) }
+    const reply = await this.#host.ask(`GET ${question.target}&${mode.query}${wait}`, sending)
+    const isAnswer = reply.status === 200 || (reply.status === 404 && question.target.startsWith('/v1/kv/'))
+    const label = labelOf(question, mode)
+    if (!wait && !question.crossesWan && mode.ageMaxMs === 0)
+      this.#availability.note('default reads', askedMs, isAnswer ? undefined : describeReply(reply))
+    if ([403, 404].includes(reply.status) && !isAnswer) this.#judgeRefusal(label, question, reply)
+    if (!isAnswer) return undefined
+    const claimedAgeMs = Math.min(mode.ageMaxMs, Number(reply.headers['x-consul-lastcontact'] ?? Infinity))
+    const isDefault = mode.ageMaxMs === 0
+    const oldestMs = isDefault
+      ? askedMs
+      : Math.max(askedMs - claimedAgeMs - slackMs, this.#promisedMs(question, askedMs))
+    const age = isDefault ? '' : `, with a claimed age of ${claimedAgeMs} ms,`
+    this.#judge(label + age, question, jsonOf(reply), oldestMs, isDefault ? 'default' : 'stale')
+    return reply
+  }
+
+  /** A blocking query as the manual describes it. It waits for longer than the run, so a missed change shows. */
+  async #watch(question: Question, mode: Mode): Promise<void> {
+    const { world } = this.#run
+    let waiting: { readonly answer: unknown; readonly sinceMs: number } | undefined
+    this.#run.every(2_000, () => {
+      if (waiting) this.#judgeWait(question, mode, waiting.answer, waiting.sinceMs)
+    })
+    for (let index = 0; !this.#host.isRetired;) {
+      const reply = await this.#read(question, mode, `&wait=10m&index=${index}`)
+      const [answer, next] = [
+        reply ? jsonOf(reply) : waiting?.answer,
+        Number(reply?.headers['x-consul-index'] ?? index),
+      ]
+      waiting = undefined
+      await world.sleep(reply ? 100 : 2_000)
+      index = next < index ? 0 : next
+      // After an error it keeps its index and its answer, as real programs do.
+      if (index > 0) waiting = { answer, sinceMs: world.nowMs }
+    }
+    waiting = undefined
+  }
+
+  #judgeWait(question: Question, mode: Mode, answer: unknown, sinceMs: number): void {
+    const { world, backups } = this.#run
+    const waitedMs = world.nowMs - Math.max(sinceMs, this.#host.runningSinceMs, backups.rewoundMs)
+    if (waitedMs < abandonMs) return
+    const oldestMs = mode.ageMaxMs === 0 ? world.nowMs - abandonMs : this.#promisedMs(question, world.nowMs)
+    this.#judge(`the waiting ${labelOf(question, mode)}`, question, answer, oldestMs, 'waiting')
+  }
+
+  /** How old a stale answer may be, whatever it claims. */
+  #promisedMs({ isFollowed, crossesWan }: Question, askedMs: number): number {
+    const { disruptions, world, cluster } = this.#run
+    if (isFollowed) return Math.min(this.#syncedMs, askedMs)
+    const forMs = failoverMs + world.nowMs - askedMs
+    const mayCrossWan = crossesWan || cluster.west !== undefined
+    return disruptions.isConnected(this.#host, forMs) && (!mayCrossWan || disruptions.hasWan(forMs))
+      ? askedMs - failoverMs
+      : -Infinity
+  }
+
+  #judge(label: string, question: Question, answer: unknown, oldestMs: number, kind: Answer['kind']): void {
+    const claims = question.claims(this.#run, answer as never)
+    const violation = verdictOn(this.#run, { host: this.#host, claims, oldestMs, kind })
+    this.#run.answers++
+    if (violation) this.#run.fail(violation.promise, `at ${this.#host.name}, ${label} ${violation.text}`)
+  }
+
+  /** The token and the prepared query exist throughout. The second datacenter may not have replicated the token yet. */
+  #judgeRefusal(label: string, { crossesWan }: Question, reply: Reply): void {
+    if ((crossesWan || this.#host.datacenter === 'west') && !this.#run.disruptions.hasWan(failoverMs)) return
+    this.#run.fail(
+      reply.status === 403 ? 'authorized' : 'durable',
+      `at ${this.#host.name}, ${label} gets ${describeReply(reply)}`,
+    )
+  }
+}
+
+const labelOf = ({ target }: Question, { query, cacheControl }: Mode): string =>
+  `${target}&${query}`.replace('?&', '?').replace(/[?&]$/, '') + (cacheControl ? ` (${cacheControl})` : '')

@@ -1,0 +1,138 @@
+/** The receiver of the watch. It remembers what it was told, and compares that with the services. */
+import { createServer } from 'node:http'
+import { text } from 'node:stream/consumers'
+import { outside, watchForMs } from '../cluster/config.ts'
+import type { Run } from '../run.ts'
+import { services, type Instance, type Service } from '../truth/instance.ts'
+
+interface Message {
+  readonly ID: string
+  readonly Event: string
+  readonly Title: string
+  readonly Services: readonly { readonly Name: string; readonly Healthy: number }[]
+  readonly Checks: readonly Record<'Node' | 'ServiceID' | 'ServiceName' | 'CheckID', string>[]
+}
+
+/** `for`, the wait for rows with the same cause, and an election that restarts both. */
+const announceMs = 4 * watchForMs + 5_000
+
+type State = 'out' | 'up' | 'well' | 'uncertain'
+
+export class Receiver {
+  /** How many faults make it answer with status 503. */
+  faults = 0
+  readonly #run: Run
+  readonly #ids = new Set<string>()
+  /** The service of each open row. */
+  readonly #open = new Map<string, string>()
+  readonly #lastTold = new Map<string, { readonly isOut: boolean; readonly title: string }>()
+  readonly #states = new Map<Service, { readonly state: State; readonly sinceMs: number }>()
+  /** All messages about earlier times have arrived. */
+  #informedMs = -Infinity
+
+  constructor(run: Run) {
+    this.#run = run
+    createServer((request, response) => {
+      const answer = (body: string): void => {
+        if (this.faults === 0) this.#hear(JSON.parse(body) as Message)
+        response.writeHead(this.faults === 0 ? 200 : 503).end()
+      }
+      text(request).then(answer, () => {})
+    }).listen(outside.receiverPort, outside.address)
+    run.every(1_000, () => this.#look())
+  }
+
+  #hear({ ID, Event, Title, Services, Checks }: Message): void {
+    if (this.#ids.has(ID) || !['failure', 'gone', 'flapping', 'recovery'].includes(Event)) return
+    this.#ids.add(ID)
+    this.#run.tell(`the receiver hears "${Title}"`)
+    for (const { Node, ServiceID, ServiceName, CheckID } of Checks) {
+      const row = [Node, ServiceID, ServiceName, CheckID].join('/')
+      if (Event === 'recovery') this.#open.delete(row)
+      else this.#open.set(row, ServiceName)
+    }
+    for (const { Name, Healthy } of Services) {
+      this.#lastTold.set(Name, { isOut: Healthy === 0, title: Title })
+      const past = this.#instancesOf(Name).flatMap(({ fact }) => fact.since(this.#informedMs))
+      const isUntrue =
+        Event === 'recovery'
+          ? Healthy > 0 && !past.includes('healthy')
+          : Event === 'failure' && !past.includes('failing')
+      if (isUntrue && past.length > 0) this.#run.fail('true-message', `"${Title}" is not true of ${Name}`)
+    }
+  }
+
+  #look(): void {
+    const { world, disruptions, cluster } = this.#run
+    // A leader with a wrong clock or a slow disk may be late, and need not hand over.
+    const isHeard = disruptions.isCalm('receiver', announceMs) && disruptions.hasQuorum('east', announceMs)
+    if (isHeard && cluster.voters('east').every((server) => disruptions.isCalm(server, announceMs)))
+      this.#informedMs = world.nowMs - 2 * announceMs
+    for (const service of services) {
+      const state = this.#stateOf(service)
+      const known = this.#states.get(service)
+      if (known?.state !== state) this.#states.set(service, { state, sinceMs: world.nowMs })
+      else if (isHeard && world.nowMs > known.sinceMs + announceMs) void this.#compare(service, state)
+    }
+  }
+
+  async #compare(service: Service, state: State): Promise<void> {
+    const told = this.#lastTold.get(service)
+    const hasOpenRow = [...this.#open.values()].includes(service)
+    const last = told ? `the last message about it was "${told.title}"` : 'no message has named it'
+    const isUntold =
+      state === 'out'
+        ? !hasOpenRow || !told?.isOut
+        : state === 'well'
+          ? hasOpenRow
+          : state === 'up' && told?.isOut
+    if (!isUntold || (hasOpenRow && (await this.#mayFlap(service)))) return
+    if (state === 'out') this.#run.fail('outage-announced', `${service} has no healthy instance, but ${last}`)
+    else
+      this.#run.fail(
+        'recovery-announced',
+        `${service} is ${state === 'up' ? 'back' : 'healthy'}, but ${last}`,
+      )
+  }
+
+  /** While something flaps, its rows stay open, and nothing more is said. */
+  async #mayFlap(service: Service): Promise<boolean> {
+    if ([...this.#open.keys()].some((row) => row.endsWith('/_flapping'))) return true
+    const timelines = await this.#run.cluster
+      .anyHost()
+      .get<{ ServiceName: string; State: string; Flapping?: unknown }[]>(
+        '/v1/health/timelines?of=services&gone',
+      )
+    const own = timelines?.find(({ ServiceName }) => ServiceName === service)
+    return !timelines || own?.State === 'flapping' || Boolean(own?.Flapping)
+  }
+
+  #stateOf(service: Service): State {
+    const instances = this.#instancesOf(service)
+    const present = instances.filter(({ fact }) => fact.now.some((state) => state !== 'absent'))
+    const isHealthy = ({ fact }: Instance): boolean => fact.now.every((state) => state === 'healthy')
+    if (present.some(isHealthy)) return present.every(isHealthy) ? 'well' : 'up'
+    if (present.some(({ fact, reality }) => fact.now.includes('healthy') || reality.isInMaintenance))
+      return 'uncertain'
+    const isLost =
+      this.#run.programs.bereft.has(service) && !instances.some(({ reality }) => reality.isRegistered)
+    return isLost || present.some(certainlyFails) ? 'out' : 'uncertain'
+  }
+
+  #instancesOf(service: string): Instance[] {
+    return this.#run.programs.instances.filter(
+      ({ definition }) => definition.service === service && definition.host.datacenter === 'east',
+    )
+  }
+}
+
+/** An instance that has never passed is starting, and one whose agent has left has ended in order. */
+function certainlyFails(instance: Instance): boolean {
+  const { hasPassed, reality, fact, silences } = instance
+  return (
+    hasPassed &&
+    reality.isRegistered &&
+    !fact.now.includes('absent') &&
+    (instance.failsAtAgent || (silences.length > 0 && !silences.includes('left')))
+  )
+}
