@@ -1,8 +1,9 @@
 /**
- * Compares real agents with the model: `npm run model -- --minutes=N --seed=S`. Runs have the seeds S, S + 1 and so on.
+ * Compares agents with the model: `npm run model -- --minutes=N --seed=S`. Runs have the seeds S, S + 1 and so on.
  *
  *     --topic=mesh      registry (the default), mesh, alarms, datacenters or tokens
  *     --runs=N          stop after so many runs
+ *     --simulated       on simulated agents: faster and repeatable, but without mesh, datacenters and threads
  *     --acl             with access control
  *     --threads         servers have threads for HTTP, and are read over HTTPS
  *     --release=0.5.0   run that release instead of the sources
@@ -10,16 +11,18 @@
  *     --keep-going      report every difference, and shrink none
  *     --replay=FILE     run the plan that a failed run has saved
  */
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { buildBundles } from '../cluster-sim/host/bundle.ts'
 import { setup } from '../support/build-bundle.ts'
 import { oldRelease, type Release } from '../support/old-release.ts'
+import { RealRunner } from './run/real-runner.ts'
 import { describeDifference, describeSteps } from './run/report.ts'
-import { Runner } from './run/runner.ts'
 import { shrink } from './run/shrink.ts'
-import type { Difference, Plan } from './run/topic.ts'
+import { SimulatedRunner } from './run/simulated-runner.ts'
+import type { Difference, Plan, Runner } from './run/topic.ts'
 import { topicNamed } from './topics.ts'
 
 const { values } = parseArgs({
@@ -29,6 +32,7 @@ const { values } = parseArgs({
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
     runs: { type: 'string', default: 'Infinity' },
     patience: { type: 'string', default: '30' },
+    simulated: { type: 'boolean', default: false },
     acl: { type: 'boolean', default: false },
     threads: { type: 'boolean', default: false },
     release: { type: 'string' },
@@ -52,9 +56,7 @@ const topic = topicNamed(values.topic)
 const shrinkingMs = 5 * 60_000
 const total = { runs: 0, steps: 0, answers: 0, differences: 0 }
 
-if (values.release) process.env['PROCONSUL'] = oldRelease(values.release as Release)
-const removeBundle = await setup()
-const runner = new Runner(topic, { program: process.env['PROCONSUL'] as string, hasThreads: values.threads })
+const { runner, summary, stop } = await (values.simulated ? simulatedAgents() : realAgents())
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void finish(1))
 try {
   if (values.replay) await attempt(JSON.parse(readFileSync(values.replay, 'utf8')) as Plan)
@@ -63,13 +65,50 @@ try {
   console.error(error, `\nThe agents logged ${save('agents.log', runner.log)}`)
   await finish(1)
 }
-const growth = Object.entries(runner.memory.growth).map(
-  ([kind, bytes]) => `${kind} ${(bytes / 2 ** 20).toFixed(1)} MiB`,
-)
 console.log(
-  `${total.runs} runs, ${total.steps} steps, ${total.answers} answers, ${total.differences} differences; greatest growth: ${growth.join(', ')}`,
+  `${total.runs} runs, ${total.steps} steps, ${total.answers} answers, ${total.differences} differences${summary()}`,
 )
 await finish(total.differences === 0 ? 0 : 1)
+
+interface BackEnd {
+  readonly runner: Runner
+  /** The end of the last line. */
+  readonly summary: () => string
+  readonly stop: () => Promise<void> | void
+}
+
+async function realAgents(): Promise<BackEnd> {
+  if (values.release) process.env['PROCONSUL'] = oldRelease(values.release as Release)
+  const removeBundle = await setup()
+  const program = process.env['PROCONSUL'] as string
+  const real = new RealRunner(topic, { program, hasThreads: values.threads })
+  const growth = (): string[] =>
+    Object.entries(real.memory.growth).map(([kind, bytes]) => `${kind} ${(bytes / 2 ** 20).toFixed(1)} MiB`)
+  return {
+    runner: real,
+    summary: () => `; greatest growth: ${growth().join(', ')}`,
+    stop: () => real.stop().then(() => removeBundle?.()),
+  }
+}
+
+async function simulatedAgents(): Promise<BackEnd> {
+  const { release = 'current' } = values
+  if (topic.needs) refuse(`--topic=${values.topic} needs ${topic.needs}`)
+  if (values.threads) refuse('--threads needs threads and TLS')
+  if (release !== 'current' && release !== '0.5.0') refuse(`--release=${release} needs real processes`)
+  const folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
+  const bundles = await buildBundles(folder, { releases: [release] })
+  return {
+    runner: new SimulatedRunner(topic, bundles, release),
+    summary: () => '',
+    stop: () => rmSync(folder, { recursive: true }),
+  }
+}
+
+function refuse(problem: string): never {
+  console.error(`${problem}, which the simulated host does not have; remove --simulated`)
+  process.exit(1)
+}
 
 async function search(): Promise<void> {
   const untilMs = performance.now() + minutes * 60_000
@@ -81,8 +120,9 @@ async function search(): Promise<void> {
 }
 
 async function attempt(plan: Plan): Promise<readonly Difference[]> {
-  const { steps, answers, differences } = await runner.run(plan, patienceMs)
-  console.log(`seed ${plan.seed}: ${steps} steps, ${answers} answers, ${differences.length} differences`)
+  const { steps, answers, differences, hash } = await runner.run(plan, patienceMs)
+  const counts = `${steps} steps, ${answers} answers, ${differences.length} differences`
+  console.log(`seed ${plan.seed}: ${counts}${hash ? `, hash ${hash}` : ''}`)
   total.runs++
   total.steps += steps
   total.answers += answers
@@ -102,8 +142,14 @@ async function explain(plan: Plan, difference: Difference): Promise<void> {
   const shortest = await shrink(topic, plan, difference, fails, performance.now() + shrinkingMs)
   console.log(describeSteps(shortest))
   const file = save('plan.json', JSON.stringify(shortest))
-  const flags = `${values.threads ? ' --threads' : ''}${values.release ? ` --release=${values.release}` : ''}`
-  console.log(`npm run model -- --topic=${values.topic} --replay=${file}${flags}`)
+  const flags = [
+    values.simulated && '--simulated',
+    values.threads && '--threads',
+    values.release && `--release=${values.release}`,
+  ]
+  console.log(
+    [`npm run model -- --topic=${values.topic} --replay=${file}`, ...flags].filter(Boolean).join(' '),
+  )
 }
 
 function save(name: string, text: string): string {
@@ -113,7 +159,6 @@ function save(name: string, text: string): string {
 }
 
 async function finish(code: number): Promise<never> {
-  await runner.stop()
-  removeBundle?.()
+  await stop()
   process.exit(code)
 }

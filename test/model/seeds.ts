@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from 'vitest'
 import { proconsul } from '../support/agent-process.ts'
 import { describeDifference, describeSteps } from './run/report.ts'
-import { Runner } from './run/runner.ts'
+import { RealRunner } from './run/real-runner.ts'
 import type { Plan } from './run/topic.ts'
 import { topicNamed, type TopicName } from './topics.ts'
 
@@ -38,7 +38,7 @@ export function testSeeds(
   const topic = topicNamed(name)
   // Each other file covers servers without threads.
   const hasThreads = name === 'registry' && hasAccessControl
-  const runner = new Runner(topic, { program: proconsul, hasThreads })
+  const runner = new RealRunner(topic, { program: proconsul, hasThreads })
   const flags = `${hasAccessControl ? ' --acl' : ''}${hasThreads ? ' --threads' : ''}`
   afterAll(() => runner.stop())
 

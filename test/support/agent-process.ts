@@ -37,6 +37,13 @@ export function run(
 /** All clients of a test have one address, and the longer it polls, the more connections some of them leave open. */
 const manyConnections = '-hcl=limits { http_max_conns_per_client = -1 }'
 
+export const agentFlags = (host: string, name: string): string[] => [
+  `-bind=${host}`,
+  `-client=${host}`,
+  `-node=${name}`,
+  manyConnections,
+]
+
 /** No test needs the authorities of this machine, and reading them takes a tenth of an agent's start. */
 const noAuthorities = { SSL_CERT_FILE: '/dev/null', SSL_CERT_DIR: '', NODE_EXTRA_CA_CERTS: '' }
 
@@ -64,14 +71,7 @@ export class AgentProcess {
 
   /** Resolves when its HTTP API answers. */
   async start(): Promise<void> {
-    const args = [
-      'agent',
-      `-bind=${this.host}`,
-      `-client=${this.host}`,
-      `-node=${this.name}`,
-      manyConnections,
-      ...this.#args,
-    ]
+    const args = ['agent', ...agentFlags(this.host, this.name), ...this.#args]
     const env = { ...process.env, ...noAuthorities, ...this.environment }
     const child = spawn(this.program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     this.#child = child

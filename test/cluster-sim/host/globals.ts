@@ -1,4 +1,5 @@
 /** Replaces what the scenario, the libraries and Node.js itself reach without the `require` of agents. */
+import nodeCrypto from 'node:crypto'
 import dgram from 'node:dgram'
 import http from 'node:http'
 import { syncBuiltinESMExports } from 'node:module'
@@ -7,7 +8,7 @@ import realTimerPromises from 'node:timers/promises'
 import { monotonicMs, SimulatedDate } from './kernel/clock.ts'
 import { isSimulating, kernel, notSimulated, type Kernel } from './kernel/kernel.ts'
 import { timeoutSignal, timerPromises, timers, withArguments } from './kernel/timers.ts'
-import { getRandomValues, randomUUID } from './modules/crypto.ts'
+import { simulatedCrypto } from './modules/crypto.ts'
 import { refusing } from './modules/restrict.ts'
 import { serverMethods } from './network/server.ts'
 import { connect } from './network/socket.ts'
@@ -45,6 +46,7 @@ function random(): number {
   return isSimulating() ? (kernel().current?.random.next() ?? 0.5) : realRandom()
 }
 
+const { getRandomValues, randomBytes, randomInt, randomUUID } = simulatedCrypto
 const subtleMethods = Object.getOwnPropertyNames(Object.getPrototypeOf(crypto.subtle))
 
 const replacements: readonly (readonly [target: object, members: object])[] = [
@@ -56,6 +58,7 @@ const replacements: readonly (readonly [target: object, members: object])[] = [
   [AbortSignal, { timeout: timeoutSignal }],
   [performance, { now: monotonicMs, eventLoopUtilization: () => ({ active: 0, idle: 0, utilization: 0 }) }],
   [crypto, { randomUUID, getRandomValues }],
+  [nodeCrypto, { randomBytes, randomInt, randomUUID }],
   [crypto.subtle, refusing('crypto.subtle', subtleMethods)],
   [realTimerPromises, timerPromises],
   [net, { connect, createConnection: connect }],

@@ -81,7 +81,7 @@ class Run {
   /** Waits until the overview has the operation, so that the servers see each change. False if it never does. */
   async #take(operation: FleetOperation): Promise<boolean> {
     const { agents, receiver, options } = this.#site
-    const request = requestOf(operation, this.#fleet, this.#prefix, `${options.net}.21`)
+    const request = requestOf(operation, this.#fleet, this.#prefix, `${options.machines.net}.21`)
     const before = this.#fleets.at(-1) as { untilMs: number }
     this.#fleets.push({ fleet: applyToFleet(this.#fleet, operation), fromMs: Date.now(), untilMs: Infinity })
     receiver.isUp = this.#fleet.isReceiverUp

@@ -1,11 +1,8 @@
 /** The processes of a run of alarms: three servers with the watches, a client agent, and the receiver. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { withMemoryProbe } from '../../support/agent-memory.ts'
-import { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { json, managementToken } from '../run/http.ts'
+import type { Agent } from '../run/machines.ts'
 import { accessControl, capped, patient, threads } from '../run/settings.ts'
 import type { SiteOptions } from '../run/topic.ts'
 import { watches } from '../spec/messages.ts'
@@ -18,10 +15,9 @@ type Name = keyof typeof hostNumbers
 export const forMs = 1_000
 
 export class AlarmsSite {
-  readonly agents: Readonly<Record<Name, AgentProcess>>
+  readonly agents: Readonly<Record<Name, Agent>>
   readonly receiver = new Receiver()
   readonly options: SiteOptions
-  readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
 
   constructor(options: SiteOptions) {
     this.options = options
@@ -29,7 +25,7 @@ export class AlarmsSite {
   }
 
   async start(): Promise<void> {
-    await this.receiver.start(`${this.options.net}.20`)
+    await this.receiver.start(`${this.options.machines.net}.20`)
     await Promise.all(Object.values(this.agents).map((agent) => agent.start()))
     await this.#ready()
   }
@@ -47,7 +43,6 @@ export class AlarmsSite {
   async stop(): Promise<void> {
     await Promise.all(Object.values(this.agents).map((agent) => agent.kill()))
     this.receiver.stop()
-    rmSync(this.#folder, { recursive: true, force: true })
   }
 
   output(): string {
@@ -66,8 +61,9 @@ export class AlarmsSite {
     }
   }
 
-  #agent(name: Name): AgentProcess {
-    const { net, program, hasAccessControl, hasThreads } = this.options
+  #agent(name: Name): Agent {
+    const { machines, hasAccessControl, hasThreads } = this.options
+    const { net, folder } = machines
     const isServer = name !== 'a'
     const watch = ([watchName, filter]: [string, string]): string => `{
       type = "health_changes", name = "${watchName}", filter = "${filter}", for = "${forMs}ms", token = "${managementToken}"
@@ -79,16 +75,13 @@ export class AlarmsSite {
       patient,
       ...(isServer ? ofServers : []),
       ...(hasAccessControl ? [accessControl(isServer)] : []),
-      ...(hasThreads && isServer ? [threads(host, this.#folder)] : []),
+      ...(hasThreads && isServer ? [threads(host, folder)] : []),
     ]
-    const agent = new AgentProcess(host, name, [
+    return machines.agent(host, name, [
       ...(isServer ? ['-server', '-bootstrap-expect=3'] : []),
-      `-data-dir=${join(this.#folder, name)}`,
+      `-data-dir=${join(folder, name)}`,
       ...[1, 2, 3].map((number) => `-retry-join=${net}.${number}`),
       ...settings.map((text) => `-hcl=${text}`),
     ])
-    agent.program = program
-    agent.environment = withMemoryProbe
-    return agent
   }
 }

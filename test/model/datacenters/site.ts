@@ -2,11 +2,11 @@
 import { once } from 'node:events'
 import type { Server } from 'node:net'
 import { call, httpApplication } from '../../interop/mesh/envoy-mesh.ts'
-import { withMemoryProbe } from '../../support/agent-memory.ts'
-import { AgentProcess } from '../../support/agent-process.ts'
+import type { AgentProcess } from '../../support/agent-process.ts'
 import { EnvoyProcess } from '../../support/envoy.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ProxyProcess } from '../../support/proxy-process.ts'
+import type { RealMachines } from '../run/real-machines.ts'
 import { capped, patient } from '../run/settings.ts'
 import type { SiteOptions } from '../run/topic.ts'
 import { datacenters, type Datacenter } from '../spec/datacenters.ts'
@@ -18,11 +18,11 @@ export const callers = Object.keys(upstreamPorts) as Caller[]
 
 export class FederationSite {
   readonly agents: Readonly<Record<Datacenter, AgentProcess>>
-  readonly #options: SiteOptions
+  readonly #options: SiteOptions<RealMachines>
   readonly #proxies: (EnvoyProcess | ProxyProcess)[] = []
   readonly #applications: Server[] = []
 
-  constructor(options: SiteOptions) {
+  constructor(options: SiteOptions<RealMachines>) {
     if (options.hasAccessControl) throw new Error('the topic datacenters has no access control; remove --acl')
     this.#options = options
     this.agents = { east: this.#agent('east', 1), west: this.#agent('west', 2) }
@@ -81,31 +81,29 @@ export class FederationSite {
       agent: host,
       admin: `${host}:${adminPort}`,
       flags: [`-proxy-id=${id}`, `-grpc-addr=${host}:8502`],
-      program: this.#options.program,
+      program: this.#options.machines.program,
     })
     this.#proxies.push(envoy)
     return envoy.ready()
   }
 
   #startProxy({ host }: AgentProcess, id: string): Promise<void> {
-    const proxy = new ProxyProcess(host, [`-proxy-id=${id}`], this.#options.program)
+    const proxy = new ProxyProcess(host, [`-proxy-id=${id}`], this.#options.machines.program)
     this.#proxies.push(proxy)
     return proxy.logs('listen')
   }
 
   #agent(name: Datacenter, number: number): AgentProcess {
-    const { net, program } = this.#options
+    const { machines } = this.#options
+    const { net } = machines
     const settings = [patient, capped, 'primary_datacenter = "east"', 'ports { grpc = 8502 }']
-    const agent = new AgentProcess(`${net}.${number}`, name, [
+    return machines.agent(`${net}.${number}`, name, [
       '-dev',
       '-log-level=info',
       `-datacenter=${name}`,
       ...(name === 'west' ? [`-retry-join-wan=${net}.1`] : []),
       ...settings.map((text) => `-hcl=${text}`),
     ])
-    agent.program = program
-    agent.environment = withMemoryProbe
-    return agent
   }
 }
 

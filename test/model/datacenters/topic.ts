@@ -1,7 +1,8 @@
 /** Changes modes, health and intentions in two datacenters, and compares calls and `explain` with the model. */
 import { eventually } from '../../support/eventually.ts'
 import { Dice } from '../run/dice.ts'
-import type { Difference, Outcome, Plan, Step, Topic } from '../run/topic.ts'
+import type { RealMachines } from '../run/real-machines.ts'
+import type { Difference, Outcome, Plan, Step, SiteOptions, Topic } from '../run/topic.ts'
 import {
   applyToFederation,
   datacenters,
@@ -101,8 +102,9 @@ async function run(site: FederationSite, plan: FederationPlan, patienceMs: numbe
 }
 
 export const betweenDatacenters: Topic<FederationPlan, FederationSite> = {
+  needs: 'Envoy and TLS',
   planOf,
   possible: ({ steps }) => steps,
-  site: (options) => new FederationSite(options),
+  site: (options: SiteOptions<RealMachines>) => new FederationSite(options),
   run: (site, plan, _prefix, patienceMs) => run(site, plan, patienceMs),
 }

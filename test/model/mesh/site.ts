@@ -1,18 +1,17 @@
 /** The processes of a run in the mesh: a server, the callers with their agent `a`, and the instances with their agent `b`. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import type { Server } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Peer } from '../../interop/mesh/grpc/peers.ts'
 import { VaultProcess } from '../../interop/vault-process.ts'
-import { withMemoryProbe } from '../../support/agent-memory.ts'
-import { AgentProcess, run } from '../../support/agent-process.ts'
+import { run, type AgentProcess } from '../../support/agent-process.ts'
 import { EnvoyProcess } from '../../support/envoy.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ProxyProcess } from '../../support/proxy-process.ts'
 import { json, managementToken } from '../run/http.ts'
+import type { RealMachines } from '../run/real-machines.ts'
 import { accessControl, capped, patient, threads } from '../run/settings.ts'
 import type { SiteOptions } from '../run/topic.ts'
 import type { Call, Ending } from '../spec/calls.ts'
@@ -37,8 +36,8 @@ type EnvoyName = keyof typeof envoyNodes
 
 export class MeshSite {
   readonly agents: Readonly<Record<Node, AgentProcess>>
-  readonly #options: SiteOptions
-  readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
+  readonly #options: SiteOptions<RealMachines>
+  readonly #folder: string
   readonly #envoys = new Map<EnvoyName, EnvoyProcess>()
   readonly #proxies: ProxyProcess[] = []
   readonly #peers = new Map<'app' | 'cart', Peer>()
@@ -48,8 +47,9 @@ export class MeshSite {
   /** A peer takes one line at a time. */
   #grpcCalls: Promise<unknown> = Promise.resolve()
 
-  constructor(options: SiteOptions) {
+  constructor(options: SiteOptions<RealMachines>) {
     this.#options = options
+    this.#folder = options.machines.folder
     this.agents = { s: this.#agent('s'), a: this.#agent('a'), b: this.#agent('b') }
   }
 
@@ -99,7 +99,7 @@ export class MeshSite {
         `-token=${token}`,
       ],
       options: ['--drain-time-s', '1', '--disable-hot-restart'],
-      program: this.#options.program,
+      program: this.#options.machines.program,
     })
     this.#envoys.set(name, envoy)
     await envoy.ready()
@@ -107,7 +107,7 @@ export class MeshSite {
 
   /** It starts when it is first needed. */
   async vault(): Promise<VaultProcess> {
-    this.#vault ??= new VaultProcess(`${this.#options.net}.21`)
+    this.#vault ??= new VaultProcess(`${this.#options.machines.net}.21`)
     await this.#vault.ready()
     return this.#vault
   }
@@ -149,7 +149,6 @@ export class MeshSite {
       this.#vault?.stop(),
     ])
     for (const application of this.#applications) application.close()
-    rmSync(this.#folder, { recursive: true, force: true })
   }
 
   output(): string {
@@ -165,7 +164,7 @@ export class MeshSite {
 
   #proxy(node: Node, id: string): ProxyProcess {
     const flags = [`-sidecar-for=${id}`, `-token=${managementToken}`]
-    return new ProxyProcess(this.agents[node].host, flags, this.#options.program)
+    return new ProxyProcess(this.agents[node].host, flags, this.#options.machines.program)
   }
 
   async #startPeer(node: Node, service: 'app' | 'cart', address?: string): Promise<void> {
@@ -176,7 +175,7 @@ export class MeshSite {
       `-service=${service}`,
       `-cert-dir=${join(this.#folder, service)}`,
     ]
-    const { program } = this.#options
+    const { program } = this.#options.machines
     // It keeps running, as the manual says, so a restarted agent knows the leaf again.
     const writer = spawn(program, ['connect', 'grpc-certificates', ...flags], {
       stdio: ['ignore', 'ignore', 'inherit'],
@@ -198,7 +197,8 @@ export class MeshSite {
   }
 
   #agent(name: Node): AgentProcess {
-    const { net, program, hasAccessControl, hasThreads } = this.#options
+    const { machines, hasAccessControl, hasThreads } = this.#options
+    const { net } = machines
     const isServer = name === 's'
     const host = `${net}.${hostNumbers[name]}`
     const settings = [
@@ -207,13 +207,10 @@ export class MeshSite {
       ...(hasAccessControl ? [accessControl(isServer)] : []),
       ...(hasThreads && isServer ? [threads(host, this.#folder)] : []),
     ]
-    const agent = new AgentProcess(host, name, [
+    return machines.agent(host, name, [
       ...(isServer ? ['-server', '-bootstrap-expect=1'] : [`-retry-join=${net}.1`]),
       `-data-dir=${join(this.#folder, name)}`,
       ...settings.map((text) => `-hcl=${text}`),
     ])
-    agent.program = program
-    agent.environment = withMemoryProbe
-    return agent
   }
 }

@@ -50,7 +50,8 @@ export class Backends {
       this.#names.site.address(node),
       owners[node] === 'agent' ? port + sidecarOffset : port,
     ]
-    if (!isInMesh || this.#servers.has(`${host}:${meshPort}`)) return
+    const hasCallers = this.#names.site.options.machines.program !== undefined
+    if (!isInMesh || !hasCallers || this.#servers.has(`${host}:${meshPort}`)) return
     const server = createTlsServer({ ...this.#leaves.get(service) }, (socket) => {
       socket
         .on('error', () => {})

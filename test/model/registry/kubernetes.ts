@@ -3,6 +3,9 @@
  * and weight, and they change together.
  */
 import { hash } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { FakeApi } from '../../features/kubernetes/fake-api.ts'
 import { anEndpoint, aNode, aService, aSlice, type PodState } from '../../features/kubernetes/objects.ts'
 import type { CatalogOperation } from '../spec/operations.ts'
@@ -10,16 +13,22 @@ import type { Registration } from '../spec/world.ts'
 import type { Setting } from './registrations.ts'
 
 export class Kubernetes {
+  /** The text of the file. */
+  readonly kubeconfig: string
   readonly #api: FakeApi
 
-  private constructor(api: FakeApi) {
+  private constructor(api: FakeApi, kubeconfig: string) {
     this.#api = api
+    this.kubeconfig = kubeconfig
   }
 
-  static async start(kubeconfig: string, host: string): Promise<Kubernetes> {
-    const api = await FakeApi.start(kubeconfig, host)
+  static async start(host: string): Promise<Kubernetes> {
+    const folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
+    const api = await FakeApi.start(join(folder, 'kubeconfig'), host)
+    const kubeconfig = readFileSync(join(folder, 'kubeconfig'), 'utf8')
+    rmSync(folder, { recursive: true })
     api.put(aNode('worker', { InternalIP: host }))
-    return new Kubernetes(api)
+    return new Kubernetes(api, kubeconfig)
   }
 
   stop(): Promise<void> {

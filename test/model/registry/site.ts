@@ -1,13 +1,10 @@
 /** The processes of a run: three servers, two client agents that also follow Kubernetes, and the built-in proxy of a caller. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { withMemoryProbe } from '../../support/agent-memory.ts'
-import { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ProxyProcess } from '../../support/proxy-process.ts'
 import type { AgentName, Node } from '../spec/world.ts'
 import { json, managementToken } from '../run/http.ts'
+import type { Agent } from '../run/machines.ts'
 import { accessControl, capped, patient, threads } from '../run/settings.ts'
 import type { SiteOptions } from '../run/topic.ts'
 import { Kubernetes } from './kubernetes.ts'
@@ -24,26 +21,27 @@ export const dnsOptions: Readonly<Record<AgentName, { weighted?: boolean; only_p
 
 export class Site {
   readonly options: SiteOptions
-  readonly agents: Readonly<Record<AgentName, AgentProcess>>
-  readonly servers: readonly AgentProcess[]
+  readonly agents: Readonly<Record<AgentName, Agent>>
+  readonly servers: readonly Agent[]
   kubernetes: Kubernetes | undefined
-  readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
-  readonly #kubeconfig = join(this.#folder, 'kubeconfig')
+  readonly #kubeconfig: string
   #proxy: ProxyProcess | undefined
 
   constructor(options: SiteOptions) {
     this.options = options
+    this.#kubeconfig = join(options.machines.folder, 'kubeconfig')
     const [s1, s2, s3] = [this.#agent('s1'), this.#agent('s2'), this.#agent('s3')]
     this.servers = [s1, s2, s3]
     this.agents = { s1, s2, s3, a: this.#agent('a'), b: this.#agent('b') }
   }
 
   address(name: AgentName | Node): string {
-    return `${this.options.net}.${hostNumbers[name]}`
+    return `${this.options.machines.net}.${hostNumbers[name]}`
   }
 
   async start(): Promise<void> {
-    this.kubernetes = await Kubernetes.start(this.#kubeconfig, this.address('k8s'))
+    this.kubernetes = await Kubernetes.start(this.address('k8s'))
+    this.options.machines.writeFile(this.#kubeconfig, this.kubernetes.kubeconfig)
     await Promise.all(Object.values(this.agents).map((agent) => agent.start()))
     await this.ready()
     await eventually('the mesh has an authority', () =>
@@ -65,14 +63,14 @@ export class Site {
     }
   }
 
-  leader(): Promise<AgentProcess> {
+  leader(): Promise<Agent> {
     return eventually('a server leads', async () => {
       const address = await json<string>(this.address('a'), 'GET /v1/status/leader')
       return this.servers.find(({ host }) => address === `${host}:8300`)
     })
   }
 
-  writer(): Promise<AgentProcess> {
+  writer(): Promise<Agent> {
     return eventually('an agent writes for Kubernetes', async () => {
       const line = 'GET /v1/kv/proconsul/kubernetes/k8s/register?raw'
       return this.agents[(await json<{ Agent: AgentName }>(this.address('s1'), line)).Agent]
@@ -82,13 +80,12 @@ export class Site {
   /** Starts the proxy of the service `caller` on the agent `a`, unless it runs. */
   startProxy(): void {
     const flags = ['-sidecar-for=caller', `-token=${managementToken}`]
-    this.#proxy ??= new ProxyProcess(this.address('a'), flags, this.options.program)
+    this.#proxy ??= new ProxyProcess(this.address('a'), flags, this.options.machines.program)
   }
 
   async stop(): Promise<void> {
     await Promise.all([this.#proxy?.kill(), ...Object.values(this.agents).map((agent) => agent.kill())])
     await this.kubernetes?.stop()
-    rmSync(this.#folder, { recursive: true, force: true })
   }
 
   output(): string {
@@ -96,8 +93,9 @@ export class Site {
     return [...logs, `--- proxy\n${this.#proxy?.output ?? ''}`].join('\n')
   }
 
-  #agent(name: AgentName): AgentProcess {
-    const { net, program, hasAccessControl, hasThreads } = this.options
+  #agent(name: AgentName): Agent {
+    const { machines, hasAccessControl, hasThreads } = this.options
+    const { net, program = '', folder } = machines
     const isServer = name.startsWith('s')
     const settings = [
       patient,
@@ -108,16 +106,13 @@ export class Site {
         !/proconsul-0\.[1-4]\./.test(program) &&
         `kubernetes { register = true, node = "k8s", kubeconfig = "${this.#kubeconfig}", token = "${managementToken}" }`,
       hasAccessControl && accessControl(isServer),
-      hasThreads && isServer && threads(this.address(name), this.#folder),
+      hasThreads && isServer && threads(this.address(name), folder),
     ]
-    const agent = new AgentProcess(this.address(name), name, [
+    return machines.agent(this.address(name), name, [
       ...(isServer ? ['-server', '-bootstrap-expect=3'] : []),
-      `-data-dir=${join(this.#folder, name)}`,
+      `-data-dir=${join(folder, name)}`,
       ...[1, 2, 3].map((number) => `-retry-join=${net}.${number}`),
       ...settings.flatMap((text) => (text ? [`-hcl=${text}`] : [])),
     ])
-    agent.program = program
-    agent.environment = withMemoryProbe
-    return agent
   }
 }

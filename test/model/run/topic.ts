@@ -1,5 +1,5 @@
 /** What the command, the runner and the shrinker know of a topic of the model. */
-import type { AgentProcess } from '../../support/agent-process.ts'
+import type { Agent, Machines } from './machines.ts'
 
 export interface Step<Operation = { readonly type: string }> {
   readonly operation: Operation
@@ -29,11 +29,18 @@ export interface Outcome {
   readonly differences: readonly Difference[]
   /** The run reached its end, and removed all that it had created. */
   readonly isComplete: boolean
+  /** Of all that happened in a simulated run. */
+  readonly hash?: string
 }
 
-export interface SiteOptions {
-  readonly net: string
-  readonly program: string
+export interface Runner {
+  /** What the agents logged, up to the end of the last run. */
+  readonly log: string
+  run(plan: Plan, patienceMs: number): Promise<Outcome>
+}
+
+export interface SiteOptions<Own extends Machines = Machines> {
+  readonly machines: Own
   readonly hasAccessControl: boolean
   /** Servers have threads for HTTP, and are read over HTTPS. */
   readonly hasThreads: boolean
@@ -41,7 +48,7 @@ export interface SiteOptions {
 
 /** The processes that runs share. */
 export interface Site {
-  readonly agents: Readonly<Record<string, AgentProcess>>
+  readonly agents: Readonly<Record<string, Agent>>
   start(): Promise<void>
   stop(): Promise<void>
   /** What every process logged. */
@@ -49,6 +56,8 @@ export interface Site {
 }
 
 export interface Topic<OwnPlan extends Plan = Plan, OwnSite extends Site = Site> {
+  /** What it cannot do without, and only real machines have. */
+  readonly needs?: string
   planOf(seed: number, hasAccessControl: boolean): OwnPlan
   /** The steps of a shortened plan, without those that have lost their subject. */
   possible(plan: OwnPlan): OwnPlan['steps']

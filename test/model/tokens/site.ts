@@ -1,12 +1,10 @@
 /** The processes of a run in which tokens end: a server, and a host with an agent, two services and a gRPC program. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Peer, startBackend } from '../../interop/mesh/grpc/peers.ts'
-import { withMemoryProbe } from '../../support/agent-memory.ts'
-import { AgentProcess, run } from '../../support/agent-process.ts'
+import { run } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { json, managementToken } from '../run/http.ts'
+import type { Agent, Machines } from '../run/machines.ts'
 import { capped, patient } from '../run/settings.ts'
 import type { SiteOptions } from '../run/topic.ts'
 import { services } from '../spec/tokens.ts'
@@ -19,16 +17,19 @@ interface Token {
 }
 
 export class TokenSite {
-  readonly agents: Readonly<Record<'s' | 'a', AgentProcess>>
-  readonly #options: SiteOptions
-  readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
-  readonly #bootstrapFile = join(this.#folder, 'xds.json')
+  readonly agents: Readonly<Record<'s' | 'a', Agent>>
+  /** The gRPC program and the services that it calls run only on real machines. */
+  readonly hasProgram: boolean
+  readonly #machines: Machines
+  readonly #bootstrapFile: string
   readonly #tokens = new Map<Holder, Token>()
   readonly #backends = new Map<Service, Awaited<ReturnType<typeof startBackend>>>()
   #program: Peer | undefined
 
-  constructor(options: SiteOptions) {
-    this.#options = options
+  constructor({ machines }: SiteOptions) {
+    this.#machines = machines
+    this.hasProgram = machines.program !== undefined
+    this.#bootstrapFile = join(machines.folder, 'xds.json')
     this.agents = { s: this.#agent('s'), a: this.#agent('a') }
   }
 
@@ -38,7 +39,7 @@ export class TokenSite {
     await this.#ready()
     await this.#renew('agent')
     for (const service of services) {
-      this.#backends.set(service, await startBackend(service, a.host))
+      if (this.hasProgram) this.#backends.set(service, await startBackend(service, a.host))
       await this.#renew(service)
     }
     await this.#renew('program')
@@ -88,7 +89,6 @@ export class TokenSite {
   async stop(): Promise<void> {
     await Promise.all([this.#program?.stop(), ...Object.values(this.agents).map((agent) => agent.kill())])
     for (const { server } of this.#backends.values()) server.forceShutdown()
-    rmSync(this.#folder, { recursive: true, force: true })
   }
 
   output(): string {
@@ -119,39 +119,39 @@ export class TokenSite {
   }
 
   async #bootstrap(token: string): Promise<void> {
+    if (!this.hasProgram) return
     const { host } = this.agents.a
     const flags = [`-http-addr=${host}:8500`, `-grpc-addr=${host}:8502`, `-token=${token}`]
     const { code, stdout, stderr } = await run(
       ['connect', 'grpc-bootstrap', ...flags],
       {},
-      this.#options.program,
+      this.#machines.program,
     )
     if (code !== 0) throw new Error(stderr)
-    writeFileSync(this.#bootstrapFile, stdout)
+    this.#machines.writeFile(this.#bootstrapFile, stdout)
   }
 
   async #restartProgram(): Promise<void> {
+    if (!this.hasProgram) return
     await this.#program?.stop()
     this.#program = new Peer('node', this.#bootstrapFile)
   }
 
   /** `token_ttl` has its default, so the agent still knows a token that the server already refuses. */
-  #agent(name: 's' | 'a'): AgentProcess {
-    const { net, program } = this.#options
+  #agent(name: 's' | 'a'): Agent {
+    const { net, folder } = this.#machines
     const isServer = name === 's'
     const tokens = `tokens { initial_management = "${managementToken}", agent = "${managementToken}" }`
     const settings = [
       patient,
-      isServer ? capped : 'ports { grpc = 8502 }',
+      ...(isServer ? [capped] : []),
+      ...(!isServer && this.hasProgram ? ['ports { grpc = 8502 }'] : []),
       `acl { enabled = true, default_policy = "deny", enable_token_persistence = true ${isServer ? `, ${tokens}` : ''} }`,
     ]
-    const agent = new AgentProcess(`${net}.${isServer ? 1 : 11}`, name, [
+    return this.#machines.agent(`${net}.${isServer ? 1 : 11}`, name, [
       ...(isServer ? ['-server', '-bootstrap-expect=1'] : [`-retry-join=${net}.1`]),
-      `-data-dir=${join(this.#folder, name)}`,
+      `-data-dir=${join(folder, name)}`,
       ...settings.map((text) => `-hcl=${text}`),
     ])
-    agent.program = program
-    agent.environment = withMemoryProbe
-    return agent
   }
 }

@@ -23,7 +23,7 @@ async function run(site: TokenSite, plan: TokenPlan, patienceMs: number): Promis
       const text = `is ${JSON.stringify(seen)} instead of ${JSON.stringify(expected)}`
       if (!isDeepStrictEqual(seen, expected)) return { subject: `${service} in the catalog`, text }
     }
-    for (const service of services) {
+    for (const service of site.hasProgram ? services : []) {
       answers++
       const ending = await site.call(service)
       if (!host.endings[service].includes(ending))

@@ -18,7 +18,7 @@ const keyPrefixes: Readonly<Record<string, string>> = {
 
 const random = (): Random => kernel().current?.random ?? new Random('loading a module')
 
-export function getRandomValues<View extends ArrayBufferView>(view: View): View {
+function getRandomValues<View extends ArrayBufferView>(view: View): View {
   random().fill(new Uint8Array(view.buffer, view.byteOffset, view.byteLength))
   return view
 }
@@ -34,7 +34,7 @@ export function uuidFrom(source: Random): string {
   return bytes.toString('hex').replace(/(.{8})(.{4}).(.{3}).(.{3})(.{12})/, '$1-$2-4$3-8$4-$5')
 }
 
-export const randomUUID = (): string => uuidFrom(random())
+const randomUUID = (): string => uuidFrom(random())
 
 function generateKeyPairSync(
   type: string,

@@ -20,7 +20,7 @@ function rowsOf(endpoint: Endpoint, { status, text }: Reply): string[] {
 
 function nameOf(names: Names, target: string, { cacheControl }: Mode, { agent, isLimited }: Asker): string {
   const plain = decodeURIComponent(
-    target.replaceAll(names.prefix, '').replace(`${names.site.options.net}.`, 'host-'),
+    target.replaceAll(names.prefix, '').replace(`${names.site.options.machines.net}.`, 'host-'),
   )
   const details = [
     cacheControl && `with ${cacheControl}`,

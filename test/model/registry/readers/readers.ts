@@ -24,7 +24,7 @@ export function registryReaders(names: Names): Reader[] {
 }
 
 export function chooseReaders(names: Names, dice: Dice): Reader[] {
-  const { hasAccessControl } = names.site.options
+  const { machines, hasAccessControl } = names.site.options
   const questions = endpoints(names).flatMap((endpoint) =>
     modes.flatMap((mode) => agents.map((agent) => ({ endpoint, mode, agent }))),
   )
@@ -58,7 +58,7 @@ export function chooseReaders(names: Names, dice: Dice): Reader[] {
     ),
     ...services.flatMap((service) => [
       serviceStream(names, service, dice.pick(agents)),
-      callReader(names, service),
+      ...(machines.program ? [callReader(names, service)] : []),
     ]),
     keyStream(names, dice.pick(agents)),
     sdkKeyWatch(names, dice.pick(agents)),

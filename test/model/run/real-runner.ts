@@ -1,16 +1,20 @@
-/** Runs plans one after the other on one cluster. A run that could not clean up costs a new one. */
+/** Runs plans one after the other on one cluster of real agents. A run that could not clean up costs a new one. */
 import { claimNet } from '../../support/loopback-net.ts'
 import { MemoryWatch } from './memory.ts'
-import type { Outcome, Plan, Site, SiteOptions, Topic } from './topic.ts'
+import { RealMachines } from './real-machines.ts'
+import type { Outcome, Plan, Runner, Site, Topic } from './topic.ts'
 
-type Agents = Pick<SiteOptions, 'program' | 'hasThreads'>
+interface Agents {
+  readonly program: string
+  readonly hasThreads: boolean
+}
 
-export class Runner {
+export class RealRunner implements Runner {
   readonly memory = new MemoryWatch()
-  /** What the agents logged, up to the end of the last run. */
   log = ''
   readonly #topic: Topic
   readonly #agents: Agents
+  #machines: RealMachines | undefined
   #site: Site | undefined
   #runs = 0
 
@@ -34,11 +38,14 @@ export class Runner {
 
   async stop(): Promise<void> {
     await this.#site?.stop()
+    this.#machines?.removeFolder()
     this.#site = undefined
   }
 
   async #start({ hasAccessControl }: Plan): Promise<Site> {
-    this.#site = this.#topic.site({ net: await claimNet(), ...this.#agents, hasAccessControl })
+    const { program, hasThreads } = this.#agents
+    this.#machines = new RealMachines(await claimNet(), program)
+    this.#site = this.#topic.site({ machines: this.#machines, hasAccessControl, hasThreads })
     await this.#site.start()
     return this.#site
   }

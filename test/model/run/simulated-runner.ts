@@ -1,0 +1,32 @@
+/** Runs each plan on a new cluster of simulated agents. The same plan always leads to the same run. */
+import { simulate } from '../../cluster-sim/host/simulate.ts'
+import type { Bundles, Release } from '../../cluster-sim/host/world.ts'
+import { SimulatedMachines } from './simulated-machines.ts'
+import type { Outcome, Plan, Runner, Site, Topic } from './topic.ts'
+
+export class SimulatedRunner implements Runner {
+  log = ''
+  readonly #topic: Topic
+  readonly #bundles: Bundles
+  readonly #release: Release
+
+  constructor(topic: Topic, bundles: Bundles, release: Release = 'current') {
+    this.#topic = topic
+    this.#bundles = bundles
+    this.#release = release
+  }
+
+  async run(plan: Plan, patienceMs: number): Promise<Outcome> {
+    const { seed, hasAccessControl } = plan
+    let site: Site | undefined
+    const { outcome, hash } = await simulate({ seed, bundles: this.#bundles }, async (world) => {
+      const machines = new SimulatedMachines(world, this.#release)
+      site = this.#topic.site({ machines, hasAccessControl, hasThreads: false })
+      await site.start()
+      return this.#topic.run(site, plan, 'r1-', patienceMs)
+    })
+    this.log = site?.output() ?? ''
+    if ('error' in outcome) throw outcome.error
+    return { ...outcome.value, hash }
+  }
+}
