@@ -174,14 +174,19 @@ export class Kernel {
         const ticks = this.#ticks
         this.#ticks = []
         count += ticks.length
-        if (count > ticksPerEventMax) return this.#failAsBusy('an endless chain of ticks')
-        for (const tick of ticks) if (this.current?.isAlive) this.#attempt(tick)
+        // Even then the promises must run, or they would do so after the run, with the real globals.
+        if (count > ticksPerEventMax) this.#failAsBusy('an endless chain of ticks')
+        else this.#runTicks(ticks)
       }
       runMicrotasks()
     } while (this.#ticks.length > 0)
     if (this.rejections.size === 0) return
     this.crash(this.rejections.values().next().value)
     this.rejections.clear()
+  }
+
+  #runTicks(ticks: readonly (() => void)[]): void {
+    for (const tick of ticks) if (this.current?.isAlive) this.#attempt(tick)
   }
 
   #attempt(run: () => void): void {

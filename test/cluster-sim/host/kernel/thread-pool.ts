@@ -4,7 +4,7 @@ import type { Process } from './process.ts'
 const threads = 4
 const lookupsMax = 2
 
-export interface Job {
+interface Job {
   readonly isLookup: boolean
   /** Called when a thread takes the job. Returns how many milliseconds it takes. */
   start(): number
