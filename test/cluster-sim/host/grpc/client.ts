@@ -18,7 +18,7 @@ type Serialize = (value: unknown) => Uint8Array
 type Deserialize = (bytes: Buffer) => unknown
 
 /** Opens a stream. `address` has a port. */
-export function openWire(address: string, head: object, options: WireOptions, events: WireEvents): Wire {
+function openWire(address: string, head: object, options: WireOptions, events: WireEvents): Wire {
   const colon = address.lastIndexOf(':')
   const destination = { host: address.slice(0, colon), port: address.slice(colon + 1) }
   const wire = new Wire((receiver) => dial(destination, receiver), options, events)

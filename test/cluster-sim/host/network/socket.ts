@@ -93,6 +93,7 @@ export class Socket extends Duplex implements Receiver {
   }
 
   onData(bytes: Buffer): void {
+    this.#watchIdle()
     this.push(bytes)
   }
 
@@ -108,13 +109,12 @@ export class Socket extends Duplex implements Receiver {
   override _read(): void {}
 
   override _write(chunk: Buffer, _encoding: string, done: Done): void {
-    if (chunk.length > 0) this.endpoint.send(Buffer.from(chunk))
+    this.#send(Buffer.from(chunk))
     done()
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: Done): void {
-    const bytes = Buffer.concat(chunks.map(({ chunk }) => chunk))
-    if (bytes.length > 0) this.endpoint.send(bytes)
+    this.#send(Buffer.concat(chunks.map(({ chunk }) => chunk)))
     done()
   }
 
@@ -171,6 +171,17 @@ export class Socket extends Duplex implements Receiver {
 
   unref(): this {
     return this
+  }
+
+  #send(bytes: Buffer): void {
+    if (bytes.length === 0) return
+    this.endpoint.send(bytes)
+    this.#watchIdle()
+  }
+
+  /** A timeout that has fired starts again when the socket is used. */
+  #watchIdle(): void {
+    if (this.timeout > 0 && !this.#idleCheck) this.#checkIdleAfter(this.timeout)
   }
 
   #checkIdleAfter(ms: number): void {

@@ -41,7 +41,7 @@ export class UdpSocket extends EventEmitter implements Handle {
   }
 
   send(bytes: Uint8Array, port?: number, host = loopback, onSent?: (error: null) => void): void {
-    if (this.#isClosed) return
+    this.#requireOpen()
     if (!this.#local) this.#bind(wildcard, 0)
     const machine = this.#machine
     const to = this.#peer ?? { host, port: port ?? 0 }
@@ -55,6 +55,7 @@ export class UdpSocket extends EventEmitter implements Handle {
       if (!target || machine.network.losesDatagram(machine, target)) return
       const socket = target.udpPorts.find(to)
       if (socket) socket.#receive(packet, from)
+      else if (this.#peer && machine.network.carries(target, machine, 0)) this.#takeRefusal()
     })
   }
 
@@ -63,6 +64,7 @@ export class UdpSocket extends EventEmitter implements Handle {
   }
 
   close(onClosed?: () => void): this {
+    this.#requireOpen()
     if (onClosed) this.once('close', onClosed)
     this.release()
     process.nextTick(() => this.emit('close'))
@@ -98,6 +100,19 @@ export class UdpSocket extends EventEmitter implements Handle {
     this.#local = local
     this.#owner.hold(this)
     return undefined
+  }
+
+  #requireOpen(): void {
+    if (this.#isClosed)
+      throw Object.assign(new Error('Not running'), { code: 'ERR_SOCKET_DGRAM_NOT_RUNNING' })
+  }
+
+  /** Linux tells only a connected socket that a port is unreachable. */
+  #takeRefusal(): void {
+    kernel().enter(
+      this.#owner,
+      () => this.#isClosed || this.emit('error', socketError('recvmsg', 'ECONNREFUSED')),
+    )
   }
 
   #receive(packet: Buffer, from: Address): void {
