@@ -93,14 +93,14 @@ export class SimulatedDisk implements Disk {
 
   get(path: string, syscall: string): Inode {
     const inode = this.find(path)
-    if (!inode) throw fileError('ENOENT', syscall, path)
+    if (!inode) throw this.#notFound(path, syscall)
     return inode
   }
 
-  makeFolder(path: string): void {
+  makeFolder(path: string, mode?: number): void {
     if (this.#fills.isActive && !this.exists(path) && this.freeBlocks() === 0)
       throw fileError('ENOSPC', 'mkdir', path)
-    this.link(path, new Folder(), 'mkdir')
+    this.link(path, new Folder(mode), 'mkdir')
   }
 
   link(path: string, inode: Inode, syscall: string): void {
@@ -118,6 +118,7 @@ export class SimulatedDisk implements Disk {
     const replaced = this.find(to)
     if (replaced === inode) return
     if (replaced instanceof Folder && inode instanceof File) throw fileError('EISDIR', 'rename', from)
+    if (replaced instanceof File && inode instanceof Folder) throw fileError('ENOTDIR', 'rename', from)
     if (replaced instanceof Folder && replaced.entries.size > 0) throw fileError('ENOTEMPTY', 'rename', from)
     // With `auto_da_alloc`, ext4 writes a file that replaces another before it commits the name.
     if (replaced && inode instanceof File) inode.sync()
@@ -148,10 +149,22 @@ export class SimulatedDisk implements Disk {
     this.sync(file)
   }
 
-  /** ext4 has one journal, so a sync that needs it makes all earlier changes to folders durable. */
   sync(inode: Inode): void {
-    if (inode instanceof Folder || inode.hasNewMetadata) this.#journal.commit()
-    if (inode instanceof File) inode.sync()
+    this.beginSync(inode)()
+  }
+
+  /**
+   * Returns its end, which makes durable what was written before it began. ext4 has one journal, so a sync that needs it covers
+   * all earlier changes to folders.
+   */
+  beginSync(inode: Inode): () => void {
+    const endCommit =
+      inode instanceof Folder || inode.hasNewMetadata ? this.#journal.beginCommit() : undefined
+    const endWrite = inode instanceof File ? inode.beginSync() : undefined
+    return () => {
+      endCommit?.()
+      endWrite?.()
+    }
   }
 
   losePower(): void {
@@ -159,9 +172,15 @@ export class SimulatedDisk implements Disk {
     for (const inode of this.#root.inodes()) if (inode instanceof File) inode.losePower()
   }
 
+  #notFound(path: string, syscall: string): Error {
+    let above = dirname(path)
+    while (!this.exists(above)) above = dirname(above)
+    return fileError(this.find(above) instanceof File ? 'ENOTDIR' : 'ENOENT', syscall, path)
+  }
+
   #setEntry(path: string, inode: Inode | undefined, syscall: string): Undo {
     const folder = this.find(dirname(path))
-    if (!(folder instanceof Folder)) throw fileError(folder ? 'ENOTDIR' : 'ENOENT', syscall, path)
+    if (!(folder instanceof Folder)) throw this.#notFound(path, syscall)
     const name = basename(path)
     const set = (value: Inode | undefined): void =>
       void (value ? folder.entries.set(name, value) : folder.entries.delete(name))

@@ -1,5 +1,5 @@
 import { refusing } from '../modules/restrict.ts'
-import { statsOf, type OpenFile } from './open-file.ts'
+import { OpenFile, statsOf, writeOf, type WriteArguments } from './open-file.ts'
 import { promised } from './operation.ts'
 
 type Data = string | Uint8Array
@@ -28,9 +28,11 @@ export class FileHandle {
     }))
   }
 
-  write(data: Data, offset = 0, length?: number, position?: number | null): Promise<object> {
-    const bytes = typeof data === 'string' ? Buffer.from(data) : data.subarray(offset).subarray(0, length)
-    return promised((sync) => ({ buffer: data, bytesWritten: this.#file.write(bytes, position, sync) }))
+  write(...given: WriteArguments): Promise<object> {
+    return promised((sync) => ({
+      buffer: given[0],
+      bytesWritten: this.#file.write(...writeOf(...given), sync),
+    }))
   }
 
   async writeFile(data: Data | AsyncIterable<Data> | Iterable<Data>): Promise<void> {
@@ -43,11 +45,11 @@ export class FileHandle {
   }
 
   stat(): Promise<object> {
-    return promised(() => statsOf(this.#file.inode))
+    return promised(() => statsOf(OpenFile.of(this.fd, 'fstat').inode))
   }
 
   sync(): Promise<void> {
-    return promised((sync) => void sync(this.#file.inode))
+    return promised((sync) => void sync(OpenFile.of(this.fd, 'fsync').inode))
   }
 
   datasync(): Promise<void> {

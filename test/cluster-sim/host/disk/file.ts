@@ -53,8 +53,16 @@ export class File {
   }
 
   sync(): void {
-    this.#unsynced = []
-    this.hasNewMetadata = false
+    this.beginSync()()
+  }
+
+  /** Returns its end. */
+  beginSync(): () => void {
+    const last = this.#unsynced.at(-1)
+    return () => {
+      if (last) this.#unsynced.splice(0, this.#unsynced.indexOf(last) + 1)
+      if (this.#unsynced.length === 0) this.hasNewMetadata = false
+    }
   }
 
   /** Keeps the unsynced writes up to some point, which may be a boundary of sectors inside one of them. */

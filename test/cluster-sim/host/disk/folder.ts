@@ -4,8 +4,12 @@ export type Inode = File | Folder
 
 export class Folder {
   readonly entries = new Map<string, Inode>()
-  mode = 0o750
+  mode: number
   modifiedMs = 0
+
+  constructor(mode = 0o750) {
+    this.mode = mode
+  }
 
   /** The folder and all below it. A file with several names occurs several times. */
   inodes(): Inode[] {

@@ -6,7 +6,7 @@ import { fileError, totalBlocks, type SimulatedDisk } from './disk.ts'
 import { FileHandle } from './file-handle.ts'
 import { blockBytes } from './file.ts'
 import { Folder } from './folder.ts'
-import { OpenFile, statsOf } from './open-file.ts'
+import { OpenFile, statsOf, writeOf, type WriteArguments } from './open-file.ts'
 import { blocking, inThread, promised, type Callback, type Sync } from './operation.ts'
 
 type Data = string | Uint8Array
@@ -50,10 +50,10 @@ function writeFile(sync: Sync, path: string, data: Data, { flag = 'w', flush, mo
 
 /** Returns the first folder that it has made. */
 function mkdir(path: string, options?: Options): string | undefined {
-  if (!options?.recursive) return void disk().makeFolder(path)
+  if (!options?.recursive) return void disk().makeFolder(path, options?.mode)
   if (disk().find(path) instanceof Folder) return undefined
-  const first = mkdir(dirname(path), options)
-  disk().makeFolder(path)
+  const first = disk().exists(dirname(path)) ? undefined : mkdir(dirname(path), options)
+  disk().makeFolder(path, options.mode)
   return first ?? path
 }
 
@@ -79,7 +79,12 @@ function readdir(path: string, options?: Options): string[] {
 function rm(path: string, options?: Options): void {
   if (options?.force && !disk().exists(path)) return
   if (disk().get(path, 'lstat') instanceof Folder && !options?.recursive)
-    throw fileError('EISDIR', 'rm', path)
+    throw Object.assign(fileError('EISDIR', 'rm', path), { code: 'ERR_FS_EISDIR' })
+  disk().unlink(path)
+}
+
+function unlink(path: string): void {
+  if (disk().get(path, 'unlink') instanceof Folder) throw fileError('EISDIR', 'unlink', path)
   disk().unlink(path)
 }
 
@@ -93,18 +98,6 @@ function statfs(path: string): object {
   disk().get(path, 'statfs')
   const free = disk().freeBlocks()
   return { bsize: blockBytes, blocks: totalBlocks, bfree: free, bavail: free, files: 2 ** 22, ffree: 2 ** 21 }
-}
-
-function write(
-  sync: Sync,
-  fd: number,
-  data: Data,
-  offset = 0,
-  length?: number,
-  position?: number | null,
-): number {
-  const bytes = typeof data === 'string' ? Buffer.from(data) : data.subarray(offset).subarray(0, length)
-  return OpenFile.of(fd).write(bytes, position, sync)
 }
 
 type Call = (sync: Sync, ...given: never[]) => unknown
@@ -133,18 +126,19 @@ const callsByPath: Readonly<Record<string, Call>> = {
   stat: withoutSync(stat),
   statfs: withoutSync(statfs),
   truncate: (_sync, path: string, size: number = 0) => withFile(path, 'r+', (file) => file.truncate(size)),
-  unlink: (_sync, path: string) => rm(path),
+  unlink: withoutSync(unlink),
   writeFile,
 }
 
 const callsByDescriptor: Readonly<Record<string, Call>> = {
-  close: (_sync, fd: number) => OpenFile.of(fd).release(),
-  fdatasync: (sync, fd: number) => void sync(OpenFile.of(fd).inode),
-  fstat: (_sync, fd: number) => statsOf(OpenFile.of(fd).inode),
-  fsync: (sync, fd: number) => void sync(OpenFile.of(fd).inode),
+  close: (_sync, fd: number) => OpenFile.of(fd, 'close').release(),
+  fdatasync: (sync, fd: number) => void sync(OpenFile.of(fd, 'fdatasync').inode),
+  fstat: (_sync, fd: number) => statsOf(OpenFile.of(fd, 'fstat').inode),
+  fsync: (sync, fd: number) => void sync(OpenFile.of(fd, 'fsync').inode),
   open: (_sync, path: string, flags: string | number = 'r', mode?: number) =>
     new OpenFile(path, flags, mode).fd,
-  write,
+  write: (sync, fd: number, ...given: WriteArguments) =>
+    OpenFile.of(fd, 'write').write(...writeOf(...given), sync),
 }
 
 const asPromise =

@@ -16,6 +16,12 @@ export class Journal {
     this.#changes = []
   }
 
+  /** Returns its end. Later changes wait for the next commit. */
+  beginCommit(): () => void {
+    const last = this.#changes.at(-1)
+    return () => void (last && this.#changes.splice(0, this.#changes.indexOf(last) + 1))
+  }
+
   losePower(): void {
     this.#commitIfDue()
     const keptCount = kernel().random.below(this.#changes.length + 1)

@@ -7,14 +7,33 @@ import { blockBytes, blocksOf, File } from './file.ts'
 import type { Inode } from './folder.ts'
 import type { Sync } from './operation.ts'
 
-const { O_APPEND, O_CREAT, O_DSYNC, O_EXCL, O_TRUNC } = constants
+const { O_APPEND, O_CREAT, O_DSYNC, O_EXCL, O_RDWR, O_TRUNC, O_WRONLY } = constants
 
 const flagsByText: Readonly<Record<string, number>> = {
   r: 0,
-  w: O_CREAT | O_TRUNC,
-  wx: O_CREAT | O_EXCL,
-  a: O_CREAT | O_APPEND,
-  ax: O_CREAT | O_APPEND | O_EXCL,
+  w: O_WRONLY | O_CREAT | O_TRUNC,
+  wx: O_WRONLY | O_CREAT | O_EXCL,
+  a: O_WRONLY | O_CREAT | O_APPEND,
+  ax: O_WRONLY | O_CREAT | O_APPEND | O_EXCL,
+}
+
+function flagsOf(text: string): number {
+  const flags = flagsByText[text.replace('+', '')] ?? notSimulated(`the flag ${text}`)
+  return text.includes('+') ? (flags & ~O_WRONLY) | O_RDWR : flags
+}
+
+type Position = number | null | undefined
+export type WriteArguments = [
+  data: string | Uint8Array,
+  offset?: number,
+  length?: number,
+  position?: Position,
+]
+
+/** A text has no offset and length, so its position comes first. */
+export function writeOf(...[data, offset, length, position]: WriteArguments): [Uint8Array, Position] {
+  if (typeof data === 'string') return [Buffer.from(data), typeof offset === 'number' ? offset : null]
+  return [data.subarray(offset).subarray(0, length), position]
 }
 
 export function statsOf(inode: Inode): object {
@@ -44,17 +63,14 @@ export class OpenFile implements Handle {
   readonly #flags: number
   #position = 0
 
-  static of(fd: number): OpenFile {
+  static of(fd: number, syscall: string): OpenFile {
     const file = current().files.get(fd)
-    if (!file) throw fileError('EBADF', 'write')
+    if (!file) throw fileError('EBADF', syscall)
     return file
   }
 
   constructor(path: string, flags: string | number, mode = 0o644) {
-    this.#flags =
-      typeof flags === 'number'
-        ? flags
-        : (flagsByText[flags.replace('+', '')] ?? notSimulated(`the flag ${flags}`))
+    this.#flags = typeof flags === 'number' ? flags : flagsOf(flags)
     if (this.#flags & O_CREAT && (this.#flags & O_EXCL || !this.#disk.exists(path))) {
       this.#disk.link(path, Object.assign(new File(), { mode }), 'open')
     }
@@ -66,7 +82,7 @@ export class OpenFile implements Handle {
     this.#owner.hold(this)
   }
 
-  read(target: Uint8Array, position: number | null | undefined): number {
+  read(target: Uint8Array, position: Position): number {
     const start = position ?? this.#position
     const count = this.#file('read').content.subarray(start).copy(target)
     if (typeof position !== 'number') this.#position += count
@@ -77,7 +93,7 @@ export class OpenFile implements Handle {
     return Buffer.from(this.#file('read').content)
   }
 
-  write(bytes: Uint8Array, position: number | null | undefined, sync: Sync): number {
+  write(bytes: Uint8Array, position: Position, sync: Sync): number {
     const file = this.#file('write')
     const start = this.#flags & O_APPEND ? file.size : (position ?? this.#position)
     const count = this.#disk.writeAt(file, bytes, start)
@@ -101,8 +117,9 @@ export class OpenFile implements Handle {
     this.#disk.openFiles.delete(this)
   }
 
-  #file(syscall: string): File {
-    if (!this.#owner.files.has(this.fd)) throw fileError('EBADF', syscall)
+  #file(syscall: 'read' | 'write' | 'ftruncate'): File {
+    const isAllowed = syscall === 'read' ? !(this.#flags & O_WRONLY) : this.#flags & (O_WRONLY | O_RDWR)
+    if (!isAllowed || !this.#owner.files.has(this.fd)) throw fileError('EBADF', syscall)
     if (!(this.inode instanceof File)) throw fileError('EISDIR', syscall)
     return this.inode
   }

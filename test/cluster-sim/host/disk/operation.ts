@@ -1,7 +1,7 @@
 import { current } from '../kernel/kernel.ts'
 import type { Inode } from './folder.ts'
 
-/** Makes an inode durable when the operation ends. Until then, a loss of power may tear what it has written. */
+/** Makes what an inode has now durable when the operation ends. Until then, a loss of power may tear it. */
 export type Sync = (inode: Inode) => void
 
 export type Callback<T> = (error: Error | null, result?: T) => void
@@ -10,21 +10,21 @@ export type Callback<T> = (error: Error | null, result?: T) => void
 export function inThread<T>(work: (sync: Sync) => T, done: Callback<T>): void {
   const { machine, threads } = current()
   const { disk, powerLosses } = machine
-  let synced: Inode | undefined
+  let endSync: (() => void) | undefined
   let result: T | undefined
   let failure: Error | null = null
   threads.submit({
     isLookup: false,
     start() {
       try {
-        result = work((inode) => (synced = inode))
+        result = work((inode) => (endSync = disk.beginSync(inode)))
       } catch (error) {
         failure = error as Error
       }
       return disk.delayMs()
     },
     complete() {
-      if (synced && machine.powerLosses === powerLosses) disk.sync(synced)
+      if (machine.powerLosses === powerLosses) endSync?.()
     },
     report: () => done(failure, result),
   })
