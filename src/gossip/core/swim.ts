@@ -414,8 +414,10 @@ export class Swim {
     const peer = this.#roster.get(dead.node)
     if (!peer || dead.incarnation < peer.incarnation || isDown(peer)) return
     if (peer === this.self) return this.#refute(dead.incarnation)
-    // Members of Consul and of older releases do not wait for a restart, so only our own timeout counts.
-    if (isRestarting(peer) && ![dead.node, this.self.name].includes(dead.from)) return this.#suspect(dead)
+    // The accuser may have been cut off, so that the member never heard the suspicion. And members of Consul and of
+    // older releases do not wait for a restart.
+    const isHearsay = ![dead.node, this.self.name].includes(dead.from)
+    if (isHearsay && (peer.state === 'alive' || isRestarting(peer))) return this.#suspect(dead)
     peer.suspicion?.cancel()
     peer.suspicion = undefined
     peer.incarnation = dead.incarnation

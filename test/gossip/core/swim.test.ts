@@ -155,6 +155,7 @@ test('a leaving member still responds after others have removed it', () => {
 test('an outdated message about a dead member is ignored, and a newer one brings it back', () => {
   const me = new Member()
   me.receiveAlive('other', 6, { incarnation: 3 })
+  me.receive('suspect', { node: 'other', incarnation: 3, from: 'peer' })
   me.receive('dead', { node: 'other', incarnation: 2, from: 'peer' })
   expect(me.status('other')).toBe('alive')
   me.receive('dead', { node: 'other', incarnation: 3, from: 'peer' })
@@ -236,6 +237,16 @@ test('a member that others consider dead is only suspected, in our own name, so 
   me.core.merge({ join: false, nodes: [node], userState: Buffer.alloc(0) }, true)
   expect(me.status('n5')).toBe('alive')
   expect(me.sent('suspect', 250)).toContainEqual({ node: 'n5', incarnation: 1, from: 'me' })
+})
+
+test('a death is believed only of a suspect, because the accuser may have been cut off', () => {
+  const me = new Member()
+  for (const at of [5, 6, 7, 8]) me.receiveAlive(`n${at}`, at)
+  me.receive('dead', { node: 'n5', incarnation: 1, from: 'n6' })
+  expect(me.status('n5')).toBe('alive')
+  expect(me.sent('suspect', 250)).toContainEqual({ node: 'n5', incarnation: 1, from: 'n6' })
+  me.receive('dead', { node: 'n5', incarnation: 1, from: 'n7' })
+  expect(me.status('n5')).toBe('failed')
 })
 
 test('a member that left receives no more gossip', () => {
