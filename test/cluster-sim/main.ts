@@ -1,5 +1,5 @@
 /** The command `npm run simulate`. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -8,6 +8,7 @@ import { buildBundles } from './host/bundle.ts'
 import { mutations } from './mutations.ts'
 import type { Plan } from './plan.ts'
 import type { Outcome } from './search/attempt.ts'
+import { loadPlan, savePlan } from './search/plan-file.ts'
 import { Search } from './search/search.ts'
 import { select, shrink, type Selection } from './search/shrink.ts'
 import { commandFor, storyOf } from './search/story.ts'
@@ -20,7 +21,7 @@ Search:  npm run simulate -- --minutes=10
   --from=N         the first seed; by default a random one
   --runs=N         stop after so many runs
   --workers=N      processes; by default one for each processor
-  --keep-going     list every unexpected failure, and shrink none
+  --keep-going     print the story of every unexpected failure, and shrink none
   --pairs          list the pairs of operations that have not met
 
 Replay:  npm run simulate -- --seed=N
@@ -86,8 +87,8 @@ function selection(): Selection {
 
 function savedPlan(file: string): Plan {
   try {
-    const { seed, settings, steps } = JSON.parse(readFileSync(file, 'utf8')) as Plan
-    return { seed: numberOf('seed', seed), settings: { ...plainSettings, ...settings }, steps: [...steps] }
+    const plan = loadPlan(file)
+    return { ...plan, seed: numberOf('seed', plan.seed) }
   } catch (error) {
     return refuse(
       `--plan=${file} is no plan (${(error as Error).message}); give a file that --save has written`,
@@ -129,11 +130,13 @@ process.exit((await (replayed ? replay(replayed) : search())) ? 0 : 1)
 async function search(): Promise<boolean> {
   console.log(`Searching from seed ${bounds.firstSeed} …`)
   const running = new Search(bundles, bounds)
-  await running.run(workers, ({ plan, violation }) =>
+  await running.run(workers, (outcome) => {
+    const { plan, violation } = outcome
     console.log(
-      `After ${Math.round(running.elapsedMs / 1_000)} s, seed ${plan.seed} breaks "${violation?.promise}": ${violation?.text}`,
-    ),
-  )
+      `After ${Math.round(running.elapsedMs / 1_000)} s, seed ${plan.seed} breaks "${violation?.promise}".`,
+    )
+    if (bounds.keepsGoing) console.log(`${storyOf(outcome)}\n`)
+  })
   console.log(`${running.coverage.describe(values.pairs)}\n${running.summary()}`)
   const [first] = running.unexpected
   if (first && !bounds.keepsGoing) await explain(first)
@@ -162,7 +165,7 @@ async function explain(failure: Outcome): Promise<void> {
 
 async function print(outcome: Outcome): Promise<void> {
   const expected = expectedFailureOf(outcome)
-  if (values.save) writeFileSync(values.save, `${JSON.stringify(outcome.plan, undefined, 2)}\n`)
+  if (values.save) savePlan(values.save, outcome.plan)
   const report = [
     storyOf(outcome),
     ...(expected ? [`It matches the expected failure "${expected}".`] : []),

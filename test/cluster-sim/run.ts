@@ -20,6 +20,8 @@ import { Receiver } from './users/receiver.ts'
 /** A step that had an effect. Its times count from the end of the set-up. */
 export interface Action {
   readonly step: Step
+  /** Its first line in the story. */
+  readonly text: string
   readonly fromMs: number
   /** Undefined if it lasted until the end of the run. */
   untilMs?: number
@@ -151,7 +153,7 @@ export class Run {
       this.fail('converges', `the step ${step.type} does not end: ${await differenceIn(this)}`)
     }, stepMsMax)
     await perform(this, step, (text) => {
-      if (!action) this.#actions.push((action = { step, fromMs: this.#elapsedMs }))
+      if (!action) this.#actions.push((action = { step, text, fromMs: this.#elapsedMs }))
       this.tell(text)
     })
     clearTimeout(deadline)

@@ -3,6 +3,9 @@ import type { Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 import { drawClient, drawDuration, drawHostFault, fault, seconds, startMs, sustain } from './operation.ts'
 
+/** The condition outlasts the last slow write by 80 s, of which the observation covers the rest. */
+const slowDiskConditionMs = 60_000
+
 export const machineOperations = {
   'clock-jump': fault({
     draw: (dice, settings) => ({
@@ -45,6 +48,7 @@ export const machineOperations = {
         forMs,
         agent.machine.disk.slowDown(delayMs),
       )
+      await run.world.sleep(slowDiskConditionMs)
     },
   }),
 

@@ -58,6 +58,7 @@ export const recoveryOperations = {
               Object.assign(config, { bootstrap_snapshot: backupFile, bootstrap_expect: servers.length })
             }
           })
+          run.receiver.forget()
           if (await repair(run, servers)) rewind.confirm()
           // The manual gives client agents a minute.
           await run.world.sleep(40_000)

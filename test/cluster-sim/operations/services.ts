@@ -68,9 +68,8 @@ export const serviceOperations = {
     (dice) => ({ warmUpMs: drawWarmUp(dice) }),
     async (run, instance, { warmUpMs }, tell) => {
       const { service, host } = instance.definition
-      tell(
-        `${instance.name} registers with the address ${run.programs.deploy(service, host, warmUpMs, instance).definition.address}`,
-      )
+      const { address } = run.programs.deploy(service, host, warmUpMs, instance).definition
+      tell(`${instance.name} registers with the address ${address}, and warms up for ${seconds(warmUpMs)}`)
       await run.world.sleep(warmUpMs)
     },
   ),

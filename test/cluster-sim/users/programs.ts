@@ -110,7 +110,7 @@ export class Programs {
     const { host } = instance.definition
     instance.requests++
     const insist = async (): Promise<void> => {
-      while (!host.isRetired && !(await attempt())) await this.#run.world.sleep(1_000)
+      for (; !(await attempt()); await this.#run.world.sleep(1_000)) if (host.isRetired) return
       instance.requests--
       instance.change({})
     }

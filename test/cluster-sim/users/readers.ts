@@ -129,14 +129,14 @@ class Readers {
   }
 
   /** How old a stale answer may be, whatever it claims. */
-  #promisedMs({ isFollowed, crossesWan }: Question, askedMs: number): number {
+  #promisedMs({ isFollowed }: Question, askedMs: number): number {
     const { disruptions, world, cluster } = this.#run
     if (isFollowed) return Math.min(this.#syncedMs, askedMs)
     const forMs = failoverMs + world.nowMs - askedMs
-    const mayCrossWan = crossesWan || cluster.west !== undefined
-    return disruptions.isConnected(this.#host, forMs) && (!mayCrossWan || disruptions.hasWan(forMs))
-      ? askedMs - failoverMs
-      : -Infinity
+    // An agent repeats its last answer while the server that it has asked is silent.
+    const servers = [...cluster.voters('east'), ...cluster.voters('west')]
+    const isAnswered = [this.#host, ...servers].every((host) => disruptions.isCalm(host, forMs))
+    return isAnswered && disruptions.isCalm('wan', forMs) ? askedMs - failoverMs : -Infinity
   }
 
   #judge(label: string, question: Question, answer: unknown, oldestMs: number, kind: Answer['kind']): void {

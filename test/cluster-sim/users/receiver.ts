@@ -29,6 +29,7 @@ export class Receiver {
   readonly #states = new Map<Service, { readonly state: State; readonly sinceMs: number }>()
   /** All messages about earlier times have arrived. */
   #informedMs = -Infinity
+  #hasForgotten = false
 
   constructor(run: Run) {
     this.#run = run
@@ -40,6 +41,13 @@ export class Receiver {
       text(request).then(answer, () => {})
     }).listen(outside.receiverPort, outside.address)
     run.every(1_000, () => this.#look())
+  }
+
+  /** Servers that start from an earlier state do not know what was announced, so the operator closes all alarms. */
+  forget(): void {
+    this.#open.clear()
+    this.#lastTold.clear()
+    this.#hasForgotten = true
   }
 
   #hear({ ID, Event, Title, Services, Checks }: Message): void {
@@ -82,7 +90,7 @@ export class Receiver {
     const last = told ? `the last message about it was "${told.title}"` : 'no message has named it'
     const isUntold =
       state === 'out'
-        ? !hasOpenRow || !told?.isOut
+        ? (!hasOpenRow || !told?.isOut) && !this.#hasForgotten
         : state === 'well'
           ? hasOpenRow
           : state === 'up' && told?.isOut
@@ -128,9 +136,10 @@ export class Receiver {
 
 /** An instance that has never passed is starting, and one whose agent has left has ended in order. */
 function certainlyFails(instance: Instance): boolean {
-  const { hasPassed, reality, fact, silences } = instance
+  const { hasPassed, reality, fact, silences, requests } = instance
   return (
     hasPassed &&
+    requests === 0 &&
     reality.isRegistered &&
     !fact.now.includes('absent') &&
     (instance.failsAtAgent || (silences.length > 0 && !silences.includes('left')))
