@@ -29,7 +29,8 @@ export class Receiver {
   readonly #states = new Map<Service, { readonly state: State; readonly sinceMs: number }>()
   /** All messages about earlier times have arrived. */
   #informedMs = -Infinity
-  #hasForgotten = false
+  /** Their present outage may have been announced before the state that the servers went back to. */
+  readonly #forgotten = new Set<Service>()
 
   constructor(run: Run) {
     this.#run = run
@@ -47,7 +48,7 @@ export class Receiver {
   forget(): void {
     this.#open.clear()
     this.#lastTold.clear()
-    this.#hasForgotten = true
+    for (const service of services) this.#forgotten.add(service)
   }
 
   #hear({ ID, Event, Title, Services, Checks }: Message): void {
@@ -85,12 +86,13 @@ export class Receiver {
   }
 
   async #compare(service: Service, state: State): Promise<void> {
+    if (state === 'well') this.#forgotten.delete(service)
     const told = this.#lastTold.get(service)
     const hasOpenRow = [...this.#open.values()].includes(service)
     const last = told ? `the last message about it was "${told.title}"` : 'no message has named it'
     const isUntold =
       state === 'out'
-        ? (!hasOpenRow || !told?.isOut) && !this.#hasForgotten
+        ? (!hasOpenRow || !told?.isOut) && !this.#forgotten.has(service)
         : state === 'well'
           ? hasOpenRow
           : state === 'up' && told?.isOut
