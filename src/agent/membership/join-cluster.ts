@@ -4,7 +4,7 @@ import type { AgentConfig } from '../../config/config.ts'
 import type { OwnServer } from '../../ports/own-server.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { isComplete } from './formation.ts'
-import { keepJoining, rejoinServers } from './joiner.ts'
+import { keepJoining, rejoinWhenLost } from './joiner.ts'
 import type { Pools } from './pools.ts'
 import type { ServerDirectory } from './server-directory.ts'
 
@@ -26,12 +26,14 @@ export function joinOthers({ config, tools, pools, servers, server, onFatal: giv
   const hasCluster = (): boolean => (server?.hasState() ? server.status().hasLeader : isComplete(servers))
   const isJoined = (): boolean => lan.members().length > 1 && hasCluster()
   const stops = [keepJoining({ pool: lan, isJoined, isClient: !server, clock, log, giveUp }, config)]
-  if (!server) stops.push(rejoinServers({ pool: lan, servers, clock, log }, config))
+  const hasServers = (): boolean => servers.alive().length > 0
+  if (!server) stops.push(rejoinWhenLost({ pool: lan, isJoined: hasServers, clock, log }, config))
   if (wan && config.wan) {
     // Servers of our own datacenter may be among the addresses, but the others are needed.
-    const hasOthers = (): boolean => wan.members().some(({ tags }) => tags['dc'] !== config.datacenter)
-    const wanLog = log.child({ area: 'wan' })
-    stops.push(keepJoining({ pool: wan, isJoined: hasOthers, clock, log: wanLog, giveUp }, config.wan))
+    const hasOthers = (): boolean =>
+      wan.members().some(({ tags, status }) => status === 'alive' && tags['dc'] !== config.datacenter)
+    const parts = { pool: wan, isJoined: hasOthers, clock, log: log.child({ area: 'wan' }) }
+    stops.push(keepJoining({ ...parts, giveUp }, config.wan), rejoinWhenLost(parts, config.wan))
   }
   return stopAll(stops)
 }

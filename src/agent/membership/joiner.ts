@@ -6,7 +6,6 @@ import type { GossipPool } from '../../gossip/index.ts'
 import { isCloudSearch } from '../../config/clouds.ts'
 import type { Joining } from '../../config/joining.ts'
 import type { FindAll } from '../discovery/discover.ts'
-import type { ServerDirectory } from './server-directory.ts'
 
 /** Agents that are started together find each other without waiting for a whole interval. */
 const firstIntervalMs = 500
@@ -89,25 +88,23 @@ export function keepJoining(
   }
 }
 
-interface RejoinerParts extends Pick<JoinerParts, 'pool' | 'clock' | 'log'> {
-  readonly servers: ServerDirectory
-}
-
 /**
- * A client agent that has lost all servers tries the addresses it joined at first. The servers may have been
- * restarted at other addresses without knowing this agent, and gossip only tries their old addresses, infrequently.
+ * An agent that has lost all the members it needs tries the addresses it joined at first. They may have been restarted
+ * without knowing this agent. Gossip only tries their old addresses, infrequently, and not at all after they have left.
  * The returned function stops this.
  */
-export function rejoinServers({ servers, ...parts }: RejoinerParts, joining: Joining): () => void {
-  const areThere = (): boolean => servers.alive().length > 0
+export function rejoinWhenLost(
+  parts: Pick<JoinerParts, 'pool' | 'isJoined' | 'clock' | 'log'>,
+  joining: Joining,
+): () => void {
   const giveUp = (): void => {}
-  let wereThere = areThere()
+  let wasJoined = parts.isJoined()
   let stop = (): void => {}
   const forget = parts.pool.onEvent(() => {
-    if (areThere() === wereThere) return
-    wereThere = !wereThere
+    if (parts.isJoined() === wasJoined) return
+    wasJoined = !wasJoined
     stop()
-    if (!wereThere) stop = keepJoining({ ...parts, isJoined: areThere, giveUp }, { ...joining, retryMax: 0 })
+    if (!wasJoined) stop = keepJoining({ ...parts, giveUp }, { ...joining, retryMax: 0 })
   })
   return () => {
     forget()

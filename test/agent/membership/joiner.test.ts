@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { keepJoining, rejoinServers } from '../../../src/agent/membership/joiner.ts'
+import { keepJoining, rejoinWhenLost } from '../../../src/agent/membership/joiner.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { silentLogger as log, type Logger } from '../../../src/base/logger.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
@@ -11,7 +11,10 @@ test('a client agent that has lost all servers tries the configured addresses un
   servers.follow(lan.pool)
   const clock = new ManualClock()
   const joining = { retryJoin: ['servers.example'], retryIntervalMs: 30_000, retryMax: 1 }
-  const stop = rejoinServers({ pool: lan.pool, servers, clock, log }, joining)
+  const stop = rejoinWhenLost(
+    { pool: lan.pool, isJoined: () => servers.alive().length > 0, clock, log },
+    joining,
+  )
 
   lan.tell('failed', serverMember('a', 'dc1', { status: 'failed' }))
   expect(lan.orders).toEqual([])
