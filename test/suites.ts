@@ -28,6 +28,7 @@ const processFiles = Object.values(processSuites).flat()
 const inProcessFiles = without(filesOf('**/*'), processFiles)
 
 const sim = without(filesOf('sim/**/*'), filesOf('sim/deep'))
+const clusterSim = filesOf('cluster-sim/{*,host/agents}')
 const deep = [
   ...filesOf('sim/deep'),
   ...filesOf('raft/crash/**/*'),
@@ -43,10 +44,11 @@ const deep = [
 ]
 
 export const suites: Readonly<Record<string, readonly string[]>> = {
-  unit: without(inProcessFiles, [...sim, ...deep]),
+  unit: without(inProcessFiles, [...sim, ...clusterSim, ...deep]),
   sim,
   smoke: filesOf('e2e/{tour,majority,access-control,configuration,bad-input,mesh/example}'),
   deep,
+  'cluster-sim': clusterSim,
   ...processSuites,
 }
 

@@ -86,12 +86,31 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
     matches: (failure) =>
       failure.breaks(['withheld', 'true-message']) && failure.follows('reinstall', 10_000),
   },
-  'results-outlive-reboot': {
+  'saved-results': {
     issue: 64,
-    fault: 'After a reboot, the saved results of checks count again.',
+    fault:
+      'An agent that returns after its node has failed offers instances by the results that it had saved.',
     matches: (failure) =>
       failure.breaks(['withheld', 'true-message']) &&
-      failure.follows(['power-loss', 'blackout', 'new-address'], 10_000),
+      failure.follows(
+        ['power-loss', 'blackout', 'new-address', 'kill', 'restart', 'terminate', 'stop-servers'],
+        10_000,
+      ),
+  },
+  'old-open-row': {
+    issue: 64,
+    fault: 'The open row of a dead host hides that its service is back, and its next outage.',
+    matches: (failure) =>
+      failure.breaks(['recovery-announced', 'outage-announced'], /last message/) &&
+      failure.follows('lose-host', Infinity),
+  },
+  'registered-again': {
+    issue: 62,
+    fault: 'An equal registration does not restart the time of DeregisterCriticalServiceAfter.',
+    matches: (failure) =>
+      failure.settings.hasRemovableInstances &&
+      failure.breaks(['listed', 'offered'], /absent/) &&
+      failure.follows(['crash', 'restart-loop', 'maintain'], 60_000),
   },
   'server-never-rejoins': {
     issue: 63,

@@ -124,7 +124,12 @@ const bundles = await buildBundles(folder, {
   releases: needsOldRelease ? ['current', '0.5.0'] : ['current'],
   ...(edit && { edit }),
 })
-process.exit((await (replayed ? replay(replayed) : search())) ? 0 : 1)
+try {
+  process.exit((await (replayed ? replay(replayed) : search())) ? 0 : 1)
+} catch (error) {
+  console.error(`The simulator has failed with ${(error as Error).message}`)
+  process.exit(2)
+}
 
 /** Resolves with whether nothing unexpected has failed. */
 async function search(): Promise<boolean> {

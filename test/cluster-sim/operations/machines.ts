@@ -3,8 +3,8 @@ import type { Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 import { drawClient, drawDuration, drawHostFault, fault, seconds, startMs, sustain } from './operation.ts'
 
-/** The condition outlasts the last slow write by 80 s, of which the observation covers the rest. */
-const slowDiskConditionMs = 60_000
+/** The condition outlasts the last slow write by up to 100 s, of which the observation covers the rest. */
+const slowDiskConditionMs = 90_000
 
 export const machineOperations = {
   'clock-jump': fault({

@@ -22,10 +22,6 @@ export class Coverage {
     }
   }
 
-  get unusedOperations(): OperationName[] {
-    return names.filter((name) => this.#counts.get(name) === 0)
-  }
-
   /** With `listsPairs`, it names the pairs that have not met. */
   describe(listsPairs: boolean): string {
     const pairs = names.flatMap((one, at) => names.slice(at + 1).map((other) => pairOf(one, other)))

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { refusing } from '../modules/restrict.ts'
 import { OpenFile, statsOf, writeOf, type WriteArguments } from './open-file.ts'
 import { promised } from './operation.ts'
@@ -26,6 +27,10 @@ export class FileHandle {
       buffer,
       bytesRead: this.#file.read(buffer.subarray(offset, offset + length), position),
     }))
+  }
+
+  createReadStream(): Readable {
+    return Readable.from(this.#chunks(), { objectMode: false })
   }
 
   write(...given: WriteArguments): Promise<object> {
@@ -63,8 +68,21 @@ export class FileHandle {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+
+  async *#chunks(): AsyncGenerator<Buffer> {
+    try {
+      for (;;) {
+        const chunk = Buffer.alloc(65_536)
+        const length = await promised(() => this.#file.read(chunk, null))
+        if (length === 0) return
+        yield chunk.subarray(0, length)
+      }
+    } finally {
+      await this.close()
+    }
+  }
 }
 
 const others =
-  'appendFile chmod chown createReadStream createWriteStream readFile readLines readableWebStream readv utimes writev'
+  'appendFile chmod chown createWriteStream readFile readLines readableWebStream readv utimes writev'
 Object.assign(FileHandle.prototype, refusing('FileHandle', others.split(' ')))

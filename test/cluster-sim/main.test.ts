@@ -1,0 +1,28 @@
+/** The command, as a developer runs it. */
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+
+function simulate(...flags: string[]): Promise<{ code: unknown; output: string }> {
+  return new Promise((resolve) =>
+    execFile(process.execPath, [join(import.meta.dirname, 'main.ts'), ...flags], (error, out, errors) =>
+      resolve({ code: error?.code ?? 0, output: out + errors }),
+    ),
+  )
+}
+
+test('a search reports what it has exercised', { timeout: 120_000 }, async () => {
+  const { code, output } = await simulate('--from=4', '--runs=1', '--workers=1')
+  expect(output).toMatch(/Pairs that overlapped: [1-9]\d* of/)
+  expect(output).toMatch(/1 runs, .* 0 unexpected failures/)
+  expect(code).toBe(0)
+})
+
+test.each([
+  ['--seed=x', '--seed=x is not valid; give a whole number above 0'],
+  ['--mutation=none', '--mutation=none is not valid; give one of '],
+  ['--plan=missing.json', '--plan=missing.json is no plan'],
+  ['--fast', "Unknown option '--fast'"],
+])('%s is refused', async (flag, message) => {
+  expect(await simulate(flag)).toEqual({ code: 2, output: expect.stringContaining(message) })
+})
