@@ -54,6 +54,22 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
       failure.isAboutAnswer(/claimed age of \d{1,3} ms/) &&
       failure.followsEndOf(['isolate', 'partition', 'one-way-cut'], 3_000),
   },
+  'heartbeat-waits-for-token': {
+    issue: 62,
+    fault: 'Without a leader, a heartbeat waits for the renewal of its token until its check has expired.',
+    matches: (failure) =>
+      failure.settings.hasAccessControl &&
+      failure.breaks(['offered', 'true-message']) &&
+      failure.followsLine(/^heartbeats/, 30_000),
+  },
+  'deposed-leader': {
+    issue: 62,
+    fault:
+      'A leader that is cut off calls its state fresh for some seconds, and its client agents keep that error.',
+    matches: (failure) =>
+      failure.isAboutAnswer(/claimed age.*\(\d s too old\)/) &&
+      failure.follows(['isolate', 'partition', 'one-way-cut'], 3_000),
+  },
   'full-follower': {
     issue: 62,
     fault: 'Blocking queries keep waiting at a follower whose disk is full.',
@@ -103,6 +119,12 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
     matches: (failure) =>
       failure.breaks(['recovery-announced', 'outage-announced'], /last message/) &&
       failure.follows('lose-host', Infinity),
+  },
+  'failure-without-leader': {
+    issue: 64,
+    fault: 'An instance that fails and is deregistered without a leader counts as having ended in order.',
+    matches: (failure) =>
+      failure.breaks('outage-announced') && failure.followsLine(/has failed and ended/, Infinity),
   },
   'registered-again': {
     issue: 62,

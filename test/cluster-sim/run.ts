@@ -27,9 +27,17 @@ export interface Action {
   untilMs?: number
 }
 
+export interface Line {
+  readonly atMs: number
+  readonly text: string
+}
+
+export const formatLine = ({ atMs, text }: Line): string =>
+  `${(atMs / 1_000).toFixed(1).padStart(6)} s  ${text}`
+
 export interface Report {
   readonly violation: (Violation & { readonly atMs: number }) | undefined
-  readonly story: readonly string[]
+  readonly story: readonly Line[]
   readonly actions: readonly Action[]
   readonly answers: number
   readonly log: readonly string[]
@@ -56,7 +64,7 @@ export class Run {
   /** How many were judged. */
   answers = 0
   readonly #steps: readonly Step[]
-  readonly #story: string[] = []
+  readonly #story: Line[] = []
   readonly #actions: Action[] = []
   readonly #log: string[] | undefined
   readonly #ended = Promise.withResolvers<void>()
@@ -99,9 +107,9 @@ export class Run {
   }
 
   tell(text: string): void {
-    const line = `${(this.#elapsedMs / 1_000).toFixed(1).padStart(6)} s  ${text}`
+    const line = { atMs: this.#elapsedMs, text }
     this.#story.push(line)
-    this.#log?.push(line)
+    this.#log?.push(formatLine(line))
   }
 
   log(host: Host, line: string): void {

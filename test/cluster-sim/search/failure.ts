@@ -32,6 +32,12 @@ export class Failure {
     return this.breaks(aboutAnswers, text)
   }
 
+  followsLine(pattern: RegExp, withinMs: number): boolean {
+    return this.#outcome.story.some(
+      ({ atMs, text }) => atMs + withinMs >= this.#violation.atMs && pattern.test(text),
+    )
+  }
+
   followsEndOf(types: readonly OperationName[], withinMs: number): boolean {
     const { atMs } = this.#violation
     return this.#outcome.actions.some(

@@ -1,4 +1,5 @@
 /** A run, as its reader wants it. */
+import { formatLine } from '../run.ts'
 import { promises } from '../truth/promises.ts'
 import type { Outcome } from './attempt.ts'
 import { unusualSettings, type Selection } from './shrink.ts'
@@ -7,13 +8,15 @@ export function storyOf({ plan, story, violation }: Outcome): string {
   const settings = unusualSettings(plan.settings).map((name) => `${name} = ${plan.settings[name]}`)
   const ending = violation
     ? [
-        `${(violation.atMs / 1_000).toFixed(1).padStart(6)} s  BROKEN: ${violation.text}`,
+        formatLine({ ...violation, text: `BROKEN: ${violation.text}` }),
         `Promise "${violation.promise}": ${promises[violation.promise]}`,
       ]
     : ['Every promise holds.']
-  return [`Seed ${plan.seed}, with ${settings.join(', ') || 'plain settings'}:`, ...story, ...ending].join(
-    '\n',
-  )
+  return [
+    `Seed ${plan.seed}, with ${settings.join(', ') || 'plain settings'}:`,
+    ...story.map(formatLine),
+    ...ending,
+  ].join('\n')
 }
 
 export function commandFor({ seed, keep, plain }: Selection): string {

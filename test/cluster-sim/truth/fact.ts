@@ -24,6 +24,11 @@ export class Fact<T> {
     return [...new Set(recent.map(({ value }) => value))]
   }
 
+  /** When it last may have had such a value. */
+  lastHeldMs(accepts: (value: T) => boolean): number {
+    return Math.max(...this.#candidates.filter(({ value }) => accepts(value)).map(({ untilMs }) => untilMs))
+  }
+
   /**
    * A write begins that gives one of these values. Call the result when it is acknowledged: that ends the values which were
    * acknowledged before it began. A write without an answer may take effect at any later time.

@@ -1,8 +1,9 @@
 /** Compares what an answer claims with what may have been true. */
 import type { Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
-import type { Claim } from '../users/questions.ts'
+import type { Claim, InstanceClaim, KeyClaim } from '../users/questions.ts'
 import type { Health } from './disruptions.ts'
+import type { Fact } from './fact.ts'
 import type { PromiseName, Violation } from './promises.ts'
 
 export interface Answer {
@@ -14,32 +15,44 @@ export interface Answer {
 }
 
 /** `text` says what the answer has, and what it should have. */
-export function verdictOn(run: Run, { host, claims, oldestMs, kind }: Answer): Violation | undefined {
-  for (const claim of claims) {
-    if ('key' in claim) {
-      const possible = run.keys.facts.get(claim.key)?.since(oldestMs) ?? []
-      if (
-        possible.some(
-          (version) => version === claim.version || (claim.version === 'any' && version !== 'absent'),
-        )
-      )
-        continue
-      const promise = ({ default: 'durable', stale: 'fresh', waiting: 'wakes' } as const)[kind]
-      return { promise, text: `has ${claim.key} as ${claim.version}, but it was ${possible.join(' or ')}` }
-    }
-    const { instance, states } = claim
-    instance.update()
-    // Without servers, an agent answers for its own node from its registrations.
-    const possible = [
-      ...instance.fact.since(oldestMs),
-      ...(instance.definition.host === host ? instance.beliefs : []),
-    ]
-    if (states.some((state) => possible.includes(state))) continue
-    const text = `has ${instance.name} as ${states.join(' or ')}, but it was ${[...new Set(possible)].join(' or ')}`
-    return { promise: kind === 'waiting' ? 'wakes' : promiseAbout(states, possible), text }
+export function verdictOn(run: Run, answer: Answer): Violation | undefined {
+  for (const claim of answer.claims) {
+    const violation = 'key' in claim ? onKey(run, claim, answer) : onInstance(claim, answer)
+    if (violation) return violation
   }
   return undefined
 }
+
+function onKey({ keys }: Run, { key, version }: KeyClaim, { oldestMs, kind }: Answer): Violation | undefined {
+  const fact = keys.facts.get(key) as Fact<number | 'absent'>
+  const heldMs = fact.lastHeldMs((each) => each === version || (version === 'any' && each !== 'absent'))
+  if (heldMs > -Infinity && heldMs >= oldestMs) return undefined
+  const promise = ({ default: 'durable', stale: 'fresh', waiting: 'wakes' } as const)[kind]
+  const truth = fact.since(oldestMs).join(' or ')
+  return { promise, text: `has ${key} as ${version}, but it was ${truth}${lateness(heldMs, oldestMs)}` }
+}
+
+function onInstance(
+  { instance, states }: InstanceClaim,
+  { host, oldestMs, kind }: Answer,
+): Violation | undefined {
+  instance.update()
+  // Without servers, an agent answers for its own node from its registrations.
+  const own = instance.definition.host === host ? instance.beliefs : []
+  const possible = [...new Set([...instance.fact.since(oldestMs), ...own])]
+  if (states.some((state) => possible.includes(state))) return undefined
+  const late = lateness(
+    instance.fact.lastHeldMs((state) => states.includes(state)),
+    oldestMs,
+  )
+  return {
+    promise: kind === 'waiting' ? 'wakes' : promiseAbout(states, possible),
+    text: `has ${instance.name} as ${states.join(' or ')}, but it was ${possible.join(' or ')}${late}`,
+  }
+}
+
+const lateness = (heldMs: number, oldestMs: number): string =>
+  heldMs > -Infinity ? ` (${Math.ceil((oldestMs - heldMs) / 1_000)} s too old)` : ''
 
 function promiseAbout(claimed: readonly Health[], possible: readonly Health[]): PromiseName {
   if (possible.every((state) => state === 'absent')) return 'unlisted'

@@ -30,6 +30,8 @@ export class Programs {
   /** The latest start of each program. */
   readonly #starts = new Map<Instance, object>()
 
+  readonly #delayToldMs = new Map<Host, number>()
+
   constructor(run: Run) {
     this.#run = run
     this.#dice = new Dice(run.seed + 1)
@@ -95,6 +97,8 @@ export class Programs {
   /** `isLoss`: the cluster must know that the end was not orderly. */
   noteEnd(instance: Instance, isLoss: boolean): void {
     const { service, host } = instance.definition
+    if (isLoss && !this.#run.disruptions.isConnected(host, ttlMs))
+      this.#run.tell(`${instance.name} has failed and ended while its agent may have had no leader`)
     const isCertain =
       isLoss && instance.hasPassed && !instance.mayBeRemoved && !instance.reality.isInMaintenance
     if (host.datacenter === 'east') this.bereft[isCertain ? 'add' : 'delete'](service)
@@ -146,7 +150,20 @@ export class Programs {
     if (program === 'healthy' && instance.mayBeRemoved && instance.requests === 0) this.publish(instance)
     if (check !== 'ttl' || program === 'dead') return
     const verb = program === 'healthy' ? 'pass' : 'fail'
+    const { runningSinceMs } = host
+    const timer = setTimeout(() => {
+      if (host.runningSinceMs === runningSinceMs && runningSinceMs < Infinity) this.#noteDelay(host)
+    }, ttlMs / 2)
     await host.ask(`PUT /v1/agent/check/${verb}/service:${id}?note=${verb}`, { token: secrets.programs })
+    clearTimeout(timer)
+  }
+
+  /** It explains why a check expires. */
+  #noteDelay(host: Host): void {
+    const { nowMs } = this.#run.world
+    if (nowMs < (this.#delayToldMs.get(host) ?? -Infinity) + ttlMs) return
+    this.#delayToldMs.set(host, nowMs)
+    this.#run.tell(`heartbeats at ${host.name} get no answer for ${ttlMs / 2_000} s`)
   }
 }
 

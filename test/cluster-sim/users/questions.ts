@@ -8,10 +8,18 @@ import { tagOf } from './programs.ts'
 
 export const queryName = 'web-anywhere'
 
-/** An answer says that an instance has one of these states, or which value a key has. */
-export type Claim =
-  | { readonly instance: Instance; readonly states: readonly Health[] }
-  | { readonly key: KeyName; readonly version: number | 'absent' | 'any' }
+/** An answer says that the instance has one of these states. */
+export interface InstanceClaim {
+  readonly instance: Instance
+  readonly states: readonly Health[]
+}
+
+export interface KeyClaim {
+  readonly key: KeyName
+  readonly version: number | 'absent' | 'any'
+}
+
+export type Claim = InstanceClaim | KeyClaim
 
 export interface Question<Answer = never> {
   /** A path with its query, or a DNS name. */

@@ -32,6 +32,8 @@ class Readers {
   readonly #availability: Availability
   /** The copies at this agent have had everything up to then. */
   #syncedMs = -Infinity
+  /** The DNS names that its present process has got from a server, with its present token. */
+  readonly #cached = new Set<string>()
 
   constructor(run: Run, host: Host) {
     this.#run = run
@@ -73,7 +75,18 @@ class Readers {
     if (!isAnswer) return
     const addresses = reply.answers.map(({ data }) => data)
     const label = `DNS for ${question.target}${reply.code === nameError ? ' (NXDOMAIN)' : ''}`
+    if (this.#mayBeOwnOnly(question, addresses)) return
     this.#judge(label, question, addresses, this.#promisedMs(question, askedMs), 'stale')
+  }
+
+  /** Without servers, an agent answers a name that its cache lacks with its own instances. */
+  #mayBeOwnOnly({ target }: Question, addresses: readonly string[]): boolean {
+    const host = this.#host
+    const entry = `${target} ${host.runningSinceMs} ${host.tokens.dns}`
+    if (this.#run.disruptions.isConnected(host, failoverMs)) this.#cached.add(entry)
+    const own = this.#run.programs.instances.filter(({ definition }) => definition.host === host)
+    const isOwn = (address: string): boolean => own.some(({ definition }) => definition.address === address)
+    return !host.isServer && !this.#cached.has(entry) && addresses.length > 0 && addresses.every(isOwn)
   }
 
   /** Resolves with the reply if it is an answer. */
