@@ -76,6 +76,10 @@ export async function searchElsewhere(
   return { ...best, failovers: answers.length, isOrdered: false }
 }
 
+export function hasFailover({ failover: { nearestN, datacenters = [], targets = [] } }: Search): boolean {
+  return nearestN > 0 || datacenters.length + targets.length > 0
+}
+
 /** The nearest datacenters first, then those that are listed. Each occurs once, and unknown ones are skipped. */
 export function datacentersToSearch(
   [, ...others]: readonly string[],

@@ -11,7 +11,7 @@ import { readPreparedQuery } from './json.ts'
 import { lookupFault } from '../../consul-json/uuid.ts'
 import { joined } from '../../api/reading/narrowing.ts'
 import { healthy, wanted } from './choice.ts'
-import { datacentersToSearch } from './failover.ts'
+import { hasFailover } from './failover.ts'
 import { instancesOf, run, type Found } from './run.ts'
 import { checkTemplate, rendered } from './template.ts'
 import { protectedHeader } from '../../api/reading/protected-instances.ts'
@@ -213,7 +213,8 @@ function sourceOf({ registry }: RegistryContext, name: string): Query<boolean> {
   const query = kept.run().value
   if (!query) return { ...kept, run: () => ({ index: kept.run().index, value: true }) }
   const { search } = rendered(query, name)
-  const isAlone = datacentersToSearch(registry.datacenters(), search).length === 0
+  // Not the datacenters that are known now, because one that joins wakes nobody.
+  const isAlone = !hasFailover(search)
   return joined(
     '',
     [kept, instancesOf(state, search)],
