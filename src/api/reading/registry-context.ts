@@ -7,13 +7,13 @@ import type { Random } from '../../base/random.ts'
 import type { ApiConfig } from '../../config/config.ts'
 import type { Author } from '../../state/author.ts'
 import type { Command } from '../../state/commands/command.ts'
-import type { StateReader } from '../../state/reader.ts'
+import type { Query, StateReader } from '../../state/reader.ts'
 import type { Answers, Question } from './answers.ts'
 import { aheadMsMax, hasCaughtUp, type BlockingQueries } from './blocking-queries.ts'
 import type { Call } from '../call.ts'
 import type { CopiedReads } from './copied-reads.ts'
 import { answerNear, nearOf } from './near.ts'
-import { consistencyOf, dependsOnTime, readOptions, refuseForeign } from './read-options.ts'
+import { consistencyOf, dependsOnTime, readOptions, refuseForeign, type ReadOptions } from './read-options.ts'
 import type { Rights } from '../rights.ts'
 import { runSteps } from '../../base/steps.ts'
 import { doneReply, encodedReply } from '../replies.ts'
@@ -66,16 +66,8 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
   let modeHeaders = options.headers
   const present = options.index > 0 ? question.query.run().index : Infinity
   if (present <= options.index) {
-    const [isAhead, isStale] = [present < options.index, options.mode === 'stale']
-    const waitMs = isAhead && !isStale ? Math.min(options.waitMs, aheadMsMax) : options.waitMs
-    // In mode `stale`, this server may just be behind.
-    const isInVain =
-      isAhead && isStale
-        ? (): boolean => hasCaughtUp(registry.contact()) && question.query.run().index < options.index
-        : undefined
-    const { cancellation } = call.request
-    await blocking.untilNewer(question.query, { ...options, waitMs, cancellation, isInVain })
-    if (isStale) {
+    await waitForChange(context, call, question.query, { ...options, present })
+    if (options.mode === 'stale') {
       // The state may have become too old during the wait.
       const now = consistencyOf(call.request, context, question.cacheable)
       if (now.mode !== 'stale') await registry.readBarrier(now.mode)
@@ -105,6 +97,28 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
   if (!Buffer.isBuffer(body)) return encodedReply(call.request, body, headers)
   headers['Content-Type'] = 'application/json'
   return { status: 200, headers, body }
+}
+
+/** The wait of a blocking query whose index is not below the `present` one. A higher index may be from before a restore. */
+export function waitForChange(
+  { registry, blocking }: ReadContext,
+  { request: { cancellation } }: Call,
+  query: Query<unknown>,
+  {
+    index,
+    present,
+    mode,
+    waitMs: askedMs,
+  }: Pick<ReadOptions, 'index' | 'mode' | 'waitMs'> & { readonly present: number },
+): Promise<void> {
+  const [isAhead, isStale] = [present < index, mode === 'stale']
+  const waitMs = isAhead && !isStale ? Math.min(askedMs, aheadMsMax) : askedMs
+  // In mode `stale`, this server may just be behind.
+  const isInVain =
+    isAhead && isStale
+      ? (): boolean => hasCaughtUp(registry.contact()) && query.run().index < index
+      : undefined
+  return blocking.untilNewer(query, { index, mode, waitMs, cancellation, isInVain })
 }
 
 function requirePermission<T>({ query, permission }: Question<T>, rights: Rights): void {

@@ -16,7 +16,7 @@ import { instancesOf, run, type Found } from './run.ts'
 import { checkTemplate, rendered } from './template.ts'
 import { protectedHeader } from '../../api/reading/protected-instances.ts'
 import { readOptions, refuseForeign, type ReadOptions } from '../../api/reading/read-options.ts'
-import { freshness, read, type RegistryContext } from '../../api/reading/registry-context.ts'
+import { freshness, waitForChange, read, type RegistryContext } from '../../api/reading/registry-context.ts'
 import { hasName, visibleQueries, visibleQuery, withoutToken } from './visibility.ts'
 import { tokenHeader, type Rights } from '../../api/rights.ts'
 import { emptyReply, encodedReply, errorReply, jsonReply, notAllowed } from '../../api/replies.ts'
@@ -176,7 +176,7 @@ const pollIntervalMs = 1_000
 
 /** The same as `/execute`, but supports blocking queries. For agents that serve DNS. */
 export async function followQuery(context: RegistryContext, call: Call): Promise<ApiReply> {
-  const { registry, blocking } = context
+  const { registry } = context
   const { state } = registry
   const options = readOptions(call, context)
   await catchUp(context, call, options)
@@ -185,7 +185,7 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   const { index: known, value: isHere } = before.run()
   if (options.index > 0 && known <= options.index) {
     const waitMs = isHere ? options.waitMs : Math.min(options.waitMs, pollIntervalMs)
-    await blocking.untilNewer(before, { ...options, waitMs, cancellation: call.request.cancellation })
+    await waitForChange(context, call, before, { ...options, waitMs, present: known })
     await call.rights.renew()
   }
   const headers = { ...freshness(registry, sourceOf(context, call.rest).run().index), ...options.headers }
