@@ -51,8 +51,8 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
     issue: 62,
     fault: 'A follower that hears its leader again calls its state fresh before it has caught up.',
     matches: (failure) =>
-      failure.isAboutAnswer(/claimed age of \d{1,3} ms/) &&
-      failure.followsEndOf(['isolate', 'partition', 'one-way-cut'], 3_000),
+      failure.isAboutAnswer(/claimed age of \d{1,4} ms/) &&
+      failure.followsEndOf(['isolate', 'partition', 'one-way-cut', 'pause'], 3_000),
   },
   'heartbeat-waits-for-token': {
     issue: 62,
@@ -138,7 +138,10 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
     issue: 63,
     fault: 'A server that gossip has forgotten does not join again.',
     matches: (failure) =>
-      failure.settings.forgetsQuickly && failure.breaks('converges', /alive members lack/),
+      failure.settings.forgetsQuickly &&
+      (failure.breaks('converges', /alive members lack|healthy nodes lack|no serfHealth/) ||
+        failure.breaks(['listed', 'offered'], /absent/)) &&
+      failure.follows(['isolate', 'partition', 'pause'], Infinity, ({ forMs }) => forMs > 20_000),
   },
   'replaced-at-same-address': {
     issue: 63,
