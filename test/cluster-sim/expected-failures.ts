@@ -27,6 +27,14 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
     matches: (failure) =>
       failure.settings.firstServerBootstraps && failure.follows('empty-server', Infinity, /^s1 /),
   },
+  'scale-in-loses-majority': {
+    issue: 63,
+    fault: 'Servers that stop together decide by their IDs who may leave, so none may.',
+    matches: (failure) =>
+      failure.settings.leavesOnTerminate &&
+      failure.breaks(['converges', 'available']) &&
+      failure.followsLine(/(s\d+, )+s\d+ get SIGTERM, and their hosts are removed/, Infinity),
+  },
   'deleted-dns-token': {
     issue: 62,
     fault: 'DNS answers NXDOMAIN while its token does not exist.',

@@ -13,6 +13,8 @@ export interface Settings {
   /** The hosts that start with 0.5.0. */
   readonly oldRelease: 'none' | 'clients' | 'some' | 'all'
   readonly leavesOnTerminate: boolean
+  /** Each new server happens to get a higher ID than all before it. */
+  readonly hasAscendingIds: boolean
   /** `reconnect_timeout` is 20 s instead of three days. */
   readonly forgetsQuickly: boolean
   readonly raftMultiplier: number
@@ -36,6 +38,7 @@ export const plainSettings: Settings = {
   hasSecondDatacenter: false,
   oldRelease: 'none',
   leavesOnTerminate: false,
+  hasAscendingIds: false,
   forgetsQuickly: false,
   raftMultiplier: 5,
   latencyMs: 0.2,
@@ -55,7 +58,7 @@ export function drawSettings(dice: Dice): Settings {
     hasNarrowAgentTokens: dice.chance(0.3),
     hasSecondDatacenter: dice.chance(0.15),
     oldRelease: dice.chance(0.12) ? dice.pick(['clients', 'some', 'all']) : 'none',
-    leavesOnTerminate: dice.chance(0.25),
+    leavesOnTerminate: dice.chance(0.4),
     forgetsQuickly: dice.chance(0.15),
     raftMultiplier: dice.pick([1, 5, 5]),
     latencyMs: dice.pick([0.2, 0.2, 4]),
@@ -65,5 +68,6 @@ export function drawSettings(dice: Dice): Settings {
     hasLocks: dice.chance(0.4),
     writeEveryMs: dice.pick([1_000, 4_000, 20_000]),
     endsWithElection: dice.chance(0.3),
+    hasAscendingIds: dice.chance(0.5),
   }
 }

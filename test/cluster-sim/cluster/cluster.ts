@@ -4,7 +4,7 @@ import type { World } from '../host/world.ts'
 import type { Run } from '../run.ts'
 import type { Settings } from '../settings.ts'
 import { joinNames } from './config.ts'
-import { Host, type Datacenter, type Role } from './host.ts'
+import { Host, nodeIdFile, type Datacenter, type Role } from './host.ts'
 import type { Reply, Sending } from './http.ts'
 
 /** Steps name hosts by their role, which keeps its meaning when other steps are left out. */
@@ -72,7 +72,8 @@ export class Cluster {
   addServer(address?: string): Host {
     const number = this.everyHost.filter(({ name }) => name.startsWith('s')).length + 1
     const host = this.add(`s${number}`, { isServer: true, datacenter: 'east' }, address)
-    const { servers, firstServerBootstraps } = this.settings
+    const { servers, firstServerBootstraps, hasAscendingIds } = this.settings
+    if (hasAscendingIds) host.machine.disk.write(nodeIdFile, this.#run.tokens.newSecret())
     const isAlone = servers === 1 || firstServerBootstraps
     if (!isAlone || number === 1) host.config['bootstrap_expect'] = isAlone ? 1 : servers
     return host

@@ -14,6 +14,7 @@ export interface Role {
 }
 
 export const [dataDir, peersFile, backupFile] = ['/data', '/data/raft/peers.json', '/backups/latest.snap']
+export const nodeIdFile = '/data/node-id'
 const configFile = '/etc/agent.json'
 const restartMs = 3_000
 

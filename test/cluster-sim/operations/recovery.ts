@@ -1,5 +1,5 @@
 /** How operators go back to an earlier state, by docs/operating.md. */
-import { backupFile, dataDir, peersFile, type Host } from '../cluster/host.ts'
+import { backupFile, dataDir, nodeIdFile, peersFile, type Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 import { restart } from './hosts.ts'
 import { control, drawDuration, fault, listOf, routine, seconds } from './operation.ts'
@@ -112,7 +112,7 @@ async function recoverAll(run: Run, survivor: Host, id: string, lost: readonly H
   const peers = [peerOf(survivor, id), ...lost.map((host, at) => peerOf(host, ids[at] as string))]
   for (const host of [survivor, ...lost]) host.machine.disk.write(peersFile, JSON.stringify(peers))
   for (const [at, host] of lost.entries()) {
-    host.machine.disk.write(`${dataDir}/node-id`, ids[at] as string)
+    host.machine.disk.write(nodeIdFile, ids[at] as string)
     host.start()
   }
   const startedMs = run.world.nowMs
