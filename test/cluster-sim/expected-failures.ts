@@ -15,6 +15,8 @@ interface ExpectedFailure {
 /** The leader's full pass and an agent's periodic read each come within this time. */
 const periodicPassesMs = 190_000
 
+const cuts = ['isolate', 'partition', 'split-servers', 'one-way-cut'] as const
+
 export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
   'empty-servers-take-peers-json': {
     issue: 63,
@@ -59,8 +61,7 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
     issue: 62,
     fault: 'A follower that hears its leader again calls its state fresh before it has caught up.',
     matches: (failure) =>
-      failure.isAboutAnswer(/claimed age of \d{1,4} ms/) &&
-      failure.followsEndOf(['isolate', 'partition', 'one-way-cut', 'pause'], 3_000),
+      failure.isAboutAnswer(/claimed age of \d{1,4} ms/) && failure.followsEndOf([...cuts, 'pause'], 3_000),
   },
   'heartbeat-waits-for-token': {
     issue: 62,
@@ -75,8 +76,7 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
     fault:
       'A leader that is cut off calls its state fresh for some seconds, and its client agents keep that error.',
     matches: (failure) =>
-      failure.isAboutAnswer(/claimed age.*\(\d s too old\)/) &&
-      failure.follows(['isolate', 'partition', 'one-way-cut'], 3_000),
+      failure.isAboutAnswer(/claimed age.*\(\d s too old\)/) && failure.follows(cuts, 10_000),
   },
   'full-follower': {
     issue: 62,
@@ -108,18 +108,16 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
     issue: 64,
     fault: 'When a failed node returns, its earlier results count again before its agent has confirmed them.',
     matches: (failure) =>
-      failure.breaks(['withheld', 'true-message']) && failure.follows('reinstall', 10_000),
+      failure.breaks(['withheld', 'true-message']) &&
+      failure.follows('reinstall', 10_000) &&
+      failure.followsLine(/^back: /, 45_000),
   },
   'saved-results': {
     issue: 64,
     fault:
       'An agent that returns after its node has failed offers instances by the results that it had saved.',
     matches: (failure) =>
-      failure.breaks(['withheld', 'true-message']) &&
-      failure.follows(
-        ['power-loss', 'blackout', 'new-address', 'kill', 'restart', 'terminate', 'stop-servers'],
-        10_000,
-      ),
+      failure.breaks(['withheld', 'true-message']) && failure.followsLine(/^back: /, 15_000),
   },
   'old-open-row': {
     issue: 64,

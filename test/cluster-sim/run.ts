@@ -5,7 +5,7 @@ import type { Host } from './cluster/host.ts'
 import { setUp } from './cluster/set-up.ts'
 import { Tokens } from './cluster/tokens.ts'
 import type { World } from './host/world.ts'
-import { perform } from './operations/operations.ts'
+import { operations, perform } from './operations/operations.ts'
 import type { Plan, Step } from './plan.ts'
 import type { Settings } from './settings.ts'
 import { differenceIn } from './truth/convergence.ts'
@@ -13,7 +13,7 @@ import { Disruptions } from './truth/disruptions.ts'
 import type { PromiseName, Violation } from './truth/promises.ts'
 import { Backups } from './users/backups.ts'
 import { Keys } from './users/keys.ts'
-import { Lock } from './users/locks.ts'
+import { handoverMs, Lock } from './users/locks.ts'
 import { Programs } from './users/programs.ts'
 import { Receiver } from './users/receiver.ts'
 
@@ -147,7 +147,10 @@ export class Run {
     await Promise.all(this.#steps.map((step) => this.#take(step)))
     await this.world.sleep(Math.max(0, this.disruptions.overAtMs - this.world.nowMs))
     this.tell('all faults are over')
-    await Promise.all([this.#converge(), this.world.sleep(observationMs)])
+    await Promise.all([
+      this.#converge(),
+      this.world.sleep(this.settings.hasLocks ? handoverMs + 10_000 : observationMs),
+    ])
     if (!this.settings.endsWithElection || this.cluster.servers.length === 1) return
     await this.#take({ type: 'transfer-leadership', atMs: this.#elapsedMs })
     await this.world.sleep(15_000)
@@ -156,6 +159,7 @@ export class Run {
 
   async #take(step: Step): Promise<void> {
     await this.world.sleep(step.atMs - this.#elapsedMs)
+    if (operations[step.type].isFault) await this.keys.startWrites()
     let action: Action | undefined
     const deadline = setTimeout(async () => {
       this.fail('converges', `the step ${step.type} does not end: ${await differenceIn(this)}`)

@@ -31,9 +31,10 @@ export async function setUp(run: Run): Promise<void> {
     programs.deploy('web', clients[count % 2] as Host, 0)
   programs.deploy('db', clients[1] as Host, 0)
   await run.until(setUpMs, () => programs.instances.every(({ hasPassed }) => hasPassed))
+  if (settings.hasLocks) for (const client of clients) void contend(run, client)
+  await run.until(setUpMs, () => !settings.hasLocks || run.lock.holder !== undefined)
   await run.backups.take(cluster.anyHost())
   for (const host of cluster.hosts) followAnswers(run, host)
-  if (settings.hasLocks) for (const client of clients) void contend(run, client)
   clearTimeout(deadline)
 }
 

@@ -35,12 +35,17 @@ export async function restart(
       !host.isServer &&
       forMs < announcedRestartMs &&
       run.disruptions.isConnected(host, 0)
-    const mayShow = leaves ? (['failing', 'absent'] as const) : isAnnounced ? [] : whileSilent(run)
+    const mayShow = leaves
+      ? (['failing', 'absent'] as const)
+      : isAnnounced
+        ? []
+        : whileSilent(run, meanwhile ? Infinity : forMs)
     return run.disruptions.begin([host], { aftermathMs: startMs, mayShow, silence: leaves ? 'left' : 'dead' })
   })
   await Promise.all(hosts.map((host) => host.stop(signal)))
   await run.world.sleep(forMs)
   meanwhile?.()
+  run.tell(`back: ${listOf(hosts)}`)
   for (const host of hosts) host.start()
   for (const end of ends) end()
 }
@@ -56,6 +61,7 @@ export async function reboot(run: Run, host: Host, forMs: number, meanwhile?: ()
   await host.powerOff()
   await run.world.sleep(forMs)
   meanwhile?.()
+  run.tell(`back: ${host.name}`)
   host.machine.powerOn()
   host.start()
   end()
@@ -99,7 +105,7 @@ export const hostOperations = {
         tell(`the agent ${agent.name} is paused for ${seconds(forMs)}`)
         const disruption = {
           aftermathMs: reconnectMs,
-          mayShow: whileSilent(run),
+          mayShow: whileSilent(run, forMs),
           silence: 'unreachable',
         } as const
         await Promise.all([agent.pause(forMs), sustain(run, [agent], disruption, forMs)])

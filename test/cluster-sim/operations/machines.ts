@@ -29,7 +29,9 @@ export const machineOperations = {
       if (!agent) return
       tell(`the disk of ${agent.name} is full for ${seconds(forMs)}`)
       const filledMs = run.world.nowMs
-      await sustain(run, [agent], { aftermathMs: startMs }, forMs, agent.machine.disk.fill())
+      const lasting = sustain(run, [agent], { aftermathMs: startMs }, forMs, agent.machine.disk.fill())
+      // The Raft log has a few megabytes in advance.
+      await Promise.all([lasting, agent.isServer && run.keys.writeMany(30, 300_000)])
       await run.world.sleep(startMs)
       if (agent.runningSinceMs > filledMs) registerAgain(run, agent)
     },

@@ -43,7 +43,7 @@ export const networkOperations = {
       const agent = await run.cluster.find(host)
       if (!agent) return
       tell(`${agent.name} is cut off for ${seconds(forMs)}`)
-      const disruption = { aftermathMs: reconnectMs, mayShow: whileSilent(run) }
+      const disruption = { aftermathMs: reconnectMs, mayShow: whileSilent(run, forMs) }
       // The others cannot notice the silence of a server without which there is no majority.
       const others =
         run.cluster.voters(agent.datacenter).length === 1 && agent.isServer
@@ -68,9 +68,33 @@ export const networkOperations = {
       await sustain(
         run,
         side,
-        { aftermathMs: reconnectMs, mayShow: whileSilent(run), silence: 'unreachable' },
+        { aftermathMs: reconnectMs, mayShow: whileSilent(run, forMs), silence: 'unreachable' },
         forMs,
         separate(run, side),
+      )
+    },
+  }),
+
+  'split-servers': fault({
+    needs: { servers: 3 },
+    draw: (dice) => ({ server: drawServer(dice), forMs: drawDuration(dice) }),
+    async perform(run, { server, forMs }, tell) {
+      const { cluster, world } = run
+      const alone = await cluster.find(server)
+      if (!alone || cluster.servers.length < 3) return
+      tell(
+        `${alone.name} is cut off from the other servers, but not from client agents, for ${seconds(forMs)}`,
+      )
+      const undos = cluster.servers.flatMap(({ machine }) => [
+        world.network.cut(machine, alone.machine),
+        world.network.cut(alone.machine, machine),
+      ])
+      await sustain(
+        run,
+        [alone],
+        { aftermathMs: reconnectMs, mayShow: whileSilent(run, forMs) },
+        forMs,
+        ...undos,
       )
     },
   }),
@@ -89,7 +113,7 @@ export const networkOperations = {
       await sustain(
         run,
         [sender, receiver],
-        { aftermathMs: reconnectMs, mayShow: whileSilent(run) },
+        { aftermathMs: reconnectMs, mayShow: whileSilent(run, forMs) },
         forMs,
         undo,
       )
@@ -107,7 +131,7 @@ export const networkOperations = {
       await sustain(
         run,
         [agent],
-        { aftermathMs, mayShow: whileSilent(run) },
+        { aftermathMs, mayShow: whileSilent(run, forMs) },
         forMs,
         run.world.network.dropLargePackets(agent.machine),
       )

@@ -49,9 +49,11 @@ export const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`
 
 export const listOf = (hosts: readonly Host[]): string => hosts.map(({ name }) => name).join(', ')
 
-/** What the catalog may say of the instances of a host that gossip loses. */
-export const whileSilent = ({ settings }: Run): Health[] =>
-  settings.forgetsQuickly ? ['failing', 'absent'] : ['failing']
+/** What the catalog may say of the instances of a host that gossip loses. A silence of under a second goes unnoticed. */
+export function whileSilent({ settings }: Run, forMs = Infinity): Health[] {
+  if (forMs < 1_000) return []
+  return settings.forgetsQuickly ? ['failing', 'absent'] : ['failing']
+}
 
 /** An agent that starts joins, catches up and runs its checks within this time. */
 export const startMs = 10_000

@@ -140,11 +140,16 @@ export const serviceOperations = {
   ),
 
   'write-burst': routine({
-    draw: (dice) => ({ count: dice.pick([10, 40]), bytes: dice.pick([10, 3_000, 400_000]) }),
-    async perform(run, { count, bytes }, tell) {
+    // The largest makes the servers take two snapshots, and compact their logs.
+    draw: (dice) =>
+      dice.pick([
+        { count: 40, bytes: 10 },
+        { count: 40, bytes: 3_000 },
+        { count: 180, bytes: 300_000 },
+      ]),
+    perform(run, { count, bytes }, tell) {
       tell(`a program writes ${count} values of ${bytes} bytes`)
-      const write = (): Promise<boolean> => run.keys.write(undefined, bytes)
-      for (let done = 0; done < count; done += 5) await Promise.all(Array.from({ length: 5 }, write))
+      return run.keys.writeMany(count, bytes)
     },
   }),
 

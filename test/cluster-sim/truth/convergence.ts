@@ -15,6 +15,7 @@ export async function differenceIn(run: Run): Promise<string | undefined> {
       (await inMembers(run, host)) ??
       (await inNodes(run, host)) ??
       (await inWrites(run, host)) ??
+      (await inTokens(run, host)) ??
       (await inConditions(host))
     if (difference) return `at ${host.name}, ${difference}`
   }
@@ -79,6 +80,17 @@ async function inWrites({ cluster }: Run, host: Host): Promise<string | undefine
     if (reply.status !== 200) return `a write to ${datacenter} gets ${describeReply(reply)}`
   }
   return undefined
+}
+
+async function inTokens({ settings }: Run, host: Host): Promise<string | undefined> {
+  if (!settings.hasAccessControl || host.datacenter === 'east') return undefined
+  const listIn = async (datacenter: string): Promise<string[]> =>
+    (await host.get<{ AccessorID: string }[]>(`/v1/acl/tokens?dc=${datacenter}`))?.map(
+      ({ AccessorID }) => AccessorID,
+    ) ?? []
+  const [original, copy] = [new Set(await listIn('east')), new Set(await listIn('west'))]
+  const [different] = original.symmetricDifference(copy)
+  return different && `only ${original.has(different) ? 'east' : 'west'} has the token ${different}`
 }
 
 async function inConditions(host: Host): Promise<string | undefined> {

@@ -2,6 +2,7 @@
 export const promises = {
   'no-crash': 'No agent crashes, logs a stack trace, or spins.',
   durable: 'A default read has every acknowledged write.',
+  once: 'A write takes effect at most once.',
   fresh: 'An answer is as fresh as it claims, and as the manual promises.',
   wakes: 'A blocking query ends when its answer is outdated.',
   listed: 'A registered instance is never reported as absent.',

@@ -1,5 +1,7 @@
 /** A program that keeps writing keys through changing agents. */
 import { Dice } from '../../model/run/dice.ts'
+import type { Host } from '../cluster/host.ts'
+import { jsonOf } from '../cluster/http.ts'
 import { secrets } from '../cluster/tokens.ts'
 import type { Run } from '../run.ts'
 import { Fact } from '../truth/fact.ts'
@@ -17,6 +19,7 @@ export class Keys {
   readonly #run: Run
   readonly #dice: Dice
   #writes = 0
+  #creations = 0
 
   constructor(run: Run) {
     this.#run = run
@@ -29,14 +32,31 @@ export class Keys {
       await this.#run.cluster.insist(`PUT /v1/kv/${key}`, { body: '0' })
       fact.assume([0])
     }
-    this.#run.every(this.#run.settings.writeEveryMs, () => void this.write())
+    this.#run.every(this.#run.settings.writeEveryMs, () => void this.#write(this.#dice.pick([10, 10, 3_000])))
   }
 
-  /** Resolves with whether the write was acknowledged. */
-  async write(
-    host = this.#run.cluster.anyHost(),
-    bytes: number = this.#dice.pick([10, 10, 3_000]),
-  ): Promise<boolean> {
+  /** Resolves while these writes are still on their way, so that a fault can hit them anywhere. */
+  startWrites(): Promise<void> {
+    const { cluster, settings, world } = this.#run
+    for (const host of cluster.hosts) void this.#create(host)
+    return world.sleep(Math.random() * (1 + 6 * settings.latencyMs))
+  }
+
+  /** Nobody else writes this key, so only a repetition of the request can find that it exists. */
+  async #create(host: Host): Promise<void> {
+    const key = `once/${++this.#creations}`
+    const reply = await host.ask(`PUT /v1/kv/${key}?cas=0`, { token: secrets.programs, timeoutMs: 60_000 })
+    if (reply.status === 200 && !jsonOf<boolean>(reply))
+      this.#run.fail('once', `at ${host.name}, creating the new key ${key} fails because it exists`)
+  }
+
+  async writeMany(count: number, bytes: number): Promise<void> {
+    for (let done = 0; done < count; done += 5)
+      await Promise.all(Array.from({ length: 5 }, () => this.#write(bytes)))
+  }
+
+  async #write(bytes: number): Promise<void> {
+    const host = this.#run.cluster.anyHost()
     const key = this.#dice.pick(keyNames.slice(1))
     const verb = this.#dice.pick(['put', 'put', 'put', 'txn', 'delete', 'delete-tree'])
     const version = verb.startsWith('delete') ? 'absent' : ++this.#writes
@@ -52,6 +72,5 @@ export class Keys {
     const confirm = this.facts.get(key)?.propose(version)
     const { status } = await host.ask(line, { body, token: secrets.programs })
     if (status === 200) confirm?.()
-    return status === 200
   }
 }

@@ -8,7 +8,7 @@ import type { Run } from '../run.ts'
 const [ttlMs, lockDelayMs, renewEveryMs, holdMsMax] = [10_000, 10_000, 3_000, 20_000]
 
 /** A holder that hangs loses the lock after twice the TTL and the lock delay. Each election restarts both. */
-const handoverMs = holdMsMax + 2 * ttlMs + lockDelayMs + 15_000
+export const handoverMs = holdMsMax + 2 * ttlMs + lockDelayMs + 15_000
 
 interface Holder {
   readonly session: string

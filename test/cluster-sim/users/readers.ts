@@ -32,6 +32,10 @@ class Readers {
   readonly #availability: Availability
   /** The copies at this agent have had everything up to then. */
   #syncedMs = -Infinity
+  /** So have all servers of both datacenters. */
+  #allSyncedMs = -Infinity
+  /** How old the last answer to each question may be. */
+  readonly #lastAnswerMs = new Map<string, number>()
   /** The DNS names that its present process has got from a server, with its present token. */
   readonly #cached = new Set<string>()
 
@@ -56,6 +60,7 @@ class Readers {
       void this.#watch(question, dice.pick(modes.slice(0, 4)))
     run.every(1_000, () => {
       if (run.disruptions.isConnected(host, failoverMs)) this.#syncedMs = run.world.nowMs - failoverMs
+      if (this.#isAllCalm(failoverMs)) this.#allSyncedMs = run.world.nowMs - failoverMs
       if (host.runningSinceMs === Infinity) return
       if (dice.chance(0.5)) void this.#resolve(dice.pick(overDns))
       else void this.#read(dice.pick(overHttp), dice.pick(modes), '')
@@ -142,20 +147,26 @@ class Readers {
   }
 
   /** How old a stale answer may be, whatever it claims. */
-  #promisedMs({ isFollowed }: Question, askedMs: number): number {
-    const { disruptions, world, cluster } = this.#run
+  #promisedMs({ isFollowed, target }: Question, askedMs: number): number {
     if (isFollowed) return Math.min(this.#syncedMs, askedMs)
-    const forMs = failoverMs + world.nowMs - askedMs
+    if (this.#isAllCalm(failoverMs + this.#run.world.nowMs - askedMs)) return askedMs - failoverMs
     // An agent repeats its last answer while the server that it has asked is silent.
-    const servers = [...cluster.voters('east'), ...cluster.voters('west')]
-    const isAnswered = [this.#host, ...servers].every((host) => disruptions.isCalm(host, forMs))
-    return isAnswered && disruptions.isCalm('wan', forMs) ? askedMs - failoverMs : -Infinity
+    return Math.min(this.#lastAnswerMs.get(target) ?? Infinity, this.#allSyncedMs, askedMs)
+  }
+
+  #isAllCalm(forMs: number): boolean {
+    const { cluster, disruptions } = this.#run
+    return [this.#host, 'wan' as const, ...cluster.group].every((subject) =>
+      disruptions.isCalm(subject, forMs),
+    )
   }
 
   #judge(label: string, question: Question, answer: unknown, oldestMs: number, kind: Answer['kind']): void {
     const claims = question.claims(this.#run, answer as never)
     const violation = verdictOn(this.#run, { host: this.#host, claims, oldestMs, kind })
     this.#run.answers++
+    if (kind !== 'waiting')
+      this.#lastAnswerMs.set(question.target, kind === 'default' ? oldestMs - failoverMs : oldestMs)
     if (violation) this.#run.fail(violation.promise, `at ${this.#host.name}, ${label} ${violation.text}`)
   }
 
