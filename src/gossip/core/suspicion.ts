@@ -29,6 +29,10 @@ export class Suspicion {
     this.endWithin(suspicionMs(bounds, 0))
   }
 
+  get lastedMs(): number {
+    return this.#timers.nowMs - this.#sinceMs
+  }
+
   /** Returns true if this confirmation is new and must be passed on. */
   confirm(accuser: string): boolean {
     const confirmed = this.#accusers.size

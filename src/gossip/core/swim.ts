@@ -28,6 +28,8 @@ import { Suspicion } from './suspicion.ts'
 const uint32Max = 0xffff_ffff
 /** More than any real pool has. Forged members must not fill the memory. */
 const peersMax = 65_536
+/** In probe intervals: how long we suspect a member at least, even if others say that it is dead. */
+const refutationProbes = 2
 
 /** The layer above, which distinguishes members that left from those that failed. */
 export interface SwimListener {
@@ -417,7 +419,11 @@ export class Swim {
     // The accuser may have been cut off, so that the member never heard the suspicion. And members of Consul and of
     // older releases do not wait for a restart.
     const isHearsay = ![dead.node, this.self.name].includes(dead.from)
-    if (isHearsay && (peer.state === 'alive' || isRestarting(peer))) return this.#suspect(dead)
+    const leftMs = refutationProbes * this.#context.timing.probeIntervalMs - (peer.suspicion?.lastedMs ?? 0)
+    if (isHearsay && (leftMs > 0 || isRestarting(peer))) {
+      this.#suspect(dead)
+      return peer.suspicion?.endWithin(leftMs)
+    }
     peer.suspicion?.cancel()
     peer.suspicion = undefined
     peer.incarnation = dead.incarnation

@@ -74,8 +74,7 @@ test('a dead member receives gossip for a while and is then removed', () => {
   const me = new Member({ timing: { gossipToTheDeadMs: 2_000 } })
   me.receiveAlive('dead', 5)
   me.receiveAlive('alive', 6)
-  for (const kind of ['suspect', 'dead'] as const)
-    me.receive(kind, { node: 'dead', incarnation: 1, from: 'alive' })
+  me.receive('dead', { node: 'dead', incarnation: 1, from: 'me' })
   const hears = (withinMs: number): boolean => {
     me.core.serf.setTags({ news: `for ${withinMs} ms` })
     return me.wait(withinMs).packets.some(({ to }) => to.host === '10.0.0.5')

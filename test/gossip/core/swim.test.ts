@@ -155,10 +155,9 @@ test('a leaving member still responds after others have removed it', () => {
 test('an outdated message about a dead member is ignored, and a newer one brings it back', () => {
   const me = new Member()
   me.receiveAlive('other', 6, { incarnation: 3 })
-  me.receive('suspect', { node: 'other', incarnation: 3, from: 'peer' })
-  me.receive('dead', { node: 'other', incarnation: 2, from: 'peer' })
+  me.receive('dead', { node: 'other', incarnation: 2, from: 'me' })
   expect(me.status('other')).toBe('alive')
-  me.receive('dead', { node: 'other', incarnation: 3, from: 'peer' })
+  me.receive('dead', { node: 'other', incarnation: 3, from: 'me' })
   expect(me.status('other')).toBe('failed')
   me.receiveAlive('other', 6, { incarnation: 3 })
   expect(me.status('other')).toBe('failed')
@@ -239,14 +238,16 @@ test('a member that others consider dead is only suspected, in our own name, so 
   expect(me.sent('suspect', 250)).toContainEqual({ node: 'n5', incarnation: 1, from: 'me' })
 })
 
-test('a death is believed only of a suspect, because the accuser may have been cut off', () => {
+test('a member has two probe intervals to refute its death, because the accuser may have been cut off', () => {
   const me = new Member()
   for (const at of [5, 6, 7, 8]) me.receiveAlive(`n${at}`, at)
-  me.receive('dead', { node: 'n5', incarnation: 1, from: 'n6' })
-  expect(me.status('n5')).toBe('alive')
-  expect(me.sent('suspect', 250)).toContainEqual({ node: 'n5', incarnation: 1, from: 'n6' })
-  me.receive('dead', { node: 'n5', incarnation: 1, from: 'n7' })
-  expect(me.status('n5')).toBe('failed')
+  for (const from of ['n7', 'n8'])
+    for (const node of ['n5', 'n6']) me.receive('dead', { node, incarnation: 1, from })
+  expect(me.sent('suspect', 1_900)).toContainEqual({ node: 'n5', incarnation: 1, from: 'n8' })
+  expect([me.status('n5'), me.status('n6')]).toEqual(['alive', 'alive'])
+  me.receiveAlive('n6', 6, { incarnation: 2 })
+  me.wait(200)
+  expect([me.status('n5'), me.status('n6')]).toEqual(['failed', 'alive'])
 })
 
 test('a member that left receives no more gossip', () => {
