@@ -65,7 +65,8 @@ export const expectedFailures: Readonly<Record<string, ExpectedFailure>> = {
   },
   'heartbeat-waits-for-token': {
     issue: 62,
-    fault: 'Without a leader, a heartbeat waits for the renewal of its token until its check has expired.',
+    fault:
+      'While the servers are silent, a heartbeat waits for the renewal of its token until its check has expired.',
     matches: (failure) =>
       failure.settings.hasAccessControl &&
       failure.breaks(['offered', 'true-message']) &&
