@@ -1,6 +1,7 @@
 /** Decides which pools an agent keeps trying to join, and when it has succeeded. */
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { AgentConfig } from '../../config/config.ts'
+import type { PoolMember } from '../../gossip/index.ts'
 import type { OwnServer } from '../../ports/own-server.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { isComplete } from './formation.ts'
@@ -30,10 +31,18 @@ export function joinOthers({ config, tools, pools, servers, server, onFatal: giv
   if (!server) stops.push(rejoinWhenLost({ pool: lan, isJoined: hasServers, clock, log }, config))
   if (wan && config.wan) {
     // Servers of our own datacenter may be among the addresses, but the others are needed.
-    const hasOthers = (): boolean =>
-      wan.members().some(({ tags, status }) => status === 'alive' && tags['dc'] !== config.datacenter)
-    const parts = { pool: wan, isJoined: hasOthers, clock, log: log.child({ area: 'wan' }) }
-    stops.push(keepJoining({ ...parts, giveUp }, config.wan), rejoinWhenLost(parts, config.wan))
+    const hasOthers = (): boolean => wan.members().some(({ tags }) => tags['dc'] !== config.datacenter)
+    const parts = { pool: wan, clock, log: log.child({ area: 'wan' }) }
+    stops.push(
+      keepJoining({ ...parts, isJoined: hasOthers, giveUp }, config.wan),
+      rejoinWhenLost({ ...parts, isJoined: () => isEachDatacenterAlive(wan.members()) }, config.wan),
+    )
   }
   return stopAll(stops)
+}
+
+/** A datacenter counts until its servers are pruned or forgotten. */
+export function isEachDatacenterAlive(members: readonly PoolMember[]): boolean {
+  const datacenters = Map.groupBy(members, ({ tags }) => tags['dc'])
+  return [...datacenters.values()].every((servers) => servers.some(({ status }) => status === 'alive'))
 }

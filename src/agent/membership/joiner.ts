@@ -89,7 +89,7 @@ export function keepJoining(
 }
 
 /**
- * An agent that has lost all the members it needs tries the addresses it joined at first. They may have been restarted
+ * An agent that has lost members that it needs tries the addresses it joined at first. They may have been restarted
  * without knowing this agent. Gossip only tries their old addresses, infrequently, and not at all after they have left.
  * The returned function stops this.
  */

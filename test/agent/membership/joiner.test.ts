@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { isEachDatacenterAlive } from '../../../src/agent/membership/join-cluster.ts'
 import { keepJoining, rejoinWhenLost } from '../../../src/agent/membership/joiner.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { silentLogger as log, type Logger } from '../../../src/base/logger.ts'
@@ -92,4 +93,14 @@ test('agents found in a cloud are joined, and a search that fails is logged once
   expect(new Set(lan.orders)).toEqual(new Set(['join 10.0.0.1:9301']))
   expect(reasons).toEqual(['aws: throttled'])
   stop()
+})
+
+test('a datacenter is lost from when its last server has failed or left, until it is pruned', () => {
+  const others = [serverMember('w', 'west'), serverMember('n', 'north')]
+  const [failed, left] = (['failed', 'left'] as const).map((status) =>
+    serverMember(status, 'east', { status }),
+  )
+  expect(isEachDatacenterAlive([...others, failed!, serverMember('e', 'east')])).toBe(true)
+  expect(isEachDatacenterAlive([...others, failed!, left!])).toBe(false)
+  expect(isEachDatacenterAlive(others)).toBe(true)
 })
