@@ -50,7 +50,7 @@ export interface RegistryContext extends ReadContext {
 
 /** Answers a read of the state, in the requested consistency mode, and for blocking queries after a change. */
 export async function read<T>(context: ReadContext, call: Call, question: Question<T>): Promise<ApiReply> {
-  const { registry, answers, blocking } = context
+  const { registry, answers } = context
   const { rights } = call
   const options = readOptions(call, context, question.cacheable)
   refuseForeign(call.request, registry.datacenter)

@@ -11,7 +11,7 @@ import { readPreparedQuery } from './json.ts'
 import { lookupFault } from '../../consul-json/uuid.ts'
 import { joined } from '../../api/reading/narrowing.ts'
 import { healthy, wanted } from './choice.ts'
-import { hasFailover } from './failover.ts'
+import { datacentersToSearch, hasFailover } from './failover.ts'
 import { instancesOf, run, type Found } from './run.ts'
 import { checkTemplate, rendered } from './template.ts'
 import { protectedHeader } from '../../api/reading/protected-instances.ts'
@@ -173,6 +173,8 @@ async function explain(context: RegistryContext, call: Call, name: string): Prom
 
 /** Changes in other datacenters are not reported to us. */
 const pollIntervalMs = 1_000
+/** Nor is a failover datacenter that joins. */
+const joinPollIntervalMs = 10_000
 
 /** The same as `/execute`, but supports blocking queries. For agents that serve DNS. */
 export async function followQuery(context: RegistryContext, call: Call): Promise<ApiReply> {
@@ -182,9 +184,9 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   await catchUp(context, call, options)
   const before = sourceOf(context, call.rest)
   await runSteps(before.prepare?.() ?? [])
-  const { index: known, value: isHere } = before.run()
+  const { index: known, value: waitMsMax } = before.run()
   if (options.index > 0 && known <= options.index) {
-    const waitMs = isHere ? options.waitMs : Math.min(options.waitMs, pollIntervalMs)
+    const waitMs = Math.min(options.waitMs, waitMsMax)
     await waitForChange(context, call, before, { ...options, waitMs, present: known })
     await call.rights.renew()
   }
@@ -206,19 +208,17 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   })
 }
 
-/** Everything that the answer for a name depends on. True if it needs no other datacenter. */
-function sourceOf({ registry }: RegistryContext, name: string): Query<boolean> {
+/** Everything that the answer for a name depends on. Its value is how long other datacenters may go unasked. */
+function sourceOf({ registry }: RegistryContext, name: string): Query<number> {
   const { state } = registry
   const kept = preparedQueryFor(state, name)
   const query = kept.run().value
-  if (!query) return { ...kept, run: () => ({ index: kept.run().index, value: true }) }
+  if (!query) return { ...kept, run: () => ({ index: kept.run().index, value: Infinity }) }
   const { search } = rendered(query, name)
-  // Not the datacenters that are known now, because one that joins wakes nobody.
-  const isAlone = !hasFailover(search)
-  return joined(
-    '',
-    [kept, instancesOf(state, search)],
-    ([, instances]) => isAlone || instances.filter(wanted(search)).some(healthy(search)),
+  const isFederated = datacentersToSearch(registry.datacenters(), search).length > 0
+  const failoverMs = isFederated ? pollIntervalMs : hasFailover(search) ? joinPollIntervalMs : Infinity
+  return joined('', [kept, instancesOf(state, search)], ([, instances]) =>
+    instances.filter(wanted(search)).some(healthy(search)) ? Infinity : failoverMs,
   )
 }
 
