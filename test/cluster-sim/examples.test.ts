@@ -24,7 +24,7 @@ test.each(Object.keys(expectedFailures))(
     const plan = planOf(name)
     for (let seed = plan.seed; seed < plan.seed + seedsMax; seed++)
       if (expectedFailureOf(await worker.attempt({ plan: { ...plan, seed }, bundles })) === name) return
-    expect.fail(`${seedsMax} seeds do not show it; if it is fixed, delete its entry in expected-failures.ts`)
+    expect.fail(`${seedsMax} seeds do not show it; if it is fixed, move its entry in expected-failures.ts`)
   },
 )
 
@@ -35,7 +35,7 @@ test.each(names.filter((name) => !Object.hasOwn(expectedFailures, name)))(
     const plan = planOf(name)
     for (const seed of [plan.seed, plan.seed + 1]) {
       const outcome = await worker.attempt({ plan: { ...plan, seed }, bundles })
-      expect(outcome.violation && !expectedFailureOf(outcome) ? storyOf(outcome) : '').toBe('')
+      expect(outcome.violation ? storyOf(outcome) : '').toBe('')
     }
   },
 )

@@ -22,6 +22,7 @@ test.each([
   ['--seed=x', '--seed=x is not valid; give a whole number above 0'],
   ['--mutation=none', '--mutation=none is not valid; give one of '],
   ['--plan=missing.json', '--plan=missing.json is no plan'],
+  ['--keep=1', '--keep needs --seed'],
   ['--fast', "Unknown option '--fast'"],
 ])('%s is refused', async (flag, message) => {
   expect(await simulate(flag)).toEqual({ code: 2, output: expect.stringContaining(message) })

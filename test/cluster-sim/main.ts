@@ -37,9 +37,21 @@ Both:
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const
 const options = {
-  ...{ minutes: text, from: text, runs: text, workers: text, 'keep-going': flag, pairs: flag },
-  ...{ seed: text, keep: text, plain: text, plan: text, shrink: flag, save: text, log: flag },
-  ...{ mutation: text, help: flag },
+  minutes: text,
+  from: text,
+  runs: text,
+  workers: text,
+  'keep-going': flag,
+  pairs: flag,
+  seed: text,
+  keep: text,
+  plain: text,
+  plan: text,
+  shrink: flag,
+  save: text,
+  log: flag,
+  mutation: text,
+  help: flag,
 }
 
 function refuse(problem: string): never {
@@ -101,9 +113,15 @@ if (values.help) {
   process.exit(0)
 }
 if (values.plan && values.shrink) refuse('--shrink needs --seed, not --plan')
+for (const name of ['keep', 'plain', 'shrink'] as const)
+  if (values[name] && values.seed === undefined) refuse(`--${name} needs --seed`)
 const edit =
   values.mutation === undefined ? undefined : mutations[oneOf('mutation', values.mutation, mutations)]
-const replayed = values.plan ? savedPlan(values.plan) : values.seed ? select(selection()) : undefined
+const replayed = values.plan
+  ? savedPlan(values.plan)
+  : values.seed !== undefined
+    ? select(selection())
+    : undefined
 const bounds = {
   firstSeed: numberOf('from', 1 + (Date.now() % 1_000_000_000)),
   runs: numberOf('runs', Infinity),
@@ -151,8 +169,9 @@ async function search(): Promise<boolean> {
 async function replay(plan: Plan): Promise<boolean> {
   const outcome = await worker.attempt({ plan, bundles, keepsLog: values.log })
   if (values.log) process.stdout.write(`${outcome.log.join('\n')}\n`)
-  if (values.shrink && outcome.violation) await explain(outcome)
-  else await print(outcome)
+  if (!values.shrink) await print(outcome)
+  else if (outcome.violation) await explain(outcome)
+  else console.log(`Seed ${plan.seed} keeps every promise, so there is nothing to shrink or save.`)
   return !outcome.violation
 }
 

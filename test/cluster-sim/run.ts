@@ -10,7 +10,7 @@ import type { Plan, Step } from './plan.ts'
 import type { Settings } from './settings.ts'
 import { differenceIn } from './truth/convergence.ts'
 import { Disruptions } from './truth/disruptions.ts'
-import type { PromiseName, Violation } from './truth/promises.ts'
+import type { PromiseName } from './truth/promises.ts'
 import { Backups } from './users/backups.ts'
 import { Keys } from './users/keys.ts'
 import { handoverMs, Lock } from './users/locks.ts'
@@ -21,8 +21,7 @@ import { Receiver } from './users/receiver.ts'
 export interface Action {
   readonly step: Step
   /** Its first line in the story. */
-  readonly text: string
-  readonly fromMs: number
+  readonly line: Line
   /** Undefined if it lasted until the end of the run. */
   untilMs?: number
 }
@@ -30,13 +29,15 @@ export interface Action {
 export interface Line {
   readonly atMs: number
   readonly text: string
+  /** The hosts that it is about, by numbers that outlast a rename. */
+  readonly hosts: readonly number[]
 }
 
 export const formatLine = ({ atMs, text }: Line): string =>
   `${(atMs / 1_000).toFixed(1).padStart(6)} s  ${text}`
 
 export interface Report {
-  readonly violation: (Violation & { readonly atMs: number }) | undefined
+  readonly violation: (Line & { readonly promise: PromiseName }) | undefined
   readonly story: readonly Line[]
   readonly actions: readonly Action[]
   readonly answers: number
@@ -101,13 +102,13 @@ export class Run {
     return Promise.race([this.#ended.promise, this.#live()])
   }
 
-  fail(promise: PromiseName, text: string): void {
-    this.#violation ??= { promise, text, atMs: this.#elapsedMs }
+  fail(promise: PromiseName, text: string, hosts: readonly Host[] = []): void {
+    this.#violation ??= { promise, ...this.#lineOf(text, hosts) }
     this.#ended.resolve()
   }
 
-  tell(text: string): void {
-    const line = { atMs: this.#elapsedMs, text }
+  tell(text: string, ...hosts: Host[]): void {
+    const line = this.#lineOf(text, hosts)
     this.#story.push(line)
     this.#log?.push(formatLine(line))
   }
@@ -141,6 +142,10 @@ export class Run {
     return this.world.nowMs - this.#startMs
   }
 
+  #lineOf(text: string, hosts: readonly Host[]): Line {
+    return { atMs: this.#elapsedMs, text, hosts: hosts.map((host) => this.cluster.everyHost.indexOf(host)) }
+  }
+
   async #live(): Promise<void> {
     await setUp(this)
     this.#startMs = this.world.nowMs
@@ -151,6 +156,7 @@ export class Run {
       this.#converge(),
       this.world.sleep(this.settings.hasLocks ? handoverMs + 10_000 : observationMs),
     ])
+    await this.#converge()
     if (!this.settings.endsWithElection || this.cluster.servers.length === 1) return
     await this.#take({ type: 'transfer-leadership', atMs: this.#elapsedMs })
     await this.world.sleep(15_000)
@@ -164,9 +170,9 @@ export class Run {
     const deadline = setTimeout(async () => {
       this.fail('converges', `the step ${step.type} does not end: ${await differenceIn(this)}`)
     }, stepMsMax)
-    await perform(this, step, (text) => {
-      if (!action) this.#actions.push((action = { step, text, fromMs: this.#elapsedMs }))
-      this.tell(text)
+    await perform(this, step, (text, ...hosts) => {
+      if (!action) this.#actions.push((action = { step, line: this.#lineOf(text, hosts) }))
+      this.tell(text, ...hosts)
     })
     clearTimeout(deadline)
     if (action) action.untilMs = this.#elapsedMs

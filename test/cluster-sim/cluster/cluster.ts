@@ -92,6 +92,8 @@ export class Cluster {
     if (target === 'west') return this.west
     if (target === 'first-server' || target === 'last-server')
       return servers.at(target === 'first-server' ? 0 : -1)
+    if (target !== 'leader' && target !== 'follower')
+      throw new Error(`a step cannot name the host "${String(target)}"; see the type Target`)
     const views = await Promise.all(
       servers.map((host) => host.get<string>('/v1/status/leader', { timeoutMs: 50 })),
     )

@@ -45,12 +45,12 @@ export async function restart(
   await Promise.all(hosts.map((host) => host.stop(signal)))
   await run.world.sleep(forMs)
   meanwhile?.()
-  run.tell(`back: ${listOf(hosts)}`)
+  if (forMs >= 1_000) run.tell(`back: ${listOf(hosts)}`, ...hosts)
   for (const host of hosts) host.start()
   for (const end of ends) end()
 }
 
-/** The host and its programs die. `meanwhile` runs before it boots again, and says how long its agent is disturbed beyond its start. */
+/** The host and its programs die. `meanwhile` runs before it boots again. */
 export async function reboot(run: Run, host: Host, forMs: number, meanwhile?: () => void): Promise<void> {
   const end = run.disruptions.begin([host], {
     aftermathMs: startMs,
@@ -61,7 +61,7 @@ export async function reboot(run: Run, host: Host, forMs: number, meanwhile?: ()
   await host.powerOff()
   await run.world.sleep(forMs)
   meanwhile?.()
-  run.tell(`back: ${host.name}`)
+  run.tell(`back: ${host.name}`, host)
   host.machine.powerOn()
   host.start()
   end()
@@ -165,6 +165,7 @@ export const hostOperations = {
         const lateMs = run.settings.hasAccessControl ? tokenAfterMs : 0
         tell(
           `${agent.name} dies, and is installed again without its services after ${seconds(forMs)}; its token comes ${seconds(lateMs)} later`,
+          agent,
         )
         await reboot(run, agent, forMs, () => {
           agent.machine.disk.remove(dataDir)
@@ -187,7 +188,7 @@ export const hostOperations = {
     perform: async (run, { host, signal, forMs }, tell) =>
       control([await run.cluster.find(host)], async (agent) => {
         const name = `${agent.name[0]}${Number(agent.name.slice(1) || 1) + 1}`
-        tell(`${agent.name} gets ${signal}, and starts as ${name}`)
+        tell(`${agent.name} gets ${signal}, and starts as ${name}`, agent)
         const end = run.disruptions.begin([agent], { aftermathMs: startMs, mayShow: ['failing', 'absent'] })
         await restart(run, [agent], signal, forMs, () => (agent.name = name))
         end()
@@ -220,7 +221,8 @@ export const hostOperations = {
   'force-leave': fault({
     draw: (dice) => ({ host: drawClient(dice), prunes: dice.chance(0.5) }),
     async perform(run, { host, prunes }, tell) {
-      const agent = await run.cluster.find(host)
+      // Also a host that has died for good.
+      const agent = run.cluster.everyHost.find(({ name }) => name.startsWith(host))
       if (!agent) return
       tell(`an operator runs force-leave${prunes ? ' -prune' : ''} for ${agent.name}`)
       const end = run.disruptions.begin([agent], { aftermathMs: reconnectMs, mayShow: ['failing', 'absent'] })

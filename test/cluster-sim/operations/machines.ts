@@ -65,7 +65,7 @@ export const machineOperations = {
     async perform(run, { host, forMs, lookupMs }, tell) {
       const agent = await run.cluster.find(host)
       if (!agent || agent.machine.lookupMs >= 1_000) return
-      tell(`each lookup on ${agent.name} takes ${seconds(lookupMs)}, for ${seconds(forMs)}`)
+      tell(`each lookup on ${agent.name} takes ${seconds(lookupMs)}, for ${seconds(forMs)}`, agent)
       const { machine } = agent
       const usualMs = machine.lookupMs
       machine.lookupMs = lookupMs

@@ -8,7 +8,7 @@ import type { Settings } from '../settings.ts'
 import type { Disruption, Health, Subject } from '../truth/disruptions.ts'
 
 /** Adds a line to the story. An operation that tells nothing has had no effect. */
-export type Tell = (text: string) => void
+export type Tell = (text: string, ...hosts: Host[]) => void
 
 export interface Operation<Own extends object> {
   /** A run has a few kinds of faults, and a few kinds of routine work. */

@@ -1,5 +1,6 @@
 /** How operators go back to an earlier state, by docs/operating.md. */
 import { backupFile, dataDir, nodeIdFile, peersFile, type Host } from '../cluster/host.ts'
+import { describeReply } from '../cluster/http.ts'
 import type { Run } from '../run.ts'
 import { restart } from './hosts.ts'
 import { control, drawDuration, fault, listOf, routine, seconds } from './operation.ts'
@@ -33,10 +34,11 @@ export const recoveryOperations = {
         if (!latest) return
         tell('an operator restores the latest backup')
         const rewind = run.backups.rewind(latest.past)
-        const { status } = await run.cluster
+        const reply = await run.cluster
           .anyHost()
           .ask('PUT /v1/snapshot', { body: latest.bytes, timeoutMs: 120_000 })
-        if (status === 200) rewind.confirm()
+        if (reply.status === 200) rewind.confirm()
+        else run.tell(`the restore fails with ${describeReply(reply)}`)
         await repair(run, [])
         rewind.end()
       }),

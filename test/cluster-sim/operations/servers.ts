@@ -41,7 +41,7 @@ async function awaitHealth(run: Run): Promise<boolean> {
 }
 
 /** Until the operator has seen it vote, it counts as a disturbed voter. */
-export async function startServer(run: Run, host: Host): Promise<void> {
+async function startServer(run: Run, host: Host): Promise<void> {
   const { cluster } = run
   const end = run.disruptions.begin([host], { aftermathMs: startMs })
   cluster.group.add(host)
@@ -58,7 +58,7 @@ export async function startServer(run: Run, host: Host): Promise<void> {
 }
 
 /** The host is off for good. It counts as a failed voter until the operator has seen that it is none. */
-export async function retire(run: Run, host: Host): Promise<void> {
+async function retire(run: Run, host: Host): Promise<void> {
   run.disruptions.begin([host], { aftermathMs: 0, mayShow: ['failing', 'absent'], silence: 'left' })
   for (const instance of run.programs.registered(host)) instance.change({ program: 'dead' })
   await host.powerOff()
@@ -68,7 +68,9 @@ export async function retire(run: Run, host: Host): Promise<void> {
 async function addServers(run: Run, count: number, tell: Tell): Promise<void> {
   const added = Array.from({ length: count }, () => run.cluster.addServer())
   tell(`the servers ${listOf(added)} are added`)
-  await control(added, async () => void (await Promise.all(added.map((host) => startServer(run, host)))))
+  await control(added, async () => {
+    await Promise.all(added.map((host) => startServer(run, host)))
+  })
 }
 
 /** If anything disturbs the servers meanwhile, they may not be able to leave. Then the operator starts them again. */

@@ -25,7 +25,7 @@ export const tokenOperations = {
       const agent = await run.cluster.find(host)
       const old = agent?.tokens[purpose]
       if (!agent || !old || !run.settings.hasAccessControl) return
-      tell(`${agent.name} gets a new ${purpose} token, and the old one is deleted`)
+      tell(`${agent.name} gets a new ${purpose} token, and the old one is deleted`, agent)
       // The new one takes a moment to reach the second datacenter.
       const end = run.disruptions.begin(agent.datacenter === 'west' ? [agent] : [], { aftermathMs: startMs })
       await run.tokens.replace(agent, purpose)
@@ -45,7 +45,7 @@ export const tokenOperations = {
       const agent = await run.cluster.find(host)
       const old = agent?.tokens[purpose]
       if (!agent || !old || !run.settings.hasAccessControl) return
-      tell(`the ${purpose} token of ${agent.name} is deleted, and replaced after ${seconds(forMs)}`)
+      tell(`the ${purpose} token of ${agent.name} is deleted, and replaced after ${seconds(forMs)}`, agent)
       const end = run.disruptions.begin([agent], { aftermathMs: startMs })
       await run.tokens.revoke(old)
       await run.world.sleep(forMs)
@@ -92,10 +92,14 @@ async function useAndRevoke(
     (await cluster.anyHost().ask('PUT /v1/acl/token', { body: token })).status !== 200
   )
     return
-  const readEverywhere = (): Promise<unknown> =>
-    Promise.all(cluster.hosts.map((host) => grantedRead(host, secret)))
+  let hasWorked = false
+  const read = async (host: Host): Promise<void> => {
+    if (await grantedRead(host, secret)) hasWorked = true
+  }
   for (const untilMs = world.nowMs + lifeMs; world.nowMs < untilMs; await world.sleep(lifeMs / 3))
-    void readEverywhere()
+    for (const host of cluster.hosts) void read(host)
+  if (!hasWorked && disruptions.isEverythingCalm(world.nowMs - beganMs))
+    run.fail('authorized', 'a new token reads nothing at any agent')
   if (how === 'deleted') await run.tokens.revoke(secret)
   if (how === 'narrowed')
     await cluster.insist(

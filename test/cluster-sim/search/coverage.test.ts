@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import type { Action } from '../run.ts'
 import { Coverage } from './coverage.ts'
 
-const action = (type: string, fromMs: number, untilMs: number) =>
-  ({ step: { type }, fromMs, untilMs }) as Action
+const action = (type: string, atMs: number, untilMs: number) =>
+  ({ step: { type }, line: { atMs }, untilMs }) as Action
 
 test('operations meet if one begins during the other, or soon after', () => {
   const coverage = new Coverage()

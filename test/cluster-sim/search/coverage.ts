@@ -14,10 +14,10 @@ export class Coverage {
 
   /** The actions of one run, in the order of their beginnings. */
   add(actions: readonly Action[]): void {
-    for (const [at, { step, fromMs }] of actions.entries()) {
+    for (const [at, { step, line }] of actions.entries()) {
       this.#counts.set(step.type, (this.#counts.get(step.type) ?? 0) + 1)
       for (const earlier of actions.slice(0, at))
-        if (earlier.step.type !== step.type && (earlier.untilMs ?? Infinity) + aftermathMs >= fromMs)
+        if (earlier.step.type !== step.type && (earlier.untilMs ?? Infinity) + aftermathMs >= line.atMs)
           this.#pairs.add(pairOf(earlier.step.type, step.type))
     }
   }

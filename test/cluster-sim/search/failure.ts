@@ -1,61 +1,72 @@
 /** The questions by which an expected failure recognizes a failed run. */
 import type { OperationName } from '../operations/operations.ts'
 import type { Step } from '../plan.ts'
+import type { Line } from '../run.ts'
 import type { Settings } from '../settings.ts'
 import type { PromiseName } from '../truth/promises.ts'
 import type { Outcome } from './attempt.ts'
 
 type Violation = NonNullable<Outcome['violation']>
 
-const aboutAnswers: PromiseName[] = ['durable', 'fresh', 'wakes', 'listed', 'unlisted', 'offered', 'withheld']
+interface LineFilter {
+  /** How long before the failure at most. By default at any time. */
+  readonly withinMs?: number
+  readonly text?: RegExp
+  /** It is about a host that the failure concerns. */
+  readonly onSameHost?: boolean
+}
+
+interface StepFilter<Name> extends LineFilter {
+  /** It was over at the failure. */
+  readonly hasEnded?: boolean
+  readonly where?: (step: Step & { readonly type: Name }) => boolean
+}
+
+export const aboutAnswers: PromiseName[] = [
+  'durable',
+  'fresh',
+  'wakes',
+  'listed',
+  'unlisted',
+  'offered',
+  'withheld',
+]
 
 export class Failure {
   readonly settings: Settings
   readonly #outcome: Outcome
   readonly #violation: Violation
 
-  private constructor(outcome: Outcome, violation: Violation) {
+  constructor(outcome: Outcome, violation: Violation) {
     this.settings = outcome.plan.settings
     this.#outcome = outcome
     this.#violation = violation
-  }
-
-  static of(outcome: Outcome): Failure | undefined {
-    return outcome.violation && new Failure(outcome, outcome.violation)
   }
 
   breaks(promises: PromiseName | readonly PromiseName[], text = /./): boolean {
     return [promises].flat().includes(this.#violation.promise) && text.test(this.#violation.text)
   }
 
-  isAboutAnswer(text?: RegExp): boolean {
-    return this.breaks(aboutAnswers, text)
+  followsLine(filter: LineFilter): boolean {
+    return this.#outcome.story.some((line) => this.#fits(line, line.atMs, filter))
   }
 
-  followsLine(pattern: RegExp, withinMs: number): boolean {
-    return this.#outcome.story.some(
-      ({ atMs, text }) => atMs + withinMs >= this.#violation.atMs && pattern.test(text),
-    )
-  }
-
-  followsEndOf(types: readonly OperationName[], withinMs: number): boolean {
-    const { atMs } = this.#violation
+  follows<Name extends OperationName>(types: Name | readonly Name[], filter: StepFilter<Name> = {}): boolean {
+    const { hasEnded = false, where = () => true } = filter
     return this.#outcome.actions.some(
-      ({ step, untilMs = -Infinity }) => types.includes(step.type) && untilMs + withinMs >= atMs,
-    )
-  }
-
-  /** Such a step was in effect at most `withinMs` before the failure. A pattern is about its line of the story. */
-  follows<Name extends OperationName>(
-    types: Name | readonly Name[],
-    withinMs: number,
-    filter: RegExp | ((step: Step & { readonly type: Name }) => boolean) = /./,
-  ): boolean {
-    return this.#outcome.actions.some(
-      ({ step, text, untilMs = Infinity }) =>
+      ({ step, line, untilMs = hasEnded ? -Infinity : Infinity }) =>
         ([types].flat() as string[]).includes(step.type) &&
-        untilMs + withinMs >= this.#violation.atMs &&
-        (filter instanceof RegExp ? filter.test(text) : filter(step as Step & { readonly type: Name })),
+        this.#fits(line, untilMs, filter) &&
+        where(step as Step & { readonly type: Name }),
+    )
+  }
+
+  #fits(line: Line, untilMs: number, { withinMs = Infinity, text = /./, onSameHost }: LineFilter): boolean {
+    const { atMs, hosts } = this.#violation
+    return (
+      untilMs + withinMs >= atMs &&
+      text.test(line.text) &&
+      (!onSameHost || line.hosts.some((host) => hosts.includes(host)))
     )
   }
 }

@@ -18,5 +18,7 @@ export function loadPlan(file: string): Plan {
   const { seed, settings, steps } = JSON.parse(readFileSync(file, 'utf8')) as Plan
   const unknown = steps.find(({ type }) => !Object.hasOwn(operations, type))
   if (unknown) throw new Error(`there is no operation "${unknown.type}"`)
+  const misspelt = Object.keys(settings).find((name) => !Object.hasOwn(plainSettings, name))
+  if (misspelt) throw new Error(`there is no setting "${misspelt}"`)
   return { seed, settings: { ...plainSettings, ...settings }, steps }
 }

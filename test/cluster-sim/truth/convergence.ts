@@ -89,7 +89,8 @@ async function inTokens({ settings }: Run, host: Host): Promise<string | undefin
       ({ AccessorID }) => AccessorID,
     ) ?? []
   const [original, copy] = [new Set(await listIn('east')), new Set(await listIn('west'))]
-  const [different] = original.symmetricDifference(copy)
+  if (original.size === 0) return 'the tokens of east cannot be listed'
+  const different = [...original, ...copy].find((id) => original.has(id) !== copy.has(id))
   return different && `only ${original.has(different) ? 'east' : 'west'} has the token ${different}`
 }
 

@@ -50,6 +50,10 @@ export class Disruptions {
     return !this.#episodes.some((episode) => this.#disturbs(episode, subject, forMs))
   }
 
+  isEverythingCalm(forMs: number): boolean {
+    return this.#cluster.hosts.every((host) => this.isCalm(host, forMs))
+  }
+
   /** The same majority of the voters was undisturbed for all that time. */
   hasQuorum(datacenter: Datacenter, forMs: number): boolean {
     const voters = this.#cluster.voters(datacenter)

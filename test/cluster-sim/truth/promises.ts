@@ -1,4 +1,6 @@
 /** What must hold in every run. No check knows which operations a run has; it only asks what the disruptions excuse. */
+import type { Host } from '../cluster/host.ts'
+
 export const promises = {
   'no-crash': 'No agent crashes, logs a stack trace, or spins.',
   durable: 'A default read has every acknowledged write.',
@@ -27,4 +29,6 @@ export type PromiseName = keyof typeof promises
 export interface Violation {
   readonly promise: PromiseName
   readonly text: string
+  /** The one that answered, and those of the instances concerned. */
+  readonly hosts: readonly Host[]
 }

@@ -23,13 +23,21 @@ export function verdictOn(run: Run, answer: Answer): Violation | undefined {
   return undefined
 }
 
-function onKey({ keys }: Run, { key, version }: KeyClaim, { oldestMs, kind }: Answer): Violation | undefined {
+function onKey(
+  { keys }: Run,
+  { key, version }: KeyClaim,
+  { host, oldestMs, kind }: Answer,
+): Violation | undefined {
   const fact = keys.facts.get(key) as Fact<number | 'absent'>
   const heldMs = fact.lastHeldMs((each) => each === version || (version === 'any' && each !== 'absent'))
   if (heldMs > -Infinity && heldMs >= oldestMs) return undefined
   const promise = ({ default: 'durable', stale: 'fresh', waiting: 'wakes' } as const)[kind]
   const truth = fact.since(oldestMs).join(' or ')
-  return { promise, text: `has ${key} as ${version}, but it was ${truth}${lateness(heldMs, oldestMs)}` }
+  return {
+    promise,
+    hosts: [host],
+    text: `has ${key} as ${version}, but it was ${truth}${lateness(heldMs, oldestMs)}`,
+  }
 }
 
 function onInstance(
@@ -47,6 +55,7 @@ function onInstance(
   )
   return {
     promise: kind === 'waiting' ? 'wakes' : promiseAbout(states, possible),
+    hosts: [host, instance.definition.host],
     text: `has ${instance.name} as ${states.join(' or ')}, but it was ${possible.join(' or ')}${late}`,
   }
 }

@@ -1,5 +1,6 @@
 /** The operator's latest backup, and what the cluster may lose when it goes back to an earlier state. */
 import type { Host } from '../cluster/host.ts'
+import { describeReply } from '../cluster/http.ts'
 import type { Undo } from '../host/world.ts'
 import type { Run } from '../run.ts'
 import type { Fact } from '../truth/fact.ts'
@@ -31,8 +32,9 @@ export class Backups {
 
   async take(host: Host): Promise<void> {
     const askedMs = this.#run.world.nowMs
-    const { status, body } = await host.ask('GET /v1/snapshot')
-    if (status === 200) this.latest = { bytes: body, past: this.pastSince(askedMs) }
+    const reply = await host.ask('GET /v1/snapshot')
+    if (reply.status === 200) this.latest = { bytes: reply.body, past: this.pastSince(askedMs) }
+    else this.#run.tell(`the backup fails with ${describeReply(reply)}`)
   }
 
   /** Until agents have corrected it, the catalog may show each instance as it ever was. */

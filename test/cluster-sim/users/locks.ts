@@ -11,7 +11,6 @@ const [ttlMs, lockDelayMs, renewEveryMs, holdMsMax] = [10_000, 10_000, 3_000, 20
 export const handoverMs = holdMsMax + 2 * ttlMs + lockDelayMs + 15_000
 
 interface Holder {
-  readonly session: string
   readonly host: Host
   readonly sinceMs: number
   /** It counts on the lock until then. */
@@ -88,6 +87,7 @@ class Turn {
       this.#run.fail(
         'session-lasts',
         `the session of ${this.#host.name} ends, although it was renewed in time`,
+        [this.#host],
       )
     return false
   }
@@ -104,7 +104,7 @@ class Turn {
         'one-holder',
         `${this.#host.name} gets the lock while ${holder.host.name} still holds it`,
       )
-    lock.holder = this.#holder = { session: this.#session, host: this.#host, sinceMs: world.nowMs, untilMs }
+    lock.holder = this.#holder = { host: this.#host, sinceMs: world.nowMs, untilMs }
     await this.#checkFence()
   }
 

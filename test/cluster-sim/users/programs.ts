@@ -98,7 +98,7 @@ export class Programs {
   noteEnd(instance: Instance, isLoss: boolean): void {
     const { service, host } = instance.definition
     if (isLoss && !this.#run.disruptions.isConnected(host, ttlMs))
-      this.#run.tell(`${instance.name} has failed and ended while its agent may have had no leader`)
+      this.#run.tell(`${instance.name} has failed and ended while its agent may have had no leader`, host)
     const isCertain =
       isLoss && instance.hasPassed && !instance.mayBeRemoved && !instance.reality.isInMaintenance
     if (host.datacenter === 'east') this.bereft[isCertain ? 'add' : 'delete'](service)
@@ -163,7 +163,7 @@ export class Programs {
     const { nowMs } = this.#run.world
     if (nowMs < (this.#delayToldMs.get(host) ?? -Infinity) + ttlMs) return
     this.#delayToldMs.set(host, nowMs)
-    this.#run.tell(`heartbeats at ${host.name} get no answer for ${ttlMs / 2_000} s`)
+    this.#run.tell(`heartbeats at ${host.name} get no answer for ${ttlMs / 2_000} s`, host)
   }
 }
 

@@ -167,7 +167,8 @@ class Readers {
     this.#run.answers++
     if (kind !== 'waiting')
       this.#lastAnswerMs.set(question.target, kind === 'default' ? oldestMs - failoverMs : oldestMs)
-    if (violation) this.#run.fail(violation.promise, `at ${this.#host.name}, ${label} ${violation.text}`)
+    if (violation)
+      this.#run.fail(violation.promise, `at ${this.#host.name}, ${label} ${violation.text}`, violation.hosts)
   }
 
   /** The token and the prepared query exist throughout. The second datacenter may not have replicated the token yet. */

@@ -2,6 +2,7 @@
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { outside, watchForMs } from '../cluster/config.ts'
+import type { Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 import { services, type Instance, type Service } from '../truth/instance.ts'
 
@@ -67,7 +68,8 @@ export class Receiver {
         Event === 'recovery'
           ? Healthy > 0 && !past.includes('healthy')
           : Event === 'failure' && !past.includes('failing')
-      if (isUntrue && past.length > 0) this.#run.fail('true-message', `"${Title}" is not true of ${Name}`)
+      if (isUntrue && past.length > 0)
+        this.#run.fail('true-message', `"${Title}" is not true of ${Name}`, this.#hostsOf(Name))
     }
   }
 
@@ -97,12 +99,15 @@ export class Receiver {
           ? hasOpenRow
           : state === 'up' && told?.isOut
     if (!isUntold || (hasOpenRow && (await this.#mayFlap(service)))) return
-    if (state === 'out') this.#run.fail('outage-announced', `${service} has no healthy instance, but ${last}`)
-    else
-      this.#run.fail(
-        'recovery-announced',
-        `${service} is ${state === 'up' ? 'back' : 'healthy'}, but ${last}`,
-      )
+    const [promise, truth] =
+      state === 'out'
+        ? (['outage-announced', 'has no healthy instance'] as const)
+        : (['recovery-announced', state === 'up' ? 'is back' : 'is healthy'] as const)
+    this.#run.fail(promise, `${service} ${truth}, but ${last}`, this.#hostsOf(service))
+  }
+
+  #hostsOf(service: string): Host[] {
+    return this.#instancesOf(service).map(({ definition }) => definition.host)
   }
 
   /** While something flaps, its rows stay open, and nothing more is said. */

@@ -182,8 +182,10 @@ export class SimulatedDisk implements Disk {
     const folder = this.find(dirname(path))
     if (!(folder instanceof Folder)) throw this.#notFound(path, syscall)
     const name = basename(path)
-    const set = (value: Inode | undefined): void =>
-      void (value ? folder.entries.set(name, value) : folder.entries.delete(name))
+    const set = (value: Inode | undefined): void => {
+      if (value) folder.entries.set(name, value)
+      else folder.entries.delete(name)
+    }
     const old = folder.entries.get(name)
     set(inode)
     return () => set(old)

@@ -54,7 +54,7 @@ export class FileHandle {
   }
 
   sync(): Promise<void> {
-    return promised((sync) => void sync(OpenFile.of(this.fd, 'fsync').inode))
+    return promised((sync) => sync(OpenFile.of(this.fd, 'fsync').inode))
   }
 
   datasync(): Promise<void> {

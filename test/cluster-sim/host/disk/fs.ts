@@ -50,7 +50,10 @@ function writeFile(sync: Sync, path: string, data: Data, { flag = 'w', flush, mo
 
 /** Returns the first folder that it has made. */
 function mkdir(path: string, options?: Options): string | undefined {
-  if (!options?.recursive) return void disk().makeFolder(path, options?.mode)
+  if (!options?.recursive) {
+    disk().makeFolder(path, options?.mode)
+    return undefined
+  }
   if (disk().find(path) instanceof Folder) return undefined
   const first = disk().exists(dirname(path)) ? undefined : mkdir(dirname(path), options)
   disk().makeFolder(path, options.mode)
@@ -132,9 +135,9 @@ const callsByPath: Readonly<Record<string, Call>> = {
 
 const callsByDescriptor: Readonly<Record<string, Call>> = {
   close: (_sync, fd: number) => OpenFile.of(fd, 'close').release(),
-  fdatasync: (sync, fd: number) => void sync(OpenFile.of(fd, 'fdatasync').inode),
+  fdatasync: (sync, fd: number) => sync(OpenFile.of(fd, 'fdatasync').inode),
   fstat: (_sync, fd: number) => statsOf(OpenFile.of(fd, 'fstat').inode),
-  fsync: (sync, fd: number) => void sync(OpenFile.of(fd, 'fsync').inode),
+  fsync: (sync, fd: number) => sync(OpenFile.of(fd, 'fsync').inode),
   open: (_sync, path: string, flags: string | number = 'r', mode?: number) =>
     new OpenFile(path, flags, mode).fd,
   write: (sync, fd: number, ...given: WriteArguments) =>

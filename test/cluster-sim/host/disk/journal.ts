@@ -19,7 +19,9 @@ export class Journal {
   /** Returns its end. Later changes wait for the next commit. */
   beginCommit(): () => void {
     const last = this.#changes.at(-1)
-    return () => void (last && this.#changes.splice(0, this.#changes.indexOf(last) + 1))
+    return () => {
+      if (last) this.#changes.splice(0, this.#changes.indexOf(last) + 1)
+    }
   }
 
   losePower(): void {
