@@ -143,6 +143,19 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
       failure.breaks(['listed', 'offered', 'session-lasts']) &&
       failure.follows('rename', { withinMs: 190_000, onSameHost }),
   },
+  'reaped-on-return': {
+    issue: 62,
+    fault:
+      'An agent whose node is reaped just after it has reconnected only notices at its next periodic read.',
+    matches: (failure) =>
+      failure.settings.forgetsQuickly &&
+      failure.breaks(['listed', 'offered'], /absent/) &&
+      failure.follows(['isolate', 'partition', 'pause'], {
+        withinMs: 130_000,
+        onSameHost,
+        where: ({ forMs }) => forMs > 20_000,
+      }),
+  },
   'slow-resolver': {
     issue: 62,
     fault: 'The lookups of checks wait for each other, so healthy instances turn critical.',

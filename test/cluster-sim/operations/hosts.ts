@@ -102,7 +102,7 @@ export const hostOperations = {
     draw: drawHostFault,
     perform: async (run, { host, forMs }, tell) =>
       control([await run.cluster.find(host)], async (agent) => {
-        tell(`the agent ${agent.name} is paused for ${seconds(forMs)}`)
+        tell(`the agent ${agent.name} is paused for ${seconds(forMs)}`, agent)
         const disruption = {
           aftermathMs: reconnectMs,
           mayShow: whileSilent(run, forMs),

@@ -42,7 +42,7 @@ export const networkOperations = {
     async perform(run, { host, forMs }, tell) {
       const agent = await run.cluster.find(host)
       if (!agent) return
-      tell(`${agent.name} is cut off for ${seconds(forMs)}`)
+      tell(`${agent.name} is cut off for ${seconds(forMs)}`, agent)
       const disruption = { aftermathMs: reconnectMs, mayShow: whileSilent(run, forMs) }
       // The others cannot notice the silence of a server without which there is no majority.
       const others =
@@ -64,7 +64,7 @@ export const networkOperations = {
         (host) => host !== undefined,
       )
       if (side.length < 2) return
-      tell(`${listOf(side)} are cut off from the others for ${seconds(forMs)}`)
+      tell(`${listOf(side)} are cut off from the others for ${seconds(forMs)}`, ...side)
       await sustain(
         run,
         side,
