@@ -94,6 +94,13 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
       failure.breaks(aboutAnswers, /claimed age|waiting|DNS/) &&
       failure.follows('lose-large-packets', { withinMs: 70_000, text: /to s\d/ }),
   },
+  'answer-never-arrives': {
+    issue: 62,
+    fault:
+      'If large packets to a client agent are lost, its blocking queries keep waiting instead of failing.',
+    matches: (failure) =>
+      failure.breaks('wakes') && failure.follows('lose-large-packets', { withinMs: 30_000, onSameHost }),
+  },
   'lagging-follower': {
     issue: 62,
     fault: 'A follower that hears its leader again calls its state fresh before it has caught up.',
@@ -120,9 +127,9 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
   },
   'full-follower': {
     issue: 62,
-    fault: 'Blocking queries keep waiting at a follower whose disk is full.',
+    fault: 'Blocking queries keep waiting at a follower whose disk is full or stalls.',
     matches: (failure) =>
-      failure.breaks('wakes') && failure.follows('full-disk', { withinMs: 0, text: /of s\d/ }),
+      failure.breaks('wakes') && failure.follows(['full-disk', 'slow-disk'], { withinMs: 0, text: /of s\d/ }),
   },
   'narrow-agent-token': {
     issue: 62,

@@ -15,8 +15,8 @@ export interface Fixture {
 export function useSimulator(): Fixture {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-cluster-sim-'))
   const workers: Worker[] = []
-  afterAll(() => {
-    for (const worker of workers) worker.stop()
+  afterAll(async () => {
+    await Promise.all(workers.map((worker) => worker.stop()))
     rmSync(folder, { recursive: true })
   })
   return {

@@ -132,7 +132,7 @@ const workers = Array.from({ length: numberOf('workers', availableParallelism())
 const [worker] = workers as [Worker]
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-simulate-'))
 process.on('exit', () => {
-  for (const each of workers) each.stop()
+  for (const each of workers) void each.stop()
   rmSync(folder, { recursive: true, force: true })
 })
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130))

@@ -23,6 +23,7 @@ export class Cluster {
   readonly everyHost: Host[] = []
   /** The servers on which a majority may depend, also those that are off but may still be members. */
   readonly group = new Set<Host>()
+  readonly serverStartsMs: number[] = []
   /** The operator is changing the set of servers, or their state. */
   isChanging = false
   /** Called after a host was added. */

@@ -59,6 +59,7 @@ export class Host {
     )
     this.#process = process
     this.runningSinceMs = this.#run.world.nowMs
+    if (this.isServer) this.#run.cluster.serverStartsMs.push(this.runningSinceMs)
     void process.exited.then(({ crash }) => this.#onExit(crash))
   }
 

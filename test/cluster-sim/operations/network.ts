@@ -125,7 +125,7 @@ export const networkOperations = {
     async perform(run, { host, forMs }, tell) {
       const agent = await run.cluster.find(host)
       if (!agent) return
-      tell(`large packets to ${agent.name} are lost for ${seconds(forMs)}`)
+      tell(`large packets to ${agent.name} are lost for ${seconds(forMs)}`, agent)
       // TCP repeats a lost segment with growing pauses.
       const aftermathMs = Math.max(reconnectMs, forMs)
       await sustain(

@@ -1,5 +1,6 @@
 /** A simulation replaces the globals of its process and blocks it, so each runs in a child process. */
 import { fork, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
 import { join } from 'node:path'
 import type { Attempt, Outcome } from './attempt.ts'
 
@@ -31,7 +32,8 @@ export class Worker {
     })
   }
 
-  stop(): void {
-    this.#child?.kill('SIGKILL')
+  /** The signal is sent at once. */
+  async stop(): Promise<void> {
+    if (this.#child?.kill('SIGKILL')) await once(this.#child, 'exit')
   }
 }

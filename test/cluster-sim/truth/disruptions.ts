@@ -72,7 +72,21 @@ export class Disruptions {
   }
 
   mayShow(host: Host): Health[] {
-    return this.#episodes.flatMap((episode) => (this.#disturbs(episode, host, 0) && episode.mayShow) || [])
+    return this.#episodes
+      .filter((episode) => this.#disturbs(episode, host, 0))
+      .flatMap((episode): Health[] => [
+        ...(episode.mayShow ?? []),
+        ...(this.#mayBeUnknown(episode) ? ['absent' as const] : []),
+      ])
+  }
+
+  /** A server that starts does not learn of failed members. After leading for a minute, it removes their nodes, as in Consul. */
+  #mayBeUnknown({ silence, fromMs, endMs, aftermathMs }: Episode): boolean {
+    const untilMs = Math.min(endMs + aftermathMs, this.#nowMs) - 55_000
+    return (
+      silence !== undefined &&
+      this.#cluster.serverStartsMs.some((startMs) => startMs > fromMs && startMs < untilMs)
+    )
   }
 
   /** In which ways the agent has been silent for all that time. */

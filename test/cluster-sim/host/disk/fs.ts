@@ -68,13 +68,19 @@ function mkdtemp(prefix: string): string {
   return path
 }
 
-function readdir(path: string, options?: Options): string[] {
-  if (options?.withFileTypes) notSimulated('readdir with withFileTypes')
+function readdir(path: string, options?: Options): (string | object)[] {
+  const names = namesIn(path, options)
+  if (!options?.withFileTypes) return names
+  if (options.recursive) notSimulated('a recursive readdir with withFileTypes')
+  return names.map((name) => ({ ...stat(join(path, name)), name, parentPath: path }))
+}
+
+function namesIn(path: string, options?: Options): string[] {
   const folder = disk().get(path, 'scandir')
   if (!(folder instanceof Folder)) throw fileError('ENOTDIR', 'scandir', path)
   return [...folder.entries.keys()].toSorted().flatMap((name) => {
     const isEntered = options?.recursive && folder.entries.get(name) instanceof Folder
-    const below = isEntered ? readdir(join(path, name), options) : []
+    const below = isEntered ? namesIn(join(path, name), options) : []
     return [name, ...below.map((inner) => join(name, inner))]
   })
 }
