@@ -33,6 +33,8 @@ export class Host {
   isBusy = false
   /** Since when the present process runs without a pause. */
   runningSinceMs = Infinity
+  /** Since when the present process serves. On a slow disk, its start takes long. */
+  readySinceMs = Infinity
   readonly #run: Run
   readonly #connections = new Agent({ keepAlive: true })
   #process: AgentProcess | undefined
@@ -54,9 +56,10 @@ export class Host {
     this.#isWanted = true
     if (this.#process) return
     this.#writeConfig()
-    const process = this.machine.startAgent([`-config-file=${configFile}`], this.release, (line) =>
-      this.#run.log(this, line),
-    )
+    const process = this.machine.startAgent([`-config-file=${configFile}`], this.release, (line) => {
+      if (line.includes('agent running!')) this.readySinceMs = this.#run.world.nowMs
+      this.#run.log(this, line)
+    })
     this.#process = process
     this.runningSinceMs = this.#run.world.nowMs
     if (this.isServer) this.#run.cluster.serverStartsMs.push(this.runningSinceMs)
@@ -119,7 +122,7 @@ export class Host {
 
   async #onExit(crash: string | undefined): Promise<void> {
     this.#process = undefined
-    this.runningSinceMs = Infinity
+    this.runningSinceMs = this.readySinceMs = Infinity
     if (crash) this.#run.fail('no-crash', `${this.name} crashes: ${crash}`)
     if (!this.#isWanted) return
     // An agent may refuse to run, but that is only excused while something else disturbs its host.

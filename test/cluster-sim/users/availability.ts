@@ -20,7 +20,8 @@ export class Availability {
   /** `failure` is undefined for a request that has succeeded. */
   note(kind: string, askedMs: number, failure: string | undefined): void {
     if (failure === undefined) return void this.#failingSinceMs.delete(kind)
-    const sinceMs = Math.max(this.#failingSinceMs.get(kind) ?? askedMs, this.#host.runningSinceMs)
+    const { runningSinceMs, readySinceMs } = this.#host
+    const sinceMs = Math.max(this.#failingSinceMs.get(kind) ?? askedMs, runningSinceMs, readySinceMs)
     if (sinceMs === Infinity) return void this.#failingSinceMs.delete(kind)
     this.#failingSinceMs.set(kind, sinceMs)
     const forMs = askedMs - sinceMs
