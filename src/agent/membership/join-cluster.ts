@@ -31,11 +31,11 @@ export function joinOthers({ config, tools, pools, servers, server, onFatal: giv
   if (!server) stops.push(rejoinWhenLost({ pool: lan, isJoined: hasServers, clock, log }, config))
   if (wan && config.wan) {
     // Servers of our own datacenter may be among the addresses, but the others are needed.
-    const hasOthers = (): boolean => wan.members().some(({ tags }) => tags['dc'] !== config.datacenter)
+    const others = (): PoolMember[] => wan.members().filter(({ tags }) => tags['dc'] !== config.datacenter)
     const parts = { pool: wan, clock, log: log.child({ area: 'wan' }) }
     stops.push(
-      keepJoining({ ...parts, isJoined: hasOthers, giveUp }, config.wan),
-      rejoinWhenLost({ ...parts, isJoined: () => isEachDatacenterAlive(wan.members()) }, config.wan),
+      keepJoining({ ...parts, isJoined: () => others().length > 0, giveUp }, config.wan),
+      rejoinWhenLost({ ...parts, isJoined: () => isEachDatacenterAlive(others()) }, config.wan),
     )
   }
   return stopAll(stops)
