@@ -9,6 +9,7 @@ import { foreignSettings, type ForeignSetting } from '../src/config/foreign-sett
 import { features, metricTable, schema } from '../src/features/features.ts'
 import * as rows from '../src/api/filter/fields.ts'
 import { RouteTable } from '../src/api/routing/route-table.ts'
+import { conditionTable } from '../src/base/condition-table.ts'
 import { failures, type FailureCode } from '../src/base/failure.ts'
 import { compareKeys } from '../src/base/order.ts'
 import { clusterFlags, reachFlags } from '../src/cli/agent-api.ts'
@@ -23,6 +24,7 @@ import { settingSections } from './settings-table.ts'
 export const pages = [
   'backups',
   'cli',
+  'conditions',
   'configuration',
   'endpoints',
   'errors',
@@ -57,6 +59,7 @@ const generated: Readonly<Record<string, string>> = {
   endpoints: listEndpoints((path) => !path.startsWith('/v1/internal/')),
   'internal endpoints': listEndpoints((path) => path.startsWith('/v1/internal/')),
   errors: listErrors(),
+  conditions: listConditions(),
   metrics: listMetrics(),
   'backup metrics': table(
     ['Name', 'Kind', 'Meaning'],
@@ -182,6 +185,18 @@ function listErrors(): string {
     ]
   })
   return table(['Code', 'Status', 'Text', 'What to do'], rows)
+}
+
+function listConditions(): string {
+  const rows = Object.entries(conditionTable)
+    .toSorted(compareKeys)
+    .map(([name, { severity, followsOutage, meaning, remedy }]) => [
+      code(name),
+      `${severity}${followsOutage ? ', outage' : ''}`,
+      meaning,
+      remedy,
+    ])
+  return table(['Code', 'Severity', 'Meaning', 'What to do'], rows)
 }
 
 /** One row for each path. Only routes that Consul lacks have `exposes`. */

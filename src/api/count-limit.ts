@@ -2,7 +2,7 @@
  * Limits on the number of records in a datacenter. Any token that may write one can reach such a limit, so there is a reserve
  * above it for what an incident needs.
  */
-import type { Condition } from '../base/condition.ts'
+import type { Condition, ConditionCode } from '../base/condition.ts'
 import type { Rights } from './rights.ts'
 
 interface Write {
@@ -29,7 +29,10 @@ interface Count {
   readonly remedy: string
 }
 
-export function countConditions(code: string, { what, count, limit, remedy }: Count): readonly Condition[] {
+export function countConditions(
+  code: ConditionCode,
+  { what, count, limit, remedy }: Count,
+): readonly Condition[] {
   if (count < 0.9 * limit) return []
   return [
     { code, message: `there are ${count} ${what}, and most tokens can add none beyond ${limit}; ${remedy}` },

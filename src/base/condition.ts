@@ -1,6 +1,9 @@
+import type { conditionTable } from './condition-table.ts'
+
+export type ConditionCode = keyof typeof conditionTable
+
 /** Something that is wrong with an agent now, and ends by itself when its cause does. */
-export interface Condition<Code extends string = string> {
-  /** Such as `disk-full`. Codes never change; `docs/operating.md` lists them. */
+export interface Condition<Code extends ConditionCode = ConditionCode> {
   readonly code: Code
   /** Names the thing, the value and the remedy. */
   readonly message: string

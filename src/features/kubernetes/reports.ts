@@ -66,14 +66,15 @@ export class Reports {
     const [resource = '', unreachable] = ofApiServer.find(([, failure]) => lasts(failure)) ?? []
     const refused = [...this.#failures.values()].find(lasts)
     const problems = this.problems()
-    return [
+    const found: (Condition | false | undefined)[] = [
       unreachable && unreachableCondition(address, resource, unreachable.error),
       refused && {
         code: 'kubernetes-cannot-write',
         message: `The agent cannot keep the node ${this.#node} current: ${refused.error.message}${tokenAdvice(refused.error.message)}`,
       },
       problems.length > 0 && { code: 'kubernetes-problems', message: summaryOf(problems) },
-    ].filter((condition) => typeof condition === 'object')
+    ]
+    return found.filter((condition) => typeof condition === 'object')
   }
 }
 

@@ -146,12 +146,13 @@ export class Notifier {
         ? [`the watch ${watch.name} has skipped ${skipped.last}`]
         : [],
     )
-    return [
+    const found: Condition[] = [
       { code: 'notifications-limited', message: limited.join('; ') },
       { code: 'notifications-skipped', message: skipped.join('; ') },
       { code: 'notifications-failing', message: failing.join('; ') },
       { code: 'notifications-blocked', message: blocked.join('; ') },
-    ].filter(({ message }) => message !== '')
+    ]
+    return found.filter(({ message }) => message !== '')
   }
 
   #stopUnless(isKept: (watch: HealthWatch) => boolean): void {

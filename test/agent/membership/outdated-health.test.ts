@@ -20,7 +20,7 @@ function aClient() {
     },
   }
   const sync = {
-    conditions: () => (world.isRefused ? [{ code: 'catalog-refuses', message: '' }] : []),
+    conditions: () => (world.isRefused ? [{ code: 'catalog-refuses' as const, message: '' }] : []),
     isCutOff: () => world.isCutOff,
   }
   onTestFinished(announceOutdatedHealth({ pool, sync, clock, log: silentLogger }))

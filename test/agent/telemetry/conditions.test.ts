@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
 import { Conditions } from '../../../src/agent/telemetry/conditions.ts'
+import type { Condition } from '../../../src/base/condition.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
-const full = { code: 'disk-full', message: 'free some space' }
+const full: Condition = { code: 'disk-full', message: 'free some space' }
 
 test('metrics count the conditions, and how long each has lasted', () => {
   const clock = new ManualClock()
@@ -34,7 +35,7 @@ test('a condition is logged at most once a minute, and not at all if its source 
   const clock = new ManualClock()
   const lines: string[] = []
   const write = (sentence: string): void => void lines.push(sentence)
-  let current: (typeof full)[] = []
+  let current: Condition[] = []
   const conditions = new Conditions()
   conditions.add(() => current)
   conditions.add(() => [full], { logsItself: true })

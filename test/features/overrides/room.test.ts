@@ -70,7 +70,7 @@ test('urgent writes and operators each have a reserve, and a count near its limi
     100, 110, 120,
   ])
   const conditionsAt = (count: number) =>
-    countConditions('many', { what: 'x', count, limit: 100, remedy: '' })
+    countConditions('many-overrides', { what: 'x', count, limit: 100, remedy: '' })
   expect([conditionsAt(89).length, conditionsAt(90).length]).toEqual([0, 1])
 })
 
