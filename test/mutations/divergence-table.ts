@@ -6,6 +6,7 @@ const [core, comparison, log] = ['core', 'comparison', 'log'].map((name) => `src
   string,
 ]
 const [election, leadership] = ['src/raft/core/election.ts', 'src/raft/core/leadership.ts']
+const freshness = 'src/raft/core/freshness.ts'
 const setAside = 'src/raft/driver/set-aside.ts'
 
 type Row = readonly [rule: string, file: string, find: string, replace: string]
@@ -13,7 +14,7 @@ type Row = readonly [rule: string, file: string, find: string, replace: string]
 const testedBy = (test: string, topic: string, rows: readonly Row[]): readonly Mutation[] =>
   rows.map(([rule, file, find, replace]) => ({ rule: `${topic}: ${rule}`, file, find, replace, test }))
 
-/** Bugs in how a server notices another history, and in how a leader gives way. */
+/** Bugs in how a server notices another history or an old state, and in how a leader gives way. */
 export const divergenceMutations: readonly Mutation[] = [
   ...testedBy('test/raft/core/comparison.test.ts', 'another history', [
     ['the last committed entry is compared first', core, 'prevIndex > comparison.anchor || ', ''],
@@ -54,6 +55,23 @@ export const divergenceMutations: readonly Mutation[] = [
     ['the snapshots are removed too', setAside, 'await snapshots.clear()', ''],
     ['term and vote are kept', setAside, '{ ...stored.hard, loss', '{ term: 0, votedFor: undefined, loss'],
     ['stale reads end at once', 'src/raft/driver/raft-server.ts', ' && !this.#aside.hasBegun', ''],
+  ]),
+  ...testedBy('test/raft/core/transcripts.test.ts', 'freshness', [
+    [
+      'a heartbeat reports the whole commit index',
+      leadership,
+      'commit: log.commit,\n      ageMs',
+      'commit: 0,\n      ageMs',
+    ],
+    ['a leader reports nothing before it is ready', leadership, 'this.isReady ? round : 0', 'round'],
+    [
+      'a leader is confirmed as of its heartbeat',
+      leadership,
+      'this.#sentRounds.timeAt(confirmed)',
+      'this.#parts.time.nowMs',
+    ],
+    ['a late heartbeat is old', freshness, 'Math.min(nowMs, arrivedAtMs + report.sinceAnswerMs)', 'nowMs'],
+    ['a follower inherits the age of its leader', freshness, 'sentAtMs - report.ageMs', 'sentAtMs'],
   ]),
   ...testedBy('test/raft/core/take-over.test.ts', 'giving way', [
     ['a leader that commits nothing asks others to take over', leadership, 'this.#askToTakeOver()', 'return'],

@@ -8,7 +8,7 @@ import { EntryType, type Message } from '../../src/raft/core/types.ts'
 import { RestoreStep } from '../../src/raft/driver/interpreter.ts'
 import { encodeMeta } from '../../src/raft/snapshot-meta.ts'
 import { encodeBlock, encodeIdentity, encodeStart, encodeState } from '../../src/raft/store/record.ts'
-import { encodeMessages } from '../../src/raft/transport/codec.ts'
+import { encodeFrame, encodeMessages } from '../../src/raft/transport/codec.ts'
 import { encodeHead } from '../../src/raft/transport/snapshot-codec.ts'
 
 test('the numbers of entry types and restore steps never change', () => {
@@ -51,6 +51,12 @@ const messages: { readonly [Kind in Message['kind']]: readonly [Extract<Message,
 
 test.each(Object.values(messages))('the encoding of $kind messages never changes', (message, bytes) => {
   expect(encodeMessages([message]).toString('hex')).toBe(bytes)
+})
+
+test('the encoding of commit reports never changes', () => {
+  const report = { commit: 1, ageMs: 2, answered: 3, sinceAnswerMs: 4 }
+  const { reports } = encodeFrame([{ ...messages.heartbeat[0], report }])
+  expect(reports?.toString('hex')).toBe('0000000000000001000000000000000200000000000000030000000000000004')
 })
 
 test.each([

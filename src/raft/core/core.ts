@@ -2,6 +2,7 @@ import { invariant } from '../../base/invariant.ts'
 import { acceptAppend, appendEntry, isPlausible } from './append.ts'
 import { Comparison } from './comparison.ts'
 import { Election } from './election.ts'
+import { LeaderCommit } from './freshness.ts'
 import { Leadership } from './leadership.ts'
 import { Log } from './log.ts'
 import { decodeConfiguration, isOneStep, Membership } from './membership.ts'
@@ -51,7 +52,7 @@ class Core implements RaftCore {
   #knownLeader: ServerId | undefined
   /** The newest index that a leader has confirmed as committed, and its term. */
   #confirmed = { index: 0, term: 0 }
-  #leaderCommit: LogIndex = 0
+  readonly #leaderCommit = new LeaderCommit()
   /** When the current disk write began, in awake time. */
   #writeBeganMs = 0
 
@@ -241,7 +242,7 @@ class Core implements RaftCore {
       term,
       leader,
       commit: log.commit,
-      leaderCommit: this.#leaderCommit,
+      freshness: (this.#leadership ?? this.#leaderCommit).freshness,
       lastIndex: log.lastIndex,
       lastTerm: log.lastTerm,
       beforeIndex: log.beforeIndex,
@@ -271,6 +272,7 @@ class Core implements RaftCore {
         break
       case 'heartbeat':
         this.#follow(from)
+        this.#leaderCommit.onHeartbeat(message, this.#parts.time.nowMs)
         this.#onHeartbeat(from, message)
         break
       case 'append-reply':
@@ -308,7 +310,7 @@ class Core implements RaftCore {
     const comparison = this.#comparison
     this.#divergence = comparison.check(append)
     if (this.#divergence) return
-    this.#leaderCommit = Math.max(this.#leaderCommit, append.commit)
+    this.#leaderCommit.onAppend(append)
     if (prevIndex > comparison.anchor || !log.has(prevIndex, prevTerm))
       return this.#refuse(leader, term, prevIndex)
     if (comparison.matched === undefined && prevIndex + entries.length < log.commit) {

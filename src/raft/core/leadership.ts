@@ -1,12 +1,24 @@
 import { invariant } from '../../base/invariant.ts'
+import { Timestamps } from './freshness.ts'
 import type { Parts } from './parts.ts'
 import { sizeOf } from './log.ts'
 import { Progress } from './progress.ts'
 import { reachedByMajority } from './quorum.ts'
 import { ReadRounds } from './read-index.ts'
 import { Stall } from './stall.ts'
-import { quietHeartbeats } from './time.ts'
-import type { Entry, Fetch, LogIndex, MessageOf, OldEntries, Replica, ServerId, Term } from './types.ts'
+import { currentHeartbeats, quietHeartbeats } from './time.ts'
+import type {
+  CommitReport,
+  Entry,
+  Fetch,
+  Freshness,
+  LogIndex,
+  MessageOf,
+  OldEntries,
+  Replica,
+  ServerId,
+  Term,
+} from './types.ts'
 
 interface Transfer {
   readonly to: ServerId
@@ -26,6 +38,10 @@ export class Leadership {
   readonly #firstIndex: LogIndex
   readonly #peers = new Map<ServerId, Progress>()
   readonly #reads = new ReadRounds()
+  /** When each round was sent. */
+  readonly #sentRounds = new Timestamps()
+  /** No other server had been elected by then. An answer may arrive late, so this is when its heartbeat was sent. */
+  #confirmedAtMs: number
   #heartbeatDueMs = 0
   #transfer: Transfer | undefined
   #isUnannounced = false
@@ -40,12 +56,17 @@ export class Leadership {
     this.#parts = parts
     this.term = term
     this.#firstIndex = parts.log.lastIndex + 1
+    this.#confirmedAtMs = parts.time.nowMs
     this.#addPeers(this.#firstIndex)
   }
 
   /** True once an entry of this term is committed. Before that, the commit index may be out of date. */
   get isReady(): boolean {
     return this.#parts.log.commit >= this.#firstIndex
+  }
+
+  get freshness(): Freshness | undefined {
+    return this.isReady ? { commit: this.#parts.log.commit, atMs: this.#confirmedAtMs } : undefined
   }
 
   /** True if peers have not been told the newest commit index. The next append does it, or `announceCommit`. */
@@ -220,6 +241,7 @@ export class Leadership {
     if (this.isOver) this.announceCommit()
     this.#continueTransfer()
     if (this.isReady && this.#reads.begin(log.commit)) {
+      this.#sentRounds.add(this.#reads.number, this.#parts.time.nowMs)
       this.#heartbeatQuorum()
       this.#confirmReads()
     }
@@ -321,6 +343,9 @@ export class Leadership {
     const { outbox, settings, time } = this.#parts
     this.#heartbeatDueMs = time.nowMs + settings.heartbeatMs
     const round = this.#reads.next()
+    this.#sentRounds.add(round, time.nowMs)
+    // The only voter needs no answer.
+    this.#confirmLeadership()
     for (const [peer, progress] of this.#peers) {
       this.#heartbeat(peer, progress, round)
       progress.heartbeatSent(round, time.nowMs)
@@ -340,7 +365,24 @@ export class Leadership {
     const { log, outbox } = this.#parts
     const commit = Math.min(progress.match, log.commit)
     progress.sentCommit = Math.max(progress.sentCommit, commit)
-    outbox.send(peer, { kind: 'heartbeat', term: this.term, commit, round })
+    outbox.send(peer, {
+      kind: 'heartbeat',
+      term: this.term,
+      commit,
+      round,
+      report: this.#reportFor(progress),
+    })
+  }
+
+  #reportFor({ round, answeredAtMs }: Progress): CommitReport {
+    const { log, settings, time } = this.#parts
+    const ageMs = time.nowMs - this.#confirmedAtMs
+    return {
+      commit: log.commit,
+      ageMs: ageMs <= currentHeartbeats * settings.heartbeatMs ? 0 : Math.ceil(ageMs),
+      answered: this.isReady ? round : 0,
+      sinceAnswerMs: Math.floor(time.nowMs - answeredAtMs),
+    }
   }
 
   /**
@@ -393,9 +435,16 @@ export class Leadership {
     return this.#parts.log.term(progress.next - 1) ?? progress.termBefore
   }
 
+  /** Returns the last round that a majority has answered. */
+  #confirmLeadership(): number {
+    const confirmed = this.#reached((progress) => progress.round, this.#reads.number)
+    this.#confirmedAtMs = this.#sentRounds.timeAt(confirmed) ?? this.#confirmedAtMs
+    return confirmed
+  }
+
   #confirmReads(): void {
     const { outbox, log } = this.#parts
-    const confirmed = this.#reached((progress) => progress.round, this.#reads.number)
+    const confirmed = this.#confirmLeadership()
     const round = this.#reads.confirm(confirmed, log.commit)
     if (round === undefined) return
     const { index, reads } = round

@@ -25,6 +25,8 @@ export class Progress {
   sentCommit: LogIndex = 0
   /** Last heartbeat round that it answered. */
   round = 0
+  /** When that answer arrived. */
+  answeredAtMs = 0
   /** First index of the entries being read from the store for this peer. */
   fetching: LogIndex | undefined
   /** Of `match`. */
@@ -158,6 +160,7 @@ export class Progress {
 
   heartbeatAnswered(round: number, nowMs: number): void {
     this.recordContact(nowMs)
+    if (round > this.round) this.answeredAtMs = nowMs
     this.round = Math.max(this.round, round)
     this.#window.heartbeatAnswered(round, nowMs)
   }

@@ -1,6 +1,9 @@
 /** An idle server sleeps only while it has heard from the others within so many heartbeat intervals. */
 export const quietHeartbeats = 2
 
+/** A leader counts as current while a majority has answered a heartbeat that it sent within so many intervals. */
+export const currentHeartbeats = 3
+
 /**
  * Two readings of one clock. While the event loop is stalled, time passes but messages stay unread. `nowMs` includes
  * stalls. `awakeMs` counts a late tick as one heartbeat interval at most. Election timeouts use `awakeMs`, so that a

@@ -92,7 +92,15 @@ export type Message =
    * `round` numbers the heartbeats and is echoed in the reply, which confirms reads. Round 0 only carries a
    * commit index and is not answered.
    */
-  | { readonly kind: 'heartbeat'; readonly term: Term; readonly commit: LogIndex; readonly round: number }
+  | {
+      readonly kind: 'heartbeat'
+      readonly term: Term
+      /** No higher than what the receiver has acknowledged. */
+      readonly commit: LogIndex
+      readonly round: number
+      /** Leaders of 0.5.0 send none. */
+      readonly report?: CommitReport
+    }
   | { readonly kind: 'heartbeat-reply'; readonly term: Term; readonly round: number }
   | {
       readonly kind: 'vote'
@@ -117,6 +125,23 @@ export type Message =
       /** Undefined if the server is not the leader. */
       readonly index: LogIndex | undefined
     }
+
+/** The leader's whole commit index, from which a follower learns the age of its state. It commits nothing. */
+export interface CommitReport {
+  readonly commit: LogIndex
+  /** For how long no majority has confirmed the leader. 0 while it is healthy. */
+  readonly ageMs: number
+  /** The last round that the receiver has answered. 0 makes the report void. */
+  readonly answered: number
+  /** The time from the arrival of that answer until this report was sent. */
+  readonly sinceAnswerMs: number
+}
+
+/** At this time, by the clock of this server, the cluster had committed nothing after `commit`. */
+export interface Freshness {
+  readonly commit: LogIndex
+  readonly atMs: number
+}
 
 export type MessageOf<Kind extends Message['kind']> = Extract<Message, { kind: Kind }>
 
@@ -195,8 +220,8 @@ export interface CoreStatus {
   readonly term: Term
   readonly leader: ServerId | undefined
   readonly commit: LogIndex
-  /** The highest commit index in an append of a leader. It exceeds `commit` while this server lacks entries. */
-  readonly leaderCommit: LogIndex
+  /** Its index exceeds `commit` while this server lacks entries. Undefined until a leader has told it. */
+  readonly freshness: Freshness | undefined
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
   /**

@@ -37,26 +37,3 @@ export class CatchUp {
     return (this.#isDone = true)
   }
 }
-
-/** When the state last contained everything that a leader had committed. Hearing a leader does not prove that. */
-export class StateAge {
-  #currentAtMs: number | undefined
-  /** The state is as new as `atMs` once it has applied `index`. Undefined while it lacks nothing. */
-  #pending: { readonly index: LogIndex; readonly atMs: number } | undefined
-
-  update({ commit, leaderCommit, sinceLeaderMs }: CoreStatus, applied: LogIndex, nowMs: number): void {
-    if (sinceLeaderMs === undefined) return
-    const index = Math.max(commit, leaderCommit)
-    const atMs = nowMs - sinceLeaderMs
-    if (this.#pending && applied < this.#pending.index) return
-    if (this.#pending) this.#currentAtMs = this.#pending.atMs
-    else if (applied >= index) this.#currentAtMs = atMs
-    this.#pending = applied < index ? { index, atMs } : undefined
-  }
-
-  /** Undefined if the state has not been current since this process started. */
-  ageMs({ role }: CoreStatus, nowMs: number): number | undefined {
-    if (role === 'leader') return 0
-    return this.#currentAtMs === undefined ? undefined : nowMs - this.#currentAtMs
-  }
-}

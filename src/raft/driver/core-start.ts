@@ -8,7 +8,7 @@ import type { RaftParts, RaftSettings, SnapshotSettings } from './types.ts'
 const MiB = 1_048_576
 
 /** Returns the timings for a multiplier, and limits that bound the memory used. DESIGN.md explains them. */
-export function coreSettings({ multiplier, core }: RaftSettings): CoreSettings {
+export function coreSettings({ multiplier, core }: Pick<RaftSettings, 'multiplier' | 'core'>): CoreSettings {
   return {
     heartbeatMs: 75 * multiplier,
     electionMinMs: 400 * multiplier,

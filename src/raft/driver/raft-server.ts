@@ -21,7 +21,7 @@ import {
 import type { Chunks, IncomingSnapshot, LogNotes } from '../ports.ts'
 import { Applier } from './applier.ts'
 import { Barriers } from './barriers.ts'
-import { CatchUp, StateAge } from './catch-up.ts'
+import { CatchUp } from './catch-up.ts'
 import { CommitAnnouncer } from './commit-announcer.ts'
 import { CommitWatch, givingWay } from './health/commit-watch.ts'
 import { Conditions, describeRepair } from './health/conditions.ts'
@@ -31,6 +31,7 @@ import { OldEntryReader } from './old-entries.ts'
 import { Proposals, refusal, type Applied } from './proposals.ts'
 import { Scrubber } from './health/scrubber.ts'
 import { SetAside } from './set-aside.ts'
+import { StateAge } from './state-age.ts'
 import { addressesOf, durableCommit, isSame, withdrawn } from './status.ts'
 import { Snapshots, type Received } from './snapshots.ts'
 import { Ticker } from './ticker.ts'
@@ -75,7 +76,7 @@ class Driver implements RaftServer {
   readonly #snapshots: Snapshots
   readonly #restore: UserRestore
   readonly #catchUp: CatchUp
-  readonly #age = new StateAge()
+  readonly #age: StateAge
   readonly #conditions: Conditions
   readonly #writer: LogWriter
   readonly #old: OldEntryReader
@@ -126,6 +127,7 @@ class Driver implements RaftServer {
       isLeading: () => core.status().role === 'leader' && !this.#stopped,
       pause: () => new Promise((resolve) => void clock.after(tickMs, resolve)),
     })
+    this.#age = new StateAge(start.settings)
     this.#catchUp = new CatchUp(start, stored)
     // Heartbeats carry the commit index only as far as this server has entries, and a new leader may not know it yet.
     if (this.#catchUp.needsLeader) this.#barriers.read(0, Number.POSITIVE_INFINITY).catch(() => {})
@@ -350,6 +352,7 @@ class Driver implements RaftServer {
 
   #takeEffects(): void {
     const round = this.#barriers.takeRound()
+    if (round !== undefined) this.#age.readBegan(this.#parts.clock.nowMs())
     if (round !== undefined) this.#core.readIndex(round)
     this.#execute(this.#core.takeEffects())
     const isIdle =
@@ -391,12 +394,14 @@ class Driver implements RaftServer {
     if (persist) this.#persist(persist)
     for (const answer of reads) {
       this.#barriers.answered(answer)
-      if (answer.index !== undefined) this.#catchUp.confirmed(answer.index)
+      if (answer.index === undefined) continue
+      this.#catchUp.confirmed(answer.index)
+      this.#age.readConfirmed(answer.index)
     }
     const hasMore = this.#applier.advance(commit)
     const isStarved = !hasMore && this.#applier.applied < commit
     if (isStarved && !this.#applier.isReading) void this.#runAsync(this.#applier.read())
-    this.#age.update(this.#status, this.#applier.applied, this.#parts.clock.nowMs())
+    this.#age.update(this.#status, this.#applier.applied)
     if (this.#catchUp.update(this.#status, this.#applier.applied)) this.#notify()
     this.#barriers.reached(this.#applier.applied)
     if (hasMore || this.#barriers.due) this.#schedule()

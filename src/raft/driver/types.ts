@@ -65,7 +65,8 @@ export interface RaftStatus extends CoreStatus {
   readonly applied: LogIndex
   /**
    * The age of the state: milliseconds since it last contained all that a leader had committed. It also grows on a server
-   * that hears the leader but cannot keep up. 0 on the leader, undefined if that was never so since the start.
+   * that hears the leader but cannot keep up, and on a leader that no majority confirms. 0 on a healthy leader, undefined if
+   * that was never so since the start.
    */
   readonly sinceLeaderMs: number | undefined
   /** `host:port` of the leader, if there is one. */

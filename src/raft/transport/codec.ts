@@ -3,7 +3,7 @@
  * of one turn of the event loop are concatenated.
  */
 import { ByteReader, ByteWriter, entryHeadBytes } from '../bytes.ts'
-import type { Entry, LogIndex, Message } from '../core/types.ts'
+import type { CommitReport, Entry, LogIndex, Message } from '../core/types.ts'
 
 /** The position in this list is the number on the wire, so new kinds must be appended. */
 const kinds = [
@@ -21,6 +21,44 @@ const kinds = [
 
 /** Upper limit for the size of a message without its entries. */
 const messageBytesMax = 48
+const reportBytes = 32
+
+interface Frame {
+  readonly messages: Buffer
+  readonly reports?: Buffer
+}
+
+/** The reports of heartbeats have a field of their own; see raft.proto. Either all heartbeats have one, or none. */
+export function encodeFrame(messages: readonly Message[]): Frame {
+  let writer: ByteWriter | undefined
+  for (const message of messages) {
+    if (message.kind !== 'heartbeat' || !message.report) continue
+    const { commit, ageMs, answered, sinceAnswerMs } = message.report
+    writer ??= new ByteWriter(messages.length * reportBytes)
+    for (const value of [commit, ageMs, answered, sinceAnswerMs]) writer.integer(value)
+  }
+  return { messages: encodeMessages(messages), ...(writer && { reports: writer.written() }) }
+}
+
+/** Returns undefined if anything is invalid. */
+export function decodeFrame({ messages: bytes, reports }: Partial<Frame>): Message[] | undefined {
+  const messages = bytes && decodeMessages(bytes)
+  if (!messages || !reports?.length) return messages
+  const reader = new ByteReader(reports)
+  const whole = messages.map((each) =>
+    each.kind === 'heartbeat' ? { ...each, report: readReport(reader) } : each,
+  )
+  return reader.ok && reader.atEnd ? whole : undefined
+}
+
+function readReport(reader: ByteReader): CommitReport {
+  return {
+    commit: reader.integer(),
+    ageMs: reader.integer(),
+    answered: reader.integer(),
+    sinceAnswerMs: reader.integer(),
+  }
+}
 
 export function encodeMessages(messages: readonly Message[]): Buffer {
   const writer = new ByteWriter(messages.reduce((sum, message) => sum + sizeOf(message), 0))

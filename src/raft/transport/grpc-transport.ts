@@ -5,7 +5,7 @@ import type { Frame, Frame__Output } from '../../gen/proconsul/raft/v1/Frame.ts'
 import type { Message, ServerId } from '../core/types.ts'
 import { failure } from '../../base/failure.ts'
 import type { IncomingSnapshot, PeerTransport } from '../ports.ts'
-import { decodeMessages } from './codec.ts'
+import { decodeFrame } from './codec.ts'
 import { PeerSender, urgentLane } from './peer-sender.ts'
 import { ask } from './questions.ts'
 import { raftService } from './service.ts'
@@ -211,10 +211,10 @@ export class GrpcPeerTransport implements PeerTransport {
     return `this server belongs to another cluster with the same name, ${cluster}`
   }
 
-  #receive(from: ServerId, stream: IncomingStream, { messages: bytes }: Frame__Output): void {
+  #receive(from: ServerId, stream: IncomingStream, frame: Frame__Output): void {
     // Messages left in an older stream must not mix with those of the new one.
     if (!this.#incoming.get(from)?.has(stream)) return
-    const messages = bytes && decodeMessages(bytes)
+    const messages = decodeFrame(frame)
     if (messages) return this.#handlers?.onMessages(from, messages)
     const server = { server: from }
     this.#parts.log.warn(

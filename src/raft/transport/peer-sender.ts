@@ -1,6 +1,6 @@
 import type { Message } from '../core/types.ts'
 import type { Frame } from '../../gen/proconsul/raft/v1/Frame.ts'
-import { encodeMessages } from './codec.ts'
+import { encodeFrame } from './codec.ts'
 import { splitByUrgency } from './lanes.ts'
 import { OutgoingStream, type SecuredTarget, type StreamEvents } from '../../rpc/outgoing-stream.ts'
 import { raftService } from './service.ts'
@@ -68,10 +68,11 @@ export class PeerSender {
 
   #write(stream: Stream, messages: readonly Message[]): void {
     if (messages.length === 0) return
-    const frame = encodeMessages(messages)
-    this.#queuedBytes += frame.length
-    stream.write({ messages: frame }, () => {
-      if (stream === this.#stream || stream === this.#urgent) this.#queuedBytes -= frame.length
+    const frame = encodeFrame(messages)
+    const bytes = frame.messages.length
+    this.#queuedBytes += bytes
+    stream.write(frame, () => {
+      if (stream === this.#stream || stream === this.#urgent) this.#queuedBytes -= bytes
     })
   }
 

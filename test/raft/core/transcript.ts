@@ -61,6 +61,11 @@ const commandsByName: Readonly<Record<string, Command>> = {
   stall: ({ world }, [id = '', ms]) => world.stall(id, Number(ms)),
   deliver: ({ world }, [except, ...ids]) => world.deliver(except === 'except' ? ids : []),
   until: ({ world }, words) => world.deliverUntil(words.join(' ')),
+  /** Delivers all messages except appends to this server, which are lost, and reports only their effects. */
+  starve: ({ world }, [id = '']) => {
+    world.deliverWithoutAppendsTo(id)
+    return world.events.splice(0).filter((line) => !line.startsWith('  '))
+  },
   drop: ({ world }) => world.drop(),
   /** Delivers all messages and reports only their effects. */
   settle: ({ world }) => {
@@ -94,12 +99,21 @@ const commandsByName: Readonly<Record<string, Command>> = {
   'finish-snapshot': ({ world }, [unanswered]) => world.finishSnapshot(unanswered === undefined),
   crash: ({ world }, [id = '']) => world.crash(id),
   restart: ({ world }, [id = '']) => world.restart(id),
+  /** `freshness b`: when b last knew the commit index of the cluster, by its own clock. */
+  freshness: ({ world }, [id = '']) => [describeFreshness(world, id)],
   members: ({ world }, [id = '']) => [describeMembers(world.core(id).status().configuration)],
   logs: ({ world }) => [...world.hosts.keys()].map((id) => describeLog(world, id)),
 }
 
 function refusal(outcome: ReturnType<World['propose']>): readonly string[] {
   return outcome.ok ? [] : [`refused: ${outcome.why}`]
+}
+
+function describeFreshness(world: World, id: ServerId): string {
+  const { commit, freshness } = world.core(id).status()
+  if (!freshness) return `${id} does not know the commit index of the cluster`
+  const agoMs = (world.hosts.get(id)?.nowMs ?? 0) - freshness.atMs
+  return `${id} has ${commit} of the ${freshness.commit} entries that were committed ${agoMs} ms ago`
 }
 
 function describeLog(world: World, id: ServerId): string {

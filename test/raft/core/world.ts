@@ -163,6 +163,12 @@ export class World {
     this.#inFlight.push(...kept)
   }
 
+  deliverWithoutAppendsTo(id: ServerId): void {
+    for (let envelope = this.#inFlight.shift(); envelope; envelope = this.#inFlight.shift()) {
+      if (envelope.to !== id || envelope.message.kind !== 'append') this.#arrive(envelope)
+    }
+  }
+
   get inFlightCount(): number {
     return this.#inFlight.length
   }

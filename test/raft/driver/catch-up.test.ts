@@ -62,9 +62,9 @@ test('the last commit index is stored although no entry follows it', async () =>
   expect(await server.store.open()).toMatchObject({ commit: (await written).index })
 })
 
-test('the state ages while the server hears a leader whose entries it lacks', async () => {
+test('the state ages while the server hears a leader of 0.5.0 whose entries it lacks', async () => {
   const server = await AServer.start()
-  server.receive('b', append(1, { entries: [configurationEntry(1, 1, 'a b c')], commit: 1 }))
+  server.receive('b', append(1, { entries: [configurationEntry(1, 1, 'a b c')], commit: 1 }), heartbeat(1))
   await server.pass(50)
   server.receive('b', append(1, { prevIndex: 1, prevTerm: 1, commit: 2 }))
   for (let beat = 0; beat < 20; beat++) {
@@ -75,4 +75,51 @@ test('the state ages while the server hears a leader whose entries it lacks', as
   server.receive('b', append(1, { prevIndex: 1, prevTerm: 1, entries: [entry(2, 1)], commit: 2 }))
   await server.pass(50)
   expect(server.raft.status().sinceLeaderMs).toBeLessThan(200)
+})
+
+/** Leader b sends a heartbeat every 50 ms. Its commit index is `commitAt(round)`, and no append tells that. */
+async function beLed(server: AServer, rounds: number, commitAt: (round: number) => number): Promise<void> {
+  for (let round = 1; round <= rounds; round++) {
+    await server.pass(50)
+    const report = { commit: commitAt(round), ageMs: 0, answered: round - 1, sinceAnswerMs: 50 }
+    server.receive('b', { ...heartbeat(1), round, report })
+  }
+  await server.pass(1)
+}
+
+async function follower(): Promise<AServer> {
+  const server = await AServer.start()
+  server.receive('b', append(1, { entries: [configurationEntry(1, 1, 'a b c')], commit: 1 }))
+  return server
+}
+
+test('an idle follower is fresh', async () => {
+  const server = await follower()
+  await beLed(server, 40, () => 1)
+  expect(server.raft.status().sinceLeaderMs).toBeLessThan(100)
+})
+
+test('the state is as old as the last heartbeat whose commit index it has applied', async () => {
+  const server = await follower()
+  await beLed(server, 40, (round) => 1 + Math.floor(round / 10))
+  expect(server.raft.status().sinceLeaderMs).toBeGreaterThan(1_500)
+  server.receive(
+    'b',
+    append(1, { prevIndex: 1, prevTerm: 1, entries: [entry(2, 1), entry(3, 1)], commit: 5 }),
+  )
+  await server.pass(1)
+  expect(server.raft.status().sinceLeaderMs).toBeGreaterThan(500)
+  expect(server.raft.status().sinceLeaderMs).toBeLessThan(800)
+})
+
+test('a linearizable read makes the state as fresh as its start', async () => {
+  const server = await follower()
+  await confirm(server, 1)
+  expect(server.raft.status().sinceLeaderMs).toBeLessThan(200)
+})
+
+test('the only voter has no age, also after a pause', async () => {
+  const server = await AServer.alone()
+  server.stall(60_000)
+  expect(server.raft.status().sinceLeaderMs).toBe(0)
 })

@@ -20,7 +20,7 @@ function start(inputsMax: number) {
       beforeTerm: 0,
       tail: [],
       commit: 0,
-      settings: coreSettings({ id: 'a', multiplier: 1 }),
+      settings: coreSettings({ multiplier: 1 }),
       random: seededRandom(1),
     },
     inputsMax,

@@ -1,7 +1,12 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Message } from '../../../src/raft/core/types.ts'
-import { decodeMessages, encodeMessages } from '../../../src/raft/transport/codec.ts'
+import {
+  decodeFrame,
+  decodeMessages,
+  encodeFrame,
+  encodeMessages,
+} from '../../../src/raft/transport/codec.ts'
 
 const int = fc.maxSafeNat()
 const flag = fc.boolean()
@@ -110,4 +115,25 @@ test('the data of an entry is not copied', () => {
   const [read] = decodeMessages(bytes) ?? []
   if (read?.kind !== 'append') throw new Error('expected an append')
   expect(read.entries[0]?.data.buffer).toBe(bytes.buffer)
+})
+
+const report = { commit: 9, ageMs: 300, answered: 4, sinceAnswerMs: 70 }
+const plain = { kind: 'heartbeat', term: 3, commit: 4, round: 5 } as const
+const reported: Message[] = [
+  { ...plain, report },
+  { kind: 'take-over', term: 3 },
+  { ...plain, report: { ...report, commit: 10 } },
+]
+
+test('each heartbeat arrives with its own report, and one of 0.5.0 with none', () => {
+  expect(decodeFrame(encodeFrame(reported))).toEqual(reported)
+  expect(decodeFrame({ messages: encodeMessages([plain]) })).toStrictEqual([plain])
+})
+
+test('reports leave the bytes that 0.5.0 reads as they are', () => {
+  expect(encodeFrame([{ ...plain, report }]).messages).toEqual(encodeMessages([plain]))
+})
+
+test.each([8, 32, 96])('a frame with %i bytes of reports for two heartbeats is refused', (bytes) => {
+  expect(decodeFrame({ ...encodeFrame(reported), reports: Buffer.alloc(bytes) })).toBeUndefined()
 })

@@ -3,8 +3,10 @@
 
 export interface Frame {
   'messages'?: (Buffer | Uint8Array | string);
+  'reports'?: (Buffer | Uint8Array | string);
 }
 
 export interface Frame__Output {
   'messages'?: (Buffer);
+  'reports'?: (Buffer);
 }
