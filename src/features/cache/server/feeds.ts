@@ -94,7 +94,7 @@ export class Feeds {
       feed.trim()
       if (followers.size === 0 && nowMs - leftAtMs > lingerMs) this.#close(shared)
       // The index of a prefix without keys grows with every write of any key.
-      else if (feed.isEmpty && feed.source.isPolled) this.#touch(shared)
+      else if (feed.isEmpty && feed.source.isPolled?.()) this.#touch(shared)
     }
   }
 

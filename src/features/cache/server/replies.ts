@@ -18,7 +18,7 @@ export function replySource(read: CopiedRead): Source {
   return {
     topics: () => query?.topics ?? [],
     // A handler may answer without a query, such as below the format level of its feature.
-    get isPolled() {
+    isPolled() {
       return query === undefined
     },
     isOpenTo: () => read.isPublic,

@@ -30,8 +30,8 @@ export type Reading =
 export interface Source {
   /** What the last reading depends on. */
   topics(): readonly Topic[]
-  /** While it has no rows, it may change although these topics do not. */
-  readonly isPolled?: boolean
+  /** Whether it may now change although these topics do not. Only possible while it has no rows. */
+  isPolled?(): boolean
   /** Whether the token may see all of it. */
   isOpenTo(authorizer: Authorizer): boolean
   /** Calls `onRead` once, in the turn of the event loop in which it reads. */
@@ -46,7 +46,7 @@ function querySource<T>(
 ): Source {
   return {
     topics: () => query.topics,
-    isPolled: query.busyTopics !== undefined,
+    isPolled: () => query.busyTopics !== undefined,
     isOpenTo: visible.isOpenTo,
     async read(viewer, onRead) {
       const steps = query.prepare?.()
