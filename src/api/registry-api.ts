@@ -40,7 +40,7 @@ export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig):
     answers: new Answers({ bytesMax: answerBytesMax }, registry.state),
     blocking: new BlockingQueries({
       state: registry.state,
-      leaderLoss: () => registry.leaderLoss(),
+      onOutdated: (run) => registry.onOutdated(run),
       clock,
       random,
     }),

@@ -83,6 +83,10 @@ export const conditionTable = {
     'Nothing, while a majority runs',
     { followsOutage: true },
   ),
+  lagging: action(
+    'The server has a leader, but has not kept up with its writes for about ten seconds. Its stale answers are old, and client agents use other servers',
+    'Check its disk, and the network between the servers, also for large packets (MTU)',
+  ),
   'awaiting-snapshot': action(
     'With `bootstrap_snapshot`, the servers give no data until the backup is restored',
     '[Start them from a backup](operating.md#losing-all-servers)',

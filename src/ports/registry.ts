@@ -1,6 +1,5 @@
 /** The replicated registry, as API handlers see it. */
 import type { Author } from '../state/author.ts'
-import type { Cancellation } from '../base/cancellation.ts'
 import type { KeyReport, KeyTask } from '../base/rules/gossip-key.ts'
 import type { Command, CommandResult } from '../state/commands/command.ts'
 import type { Losses } from '../state/snapshot/losses.ts'
@@ -28,11 +27,11 @@ export interface RegistryReader {
    */
   readBarrier(mode: Consistency): Promise<void> | undefined
   /**
-   * Cancelled when this server has had no leader for so long that reads fail. From then on, blocking
-   * queries wait in vain, except in mode `stale`.
+   * Calls `run` every few seconds while the state is older than an election explains, with or without a leader. Changes
+   * may not arrive then. The returned function removes the listener.
    */
-  leaderLoss(): Cancellation
-  /** For the headers `X-Consul-KnownLeader` and `X-Consul-LastContact`. */
+  onOutdated(run: () => void): () => void
+  /** For the headers `X-Consul-KnownLeader` and `X-Consul-LastContact`, which is the age of the state. */
   contact(): { readonly knownLeader: boolean; readonly lastContactMs: number }
 }
 

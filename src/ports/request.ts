@@ -118,6 +118,14 @@ export function isBehind({ headers }: ApiReply, index: number): boolean {
   return headers['X-Consul-Knownleader'] === 'false' && Number(headers['X-Consul-Index']) < index
 }
 
+/** If a server's state is older, agents look for a better server. */
+export const outdatedMs = 3_000
+
+/** Whether a server that has a leader answered from an old state. Then other servers are probably current. */
+export function isLagging({ headers }: ApiReply): boolean {
+  return headers['X-Consul-Knownleader'] === 'true' && Number(headers['X-Consul-Lastcontact']) > outdatedMs
+}
+
 /** Whether a server that was the leader, or seemed to be, had the request. Others reply that there is none. */
 export function wasWithLeader(reply: ApiReply): boolean {
   return codeOf(reply) === 'raft.not-leader'

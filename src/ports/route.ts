@@ -86,6 +86,8 @@ export interface RouteFacts {
   readonly consumes?: Consumption
   /** `discovery_max_stale` applies to it. */
   readonly isDiscovery?: boolean
+  /** For writes that are not `isDiscovery`: whether this one may change what discovery answers. */
+  readonly changesCatalog?: (request: ApiRequest) => boolean
   /** The answer contains addresses of nodes or services, which `translate_wan_addrs` replaces. */
   readonly hasAddresses?: boolean
   /** Answers 401 while access control is disabled on the agent that received the request. */

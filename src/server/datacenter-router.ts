@@ -5,7 +5,7 @@
 import { failure } from '../base/failure.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
 import { LinkLost, type AgentLink } from '../agent/link/index.ts'
-import { type ApiReply, hadNoEffect, replyOf } from '../ports/request.ts'
+import { type ApiReply, hadNoEffect, isLagging, replyOf } from '../ports/request.ts'
 import { routedHeader, type ClassifiedHandler, type ClassifiedRequest } from '../ports/route.ts'
 import type { Cluster } from '../agent/membership/namesakes.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
@@ -80,7 +80,7 @@ export class DatacenterRouter {
         // A caller that gives up early says nothing about the server, and may do so every time.
         if (request.cancellation.cancelled) reachability.look(server, datacenter)
         // Maybe only this server is cut off from its leader. The next request should not wait for it too.
-        else if (hadNoEffect(reply)) reachability.lost.add(server.address)
+        else if (hadNoEffect(reply) || isLagging(reply)) reachability.lost.add(server.address)
         else reachability.lost.delete(server.address)
         return reply
       } catch (error) {

@@ -1,6 +1,5 @@
 /** The replicated registry, as a server provides it to its HTTP handlers. */
 import { hash, randomUUID } from 'node:crypto'
-import type { Cancellation } from '../base/cancellation.ts'
 import type { Clock } from '../base/clock.ts'
 import { failure, isFailure } from '../base/failure.ts'
 import type { Meter } from '../base/metrics.ts'
@@ -37,7 +36,7 @@ import { writeTimes } from '../agent/telemetry/registry.ts'
 import { fireEvent } from '../agent/membership/user-events.ts'
 import { CoordinateBatches } from './leader/coordinate-batches.ts'
 import type { DatacenterRouter } from './datacenter-router.ts'
-import { LeaderLoss } from './raft-group/leader-loss.ts'
+import { AgeMonitor } from './raft-group/age-monitor.ts'
 import type { Author } from '../state/author.ts'
 import { entryOf } from './machine.ts'
 import { StateQuota, type StateQuotaParts } from './quota/state-quota.ts'
@@ -68,6 +67,7 @@ interface RegistryParts {
 interface RegistrySettings {
   /** How long a read waits for a leader (`rpc_hold_timeout`). */
   readonly holdMs: number
+  readonly raftMultiplier: number
   readonly nodeName: string
 }
 
@@ -77,6 +77,7 @@ export class ServerRegistry implements Registry {
   readonly operator: GroupOperator
   readonly quota: StateQuota
   readonly sessions: SessionKeeper
+  readonly age: AgeMonitor
   readonly #parts: RegistryParts
   readonly #raft: RaftServer
   readonly #clock: Clock
@@ -86,7 +87,6 @@ export class ServerRegistry implements Registry {
   readonly #commitTime: Meter
   readonly #written: ReturnType<typeof writeTimes>
   readonly #coordinates: CoordinateBatches
-  readonly #leaderLoss: LeaderLoss
   #pools: Pools | undefined
   /** Resolves when the last restore is over. */
   #restored: Promise<unknown> = Promise.resolve()
@@ -110,14 +110,14 @@ export class ServerRegistry implements Registry {
     this.#proposed = metrics.meter('raft.apply')
     this.#commitTime = metrics.meter('raft.commitTime')
     this.#written = writeTimes(metrics, this.state.schema)
-    this.#leaderLoss = new LeaderLoss({ raft, clock }, { limitMs: settings.holdMs })
+    this.age = new AgeMonitor({ raft, clock }, settings)
     this.#coordinates = new CoordinateBatches({ clock, state, write: (command) => this.write(command) })
     void parts.pools.then((pools) => (this.#pools = pools))
   }
 
   stop(): void {
     this.#coordinates.stop()
-    this.#leaderLoss.stop()
+    this.age.stop()
     this.quota.stop()
   }
 
@@ -184,8 +184,8 @@ export class ServerRegistry implements Registry {
     return mode === 'stale' ? undefined : this.#raft.readBarrier(this.#holdMs)
   }
 
-  leaderLoss(): Cancellation {
-    return this.#leaderLoss.signal
+  onOutdated(run: () => void): () => void {
+    return this.age.onOutdated(run)
   }
 
   contact(): { readonly knownLeader: boolean; readonly lastContactMs: number } {

@@ -99,7 +99,7 @@ async function open<Api extends ServerApi>(
   const pools = gossip.promise
   const registry = new ServerRegistry(
     { nodeId, limits, tools, network, resources, group, state, router, classify, pools, snapshot },
-    { holdMs: config.holdMs, nodeName: config.nodeName },
+    { holdMs: config.holdMs, raftMultiplier: config.raftMultiplier, nodeName: config.nodeName },
   )
   const { quota, sessions } = registry
   shutdown.push(() => registry.stop())
@@ -107,6 +107,7 @@ async function open<Api extends ServerApi>(
   const conditions = () => [...raft.conditions(), ...catchUpConditions(raft), ...quota.conditions()]
   resources.conditions.add(conditions, { logsItself: true })
   resources.conditions.add(() => group.agreement.conditions())
+  resources.conditions.add(() => (raft.isCaughtUp() ? registry.age.conditions() : []))
 
   const api = await parts.openApi(registry)
   const layers = createLayers({ holdMs: config.holdMs, limits, tools, network, raft, router, snapshot })

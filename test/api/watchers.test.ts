@@ -4,6 +4,7 @@ import type { ApiHandler } from '../../src/ports/request.ts'
 import { createRegistryApi } from '../../src/api/index.ts'
 import { BlockingQueries } from '../../src/api/reading/blocking-queries.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
+import { failure } from '../../src/base/failure.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { type GaugeName, type Metrics, silentMetrics } from '../../src/base/metrics.ts'
 import { seededRandom } from '../../src/base/random.ts'
@@ -102,7 +103,8 @@ test('blocking queries fail when the server loses its leader, except stale ones'
   const waiting = ask(api, 'GET /v1/kv/a?index=99')
   const patient = ask(api, 'GET /v1/kv/a?index=99&stale')
   await settled()
-  registry.loss.cancel()
+  registry.knownLeader = false
+  registry.outdated.notify()
   expect(await waiting).toMatchObject({ status: 500, text: 'No cluster leader' })
   expect(gauge('rpc.queries_blocking')).toBe(1)
   registry.index = 99
@@ -110,10 +112,64 @@ test('blocking queries fail when the server loses its leader, except stale ones'
   expect((await patient).status).toBe(200)
 })
 
+test('a stale blocking query ends with the true age at a server that lags behind its leader', async () => {
+  const { api, registry } = measuredWorld()
+  const waiting = ask(api, 'GET /v1/kv/a?index=1&stale')
+  await settled()
+  registry.lastContactMs = 8_000
+  registry.outdated.notify()
+  expect(await waiting).toMatchObject({ status: 404, headers: { 'X-Consul-Lastcontact': '8000' } })
+})
+
+test('without a leader, a stale blocking query waits only as long as its max_stale allows', async () => {
+  const { api, gauge, registry } = measuredWorld()
+  const strict = ask(api, 'GET /v1/kv/a?index=1&max_stale=5s')
+  void ask(api, 'GET /v1/kv/a?index=1&max_stale=1m')
+  await settled()
+  stopFollowing(registry, 8_000)
+  registry.knownLeader = false
+  registry.outdated.notify()
+  expect(await strict).toMatchObject({ status: 500, text: 'No cluster leader' })
+  expect(gauge('rpc.queries_blocking')).toBe(1)
+})
+
+test.each([
+  { ageMs: 500, status: 404 },
+  { ageMs: 2_000, status: 500 },
+])('a wait that ends on a state of age $ageMs ms gives status $status', async ({ ageMs, status }) => {
+  const { api, clock, registry } = measuredWorld()
+  const waiting = ask(api, 'GET /v1/kv/a?index=1&wait=3s')
+  await settled()
+  stopFollowing(registry, ageMs)
+  clock.advance(4_000)
+  expect((await waiting).status).toBe(status)
+})
+
+test('a stream of changes fails when its server stops following the leader', async () => {
+  const registry = new LocalRegistry()
+  const { state } = registry
+  const onOutdated = (run: () => void) => registry.onOutdated(run)
+  const blocking = new BlockingQueries({
+    state,
+    onOutdated,
+    clock: new ManualClock(),
+    random: seededRandom(1),
+  })
+  const options = { mode: 'default', waitMs: 15_000, cancellation: new Cancellation() } as const
+  const waiting = blocking.untilTouched(state.kv('a').topics, options)
+  registry.outdated.notify()
+  await expect(waiting).rejects.toThrow('No cluster leader')
+})
+
+function stopFollowing(registry: LocalRegistry, ageMs: number): void {
+  registry.lastContactMs = ageMs
+  registry.readBarrier = (mode) => (mode === 'stale' ? undefined : Promise.reject(failure('raft.no-leader')))
+}
+
 test('an excess blocking query is rejected with an error message, and there is room when one ends', async () => {
   const registry = new LocalRegistry()
   const { state } = registry
-  const parts = { state, leaderLoss: () => registry.loss, clock: new ManualClock(), random: seededRandom(1) }
+  const parts = { state, clock: new ManualClock(), random: seededRandom(1) }
   const blocking = new BlockingQueries(parts, 2)
   const timeLimits = { index: 1, mode: 'default', waitMs: 1_000, cancellation: new Cancellation() } as const
   const waitFor = (key: string): Promise<void> => blocking.untilNewer(state.kv(key), timeLimits)

@@ -87,27 +87,6 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
         where: isForDns,
       }),
   },
-  'starved-follower': {
-    issue: 62,
-    fault: 'A follower that gets heartbeats but no entries calls its state fresh.',
-    matches: (failure) =>
-      failure.breaks(aboutAnswers, /claimed age|waiting|DNS/) &&
-      failure.follows('lose-large-packets', { withinMs: 70_000, text: /to s\d/ }),
-  },
-  'answer-never-arrives': {
-    issue: 62,
-    fault:
-      'If large packets to a client agent are lost, its blocking queries keep waiting instead of failing.',
-    matches: (failure) =>
-      failure.breaks('wakes') && failure.follows('lose-large-packets', { withinMs: 30_000, onSameHost }),
-  },
-  'lagging-follower': {
-    issue: 62,
-    fault: 'A follower that hears its leader again calls its state fresh before it has caught up.',
-    matches: (failure) =>
-      failure.breaks(aboutAnswers, /claimed age of \d{1,4} ms/) &&
-      failure.follows([...cuts, 'pause'], { withinMs: 6_000, hasEnded: true, text: /\bs\d/ }),
-  },
   'heartbeat-waits-for-token': {
     issue: 62,
     fault:
@@ -116,20 +95,6 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
       failure.settings.hasAccessControl &&
       failure.breaks(['offered', 'true-message']) &&
       failure.followsLine({ text: /^heartbeats/, withinMs: 30_000, onSameHost }),
-  },
-  'deposed-leader': {
-    issue: 62,
-    fault:
-      'A leader that is cut off calls its state fresh for some seconds, and its client agents keep that error.',
-    matches: (failure) =>
-      failure.breaks(aboutAnswers, /claimed age.*\(\d s too old\)/) &&
-      failure.follows(cuts, { withinMs: 10_000, text: /\bs\d/ }),
-  },
-  'full-follower': {
-    issue: 62,
-    fault: 'Blocking queries keep waiting at a follower whose disk is full or stalls.',
-    matches: (failure) =>
-      failure.breaks('wakes') && failure.follows(['full-disk', 'slow-disk'], { withinMs: 0, text: /of s\d/ }),
   },
   'narrow-agent-token': {
     issue: 62,
@@ -213,6 +178,36 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
 
 /** These are fixed. They only count in runs with agents of the last release, and go when that changes. */
 const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
+  'starved-follower': {
+    fault: 'A follower that gets heartbeats but no entries calls its state fresh.',
+    matches: (failure) =>
+      failure.breaks(aboutAnswers, /claimed age|waiting|DNS/) &&
+      failure.follows('lose-large-packets', { withinMs: 70_000, text: /to s\d/ }),
+  },
+  'answer-never-arrives': {
+    fault:
+      'If large packets to a client agent are lost, its blocking queries keep waiting instead of failing.',
+    matches: (failure) =>
+      failure.breaks('wakes') && failure.follows('lose-large-packets', { withinMs: 30_000, onSameHost }),
+  },
+  'lagging-follower': {
+    fault: 'A follower that hears its leader again calls its state fresh before it has caught up.',
+    matches: (failure) =>
+      failure.breaks(aboutAnswers, /claimed age of \d{1,4} ms/) &&
+      failure.follows([...cuts, 'pause'], { withinMs: 6_000, hasEnded: true, text: /\bs\d/ }),
+  },
+  'deposed-leader': {
+    fault:
+      'A leader that is cut off calls its state fresh for some seconds, and its client agents keep that error.',
+    matches: (failure) =>
+      failure.breaks(aboutAnswers, /claimed age.*\(\d s too old\)/) &&
+      failure.follows(cuts, { withinMs: 10_000, text: /\bs\d/ }),
+  },
+  'full-follower': {
+    fault: 'Blocking queries keep waiting at a follower whose disk is full or stalls.',
+    matches: (failure) =>
+      failure.breaks('wakes') && failure.follows(['full-disk', 'slow-disk'], { withinMs: 0, text: /of s\d/ }),
+  },
   'failover-datacenter-joins': {
     fault: 'DNS does not notice a failover datacenter that joins.',
     matches: (failure) => failure.breaks('offered', /query\.consul.* on w1 /),

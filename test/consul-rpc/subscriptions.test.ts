@@ -284,6 +284,16 @@ test('a server without a leader does not replace the list of an agent by an olde
   expect(agent.events).toEqual([])
 })
 
+test('a server that lags behind its leader sends its agents to another', async () => {
+  const { registry, api } = registryWorld()
+  registry.apply(register('a'))
+  const agent = (await serve(api)).subscribe(web)
+  await eventually('it has the list', () => agent.known.size === 1)
+  registry.lastContactMs = 8_000
+  await eventually('it is refused', () => (registry.outdated.notify(), agent.error !== undefined))
+  expect([agent.error?.code, agent.known.size]).toEqual([status.UNAVAILABLE, 1])
+})
+
 test('an agent keeps its subscription if nothing changed, however many other answers there are', () => {
   const feed = new Feed(topics.get(1) as never)
   const own = feed.view(4, Buffer.from('[]'))

@@ -29,7 +29,11 @@ test('a restore that is sent again waits for the first one, whose sender was los
     resources: {},
     pools: new Promise(() => {}),
   }
-  const registry = new ServerRegistry(parts as unknown as Parts, { holdMs: 7_000, nodeName: 's1' })
+  const registry = new ServerRegistry(parts as unknown as Parts, {
+    holdMs: 7_000,
+    raftMultiplier: 1,
+    nodeName: 's1',
+  })
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
   const first = registry.restore(nothing())
@@ -50,6 +54,6 @@ test('a restore that is sent again waits for the first one, whose sender was los
   begun[1]?.resolve(8)
   begun[2]?.resolve(9)
   expect(await Promise.all([second, third])).toEqual([8, 9].map((index) => ({ index, losses: {} })))
-  expect(clock.pending).toBe(0)
   registry.stop()
+  expect(clock.pending).toBe(0)
 })

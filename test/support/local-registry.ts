@@ -4,7 +4,7 @@ import type { UserEvent } from '../../src/ports/events.ts'
 import type { GroupHealth, GroupOperator, RaftView, TimelineEntry } from '../../src/ports/operator.ts'
 import type { Consistency, KeyedPool, Registry, Restored, StateSnapshot } from '../../src/ports/registry.ts'
 import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../src/ports/request.ts'
-import { Cancellation } from '../../src/base/cancellation.ts'
+import { Listeners } from '../../src/base/listeners.ts'
 import { failure } from '../../src/base/failure.ts'
 import {
   type Author,
@@ -29,6 +29,7 @@ export class LocalRegistry implements Registry {
   readonly barriers: Consistency[] = []
   /** What the next reads have to wait for. */
   barrier: Promise<void> | undefined
+  knownLeader = true
   lastContactMs = 0
   raftEvents: readonly TimelineEntry[] = []
   index = 10
@@ -95,15 +96,15 @@ export class LocalRegistry implements Registry {
     return mode === 'stale' ? undefined : this.barrier
   }
 
-  /** To be cancelled when this server has lost its leader. */
-  readonly loss = new Cancellation()
+  /** To be notified when this server has stopped following its leader. */
+  readonly outdated = new Listeners()
 
-  leaderLoss(): Cancellation {
-    return this.loss
+  onOutdated(run: () => void): () => void {
+    return this.outdated.add(run)
   }
 
   contact(): { readonly knownLeader: boolean; readonly lastContactMs: number } {
-    return { knownLeader: true, lastContactMs: this.lastContactMs }
+    return { knownLeader: this.knownLeader, lastContactMs: this.lastContactMs }
   }
 
   async write(

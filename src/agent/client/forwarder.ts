@@ -14,6 +14,7 @@ import {
   type ApiReply,
   type ApiRequest,
   canTryAnotherServer,
+  isLagging,
   replyOf,
   wasWithLeader,
 } from '../../ports/request.ts'
@@ -47,7 +48,7 @@ interface ForwarderSettings {
 }
 
 const searchAgainMs = 50
-/** How long to avoid a lost server. Gossip detects a failure faster than this. */
+/** How long to avoid a lost or lagging server. Gossip detects a failure faster than this. */
 const avoidMs = 15_000
 
 /**
@@ -58,11 +59,16 @@ const leaderMs = 10_000
 /** If the leader is silent for so long, there may be a new one, which the other servers know before gossip does. */
 const silentMs = 500
 
+/** A connection that is stalled from the start ends within this time, by its keepalive. */
+const stalledMs = 15_000
+
 /** The state of one request that looks for a server. */
 interface Search {
   /** Servers that did not answer. */
   readonly lost: Set<string>
   untilMs: number
+  /** A connection broke while its server had the request. */
+  wasInterrupted?: true
 }
 
 export class Forwarder {
@@ -76,6 +82,8 @@ export class Forwarder {
   #chooseAgainAtMs = 0
   #leader: { readonly id: string; readonly untilMs: number; unansweredSinceMs?: number } | undefined
   readonly #lost: LostServers
+  /** Shared, because thousands of blocking queries fail at once. */
+  #leaderSearch: Promise<ServerMember | undefined> | undefined
 
   constructor(parts: ForwarderParts, settings: ForwarderSettings) {
     this.#parts = parts
@@ -109,7 +117,10 @@ export class Forwarder {
   /** The last attempt. A server that is cut off uses up the whole time, while the others may have a new leader. */
   async #askLeader(request: ClassifiedRequest, search: Search): Promise<ApiReply | undefined> {
     if (request.cancellation.cancelled) return undefined
-    const leader = await findLeader(this.#parts.servers.alive(), this.#parts)
+    this.#leaderSearch ??= findLeader(this.#parts.servers.alive(), this.#parts).finally(
+      () => (this.#leaderSearch = undefined),
+    )
+    const leader = await this.#leaderSearch
     return leader && this.#ask(leader, request, search)
   }
 
@@ -137,7 +148,8 @@ export class Forwarder {
         // Only a leader's reply has it. Errors may come from any server, or from this agent.
         if (reply.appliedIndex !== undefined) this.#rememberLeader(request, reply.leader ?? server.id)
         this.#proven = server
-        this.#lost.delete(server.address)
+        if (isLagging(reply) && this.#parts.elsewhere(request) === undefined) this.#lost.add(server.address)
+        else this.#lost.delete(server.address)
       }
       return reply
     } catch (error) {
@@ -145,8 +157,12 @@ export class Forwarder {
       this.#leave(server, search, 'server lost')
       if (!error.permitsAnother(request)) return replyOf(error)
       if (request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
+      const tookMs = clock.nowMs() - askedAtMs
+      // If large packets to this host are lost, the reply stalls every connection, and the request would move for ever.
+      if (!error.unsent && search.wasInterrupted && tookMs < stalledMs) return replyOf(error)
+      if (!error.unsent) search.wasInterrupted = true
       // The time that the server had the request does not count as looking for a server.
-      if (error.reached) search.untilMs += clock.nowMs() - askedAtMs
+      if (error.reached) search.untilMs += tookMs
       return undefined
     }
   }

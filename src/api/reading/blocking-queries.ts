@@ -10,19 +10,22 @@ import { runSteps } from '../../base/steps.ts'
 
 interface BlockingQueryParts {
   readonly state: Pick<StateReader, 'watch' | 'restores' | 'settled'>
-  readonly leaderLoss: Registry['leaderLoss']
+  /** Absent where all queries are stale, and their callers watch the age. */
+  readonly onOutdated?: Registry['onOutdated']
   readonly clock: Clock
   readonly random: Random
 }
 
 interface WaitOptions {
+  readonly mode: Consistency
   readonly waitMs: number
   readonly cancellation: Cancellation
 }
 
 interface NewerOptions extends WaitOptions {
   readonly index: number
-  readonly mode: Consistency
+  /** In mode `stale`, asked whenever the state is found to be outdated. True ends the wait. */
+  readonly isTooOld?: () => boolean
   /** Asked every `aheadMsMax`. True ends the wait. */
   readonly isInVain?: (() => boolean) | undefined
 }
@@ -67,9 +70,9 @@ export class BlockingQueries {
    */
   untilNewer(
     query: Query<unknown>,
-    { index, mode, waitMs, cancellation, isInVain }: NewerOptions,
+    { index, mode, waitMs, cancellation, isTooOld, isInVain }: NewerOptions,
   ): Promise<void> {
-    const { state, clock, random, leaderLoss } = this.#parts
+    const { state, clock, random, onOutdated } = this.#parts
     const { restores } = state
     if (this.waiting >= this.#waitingMax) {
       const reason = `${this.#waitingMax} blocking queries are already waiting on this server`
@@ -96,12 +99,12 @@ export class BlockingQueries {
         cancelTimer()
         cancelDoubt?.()
         forget()
-        forgetLoss?.()
+        forgetAge?.()
         resolve()
       }
-      const fail = (): void => {
-        reject(failure('raft.no-leader'))
-        end()
+      const outdated = (): void => {
+        if (mode !== 'stale') reject(failure('raft.no-leader'))
+        if (mode !== 'stale' || isTooOld?.()) end()
       }
       const doubt = (): void => {
         if (isInVain?.()) this.#later(end)
@@ -112,7 +115,7 @@ export class BlockingQueries {
       // In steps, because Node.js keeps timers of equal length in one list.
       const cancelTimer = clock.after(waitMs * (1 + random.below(17) / 256), () => this.#later(end))
       const forget = cancellation.onCancel(() => this.#later(end))
-      const forgetLoss = mode === 'stale' ? undefined : leaderLoss().onCancel(() => this.#later(fail))
+      const forgetAge = onOutdated?.(() => this.#later(outdated))
     })
   }
 
@@ -130,24 +133,27 @@ export class BlockingQueries {
 
   /**
    * Resolves when one of the topics changed, when the time is up, or when the request is cancelled. `settled`: the
-   * topics had not changed up to this index.
+   * topics had not changed up to this index. Rejects with `raft.no-leader` like `untilNewer`.
    */
   untilTouched(
     topics: readonly Topic[],
-    { waitMs, cancellation }: WaitOptions,
+    { mode, waitMs, cancellation }: WaitOptions,
   ): Promise<{ readonly settled: number; readonly touched: boolean }> {
-    const { state, clock, random } = this.#parts
-    return new Promise((resolve) => {
-      const end = (touched: boolean): void => {
+    const { state, clock, random, onOutdated } = this.#parts
+    return new Promise((resolve, reject) => {
+      const end = (touched: boolean, error?: Error): void => {
         unwatch()
         cancelTimer()
         forget()
+        forgetAge?.()
         const { settled } = state
-        this.#later(() => resolve({ settled, touched }))
+        this.#later(() => (error ? reject(error) : resolve({ settled, touched })))
       }
       const unwatch = state.watch(topics, () => end(true))
       const cancelTimer = clock.after(waitMs * (1 + random.below(17) / 256), () => end(false))
       const forget = cancellation.onCancel(() => clock.soon(() => end(false)))
+      const forgetAge =
+        mode === 'stale' ? undefined : onOutdated?.(() => end(false, failure('raft.no-leader')))
     })
   }
 

@@ -123,6 +123,7 @@ class Follower<Change extends { readonly index: number }> {
       // Changes during the last write are in the history, or it is too late to get them.
       if (changes.after(position)?.length !== 0) continue
       const { settled, touched } = await blocking.untilTouched(changes.topics, {
+        mode,
         waitMs: heartbeatMs,
         cancellation,
       })

@@ -66,13 +66,8 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
   let modeHeaders = options.headers
   const present = options.index > 0 ? question.query.run().index : Infinity
   if (present <= options.index) {
-    await waitForChange(context, call, question.query, { ...options, present })
-    if (options.mode === 'stale') {
-      // The state may have become too old during the wait.
-      const now = consistencyOf(call.request, context, question.cacheable)
-      if (now.mode !== 'stale') await registry.readBarrier(now.mode)
-      modeHeaders = now.headers
-    }
+    const { query, cacheable } = question
+    modeHeaders = await waitForChange(context, call, query, { ...options, present, cacheable })
     await rights.renew()
     requirePermission(question, rights)
   }
@@ -99,26 +94,45 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
   return { status: 200, headers, body }
 }
 
-/** The wait of a blocking query whose index is not below the `present` one. A higher index may be from before a restore. */
-export function waitForChange(
-  { registry, blocking }: ReadContext,
-  { request: { cancellation } }: Call,
+/** Longer than the interval of heartbeats, so a server that follows its leader is never this old. */
+const unconfirmedMsMax = 1_000
+
+interface Wait extends ReadOptions {
+  /** The index of the answer now. */
+  readonly present: number
+  readonly cacheable?: boolean | undefined
+}
+
+/**
+ * The wait of a blocking query whose index is not below the `present` one. A higher index may be from before a restore.
+ * Resolves when the state is current enough for the request, with the headers of the mode that applies by then.
+ */
+export async function waitForChange(
+  context: ReadContext,
+  { request }: Call,
   query: Query<unknown>,
-  {
-    index,
-    present,
-    mode,
-    waitMs: askedMs,
-  }: Pick<ReadOptions, 'index' | 'mode' | 'waitMs'> & { readonly present: number },
-): Promise<void> {
-  const [isAhead, isStale] = [present < index, mode === 'stale']
-  const waitMs = isAhead && !isStale ? Math.min(askedMs, aheadMsMax) : askedMs
+  { index, present, mode, waitMs: askedMs, headers, cacheable }: Wait,
+): Promise<ReadOptions['headers']> {
+  const { registry, blocking } = context
+  const { cancellation } = request
+  const isAhead = present < index
+  if (mode !== 'stale') {
+    const waitMs = isAhead ? Math.min(askedMs, aheadMsMax) : askedMs
+    await blocking.untilNewer(query, { index, mode, waitMs, cancellation })
+    if (registry.contact().lastContactMs > unconfirmedMsMax) await registry.readBarrier(mode)
+    return headers
+  }
   // In mode `stale`, this server may just be behind.
-  const isInVain =
-    isAhead && isStale
-      ? (): boolean => hasCaughtUp(registry.contact()) && query.run().index < index
-      : undefined
-  return blocking.untilNewer(query, { index, mode, waitMs, cancellation, isInVain })
+  const isInVain = isAhead
+    ? (): boolean => hasCaughtUp(registry.contact()) && query.run().index < index
+    : undefined
+  // If there is a leader, other servers are current. The age in the answer sends agents there.
+  const isTooOld = (): boolean =>
+    registry.contact().knownLeader || consistencyOf(request, context, cacheable).mode !== 'stale'
+  await blocking.untilNewer(query, { index, mode, waitMs: askedMs, cancellation, isInVain, isTooOld })
+  const now = consistencyOf(request, context, cacheable)
+  if (now.mode !== 'stale') await registry.readBarrier(now.mode)
+  return now.headers
 }
 
 function requirePermission<T>({ query, permission }: Question<T>, rights: Rights): void {

@@ -56,7 +56,11 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, isLeasable: true }),
     put('/v1/kv/', kv.writeKv, { permission: keyWrite, mayExpire: true }),
     del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
-    put('/v1/txn', txn.runTransaction, { answeredBy: leaderIfChanging, scope: 'cluster' }),
+    put('/v1/txn', txn.runTransaction, {
+      answeredBy: leaderIfChanging,
+      scope: 'cluster',
+      changesCatalog: txn.changesCatalog,
+    }),
     put('/v1/session/create', session.createSession, { wantsNodeName: true, wantsCallerAddress: true }),
     put('/v1/session/destroy/', session.destroySession),
     put('/v1/session/renew/', session.renewSession, { isRepeatable: true }),

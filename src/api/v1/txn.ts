@@ -46,6 +46,11 @@ export function changesState(request: Pick<ApiRequest, 'body'>): boolean {
   }
 }
 
+/** For a transaction that has succeeded. A long body is not decoded for this. */
+export function changesCatalog(request: Pick<ApiRequest, 'body'>): boolean {
+  return request.body.length > readsBytesMax || bodyOf(request).operations.some(({ on }) => on !== 'key')
+}
+
 /** Consul sends these fields since 1.9. They never change here. */
 const noFlags = ',"NotModified":false,"Backend":0,"ResultsFilteredByACLs":false'
 

@@ -7,7 +7,14 @@ import type { Logger } from '../../base/logger.ts'
 import { foreignScopeOf, type Scope } from '../../base/msgpack/value.ts'
 import { createFollow, type Follow } from '../../follow/follow.ts'
 import type { Question__Output as Question } from '../../gen/subscribe/Question.ts'
-import { apiRequest, isBehind, peerAddress, type ApiHandler, type ApiReply } from '../../ports/request.ts'
+import {
+  apiRequest,
+  isBehind,
+  isLagging,
+  peerAddress,
+  type ApiHandler,
+  type ApiReply,
+} from '../../ports/request.ts'
 import { omissionsHeader } from '../../ports/route.ts'
 import { scopeRefusal } from '../arguments.ts'
 import { encodeEvent, subscriptionService } from './contract.ts'
@@ -126,6 +133,8 @@ export class Subscriptions {
     for await (const reply of this.#follow(request, accepted)) {
       // The index does not rise if the rights of the token changed, or the cluster was rebuilt.
       const next = viewIn(feed, reply, view)
+      if (next === view && isLagging(reply))
+        throw new Refusal(status.UNAVAILABLE, 'this server lags behind its leader')
       if (next !== view) for (const event of next.changesSince(view)) await write(call, event)
       view = next
     }

@@ -114,6 +114,33 @@ test('a client agent leaves a server that is cut off from its leader', async () 
   expect(warnings).toEqual([])
 })
 
+test('a client agent leaves a server that lags behind its leader, but not for the lag of another datacenter', async () => {
+  const asked: string[] = []
+  const old = { ...done, headers: { 'X-Consul-Knownleader': 'true', 'X-Consul-Lastcontact': '8000' } }
+  const { handle } = clientAgent({
+    servers: ['s1', 's2', 's3'],
+    ask: async (address) => (asked.push(address), address === asked[0] ? old : done),
+  })
+  for (const query of ['stale&dc=west', 'stale', 'stale', 'stale']) await handle({ ...request, query })
+  expect(asked.map((address) => address === asked[0])).toEqual([true, true, false, false])
+})
+
+test.each([
+  { afterMs: 13_000, status: 500, what: 'fails if its reply stalls the next connection too' },
+  { afterMs: 60_000, status: 200, what: 'outlasts servers that are lost one after the other' },
+])('a blocking query $what', async ({ afterMs, status }) => {
+  let attempts = 0
+  const { handle, clock } = clientAgent({
+    servers: ['s1', 's2', 's3'],
+    async ask(address) {
+      if (++attempts === 3) return done
+      clock.advance(afterMs)
+      throw new LinkLost(address, { unsent: false })
+    },
+  })
+  expect((await handle({ ...request, query: 'index=7' })).status).toBe(status)
+})
+
 test('a client agent stays with its server when it is another datacenter that has no leader', async () => {
   const asked = new Set<string>()
   const { handle, warnings } = clientAgent({

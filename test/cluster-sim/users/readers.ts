@@ -13,8 +13,8 @@ import { dnsQuestions, httpQuestions, type Question } from './questions.ts'
 
 /** Ages are whole seconds, and a follower applies an entry a little after it hears of it. */
 const slackMs = 2_500
-/** Within this time, a default blocking query notices that its server no longer follows the leader. */
-const abandonMs = 25_000
+/** Within this time, a default blocking query gives up. The longest case is two stalled connections, of 13 s each. */
+const abandonMs = 27_000
 /** Within this time, a copy notices that its server is disturbed, and has moved to another. */
 const failoverMs = 2 * propagationMs
 

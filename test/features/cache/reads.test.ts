@@ -236,6 +236,38 @@ describe('keys', () => {
   })
 })
 
+test.each([
+  {
+    what: 'a service',
+    operation: { Service: { Verb: 'set', Node: 'n1', Service: { ID: 'web', Service: 'web', Port: 81 } } },
+    port: 81,
+    forwarded: 2,
+  },
+  { what: 'a key', operation: { KV: { Verb: 'set', Key: 'a' } }, port: 80, forwarded: 1 },
+])(
+  'a transaction that changes $what is followed by the right port',
+  async ({ operation, port, forwarded }) => {
+    const host = await hostWithWeb()
+    await host.send('PUT /v1/txn', { body: JSON.stringify([operation]) })
+    expect((await host.send(`GET ${web}?stale`)).json).toMatchObject([{ Service: { Port: port } }])
+    expect(host.forwarded).toHaveLength(forwarded)
+  },
+)
+
+test('a prefix that has lost its last key has the index of a server', async () => {
+  const host = new TestHost()
+  const indexOf = async (query: string) =>
+    (await host.get(`/v1/kv/p/?recurse&${query}`)).headers['X-Consul-Index']
+  host.reached.setKey('p/a', '1')
+  await indexOf('cached')
+  await host.pass(5_000)
+  await host.send('DELETE /v1/kv/p/a')
+  await host.pass()
+  host.reached.setKey('other', '1')
+  await host.pass(2_000)
+  expect(await indexOf('cached')).toBe(await indexOf('consistent'))
+})
+
 test('a registration is read back although the stream has not returned yet, and delays no read after a failure', async () => {
   const host = await hostWithWeb()
   const server = await cutOff(host, 20_000)

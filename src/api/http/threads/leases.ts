@@ -136,7 +136,7 @@ export class Leases {
     const { registry, leads } = this.#source
     const { knownLeader, lastContactMs } = registry.contact()
     if (!knownLeader || !registry.isCaughtUp()) return false
-    this.#memory.vouch(leads() ? 'leads' : lastContactMs)
+    this.#memory.vouch(lastContactMs === 0 && leads() ? 'leads' : lastContactMs)
     return true
   }
 

@@ -5,7 +5,7 @@ export const slotCount = 4_096
 
 /** A main thread that has been silent for longer may be stuck, and not know that its state is out of date. */
 const vouchedNs = 250_000_000n
-/** Stands for the state of a leader, which has no age. */
+/** Stands for the state of a healthy leader, which has no age. */
 const never = 2n ** 62n
 /** A thread waits when the main thread is so many batches behind, as its clients would without threads. */
 const backlogMax = 64

@@ -7,7 +7,7 @@ import { BlockingQueries, hasCaughtUp } from '../../../api/reading/blocking-quer
 import type { ReadOptions } from '../../../api/reading/read-options.ts'
 import { errorReply } from '../../../api/replies.ts'
 import { Rights, tokenOf } from '../../../api/rights.ts'
-import { Cancellation } from '../../../base/cancellation.ts'
+import type { Cancellation } from '../../../base/cancellation.ts'
 import { failure, RegistryError } from '../../../base/failure.ts'
 import { InvariantViolation } from '../../../base/invariant.ts'
 import type { Meter } from '../../../base/metrics.ts'
@@ -56,10 +56,8 @@ export class CachedReads {
     this.#answers = new Answers({ bytesMax: parts.bytesMax() / 4 }, { restores: 0 })
     const watch = ([topic = '']: readonly string[], run: () => void) =>
       (this.#awaited.get(topic) as Entry).watch(run)
-    const never = new Cancellation()
     this.#blocking = new BlockingQueries({
       state: { restores: 0, settled: 0, watch },
-      leaderLoss: () => never,
       clock,
       random,
     })
@@ -93,7 +91,8 @@ export class CachedReads {
     const isInOurLog = !route.needsAccessControl && elsewhere(request, this.#parts.datacenter) === undefined
     if (reply.appliedIndex === undefined || !isInOurLog) return reply
     this.#writes.note(reply.appliedIndex)
-    if (route.isDiscovery || route.isFile) this.#catalogWrites.note(reply.appliedIndex)
+    if (route.isDiscovery || route.isFile || route.changesCatalog?.(request))
+      this.#catalogWrites.note(reply.appliedIndex)
     return reply
   }
 

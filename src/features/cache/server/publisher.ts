@@ -7,7 +7,7 @@ import { badRequest, failure } from '../../../base/failure.ts'
 import { jsonExcess } from '../../../base/syntax/json-limits.ts'
 import type { Metrics } from '../../../base/metrics.ts'
 import type { Stop } from '../../../base/stop.ts'
-import type { ApiReply } from '../../../ports/request.ts'
+import { outdatedMs, type ApiReply } from '../../../ports/request.ts'
 import { confirmMs, subjectsMax, type StreamRequest } from '../protocol.ts'
 import { catchUpWith, epochOf } from './epoch.ts'
 import { Feeds } from './feeds.ts'
@@ -18,8 +18,6 @@ const streamsMax = 50_000
 /** A stream is confirmed at every third tick, so a third of all streams send at once. */
 const tickMs = 0.3 * confirmMs
 const quietMsMax = 2.5 * tickMs
-/** A server that has not been current for this long ends its streams, so that their hosts look for a better one. */
-const outdatedMs = 3_000
 
 export class Publisher {
   readonly #parts: StreamParts
@@ -77,6 +75,7 @@ export class Publisher {
     const { registry, clock } = context
     const nowMs = clock.nowMs()
     const epoch = epochOf(registry)
+    // The hosts of ended streams look for a better server.
     const isOutdated = registry.contact().lastContactMs > outdatedMs
     for (const stream of this.#streams) {
       if (stream.head.epoch !== epoch || (isOutdated && nowMs - stream.openedAtMs > outdatedMs)) stream.end()

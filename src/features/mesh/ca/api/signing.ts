@@ -210,7 +210,7 @@ async function untilFounded(
 ): Promise<void> {
   if (activeRootOf(authorityIn(registry.state)) || ca.problem() !== undefined) return
   const { topics } = registry.state.table(rootTable).all()
-  await blocking.untilTouched(topics, { waitMs: foundingMs, cancellation })
+  await blocking.untilTouched(topics, { mode: 'stale', waitMs: foundingMs, cancellation })
 }
 
 interface SigningAuthority {
