@@ -68,12 +68,19 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The server {{ $labels.instance }} ends soon, because the registry needs more memory than it may use'
+      # Servers also raise it without a leader. The next alert covers client agents, once for each code.
       - alert: ProconsulAgentInTrouble
-        expr: rate(consul_agent_condition_seconds[5m]) > 0.5
+        expr: rate(consul_agent_condition_seconds[5m]) > 0.5 and on (job, instance) consul_server_isLeader
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'The agent {{ $labels.instance }} reports {{ $labels.code }}; "proconsul info" has the remedy'
+      - alert: ProconsulClientsInTrouble
+        expr: round(sum by (job, code) (rate(consul_leader_condition_seconds{role="client", severity="action"}[5m]))) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} client agents in {{ $labels.job }} report {{ $labels.code }}; /v1/internal/conditions names them'
       - alert: ProconsulDnsOutdated
         expr: consul_dns_unconfirmed > 60000
         for: 1m

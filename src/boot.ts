@@ -4,12 +4,13 @@ import { startHost } from './agent/host.ts'
 import { Lifecycle, type RunningAgent, type StartAgent } from './agent/lifecycle.ts'
 import { joinOthers } from './agent/membership/join-cluster.ts'
 import { ConfiguredKey } from './agent/membership/new-key.ts'
-import { announceOutdatedHealth, outdatedHealth } from './agent/membership/outdated-health.ts'
+import { announceOutdatedHealth } from './agent/membership/outdated-health.ts'
 import { openGossip, openNetwork } from './agent/network.ts'
 import { reconfigure } from './agent/reconfigure.ts'
 import { restarting } from './agent/restarting.ts'
 import { describeSelf } from './agent/self.ts'
 import { systemClock as clock } from './agent/system-clock.ts'
+import { ConditionReporter } from './agent/telemetry/condition-reporter.ts'
 import { watchResources } from './agent/telemetry/resources.ts'
 import { startTelemetry } from './agent/telemetry/start.ts'
 import { RouteTable } from './api/index.ts'
@@ -76,8 +77,13 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   )
   const { local } = host
   conditions.add(() => local.catalogSync.conditions())
-  if (server) conditions.add(() => outdatedHealth(pools.lan))
-  else shutdown.push(announceOutdatedHealth({ pool: pools.lan, sync: local.catalogSync, clock, log }))
+  if (!server) shutdown.push(announceOutdatedHealth({ pool: pools.lan, sync: local.catalogSync, clock, log }))
+  const reporter = new ConditionReporter({
+    self: { id: nodeId, node: config.nodeName },
+    ask: routes.classified(role.handler),
+    clock,
+  })
+  shutdown.push(conditions.onPoll((found) => reporter.update(found)))
   network.autoEncrypt?.onChange(() => local.syncSoon())
   const ports = { local, pool: pools.lan, catalog, tokens, callers: role.control?.callers }
   for (const feature of used) if (feature.start) shutdown.push(feature.start(ports))

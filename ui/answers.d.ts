@@ -45,6 +45,7 @@ export interface ServerCondition {
   Node: string
   Code: string
   Message: string
+  Role?: 'server' | 'client'
 }
 
 /** A member of `/v1/agent/services`. */

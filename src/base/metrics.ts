@@ -175,6 +175,10 @@ export const coreMetrics = {
     help: 'Things that are wrong with this agent now; `proconsul info` names them',
   },
   'agent.condition_seconds': { kind: 'counter', help: 'Time that each condition has lasted; by code' },
+  'leader.condition_seconds': {
+    kind: 'counter',
+    help: 'Time that agents have reported each condition to the leader, so its rate is their number; by code, severity and role',
+  },
   'agent.tls.cert.expiry': {
     kind: 'gauge',
     help: 'Seconds until the first certificate of this agent or its authority expires; negative afterwards',

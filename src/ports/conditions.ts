@@ -1,5 +1,6 @@
 /** How the parts of an agent report what is wrong with it. */
-import type { Condition } from '../base/condition.ts'
+import type { Severity } from '../base/condition-table.ts'
+import type { Condition, ConditionCode } from '../base/condition.ts'
 
 export interface NodeCondition extends Condition {
   readonly node: string
@@ -9,6 +10,29 @@ export interface NodeCondition extends Condition {
 export type ConditionSource = () => readonly Condition[]
 
 export interface ConditionSink {
-  /** Shows the conditions in `info`, metrics and the web UI, and logs them unless the source does that itself. */
+  /** Shows the conditions in `info` and metrics, reports them to the leader, and logs them unless the source does that itself. */
   add(source: ConditionSource, options?: { readonly logsItself: boolean }): void
+}
+
+export interface Reporter {
+  readonly id: string
+  readonly node: string
+}
+
+/** The alive nodes that have reported one code. */
+export interface ConditionGroup {
+  readonly code: ConditionCode
+  readonly severity: Severity
+  /** Sorted by name. */
+  readonly nodes: readonly { readonly node: string; readonly isServer: boolean; readonly message: string }[]
+}
+
+/** The lasting conditions of all agents of the datacenter, which only the leader knows. */
+export interface ReportedConditions {
+  /** Throws `raft.not-leader` or `link.busy`. */
+  accept(reporter: Reporter, conditions: readonly Condition[]): void
+  /** Sorted by code. Empty unless this server leads. */
+  groups(): readonly ConditionGroup[]
+  /** Whether this server has led for long enough to hear all agents. Until then, a missing code has not ended. */
+  isComplete(): boolean
 }

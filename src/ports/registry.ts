@@ -5,7 +5,7 @@ import type { Command, CommandResult } from '../state/commands/command.ts'
 import type { Losses } from '../state/snapshot/losses.ts'
 import type { StateReader } from '../state/reader.ts'
 import type { NodeCoordinate, SessionRecord } from '../state/records.ts'
-import type { NodeCondition } from './conditions.ts'
+import type { NodeCondition, ReportedConditions } from './conditions.ts'
 import type { UserEvent } from './events.ts'
 import type { GroupOperator, RaftView, TimelineEntry } from './operator.ts'
 import type { ApiReply, ApiRequest } from './request.ts'
@@ -82,6 +82,7 @@ export interface RegistryOperator {
   raft(): RaftView
   /** What is wrong with this server now. */
   conditions(): readonly NodeCondition[]
+  readonly reportedConditions: ReportedConditions
   /** The events of the Raft group in the last hour, as this server saw them. Oldest first. */
   timeline(): readonly TimelineEntry[]
   /** Returns the gossip pools of this server. There are none until they are open. */

@@ -1,4 +1,5 @@
 /** An API request is plain data, so it can be answered here or sent to another agent unchanged. */
+import type { PeerCertificate } from 'node:tls'
 import { Cancellation } from '../base/cancellation.ts'
 import { codeHeader, codeOf } from '../base/error-code.ts'
 import { RegistryError } from '../base/failure.ts'
@@ -46,6 +47,8 @@ export interface Peer {
   readonly isLegacy: boolean
   /** It keeps following the answer until the request is cancelled. */
   readonly isSubscribed?: boolean
+  /** Undefined unless it has shown a valid one. */
+  readonly certificate?: () => PeerCertificate | undefined
 }
 
 /** Accepts an IP address with or without a port, as sockets and gRPC report it. */

@@ -13,6 +13,11 @@ export function poolOf(name: string): PoolName | undefined {
   return /\.(lan|wan)\.proconsul$/.exec(name)?.[1] as PoolName | undefined
 }
 
+/** Undefined unless the certificate is derived from a gossip key. */
+export function nodeIdOf({ subjectaltname = '' }: PeerCertificate): string | undefined {
+  return /^DNS:(.+)\.(?:lan|wan)\.proconsul$/.exec(subjectaltname)?.[1]
+}
+
 /** Hexadecimal. */
 export function fingerprintOf(publicKey: KeyObject): string {
   return createHash('sha256')

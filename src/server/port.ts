@@ -16,6 +16,7 @@ import { openAgentPort } from '../rpc/agent-port.ts'
 import { linkLimits } from '../agent/link/limits.ts'
 import { newcomerMessages, serverOptions } from '../rpc/incoming/server-options.ts'
 import { metadataTopic } from '../state/index.ts'
+import { onlyOwnReports } from './conditions/own-reports.ts'
 import { ConsulAgents } from './consul-agents.ts'
 import type { CertificateApi } from './consul-certificates.ts'
 import { exactly, serveSubscriptions } from './consul-requests.ts'
@@ -43,7 +44,7 @@ export async function openServerPort(parts: PortParts, shutdown: Shutdown): Prom
   const { config, limits, grpc, raft, registry, answer, methods, certificates, pools } = parts
   const { clock, log } = parts.tools
   const { credentials, servers } = parts.network
-  const forwarded = new LinkService(answer, config.datacenter)
+  const forwarded = new LinkService(onlyOwnReports(answer, servers), config.datacenter)
   forwarded.addTo(grpc)
   const consulParts = { config, limits, credentials, registry, methods, certificates, pools, clock, log }
   const consul = new ConsulAgents(exactly(answer), consulParts)

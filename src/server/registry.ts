@@ -34,6 +34,7 @@ import type { ServerMember } from '../agent/membership/tags.ts'
 import type { Resources } from '../agent/telemetry/resources.ts'
 import { writeTimes } from '../agent/telemetry/registry.ts'
 import { fireEvent } from '../agent/membership/user-events.ts'
+import { ConditionReports } from './conditions/reports.ts'
 import { CoordinateBatches } from './leader/coordinate-batches.ts'
 import type { DatacenterRouter } from './datacenter-router.ts'
 import { AgeMonitor } from './raft-group/age-monitor.ts'
@@ -78,6 +79,7 @@ export class ServerRegistry implements Registry {
   readonly quota: StateQuota
   readonly sessions: SessionKeeper
   readonly age: AgeMonitor
+  readonly reportedConditions: ConditionReports
   readonly #parts: RegistryParts
   readonly #raft: RaftServer
   readonly #clock: Clock
@@ -104,6 +106,7 @@ export class ServerRegistry implements Registry {
     this.operator = autopilot
     this.quota = new StateQuota({ raft, state, servers, nodeId, limits, disk, clock, log, metrics })
     this.sessions = new SessionKeeper({ raft, state, clock })
+    this.reportedConditions = new ConditionReports({ clock, metrics })
     this.datacenter = datacenters.here
     this.#holdMs = settings.holdMs
     this.#nodeName = settings.nodeName

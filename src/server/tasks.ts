@@ -1,6 +1,7 @@
 /** What a server does in the background once its gossip pools are open. */
 import { X509Certificate } from 'node:crypto'
 import { stopAll, type Stop } from '../base/stop.ts'
+import { outdatedHealth } from '../agent/membership/outdated-health.ts'
 import type { Pools } from '../agent/membership/pools.ts'
 import { clusterTag, foundedTag } from '../agent/membership/tags.ts'
 import type { Network } from '../agent/network.ts'
@@ -60,7 +61,8 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   const { lan: pool, wan } = pools
   const loop = new TaskLoop({ state: registry.state, clock, log })
   const { repeat } = loop
-  parts.conditions.add(() => loop.conditions())
+  const { reportedConditions: reported } = registry
+  parts.conditions.add(() => [...loop.conditions(), ...outdatedHealth(pool, reported.groups())])
   const leaderTasks = [
     ...coreLeaderTasks(
       {
@@ -85,7 +87,11 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
     publishCluster(registry.state, pools),
     levels.follow(),
     ...features.map((feature) => feature.whileServer?.({ pool, wan, ask })),
-    whileLeader(raft, [() => autopilot.start(), snapshot.before(leaderTasks, registry)]),
+    whileLeader(raft, [
+      () => autopilot.start(),
+      () => reported.start(pool),
+      snapshot.before(leaderTasks, registry),
+    ]),
     warnOfRemoval(raft, pool, log),
     warnOfForeign({ pool, servers, log }),
     warnOfLeaderLoss({ raft, servers, clock, log, raftMultiplier }),

@@ -1,6 +1,7 @@
 /** Everything that reads bytes from outside. To have a new reader tried, add it here. */
 import { apiTargets } from './api-targets.ts'
 import { certificateTargets } from './certificate-targets.ts'
+import { conditionTargets } from './condition-targets.ts'
 import { consulTargets } from './consul-targets.ts'
 import { consumerTargets } from './consumer-targets.ts'
 import { gossipTargets } from './gossip-targets.ts'
@@ -20,6 +21,7 @@ export interface Target {
 export const targets: readonly Target[] = [
   ...gossipTargets,
   ...apiTargets,
+  ...conditionTargets,
   ...consulTargets,
   ...consumerTargets,
   ...certificateTargets,

@@ -70,9 +70,21 @@ const cases = [
     name: 'a full disk',
     series: [
       { series: `consul_agent_condition_seconds{${labels}, code="disk-full"}`, values: '0+60x300' },
+      { series: `consul_server_isLeader{${labels}}`, values: '1x300' },
       ...backups('0+60x300'),
     ],
     fires: ['ProconsulAgentInTrouble'],
+  },
+  {
+    name: 'client agents with a refused token',
+    series: [
+      {
+        series: `consul_leader_condition_seconds{${labels}, code="token-refused", severity="action", role="client"}`,
+        values: '0+180x300',
+      },
+      ...backups('0+60x300'),
+    ],
+    fires: ['ProconsulClientsInTrouble'],
   },
   {
     name: 'servers that are all down',

@@ -13,6 +13,9 @@ import {
   type NodeCoordinate,
   type SessionRecord,
 } from '../../src/state/index.ts'
+import { silentMetrics } from '../../src/base/metrics.ts'
+import { ConditionReports } from '../../src/server/conditions/reports.ts'
+import { ManualClock } from './manual-clock.ts'
 import { newStore } from './new-store.ts'
 
 /** A registry of one server without a log: commands are applied as they come. */
@@ -86,6 +89,7 @@ export class LocalRegistry implements Registry {
   }
 
   currentConditions: readonly NodeCondition[] = []
+  reportedConditions = new ConditionReports({ clock: new ManualClock(), metrics: silentMetrics })
 
   conditions(): readonly NodeCondition[] {
     return this.currentConditions

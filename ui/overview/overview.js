@@ -59,7 +59,7 @@ export function overview(page, cluster) {
   return {
     title: say('overview'),
     draw() {
-      const conditions = ofServers.value ?? []
+      const conditions = (ofServers.value ?? []).filter(({ Role }) => Role !== 'client')
       const warnings = warningsOf(self.value, Object.values(local.value ?? {}), conditions)
       if (health.summaries.isDenied) return nothingToSee()
       const isCurrent = areCurrent([cluster, ...health.sources, ...everyone.sources])

@@ -43,7 +43,7 @@ export class LinkSession {
     this.#stream = stream
     this.#handler = handler
     const address = peerAddress(stream.getPeer(), { hasPort: true })
-    this.#peer = { address, isLegacy: false }
+    this.#peer = { address, isLegacy: false, certificate: () => stream.getAuthContext().sslPeerCertificate }
     this.#limits = limits
     this.#arriving = arriving
     this.#outbox = new Outbox(stream)

@@ -1,14 +1,15 @@
 /**
- * A client agent that cannot write to the catalog says so in gossip, which needs neither a token nor the server port. Servers
- * turn that into a condition. Its instances keep their health, because an expired token must not cause an outage.
+ * Servers name the client agents that cannot write to the catalog. Their instances keep their health, because an expired token must
+ * not cause an outage. A gossip tag carries what a report to the leader cannot: that the link fails, or anything for servers of 0.5.0.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
-import type { GossipPool } from '../../gossip/index.ts'
+import type { GossipPool, PoolMember } from '../../gossip/index.ts'
+import type { ConditionGroup } from '../../ports/conditions.ts'
 import type { CatalogSync } from '../local/sync/anti-entropy.ts'
-import { serverOf } from './tags.ts'
+import { releaseTag, serverOf } from './tags.ts'
 
 interface Parts {
   readonly pool: Pick<GossipPool, 'self' | 'setTags' | 'members'>
@@ -31,10 +32,11 @@ const lastingMs = 30_000
 const namesMax = 10
 
 function reasonNow({ pool, sync }: Parts): keyof typeof reasons | undefined {
-  if (sync.conditions().length > 0) return 'token'
+  const servers = () => pool.members().filter((each) => each.status === 'alive' && serverOf(each))
+  const lacksReports = ({ tags }: PoolMember): boolean => tags[releaseTag]?.startsWith('0.5.') ?? false
+  if (sync.conditions().length > 0 && servers().some(lacksReports)) return 'token'
   // Without any live server, nobody would listen.
-  const isHeard = (): boolean => pool.members().some((each) => each.status === 'alive' && serverOf(each))
-  return sync.isCutOff() && isHeard() ? 'link' : undefined
+  return sync.isCutOff() && servers().length > 0 ? 'link' : undefined
 }
 
 export function announceOutdatedHealth(parts: Parts): Stop {
@@ -60,10 +62,18 @@ export function announceOutdatedHealth(parts: Parts): Stop {
 }
 
 /** A member that has failed is critical in the catalog, which is not out of date. */
-export function outdatedHealth(pool: Pick<GossipPool, 'members'>): readonly Condition[] {
+export function outdatedHealth(
+  pool: Pick<GossipPool, 'members'>,
+  reported: readonly ConditionGroup[],
+): readonly Condition[] {
+  const refused = reported.find(({ code }) => code === 'catalog-refuses')?.nodes ?? []
   const outdated = pool.members().filter(({ status, tags }) => status === 'alive' && tags[tag])
+  const byNode = new Map([
+    ...refused.filter(({ isServer }) => !isServer).map(({ node }) => [node, 'token'] as const),
+    ...outdated.map(({ name, tags }) => [name, tags[tag]] as const),
+  ])
   const groups = Object.entries(reasons).flatMap(([value, reason]) => {
-    const names = outdated.flatMap(({ name, tags }) => (tags[tag] === value ? name : [])).toSorted()
+    const names = [...byNode].flatMap(([name, cause]) => (cause === value ? name : [])).toSorted()
     const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
     return names.length > 0 ? `${names.slice(0, namesMax).join(', ')}${more} (${reason})` : []
   })

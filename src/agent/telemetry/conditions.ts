@@ -18,9 +18,16 @@ const repeatMs = 60_000
 
 export class Conditions implements ConditionSink {
   readonly #sources: { readonly read: ConditionSource; readonly logsItself: boolean }[] = []
+  #onPoll = (_current: readonly Condition[]): void => {}
 
   add(read: ConditionSource, { logsItself } = { logsItself: false }): void {
     this.#sources.push({ read, logsItself })
+  }
+
+  /** Calls `run` with all conditions after each poll, until the returned function is called. */
+  onPoll(run: (current: readonly Condition[]) => void): Stop {
+    this.#onPoll = run
+    return () => void (this.#onPoll = () => {})
   }
 
   /** Empty if all is well. */
@@ -35,9 +42,10 @@ export class Conditions implements ConditionSink {
     const poll = (): void => {
       cancel = clock.after(pollMs, poll)
       const polled = this.#sources.map(({ read, logsItself }) => ({ found: read(), logsItself }))
-      for (const { code } of polled.flatMap(({ found }) => found))
-        metrics.meter('agent.condition_seconds', { code }).add(pollMs / 1_000)
+      const current = polled.flatMap(({ found }) => found)
+      for (const { code } of current) metrics.meter('agent.condition_seconds', { code }).add(pollMs / 1_000)
       logChanges(polled.flatMap(({ found, logsItself }) => (logsItself ? [] : found)))
+      this.#onPoll(current)
     }
     let cancel = clock.after(pollMs, poll)
     return () => cancel()

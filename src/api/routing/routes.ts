@@ -20,7 +20,7 @@ import {
 import { del, get, post, put, sharing, type Route } from './route.ts'
 import * as catalog from '../v1/catalog.ts'
 import * as cluster from '../v1/cluster.ts'
-import { listConditions } from '../v1/conditions.ts'
+import { listConditions, takeConditionReport } from '../v1/conditions.ts'
 import * as coordinates from '../v1/coordinates.ts'
 import * as events from '../v1/events.ts'
 import * as health from '../v1/health.ts'
@@ -177,6 +177,15 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     isRateExempt: true,
     scope: 'cluster',
     permission: operatorRead,
+  }),
+  put('/v1/internal/conditions', takeConditionReport, {
+    exposes: ['/v1/catalog/register'],
+    needsNoState: true,
+    isRateExempt: true,
+    isRepeatable: true,
+    failsFast: true,
+    scope: 'cluster',
+    permission: 'none',
   }),
   get('/v1/internal/dns/resident/', readResident, {
     exposes: ['/v1/catalog/nodes', '/v1/catalog/service/'],

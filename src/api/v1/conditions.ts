@@ -1,29 +1,98 @@
-/** Only in Proconsul: what is wrong with the servers. It works without a leader, when it is needed most. */
+/** Only in Proconsul: what is wrong with the agents. For servers it works without a leader, when it is needed most. */
+import { decodeReport, reporterOf } from '../../ports/condition-report.ts'
+import { conditionTable, type ConditionKind, type Severity } from '../../base/condition-table.ts'
+import { failure } from '../../base/failure.ts'
+import type { ConditionGroup } from '../../ports/conditions.ts'
 import { apiRequest, type ApiReply } from '../../ports/request.ts'
 import type { Call } from '../call.ts'
 import { refuseForeign } from '../reading/read-options.ts'
 import type { RegistryContext } from '../reading/registry-context.ts'
-import { jsonReply } from '../replies.ts'
-import { tokenHeaders } from '../rights.ts'
+import { emptyReply, jsonReply } from '../replies.ts'
+import { tokenHeaders, type Rights } from '../rights.ts'
 
-interface ConditionJson {
+/** As servers of 0.5.0 answer. */
+interface BasicRow {
   readonly Node: string
   readonly Code: string
   readonly Message: string
 }
 
-/** Leaves out servers that do not answer, or have a release without this endpoint. */
+/** One condition of one server, or of all client agents that have it. `Node` and `Message` are those of the first. */
+interface Row extends BasicRow {
+  readonly Severity: Severity
+  readonly Role: 'server' | 'client'
+  readonly Count: number
+  readonly Nodes: readonly string[]
+}
+
+const namesMax = 100
+
+/** Leaves out servers that do not answer. Those of 0.5.0 do not ask for `clients`, which they would show as servers. */
 export async function listConditions(
   { registry }: RegistryContext,
-  { request, query }: Call,
+  { request, query, rights }: Call,
 ): Promise<ApiReply> {
   refuseForeign(request, registry.datacenter)
-  const own = registry
-    .conditions()
-    .map(({ node, code, message }) => ({ Node: node, Code: code, Message: message }))
-  if (query.has('local')) return jsonReply(own)
-  const asked = { ...apiRequest('GET', `${request.path}?local`), headers: tokenHeaders(request) }
-  const answers = (await registry.fromOtherServers(asked)).filter(({ status }) => status === 200)
-  const others = answers.flatMap(({ body }) => JSON.parse(body.toString()) as ConditionJson[])
-  return jsonReply([...own, ...others].toSorted((a, b) => a.Node.localeCompare(b.Node)))
+  const groups = query.has('local') && !query.has('clients') ? [] : registry.reportedConditions.groups()
+  const clients = groups.map((group) => ofClients(group, rights))
+  const own = [
+    ...registry.conditions().map(({ node, code, message }) => ({ Node: node, Code: code, Message: message })),
+    ...clients.flatMap(({ row }) => row ?? []),
+  ]
+  const asked = { ...apiRequest('GET', `${request.path}?local&clients`), headers: tokenHeaders(request) }
+  const replies = query.has('local') ? [] : await registry.fromOtherServers(asked)
+  const answers = replies.filter(({ status }) => status === 200)
+  const others = answers.flatMap(({ body }) => JSON.parse(body.toString()) as BasicRow[])
+  const rows = [...own, ...others].map(completed).toSorted((a, b) => a.Node.localeCompare(b.Node))
+  const omits = ({ headers }: Pick<ApiReply, 'headers'>): boolean =>
+    Object.keys(rights.omissionHeader).some((name) => name in headers)
+  return jsonReply(rows, 200, [...clients, ...answers].some(omits) ? rights.omissionHeader : {})
+}
+
+function completed(row: BasicRow): Row {
+  const kinds: Readonly<Record<string, ConditionKind>> = conditionTable
+  const { Node, Code, Message } = row
+  const severity = kinds[Code]?.severity ?? 'action'
+  return {
+    Node,
+    Code,
+    Message,
+    Severity: severity,
+    Role: 'server',
+    Count: 1,
+    Nodes: [Node],
+    ...(row as object),
+  }
+}
+
+/** A message may name services and files, so it needs the permission that the agent itself asks for. */
+function ofClients(
+  { code, severity, nodes }: ConditionGroup,
+  rights: Rights,
+): { readonly row?: Row; readonly headers: ApiReply['headers'] } {
+  const clients = nodes.filter(({ isServer }) => !isServer)
+  const { rows, headers } = rights.shown(clients, ({ node }) => ({
+    resource: 'node',
+    access: 'read',
+    name: node,
+  }))
+  const [first] = rows
+  if (!first) return { headers }
+  const row: Row = {
+    Node: first.node,
+    Code: code,
+    Message: rights.allows('agent', 'read', first.node) ? first.message : `${code}; details need agent:read`,
+    Severity: severity,
+    Role: 'client',
+    Count: rows.length,
+    Nodes: rows.slice(0, namesMax).map(({ node }) => node),
+  }
+  return { row, headers }
+}
+
+export function takeConditionReport({ registry }: RegistryContext, { request }: Call): ApiReply {
+  const reporter = reporterOf(request)
+  if (!reporter) throw failure('access.refused', { reason: 'only agents report conditions' })
+  registry.reportedConditions.accept(reporter, decodeReport(request.body))
+  return emptyReply
 }

@@ -7,13 +7,16 @@ import { ManualClock } from '../../support/manual-clock.ts'
 const member = (name: string, tags: Record<string, string>, status: PoolStatus = 'alive') =>
   ({ name, host: '127.0.0.1', status, tags }) as PoolMember
 
-function aClient() {
+function aClient(releaseOfServer = '0.6.0') {
   const clock = new ManualClock()
   const world = { isRefused: false, isCutOff: false, server: 'alive' as PoolStatus, changes: 0 }
   let self = member('host-1', { role: 'node' })
   const pool = {
     self: () => self,
-    members: () => [self, member('server-1', { role: 'consul', id: 'a', port: '8300' }, world.server)],
+    members: () => [
+      self,
+      member('server-1', { role: 'consul', id: 'a', port: '8300', proconsul: releaseOfServer }, world.server),
+    ],
     setTags(tags: Readonly<Record<string, string>>) {
       self = member('host-1', tags)
       world.changes++
@@ -26,13 +29,23 @@ function aClient() {
   onTestFinished(announceOutdatedHealth({ pool, sync, clock, log: silentLogger }))
   const after = (seconds: number): string[] => {
     for (let passed = 0; passed < seconds; passed++) clock.advance(1_000)
-    return outdatedHealth(pool).map(({ message }) => message)
+    return outdatedHealth(pool, []).map(({ message }) => message)
   }
   return { world, pool, after }
 }
 
-test('servers name a node while the catalog keeps refusing its tokens', () => {
+test('a refused token needs no gossip, because the leader has the report', () => {
   const { world, pool, after } = aClient()
+  world.isRefused = true
+  expect([after(600), world.changes]).toEqual([[], 0])
+  const nodes = ['host-1', 'server-1'].map((node) => ({ node, isServer: node === 'server-1', message: '' }))
+  expect(
+    outdatedHealth(pool, [{ code: 'catalog-refuses', severity: 'action', nodes }])[0]?.message,
+  ).toContain('for host-1 (the catalog refuses a token)')
+})
+
+test('servers of 0.5.0 learn from gossip that the catalog keeps refusing the tokens of a node', () => {
+  const { world, pool, after } = aClient('0.5.0')
   world.isRefused = true
   expect(after(20)).toEqual([])
   expect(after(600)).toEqual([expect.stringContaining('for host-1 (the catalog refuses a token)')])
@@ -53,5 +66,5 @@ test('an agent that only gossip reaches says so, unless all servers have failed'
 test('the condition names ten nodes, and none that has failed', () => {
   const many = Array.from({ length: 12 }, (_, at) => member(`n${at + 10}`, { outdated: 'token' }))
   const members = () => [member('dead', { outdated: 'token' }, 'failed'), ...many]
-  expect(outdatedHealth({ members })[0]?.message).toMatch(/ for n10, .*, n19 and 2 more \(/)
+  expect(outdatedHealth({ members }, [])[0]?.message).toMatch(/ for n10, .*, n19 and 2 more \(/)
 })

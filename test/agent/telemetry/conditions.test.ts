@@ -50,6 +50,8 @@ test('a condition is logged at most once a minute, and not at all if its source 
   expect(clock.pending).toBe(0)
 })
 
+const ofServer = (node: string) => ({ Severity: 'action', Role: 'server', Count: 1, Nodes: [node] })
+
 test('any server lists the conditions of all that answer', async () => {
   const [here, other] = [registryWorld(), registryWorld()]
   here.registry.currentConditions = [{ node: 's2', ...full }]
@@ -58,7 +60,7 @@ test('any server lists the conditions of all that answer', async () => {
   here.registry.otherServers = [other.api, ofOlderRelease]
   other.registry.otherServers = [here.api]
   expect((await ask(here.api, 'GET /v1/internal/conditions')).json).toEqual([
-    { Node: 's1', Code: 'disk-full', Message: 'free some space' },
-    { Node: 's2', Code: 'disk-full', Message: 'free some space' },
+    { Node: 's1', Code: 'disk-full', Message: 'free some space', ...ofServer('s1') },
+    { Node: 's2', Code: 'disk-full', Message: 'free some space', ...ofServer('s2') },
   ])
 })

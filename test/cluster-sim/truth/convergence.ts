@@ -2,6 +2,7 @@
 import type { Host } from '../cluster/host.ts'
 import { describeReply } from '../cluster/http.ts'
 import type { Run } from '../run.ts'
+import { reportedFor } from '../users/conditions.ts'
 
 /** They wait for an operator, or stay for an hour on purpose. */
 const lastingConditions = ['notifications-skipped', 'diverged-files', 'damaged-files']
@@ -98,5 +99,7 @@ async function inConditions(host: Host): Promise<string | undefined> {
   const [remaining] = Object.entries((await host.conditions()) ?? {}).filter(
     ([code]) => !lastingConditions.includes(code),
   )
-  return remaining && `the condition ${remaining[0]} remains: ${remaining[1].slice(0, 200)}`
+  if (remaining) return `the condition ${remaining[0]} remains: ${remaining[1].slice(0, 200)}`
+  const [reported] = (!host.isServer && (await reportedFor(host))) || []
+  return reported && `the condition ${reported} has ended, but the leader still has it`
 }

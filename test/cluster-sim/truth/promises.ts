@@ -20,7 +20,7 @@ export const promises = {
   'outage-announced': 'The receiver hears of every lasting outage.',
   'recovery-announced': 'The receiver hears of every lasting recovery.',
   'true-message': 'No alarm comes without a failure, and no recovery during an outage.',
-  'has-condition': 'An agent that cannot do its job has a condition.',
+  'has-condition': 'An agent that cannot do its job has a condition, and the leader knows it.',
   converges: 'After healing, members, voters, nodes and readers agree, and no condition remains.',
 }
 

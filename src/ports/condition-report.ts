@@ -1,0 +1,66 @@
+/** What an agent tells the leader about its conditions. Each report replaces the one before. */
+import { conditionTable } from '../base/condition-table.ts'
+import type { Condition } from '../base/condition.ts'
+import { failure } from '../base/failure.ts'
+import { apiRequest, type ApiRequest } from './request.ts'
+import type { Reporter } from './conditions.ts'
+
+export const conditionsPath = '/v1/internal/conditions'
+
+/** The node ID and the name of the agent. External clients cannot set it, so reports need no token. */
+const reporterHeader = 'x-proconsul-reporter'
+
+/** The leader keeps reports only in memory, so agents repeat them. */
+export const reportEveryMs = 10_000
+
+const conditionsMax = 16
+const messageLengthMax = 512
+const reporterLengthMax = 1_024
+/** JSON takes at most six bytes for a character. */
+const bodyBytesMax = conditionsMax * (6 * messageLengthMax + 100)
+
+/** Leaves out codes of later releases, and keeps those that need action if there are too many. */
+function withinLimits(conditions: readonly Condition[]): Condition[] {
+  const known = conditions.filter(({ code }) => Object.hasOwn(conditionTable, code))
+  const rank = ({ code }: Condition): number => (conditionTable[code].severity === 'action' ? 0 : 1)
+  return [...new Map(known.map((each) => [each.code, each])).values()]
+    .toSorted((a, b) => rank(a) - rank(b))
+    .slice(0, conditionsMax)
+    .map(({ code, message }) => ({
+      code,
+      message: message.length > messageLengthMax ? `${message.slice(0, messageLengthMax - 1)}…` : message,
+    }))
+}
+
+export function reportRequest({ id, node }: Reporter, conditions: readonly Condition[]): ApiRequest {
+  const request = apiRequest('PUT', conditionsPath, withinLimits(conditions))
+  return { ...request, headers: { [reporterHeader]: `${id} ${node}` } }
+}
+
+/** Undefined unless an agent has created the request as its report. */
+export function reporterOf({ headers }: ApiRequest): Reporter | undefined {
+  const text = headers[reporterHeader]
+  if (text === undefined || text.length > reporterLengthMax) return undefined
+  const [id = '', ...name] = text.split(' ')
+  return { id, node: name.join(' ') }
+}
+
+/** Throws `api.bad-request`. */
+export function decodeReport(body: Buffer): Condition[] {
+  const rows = body.length > bodyBytesMax ? undefined : parse(body)
+  if (Array.isArray(rows) && rows.every(isCondition)) return withinLimits(rows)
+  throw failure('api.bad-request', {
+    reason: `the body is not a list of conditions within ${bodyBytesMax} bytes`,
+  })
+}
+
+function parse(body: Buffer): unknown {
+  try {
+    return JSON.parse(body.toString())
+  } catch {
+    return undefined
+  }
+}
+
+const isCondition = (row: Partial<Condition> | null): row is Condition =>
+  typeof row?.code === 'string' && typeof row.message === 'string' && row.message.length <= messageLengthMax
