@@ -113,6 +113,7 @@ const pure = [
   'src/archive/consul/',
   'src/ports/',
   'src/raft/core/',
+  'src/agent/local/sync/core/',
   'src/gossip/core/',
   'src/gossip/wire/',
   'src/state/',

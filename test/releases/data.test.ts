@@ -321,5 +321,7 @@ test('a server of 0.5.0 has silences, logins of people, callers and the IDs of o
 test('a client of 0.5.0 still knows why its container has ended', async () => {
   const files = new RegistrationFiles(unpack('0.5.0', 'client'), silentLogger)
   await files.load()
-  expect(files.endings.of('client:a:80')).toMatchObject({ cause: 'crashed', exitCode: 3 })
+  expect(files.removals.takeLoaded()).toMatchObject([
+    { id: 'client:a:80', ending: { cause: 'crashed', exitCode: 3 } },
+  ])
 })

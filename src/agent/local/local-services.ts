@@ -104,7 +104,7 @@ export class LocalServices implements LocalAgent {
       clusterSize,
       outputsEveryMs: settings.checks.outputsEveryMs,
       tokens: this.#tokens,
-      endings: files?.endings,
+      files: files?.removals,
       catalog: new NodeCatalog({ clock, catalog, node: this.#node, datacenter: settings.datacenter }),
       local: () => ({ node: this.#node, services: this.#services, checks: this.#checks }),
       heldBack: this.table.incomplete,
@@ -176,7 +176,7 @@ export class LocalServices implements LocalAgent {
     for (const id of this.#live.keys()) this.#saveState(id)
   }
 
-  /** Call when the cluster has a new leader, or when this agent reaches a server again. */
+  /** Compares everything soon. Call when the catalog may differ from what it has acknowledged. */
   syncSoon(): void {
     this.#entropy.syncSoon()
   }
@@ -253,13 +253,14 @@ export class LocalServices implements LocalAgent {
 
   async deregisterService(id: string, ending?: Ending): Promise<boolean> {
     if (!this.#services.has(id)) return false
-    this.#entropy.endings.set(id, ending)
-    await Promise.all([...sidecarOf(id, this.table.registered), id].map((each) => this.#removeService(each)))
+    const sidecars = sidecarOf(id, this.table.registered).map((each) => this.#removeService(each))
+    await Promise.all([...sidecars, this.#removeService(id, ending)])
     return true
   }
 
-  async #removeService(id: string): Promise<void> {
+  async #removeService(id: string, ending?: Ending): Promise<void> {
     if (!this.table.delete(id)) return
+    this.#entropy.removed({ kind: 'service', id, ending })
     this.#tokens.set('service', id, '')
     this.#parts.log.info('service deregistered', { service: id })
     const checks = this.#checksOf(id)
@@ -330,7 +331,7 @@ export class LocalServices implements LocalAgent {
     await this.#entropy.settled()
   }
 
-  /** An existing check keeps its status. If its definition is unchanged, it continues to run. */
+  /** An existing check keeps its status. If its definition is unchanged, it continues to run, with new timeouts. */
   #hold(held: HeldCheck): void {
     const { id } = held.data
     const before = this.#checks.get(id)
@@ -339,10 +340,7 @@ export class LocalServices implements LocalAgent {
     this.#shared.add(held.data)
     this.#checks.set(id, before ? { ...held.data, status: before.status, output: before.output } : held.data)
     this.#changed()
-    if (running && doesTheSame(running.held, held)) {
-      running.renew()
-      return
-    }
+    if (running && doesTheSame(running.held, held)) return running.restartTimers()
     running?.stop()
     const live = this.#liveCheck(held)
     this.#live.set(id, live)
@@ -379,12 +377,14 @@ export class LocalServices implements LocalAgent {
 
   #drop(id: string): void {
     const check = this.#checks.get(id)
-    if (check) this.#shared.remove(check)
+    if (!check) return
+    this.#shared.remove(check)
+    this.#entropy.removed({ kind: 'check', id, serviceId: check.serviceId })
     this.#tokens.set('check', id, '')
     this.#live.get(id)?.stop()
     this.#live.delete(id)
     this.#checks.delete(id)
-    if (check) this.table.completer?.checksChanged(check.serviceId)
+    this.table.completer?.checksChanged(check.serviceId)
     this.#changed()
   }
 

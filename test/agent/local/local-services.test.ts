@@ -140,6 +140,20 @@ describe('TTL checks', () => {
     await agent.stop()
   })
 
+  test('an equal registration restarts that time, and changes no status', async () => {
+    const { agent, clock } = await aStartedWorld()
+    const definition = aDefinition(ttl(600_000), { status: 'passing', deregisterCriticalAfterMs: 90_000 })
+    await agent.registerService(aService('web'), [definition], false)
+    agent.updateCheck('service:web', 'critical', '')
+    clock.advance(80_000)
+    await agent.registerService(aService('web'), [definition], false)
+    clock.advance(89_999)
+    expect(agent.checks().get('service:web')?.status).toBe('critical')
+    clock.advance(1)
+    expect(agent.services().has('web')).toBe(false)
+    await agent.stop()
+  })
+
   test.each([
     [{ 'protect-threshold': '0.5' }, 960_000],
     [{ 'protect-threshold': '1', 'protect-duration': '2m', 'protect-window': '10s' }, 130_000],

@@ -3,7 +3,9 @@ import { readFileSync, readdirSync, statSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { withToken } from '../../../src/api/with-token.ts'
+import { failure } from '../../../src/base/failure.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import { type ApiRequest, replyOf } from '../../../src/ports/request.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
@@ -166,3 +168,36 @@ test('a service in a configuration file has the token that it names, or the one 
   expect(await servicesInCatalog()).toEqual(['db', 'web'])
   await agent.stop()
 })
+
+test('a registration without a token reaches the catalog if the anonymous token may write it', async () => {
+  control.set('anonymous', ofWeb)
+  const { agent } = await agentWith()
+  for (const id of ['web', 'db']) await agent.registerService(aService(id), [], false)
+  expect([await servicesInCatalog(), [...agent.denials().keys()]]).toEqual([['web'], ['service db']])
+  await agent.stop()
+})
+
+test.each(['node', ''])(
+  'a removal during an outage outlasts a restart, although the token %j reads no service',
+  async (token) => {
+    const folder = memoryFolder('tokens')
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+    control.set('', ofNode)
+    let isDown = false
+    const catalog = withToken(
+      async (request: ApiRequest) => (isDown ? replyOf(failure('raft.no-leader')) : registry.api(request)),
+      () => token,
+    )
+    const first = await agentWith({ catalog }, folder)
+    await first.agent.registerService(aService('web'), [aDefinition(ttl(10_000))], false, 'web')
+    isDown = true
+    const removal = first.agent.deregisterService('web')
+    await Promise.all([first.agent.stop(), removal])
+    isDown = false
+    expect(await servicesInCatalog()).toEqual(['web'])
+    const { agent } = await agentWith({ catalog }, folder)
+    await agent.settled()
+    await agent.stop()
+    expect([await servicesInCatalog(), readdirSync(join(folder, 'endings'))]).toEqual([[], []])
+  },
+)

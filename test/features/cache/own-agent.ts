@@ -1,6 +1,6 @@
 /** The registrations of the agent `here`, beside the cache of a `TestHost`. */
 import { expect, onTestFinished } from 'vitest'
-import type { NodeContents } from '../../../src/agent/local/sync/compare.ts'
+import type { NodeContents } from '../../../src/agent/local/sync/core/compare.ts'
 import { Listeners } from '../../../src/base/listeners.ts'
 import { maintenanceCheckId } from '../../../src/base/rules/check-ids.ts'
 import type { LocalNode } from '../../../src/features/cache/client/own/own-node.ts'

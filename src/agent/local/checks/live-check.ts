@@ -112,6 +112,15 @@ export class LiveCheck {
     this.#ttlEndsAtMs = clock.nowMs() + ttlMs
   }
 
+  /** An equal registration is a sign of life: it restarts the TTL, and the time until a critical service is deregistered. */
+  restartTimers(): void {
+    this.renew()
+    if (!this.#cancelGivingUp) return
+    this.#cancelGivingUp()
+    this.#cancelGivingUp = undefined
+    this.follow('critical')
+  }
+
   /**
    * What remains of the application's TTL; undefined for checks that run by themselves. With `restartMs`, a
    * TTL that has not expired lasts for the restart and then once more in full.

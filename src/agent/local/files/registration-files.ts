@@ -10,7 +10,7 @@ import { ConsulFiles } from './consul-files.ts'
 import { type HeldCheck, noRules, rulesOf } from '../checks/held-check.ts'
 import type { CheckAction, CheckRules } from '../../../ports/local-services.ts'
 import { keyOf, type Kind, noteToken } from '../registration-tokens.ts'
-import { Endings } from '../sync/endings.ts'
+import { RemovalFiles } from '../sync/removal-files.ts'
 import { RecordFolder } from './record-folder.ts'
 import { type CheckState, StateJournal } from './state-journal.ts'
 
@@ -38,7 +38,7 @@ export class RegistrationFiles {
   readonly services: RecordFolder
   readonly checks: RecordFolder
   readonly states: StateJournal
-  readonly endings: Endings
+  readonly removals: RemovalFiles
   readonly #endingsFolder: RecordFolder
   readonly #consul: ConsulFiles
 
@@ -47,13 +47,13 @@ export class RegistrationFiles {
     this.checks = new RecordFolder(join(dataDir, 'checks'), log)
     this.states = new StateJournal(join(dataDir, 'checks', 'states'), log)
     this.#endingsFolder = new RecordFolder(join(dataDir, 'endings'), log)
-    this.endings = new Endings(log, this.#endingsFolder)
+    this.removals = new RemovalFiles(log, this.#endingsFolder)
     this.#consul = new ConsulFiles(dataDir, log)
   }
 
   /** Includes registrations that Consul left behind and that were not imported before. */
   async load(): Promise<Registered> {
-    await this.endings.load()
+    await this.removals.load()
     const own = await this.#read()
     const consuls = await this.#consul.load()
     if (!consuls) return own

@@ -2,14 +2,15 @@ import { Cancellation } from '../../../base/cancellation.ts'
 import { codeOf } from '../../../base/error-code.ts'
 import { endingQuery } from '../../../base/rules/ending.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { CheckData, NodeData, ServiceData } from '../../../state/records.ts'
-import { type ApiHandler, type ApiReply, apiRequest } from '../../../ports/request.ts'
+import type { NodeData } from '../../../state/records.ts'
+import { type ApiHandler, type ApiReply, type ApiRequest, apiRequest } from '../../../ports/request.ts'
+import { omissionsHeader } from '../../../ports/route.ts'
 import { readService, serviceJson } from '../../../consul-json/service.ts'
 import { checkDataJson, readCheck } from '../../../consul-json/check.ts'
 import { membersOf } from '../../../records/decode.ts'
 import { outerNodeJson, readNode } from '../../../consul-json/node.ts'
-import type { CatalogChange, NodeContents } from './compare.ts'
-import type { SentChange } from './denials.ts'
+import type { CatalogChange } from './core/compare.ts'
+import { isDenial, type Reading, type Refusal, type SentChange } from './core/types.ts'
 import { answerWithin } from './answer-within.ts'
 
 export interface NodeCatalogParts {
@@ -19,27 +20,10 @@ export interface NodeCatalogParts {
   readonly node: NodeData
 }
 
-/** The catalog entries of one node. Updated in place with every acknowledged change. */
-export interface KnownContents extends NodeContents {
-  node: NodeData | undefined
-  readonly services: Map<string, ServiceData>
-  readonly checks: Map<string, CheckData>
-}
-
 /** After this time without a response, the request is repeated later. */
-export interface Refusal {
-  readonly reason: string
-  /** The token lacks a permission, so it is pointless to try again soon. */
-  readonly isDenied: boolean
-  /** The catalog has no room for more data, which is just as lasting. */
-  readonly isOverQuota: boolean
-  /** The servers may be too old for a field of the change. */
-  readonly isUnsupported: boolean
-}
-
 const replyMsMax = 10_000
 
-/** The part of the cluster's catalog that belongs to this node. Rejections are returned as text, not thrown. */
+/** The part of the cluster's catalog that belongs to this node. Refusals are returned with a code, not thrown. */
 export class NodeCatalog {
   readonly #parts: NodeCatalogParts
   readonly #stopped = new Cancellation()
@@ -53,41 +37,25 @@ export class NodeCatalog {
     this.#stopped.cancel()
   }
 
-  async read(): Promise<KnownContents | Pick<Refusal, 'reason' | 'isDenied'>> {
+  async read(): Promise<Reading | Refusal> {
     const name = encodeURIComponent(this.#parts.node.name)
+    const headers = { [omissionsHeader]: '1' }
     const replies = await Promise.all([
-      this.#ask('GET', `/v1/catalog/node-services/${name}?registered`),
-      this.#ask('GET', `/v1/health/node/${name}?registered`),
+      this.#ask('GET', `/v1/catalog/node-services/${name}?registered`, { headers }),
+      this.#ask('GET', `/v1/health/node/${name}?registered`, { headers }),
     ])
-    const [registered, checks] = replies.map(parseReply)
-    if (typeof registered === 'string') return { reason: registered, isDenied: replies.some(isDenial) }
-    if (typeof checks === 'string') return { reason: checks, isDenied: replies.some(isDenial) }
-    const { Node, Services } = membersOf(registered)
-    return {
-      node: readNode(Node),
-      services: byId(Services, readService),
-      checks: byId(checks, readCheck),
-    }
+    const refusals = replies.flatMap((reply) => refusalOf(reply) ?? [])
+    return refusals.find(isDenial) ?? refusals[0] ?? readingOf(...replies)
   }
 
-  /** Undefined when the catalog accepted the change, which `known` then includes. */
-  async apply({ change, token, isResults }: SentChange, known: KnownContents): Promise<Refusal | undefined> {
+  /** Undefined when the catalog accepted the change. */
+  async write({ change, token, isResults }: SentChange): Promise<Refusal | undefined> {
     const deregisters = change.kind === 'deregister-service' || change.kind === 'deregister-check'
     const ending = change.kind === 'deregister-service' && change.ending
     const query = ending ? `?${endingQuery(ending)}` : isResults ? '?results' : ''
     const target = `/v1/catalog/${deregisters ? 'deregister' : 'register'}${query}`
-    const reply = await this.#ask('PUT', target, { body: this.#bodyOf(change), token })
-    if (reply.status !== 200) {
-      const code = codeOf(reply)
-      return {
-        reason: reply.body.toString(),
-        isDenied: isDenial(reply),
-        isOverQuota: code === 'limits.state-quota',
-        isUnsupported: code === 'cluster.too-old' || code === 'api.bad-request',
-      }
-    }
-    note(change, known)
-    return undefined
+    const headers = token === '' ? {} : { 'x-consul-token': token }
+    return refusalOf(await this.#ask('PUT', target, { body: this.#bodyOf(change), headers }))
   }
 
   #bodyOf(change: CatalogChange): unknown {
@@ -112,9 +80,8 @@ export class NodeCatalog {
   async #ask(
     method: string,
     target: string,
-    { body, token = '' }: { readonly body?: unknown; readonly token?: string } = {},
+    { body, headers }: { readonly body?: unknown; readonly headers: ApiRequest['headers'] },
   ): Promise<ApiReply> {
-    const headers = token === '' ? {} : { 'x-consul-token': token }
     const request = { ...apiRequest(method, target, body), headers }
     const forget = this.#stopped.onCancel(() => request.cancellation.cancel())
     try {
@@ -125,35 +92,43 @@ export class NodeCatalog {
   }
 }
 
-const isDenial = (reply: ApiReply): boolean => codeOf(reply)?.startsWith('access.') ?? false
-
-function note(change: CatalogChange, known: KnownContents): void {
-  switch (change.kind) {
-    case 'register-node':
-      known.node = change.node
-      return
-    case 'register':
-      if (change.service) known.services.set(change.service.id, change.service)
-      for (const check of change.checks) known.checks.set(check.id, check)
-      return
-    case 'deregister-service':
-      known.services.delete(change.id)
-      for (const check of known.checks.values())
-        if (check.serviceId === change.id) known.checks.delete(check.id)
-      return
-    case 'deregister-check':
-      known.checks.delete(change.id)
-  }
+const byErrorCode: Readonly<Record<string, Refusal['code']>> = {
+  'access.denied': 'forbidden',
+  'limits.state-quota': 'over-quota',
+  'cluster.too-old': 'unsupported',
+  'api.bad-request': 'unsupported',
+  'raft.no-leader': 'no-leader',
 }
 
-/** A string is the reason why there is no result. */
-function parseReply({ status, body }: ApiReply): unknown {
-  if (status !== 200) return body.toString() || `status ${status}`
+/** The only place that reads the text of an error: these are Consul's, and not every server gives them a code of their own. */
+const byText: readonly (readonly [RegExp, Refusal['code']])[] = [
+  [/No cluster leader/, 'no-leader'],
+  [/^Unknown (?:service|check) ID '/, 'absent'],
+]
+
+function refusalOf(reply: ApiReply): Refusal | undefined {
+  if (reply.status === 200) return undefined
+  const reason = reply.body.toString() || `status ${reply.status}`
+  const given = codeOf(reply) ?? ''
+  const code = byErrorCode[given] ?? (given.startsWith('access.') ? 'bad-token' : undefined)
+  return { code: code ?? byText.find(([text]) => text.test(reason))?.[1] ?? 'failed', reason }
+}
+
+function readingOf(services: ApiReply, checks: ApiReply): Reading | Refusal {
+  const indexOf = ({ headers }: ApiReply): number => Number(headers['X-Consul-Index']) || 0
   try {
-    const json: unknown = JSON.parse(body.toString())
-    return Array.isArray(json) ? json : membersOf(json)
+    const { Node, Services } = membersOf(JSON.parse(services.body.toString()))
+    return {
+      contents: {
+        node: readNode(Node),
+        services: byId(Services, readService),
+        checks: byId(JSON.parse(checks.body.toString()), readCheck),
+      },
+      isPartial: [services, checks].some(({ headers }) => headers['X-Consul-Results-Filtered-By-Acls']),
+      indexes: { service: indexOf(services), check: indexOf(checks) },
+    }
   } catch (error) {
-    return `the catalog's answer is not JSON: ${String(error)}`
+    return { code: 'failed', reason: `the catalog's answer is not JSON: ${String(error)}` }
   }
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { clusterScale } from '../../../../src/agent/local/sync/anti-entropy.ts'
+import { clusterScale } from '../../../../src/agent/local/sync/core/schedule.ts'
 import { type Fields, type Logger, silentLogger } from '../../../../src/base/logger.ts'
 import { registryWorld } from '../../../support/api-world.ts'
 import { aDefinition, aService, aWorld, ttl } from '../builders.ts'

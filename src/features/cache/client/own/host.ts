@@ -1,5 +1,5 @@
 /** The agent's own node, as the catalog would show it if it had all registrations. Pure. */
-import type { NodeContents } from '../../../../agent/local/sync/compare.ts'
+import type { NodeContents } from '../../../../agent/local/sync/core/compare.ts'
 import { Host } from '../../../../state/catalog/host.ts'
 import { overlayKey, type Overlay } from '../../../../state/catalog/overlay.ts'
 import { healthCheck } from '../../../../state/catalog/serf-health.ts'

@@ -1,5 +1,5 @@
 /** Decides which fields of an own service the cache knows better than the agent, because others can set them. Pure. */
-import { same } from '../../../../agent/local/sync/compare.ts'
+import { same } from '../../../../agent/local/sync/core/compare.ts'
 import type { ServiceData } from '../../../../state/records.ts'
 
 const overridable = ['tags', 'meta', 'weights'] as const

@@ -1,5 +1,5 @@
 /** Replaces the rows of the agent's own node in a list. Pure. */
-import { same } from '../../../../agent/local/sync/compare.ts'
+import { same } from '../../../../agent/local/sync/core/compare.ts'
 import { mapFields } from '../../../../base/msgpack/value.ts'
 import { foldCase } from '../../../../state/topics.ts'
 import type { OwnHost } from './host.ts'

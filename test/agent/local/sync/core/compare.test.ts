@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { type CatalogChange, type NodeContents, compare } from '../../../../src/agent/local/sync/compare.ts'
-import type { CheckData, NodeData, ServiceData } from '../../../../src/state/records.ts'
-import { aCheck, aService } from '../builders.ts'
+import {
+  type CatalogChange,
+  type NodeContents,
+  compare,
+} from '../../../../../src/agent/local/sync/core/compare.ts'
+import type { CheckData, NodeData, ServiceData } from '../../../../../src/state/records.ts'
+import { aCheck, aService } from '../../builders.ts'
 
 const node: NodeData = {
   id: 'n',

@@ -1,6 +1,6 @@
 /** Finds the changes that bring this node up to date in the catalog. Pure. */
-import type { Ending } from '../../../base/rules/ending.ts'
-import type { CheckData, NodeData, ServiceData } from '../../../state/records.ts'
+import type { Ending } from '../../../../base/rules/ending.ts'
+import type { CheckData, NodeData, ServiceData } from '../../../../state/records.ts'
 
 /** A node with its services and checks, as the agent or as the catalog has it. */
 export interface NodeContents {
@@ -21,9 +21,8 @@ export type CatalogChange =
   | { readonly kind: 'deregister-service'; readonly id: string; readonly ending?: Ending }
   | { readonly kind: 'deregister-check'; readonly id: string }
 
-/** The leader maintains this service, based on gossip. */
-const leadersService = 'consul'
-const leadersCheck = 'serfHealth'
+/** The leader maintains these entries, based on gossip. */
+export const ofLeader = { service: 'consul', check: 'serfHealth' } as const
 
 /**
  * The node comes first, because nothing can be registered without it. The other changes may be sent in any order.
@@ -71,12 +70,12 @@ export function withoutServices(
 function leftovers(local: NodeContents, known: NodeContents): CatalogChange[] {
   const changes: CatalogChange[] = []
   for (const id of known.services.keys()) {
-    if (!local.services.has(id) && id !== leadersService) changes.push({ kind: 'deregister-service', id })
+    if (!local.services.has(id) && id !== ofLeader.service) changes.push({ kind: 'deregister-service', id })
   }
   for (const { id, serviceId } of known.checks.values()) {
     // Deregistering a service also removes its checks.
     const goesAnyway = known.services.has(serviceId) && !local.services.has(serviceId)
-    if (!local.checks.has(id) && id !== leadersCheck && !goesAnyway)
+    if (!local.checks.has(id) && id !== ofLeader.check && !goesAnyway)
       changes.push({ kind: 'deregister-check', id })
   }
   return changes

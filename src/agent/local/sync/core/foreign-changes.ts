@@ -1,6 +1,6 @@
 /** Explains to operators why their changes in the catalog are reverted. */
-import type { Logger } from '../../../base/logger.ts'
 import { type CatalogChange, type NodeContents, compare } from './compare.ts'
+import type { SyncLog } from './types.ts'
 
 interface Comparison {
   readonly local: NodeContents
@@ -14,7 +14,7 @@ interface Comparison {
  * Logs changes that others made to this node and that are about to be reverted. Does not log changes made on this
  * agent.
  */
-export function reportForeign(log: Logger, { local, before, changes }: Comparison): void {
+export function reportForeign(log: SyncLog, { local, before, changes }: Comparison): void {
   const own = new Set(before && compare(local, before, true).flatMap(namesOf))
   const foreign = changes.map((change) => ({
     change,

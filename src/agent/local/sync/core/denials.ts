@@ -1,23 +1,8 @@
 /** Changes that the catalog rejects because their token lacks a permission, or because its quota is exceeded. */
-import type { Logger } from '../../../base/logger.ts'
-import { isOwnMaintenance } from '../../../base/rules/check-ids.ts'
-import type { CheckData } from '../../../state/records.ts'
+import { isOwnMaintenance } from '../../../../base/rules/check-ids.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
 import { namesOf } from './foreign-changes.ts'
-import type { Refusal } from './node-catalog.ts'
-
-export interface ChangeTokens {
-  forService(id: string): string
-  forCheck(check: CheckData): string
-}
-
-export interface SentChange {
-  readonly change: CatalogChange
-  /** If empty, the token of the agent. */
-  readonly token: string
-  /** It only has new results of checks, for which the right to the node is enough. */
-  readonly isResults?: boolean
-}
+import { type ChangeTokens, isDenial, type Refusal, type SentChange, type SyncLog } from './types.ts'
 
 /** Services are updated with the token of their registration, and removed with the token of the agent. */
 export function withTokens(changes: readonly CatalogChange[], tokens: ChangeTokens): SentChange[] {
@@ -50,12 +35,14 @@ interface Denial extends Refusal {
   readonly token: string
 }
 
+const isOverQuota = (refusal: Refusal | undefined): boolean => refusal?.code === 'over-quota'
+
 export class Denials {
-  readonly #log: Logger
+  readonly #log: SyncLog
   /** By names like `service web`. */
   readonly #denied = new Map<string, Denial>()
 
-  constructor(log: Logger) {
+  constructor(log: SyncLog) {
     this.#log = log
   }
 
@@ -67,7 +54,7 @@ export class Denials {
   /** Describes the services and checks whose tokens are refused, if there are any. */
   ofHealth(effect: string): string | undefined {
     const all = [...this.#denied].filter(
-      ([name, { isDenied }]) => isDenied && /^(?:service|check) /.test(name),
+      ([name, refusal]) => isDenial(refusal) && /^(?:service|check) /.test(name),
     )
     if (!all[0]) return undefined
     const [name, { reason }] = all[0]
@@ -77,7 +64,7 @@ export class Denials {
 
   /** Whether the quota has refused something. */
   get isOverQuota(): boolean {
-    return [...this.#denied.values()].some(({ isOverQuota }) => isOverQuota)
+    return [...this.#denied.values()].some(isOverQuota)
   }
 
   /** Whether the change was rejected with the same token, and there is no sign that its permissions have changed. */
@@ -87,13 +74,13 @@ export class Denials {
     const hasResults = change.kind === 'register' && change.checks.some(({ id }) => known.checks.has(id))
     return namesOf(change).some((name) => {
       const denial = this.#denied.get(name)
-      return denial?.token === token && !(denial.isOverQuota && hasResults)
+      return denial?.token === token && !(isOverQuota(denial) && hasResults)
     })
   }
 
   /** `refusal`: undefined if the catalog accepted the change. */
   note({ change, token }: SentChange, refusal: Refusal | undefined): void {
-    const remedy = refusal?.isOverQuota ? 'this agent sends it again later' : remedyFor(change)
+    const remedy = isOverQuota(refusal) ? 'this agent sends it again later' : remedyFor(change)
     for (const name of namesOf(change)) {
       const before = this.#denied.get(name)
       if (refusal === undefined) {
@@ -101,7 +88,7 @@ export class Denials {
         continue
       }
       // The numbers in the message of the quota change all the time.
-      const isKnown = refusal.isOverQuota ? before?.isOverQuota : before?.reason === refusal.reason
+      const isKnown = isOverQuota(refusal) ? isOverQuota(before) : before?.reason === refusal.reason
       if (!isKnown)
         this.#log.warn(`the catalog refuses this change; ${remedy}`, { change: name, reason: refusal.reason })
       this.#denied.set(name, { ...refusal, token })

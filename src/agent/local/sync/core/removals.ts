@@ -1,0 +1,132 @@
+/**
+ * What was removed on this agent, until the catalog confirms it. A comparison alone cannot find an entry that the token may
+ * not see. For such a token, confirmed removals are remembered too, because a restore may bring their entries back.
+ */
+import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { type CatalogChange, type NodeContents, ofLeader } from './compare.ts'
+import type { Emit, Reading, Removal } from './types.ts'
+
+/** Services that come and go while no server answers would otherwise fill the disk. The oldest are forgotten. */
+export const pendingMax = 8_192
+export const confirmedMax = 256
+/** Most removals are confirmed sooner, and cost no file. */
+const saveAfterMs = 1_000
+
+/** That of a service is its ID, which names its file in every release. */
+export const keyOf = ({ kind, id }: Pick<Removal, 'kind' | 'id'>): string =>
+  kind === 'service' ? id : `check\n${id}`
+
+export class Removals {
+  /** When `save` is due. */
+  saveAtMs = Infinity
+  readonly #emit: Emit
+  readonly #pending = this.#bounded(pendingMax)
+  readonly #confirmed = this.#bounded(confirmedMax)
+  readonly #saved = new Set<string>()
+  readonly #unsaved = new Set<string>()
+  /** Which services the token sees. An answer without any tells nothing. */
+  #visible: 'all' | 'some' | 'unknown' = 'unknown'
+
+  constructor(emit: Emit, saved: readonly Removal[]) {
+    this.#emit = emit
+    for (const removal of saved) {
+      const key = keyOf(removal)
+      const all = removal.goneAtIndex === undefined ? this.#pending : this.#confirmed
+      this.#saved.add(key)
+      all.set(key, removal)
+    }
+  }
+
+  add(removal: Removal, nowMs: number): void {
+    const key = keyOf(removal)
+    this.#forget(key)
+    if (removal.id === ofLeader[removal.kind]) return
+    this.#pending.set(key, removal)
+    // Nothing else knows why a service has ended.
+    if (removal.kind === 'service' && removal.ending) return this.#save(key, removal)
+    this.#unsaved.add(key)
+    this.saveAtMs = Math.min(this.saveAtMs, nowMs + saveAfterMs)
+  }
+
+  save(): void {
+    for (const key of this.#unsaved) this.#save(key, this.#pending.get(key) as Removal)
+  }
+
+  /**
+   * Adds the causes to the differences, and the removals of entries that `known` lacks. `isExact`: it has all that the catalog
+   * has, so those need none.
+   */
+  complete(
+    differences: readonly CatalogChange[],
+    { local, known, isExact }: { local: NodeContents; known: NodeContents; isExact: boolean },
+  ): CatalogChange[] {
+    const changes = [...differences]
+    for (const [key, removal] of this.#pending) {
+      const { kind, id } = removal
+      if (has(local, removal) || (isExact && !has(known, removal))) this.#forget(key)
+      else if (!has(known, removal) && !this.#goesWithService(removal))
+        changes.push({ kind: `deregister-${kind}`, id })
+    }
+    return changes.map((change) => {
+      const removal = change.kind === 'deregister-service' ? this.#pending.get(change.id) : undefined
+      return removal?.kind === 'service' && removal.ending ? { ...change, ending: removal.ending } : change
+    })
+  }
+
+  /** The catalog has accepted the change. Returns true if the next read should tell its index. */
+  confirm(change: CatalogChange): boolean {
+    if (change.kind !== 'deregister-service' && change.kind !== 'deregister-check') return false
+    const key = keyOf({ kind: change.kind === 'deregister-service' ? 'service' : 'check', id: change.id })
+    const removal = this.#pending.get(key)
+    if (!removal) return false
+    this.#forget(key)
+    for (const [other, each] of removal.kind === 'service' ? this.#pending : [])
+      if (each.kind === 'check' && each.serviceId === removal.id) this.#forget(other)
+    if (this.#visible === 'all') return false
+    this.#confirmed.set(key, removal)
+    return true
+  }
+
+  /** A confirmed removal is pending again if the catalog has returned to a state from before it. */
+  noteReading({ contents, isPartial, indexes }: Reading, nowMs: number): void {
+    if (isPartial || contents.services.size > 0) this.#visible = isPartial ? 'some' : 'all'
+    for (const [key, removal] of new Map(this.#confirmed)) {
+      const index = indexes[removal.kind]
+      const stamped = { ...removal, goneAtIndex: removal.goneAtIndex ?? index }
+      if (this.#visible === 'all') this.#forget(key)
+      else if (index < stamped.goneAtIndex) this.add({ ...removal, goneAtIndex: undefined }, nowMs)
+      else {
+        this.#confirmed.set(key, stamped)
+        if (this.#visible === 'some' && !this.#saved.has(key)) this.#save(key, stamped)
+      }
+    }
+  }
+
+  #goesWithService(removal: Removal): boolean {
+    return removal.kind === 'check' && this.#pending.has(keyOf({ kind: 'service', id: removal.serviceId }))
+  }
+
+  #save(key: string, removal: Removal): void {
+    this.#saved.add(key)
+    this.#dropUnsaved(key)
+    this.#emit({ kind: 'save-removal', key, removal })
+  }
+
+  #forget(key: string): void {
+    this.#pending.delete(key)
+    this.#confirmed.delete(key)
+    this.#dropUnsaved(key)
+    if (this.#saved.delete(key)) this.#emit({ kind: 'save-removal', key, removal: undefined })
+  }
+
+  #dropUnsaved(key: string): void {
+    this.#unsaved.delete(key)
+    if (this.#unsaved.size === 0) this.saveAtMs = Infinity
+  }
+
+  #bounded(countMax: number): Map<string, Removal> {
+    return new BoundedMap({ countMax, onEvict: (key: string) => this.#forget(key) })
+  }
+}
+
+const has = (contents: NodeContents, { kind, id }: Removal): boolean => contents[`${kind}s`].has(id)

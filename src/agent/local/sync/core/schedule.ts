@@ -1,0 +1,114 @@
+/** When the catalog is read and outputs are sent, and how the sync backs off after failures. */
+import { isDenial, type Refusal, type SyncInputs } from './types.ts'
+
+const readEveryMs = 60_000
+const retryMsMin = 250
+const retryMsMax = 30_000
+/** The first token follows the first election, and a new one takes a moment to reach every server. */
+const lateTokenMs = 3_000
+/** After losing the same leader, agents reconnect spread over this time, at most one in a millisecond. */
+const comebackMs = 500
+
+export interface PassOutcome {
+  /** False: the cluster did not respond at all. */
+  readonly isAnswered: boolean
+  /** Why the pass must be repeated soon. */
+  readonly refusal: Refusal | undefined
+}
+
+/** The first and the last of the denied reads in a row. Their number says little, since events start passes too. */
+interface DeniedReads {
+  readonly refusal: Refusal
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
+export class Schedule {
+  /** Number of passes in a row that must be repeated. */
+  failures = 0
+  /** Number of passes in a row without any response. During that time changes wait for the next attempt. */
+  unanswered = 0
+  lastRefusal: Refusal | undefined
+  readonly #inputs: SyncInputs
+  /** After a failure, also the time of the next attempt, because it is unknown which changes took effect. */
+  #readAtMs = 0
+  #outputsAtMs = 0
+  #denied: DeniedReads | undefined
+
+  constructor(inputs: SyncInputs) {
+    this.#inputs = inputs
+  }
+
+  /** Why the token of the agent may not read the catalog. */
+  get readDenial(): Refusal | undefined {
+    return this.#denied?.refusal
+  }
+
+  /** Whether that has lasted too long for a token that is only late. */
+  get isDenialLasting(): boolean {
+    return this.#deniedMs >= lateTokenMs
+  }
+
+  start(nowMs: number): void {
+    this.#readAtMs = nowMs
+    this.#outputsAtMs = nowMs + this.#jittered(this.#inputs.outputsEveryMs)
+  }
+
+  nextPassAtMs(hasChanges: boolean): number {
+    if (this.unanswered > 0) return this.#readAtMs
+    if (hasChanges) return -Infinity
+    // Without a delay for output, it is sent as a change.
+    return Math.min(this.#readAtMs, this.#inputs.outputsEveryMs > 0 ? this.#outputsAtMs : Infinity)
+  }
+
+  readBy(atMs: number): void {
+    this.#readAtMs = Math.min(this.#readAtMs, atMs)
+  }
+
+  readSoon(nowMs: number): void {
+    const agents = this.#inputs.clusterSize()
+    this.readBy(nowMs + this.#inputs.random.next() * Math.min(agents, comebackMs * clusterScale(agents)))
+  }
+
+  /** Whether a read is due. If so, the next one is planned. */
+  takeRead(nowMs: number): boolean {
+    if (nowMs < this.#readAtMs) return false
+    this.#readAtMs = nowMs + this.#jittered(readEveryMs * clusterScale(this.#inputs.clusterSize()))
+    return true
+  }
+
+  /** The same for the outputs of checks. */
+  takeOutputs(nowMs: number): boolean {
+    if (nowMs < this.#outputsAtMs) return false
+    this.#outputsAtMs = nowMs + this.#jittered(this.#inputs.outputsEveryMs)
+    return true
+  }
+
+  noteRead(refusal: Refusal | undefined, nowMs: number): void {
+    const fromMs = this.#denied?.fromMs ?? nowMs
+    this.#denied = refusal && isDenial(refusal) ? { refusal, fromMs, untilMs: nowMs } : undefined
+  }
+
+  notePass({ isAnswered, refusal }: PassOutcome, nowMs: number): void {
+    this.lastRefusal = refusal
+    this.unanswered = isAnswered ? 0 : this.unanswered + 1
+    this.failures = refusal ? this.failures + 1 : 0
+    if (!refusal) return
+    const attempts = isAnswered ? this.failures : this.unanswered
+    const backOffMs = this.#denied ? retryMsMin + this.#deniedMs : retryMsMin * 2 ** (attempts - 1)
+    this.readBy(nowMs + this.#jittered(Math.min(retryMsMax, backOffMs)))
+  }
+
+  get #deniedMs(): number {
+    return this.#denied ? this.#denied.untilMs - this.#denied.fromMs : 0
+  }
+
+  #jittered(ms: number): number {
+    return ms * (0.75 + this.#inputs.random.next() / 2)
+  }
+}
+
+/** 1 for up to 128 agents, then one more with every doubling, so that the load on the servers grows slowly. */
+export function clusterScale(agents: number): number {
+  return agents <= 128 ? 1 : Math.ceil(Math.log2(agents / 128)) + 1
+}

@@ -1,0 +1,287 @@
+import type { Condition } from '../../../../base/condition.ts'
+import type { Fields } from '../../../../base/logger.ts'
+import { shuffle } from '../../../../base/random.ts'
+import { type CatalogChange, compare, type NodeContents, same, withoutServices } from './compare.ts'
+import { Denials, withTokens } from './denials.ts'
+import { reportForeign } from './foreign-changes.ts'
+import { Removals } from './removals.ts'
+import { type PassOutcome, Schedule } from './schedule.ts'
+import {
+  type Emit,
+  isDenial,
+  type KnownContents,
+  type Reading,
+  type Refusal,
+  type Removal,
+  type SyncEffect,
+  type SyncEvent,
+  type SyncInputs,
+  type SyncLog,
+} from './types.ts'
+import { type Write, WriteBatch } from './writes.ts'
+
+/** A new leader is elected soon, so only an outage beyond this many attempts is worth a warning. */
+const quietFailures = 4
+/** Removals that follow each other share the read that tells their index. */
+const indexReadMs = 1_000
+
+/** A pass goes through these in order. One without a read begins with `writing`. */
+type Phase =
+  | { readonly is: 'stopped' | 'idle' }
+  | { readonly is: 'reading' }
+  /** The agent first takes over results and tags. `before` is what was known until this read. */
+  | { readonly is: 'read'; readonly before: NodeContents | undefined }
+  | { readonly is: 'writing'; readonly batch: WriteBatch; readonly hasRead: boolean }
+
+/**
+ * Decides how this node is kept up to date in the catalog. Passes run one at a time: each reads the catalog if that is due,
+ * compares it with memory, and sends the differences. Between two reads, the content of the catalog is known from
+ * acknowledged changes, so that a local change costs one request. Rejected changes are still different in the next
+ * pass.
+ */
+export class SyncMachine {
+  readonly #inputs: SyncInputs
+  readonly #effects: SyncEffect[] = []
+  readonly #emit: Emit = (effect) => void this.#effects.push(effect)
+  readonly #log: SyncLog = { info: this.#logAt('info'), warn: this.#logAt('warn') }
+  readonly #denials = new Denials(this.#log)
+  readonly #schedule: Schedule
+  readonly #removals: Removals
+  /** The next pass publishes the output of these checks, although it is not due. */
+  readonly #urgentOutputs = new Set<string>()
+  /** The IDs of the services that the catalog has without the fields of format level 4. */
+  readonly #reduced = new Set<string>()
+  #phase: Phase = { is: 'stopped' }
+  #nowMs = 0
+  #known: KnownContents | undefined
+  /** What `#known` may lack: nothing, what the token may not see, or what a request without an answer has done. */
+  #gaps: 'none' | 'hidden' | 'unanswered' = 'unanswered'
+  #version = 0
+  /** The version at which the last pass began. */
+  #passVersion = 0
+
+  /** `saved`: the removals from before a restart. */
+  constructor(inputs: SyncInputs, saved: readonly Removal[] = []) {
+    this.#inputs = inputs
+    this.#schedule = new Schedule(inputs)
+    this.#removals = new Removals(this.#emit, saved)
+  }
+
+  step(event: SyncEvent, nowMs: number): readonly SyncEffect[] {
+    this.#nowMs = nowMs
+    this.#handle(event)
+    return this.#effects.splice(0)
+  }
+
+  /** When the machine needs the event `timer`. It may have passed, and changes with each step. */
+  get wakeAtMs(): number {
+    const { is } = this.#phase
+    if (is === 'stopped') return Infinity
+    if (is === 'read') return -Infinity
+    return Math.min(this.#removals.saveAtMs, is === 'idle' ? this.#nextPassAtMs : Infinity)
+  }
+
+  /** The version for which a caller must wait. Undefined if the catalog has answered about every change. */
+  get unsettledVersion(): number | undefined {
+    const { is } = this.#phase
+    const isDone = is === 'idle' && this.#version === this.#passVersion && !this.isUnanswered
+    return is === 'stopped' || isDone ? undefined : this.#version
+  }
+
+  get known(): NodeContents | undefined {
+    return this.#known
+  }
+
+  get isUnanswered(): boolean {
+    return this.#schedule.unanswered > 0
+  }
+
+  get isCutOff(): boolean {
+    return this.isUnanswered && this.#schedule.lastRefusal?.code !== 'no-leader'
+  }
+
+  denials(): ReadonlyMap<string, string> {
+    return this.#denials.reasons()
+  }
+
+  conditions(): readonly Condition[] {
+    const effect = 'so it may show a wrong health for this node'
+    const { isDenialLasting, readDenial } = this.#schedule
+    const message = isDenialLasting
+      ? `the catalog refuses the token of this agent (${readDenial?.reason}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`
+      : this.#denials.ofHealth(effect)
+    return message === undefined ? [] : [{ code: 'catalog-refuses', message }]
+  }
+
+  get #nextPassAtMs(): number {
+    return this.#schedule.nextPassAtMs(this.#version > this.#passVersion)
+  }
+
+  #handle(event: SyncEvent): void {
+    const phase = this.#phase
+    switch (event.kind) {
+      case 'start':
+        this.#phase = { is: 'idle' }
+        this.#version += 1
+        return this.#schedule.start(this.#nowMs)
+      case 'stop':
+        this.#phase = { is: 'stopped' }
+        this.#removals.save()
+        return this.#emit({ kind: 'settled', version: this.#version })
+      case 'changed':
+        if (event.urgentOutput !== undefined) this.#urgentOutputs.add(event.urgentOutput)
+        this.#version += 1
+        return
+      case 'removed':
+        this.#version += 1
+        return this.#removals.add(event.removal, this.#nowMs)
+      case 'sync-soon':
+        return this.#schedule.readSoon(this.#nowMs)
+      case 'sync-now':
+        this.#version += 1
+        return this.#schedule.readBy(this.#nowMs)
+      case 'timer':
+        if (this.#nowMs >= this.#removals.saveAtMs) this.#removals.save()
+        if (phase.is === 'read') this.#write(phase)
+        else if (phase.is === 'idle' && this.#nowMs >= this.#nextPassAtMs) this.#beginPass()
+        return
+      case 'read-done':
+        if (phase.is === 'reading') this.#onRead(event.result)
+        return
+      case 'write-done':
+        if (phase.is !== 'writing') return
+        phase.batch.finish(event.id, event.refusal)
+        return this.#endIfWritten(phase)
+    }
+  }
+
+  #beginPass(): void {
+    this.#passVersion = this.#version
+    const isDue = this.#schedule.takeRead(this.#nowMs)
+    if (this.#known && !isDue) return this.#write(undefined)
+    this.#phase = { is: 'reading' }
+    this.#emit({ kind: 'read' })
+  }
+
+  #onRead(result: Reading | Refusal): void {
+    const before = this.#known
+    this.#schedule.noteRead('code' in result ? result : undefined, this.#nowMs)
+    if ('code' in result) {
+      // Services with tokens of their own must still report their health. At a start, the token may only be late.
+      const goesOn = isDenial(result) && (before !== undefined || this.#schedule.isDenialLasting)
+      if (!goesOn) return this.#endPass({ isAnswered: false, refusal: result })
+      this.#known ??= { node: undefined, services: new Map(), checks: new Map() }
+    } else {
+      if (!before) this.#inheritResults(result.contents)
+      this.#adoptTags(result.contents)
+      this.#removals.noteReading(result, this.#nowMs)
+      this.#known = result.contents
+      this.#gaps = result.isPartial ? 'hidden' : 'none'
+    }
+    this.#phase = { is: 'read', before }
+  }
+
+  /** With another node ID, the results are those of another host that had this name. */
+  #inheritResults(found: NodeContents): void {
+    const { node, checks } = this.#inputs.local()
+    if (found.node?.id !== node?.id) return
+    for (const check of found.checks.values()) {
+      if (checks.get(check.id)?.serviceId === check.serviceId) this.#emit({ kind: 'inherit-result', check })
+    }
+  }
+
+  /** Keeps tags that were set in the catalog, unless the service was registered here with new tags since. */
+  #adoptTags(found: NodeContents): void {
+    for (const { id, tags, enableTagOverride } of this.#inputs.local().services.values()) {
+      const theirs = enableTagOverride ? found.services.get(id)?.tags : undefined
+      const before = this.#known?.services.get(id)?.tags ?? tags
+      if (!theirs || same(theirs, tags) || !same(before, tags)) continue
+      this.#emit({ kind: 'adopt-tags', serviceId: id, tags: theirs })
+    }
+  }
+
+  #write(read: { readonly before: NodeContents | undefined } | undefined): void {
+    const { tokens, random } = this.#inputs
+    const [local, known] = [this.#inputs.local(), this.#known as KnownContents]
+    const differences = this.#differences(local, known)
+    if (read && !this.#schedule.readDenial) {
+      const changes = differences.filter((change) => !this.#isExplained(change, known))
+      reportForeign(this.#log, { local, before: read.before, changes })
+    }
+    const isExact = this.#gaps === 'none'
+    const all = withTokens(this.#removals.complete(differences, { local, known, isExact }), tokens)
+    if (read) this.#denials.keepOnly(all)
+    const changes = read ? all : all.filter((each) => !this.#denials.has(each, known))
+    const node = changes.splice(0, changes[0]?.change.kind === 'register-node' ? 1 : 0)
+    // Changes that are always rejected must not delay the others each time.
+    shuffle(changes, random)
+    const onDecided = (write: Write, refusal: Refusal | undefined): void => this.#onDecided(write, refusal)
+    const batch = new WriteBatch({ known, emit: this.#emit, onDecided }, [...node, ...changes])
+    this.#phase = { is: 'writing', batch, hasRead: read !== undefined }
+    this.#endIfWritten(this.#phase)
+  }
+
+  #differences(local: NodeContents, known: NodeContents): readonly CatalogChange[] {
+    const { heldBack } = this.#inputs
+    const all = compare(local, known, this.#schedule.takeOutputs(this.#nowMs), this.#urgentOutputs)
+    this.#urgentOutputs.clear()
+    return heldBack?.size ? withoutServices(all, heldBack, known) : all
+  }
+
+  /** Whether a difference after a read has another cause than a change by somebody else. */
+  #isExplained(change: CatalogChange, known: NodeContents): boolean {
+    const isPartial = this.#gaps === 'hidden'
+    if (change.kind === 'register-node') return isPartial && !known.node
+    if (change.kind !== 'register') return false
+    const id = change.service?.id
+    if (id === undefined) return isPartial && !known.node
+    return this.#reduced.has(id) || (isPartial && !known.services.has(id))
+  }
+
+  #onDecided({ wanted, reducedFor }: Write, refusal: Refusal | undefined): void {
+    const { change } = wanted
+    this.#denials.note(wanted, refusal)
+    if (refusal) return
+    if (this.#removals.confirm(change)) this.#schedule.readBy(this.#nowMs + indexReadMs)
+    if (change.kind === 'deregister-service') {
+      this.#reduced.delete(change.id)
+      // The instance that replaces this one need not wait for the next read.
+      if (this.#denials.isOverQuota) this.#schedule.readBy(this.#nowMs)
+    }
+    if (change.kind !== 'register' || !change.service) return
+    const { id, ports } = change.service
+    const wasReduced = this.#reduced.delete(id)
+    if (!reducedFor) return
+    this.#reduced.add(id)
+    const message = ports
+      ? 'the catalog only has the default port of this service until all servers are upgraded'
+      : 'this service is not part of the service mesh until all servers are upgraded'
+    if (!wasReduced) this.#log.warn(message, { service: id, reason: reducedFor.reason })
+  }
+
+  #endIfWritten({ batch: { outcome }, hasRead }: Extract<Phase, { is: 'writing' }>): void {
+    if (!outcome) return
+    if (outcome.refusal) this.#gaps = 'unanswered'
+    const refusal = outcome.refusal ?? this.#schedule.readDenial
+    this.#endPass({ isAnswered: outcome.isAnswered || hasRead, refusal })
+  }
+
+  #endPass(outcome: PassOutcome): void {
+    const { isAnswered, refusal } = outcome
+    const hadWarned = this.#schedule.failures >= quietFailures
+    this.#phase = { is: 'idle' }
+    this.#schedule.notePass(outcome, this.#nowMs)
+    if (this.#schedule.failures === quietFailures)
+      this.#log.warn('could not update this node in the catalog; retrying', { reason: refusal?.reason })
+    if (hadWarned && !refusal) {
+      const refused = this.#denials.reasons().size
+      if (refused === 0) this.#log.info('this node is up to date in the catalog again')
+      else this.#log.info('the catalog answers again, but refuses some changes of this node', { refused })
+    }
+    if (isAnswered) this.#emit({ kind: 'settled', version: this.#passVersion })
+  }
+
+  #logAt(level: keyof SyncLog): (message: string, fields?: Fields) => void {
+    return (message, fields) => this.#emit({ kind: 'log', level, message, fields })
+  }
+}

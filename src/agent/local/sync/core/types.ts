@@ -1,0 +1,122 @@
+/** What goes into the state machine of the sync, and what comes out of it. */
+import type { Fields } from '../../../../base/logger.ts'
+import type { Random } from '../../../../base/random.ts'
+import type { Ending } from '../../../../base/rules/ending.ts'
+import type { CheckData, NodeData, ServiceData } from '../../../../state/records.ts'
+import type { CatalogChange, NodeContents } from './compare.ts'
+
+/** What the machine looks up. None of it has an effect, or changes during a step. */
+export interface SyncInputs {
+  /** Seeded, so that the same events lead to the same effects. */
+  readonly random: Random
+  readonly tokens: ChangeTokens
+  /** Number of agents that share the servers. The more there are, the less often each one reads the catalog. */
+  readonly clusterSize: () => number
+  /** How old the output of a check may be in the catalog. Output changes with every run, and few readers need it. */
+  readonly outputsEveryMs: number
+  /** What the catalog should contain. */
+  readonly local: () => NodeContents
+  /** The IDs of services that must not be sent as they are now. */
+  readonly heldBack?: Pick<ReadonlySet<string>, 'has' | 'size'>
+}
+
+export interface ChangeTokens {
+  forService(id: string): string
+  forCheck(check: CheckData): string
+}
+
+export type SyncEvent =
+  | { readonly kind: 'start' }
+  | { readonly kind: 'stop' }
+  /** The time of `wakeAtMs` has come. */
+  | { readonly kind: 'timer' }
+  /** `urgentOutput`: the ID of a check whose output must not wait. */
+  | { readonly kind: 'changed'; readonly urgentOutput?: string }
+  | { readonly kind: 'removed'; readonly removal: Removal }
+  /** The catalog may differ from what it has acknowledged. Many agents may learn that at once. */
+  | { readonly kind: 'sync-soon' }
+  | { readonly kind: 'sync-now' }
+  | { readonly kind: 'read-done'; readonly result: Reading | Refusal }
+  /** Without a refusal, the catalog has accepted the change. */
+  | { readonly kind: 'write-done'; readonly id: number; readonly refusal: Refusal | undefined }
+
+export type SyncEffect =
+  /** Each request is followed by one event with its result. */
+  | { readonly kind: 'read' }
+  | { readonly kind: 'write'; readonly id: number; readonly sent: SentChange }
+  /** The catalog has answered about all local changes up to this `version`. */
+  | { readonly kind: 'settled'; readonly version: number }
+  /** The catalog has this check from an earlier process with the same node ID. Comes before anything is sent. */
+  | { readonly kind: 'inherit-result'; readonly check: CheckData }
+  /** The tags were changed in the catalog, and the service allows that. */
+  | { readonly kind: 'adopt-tags'; readonly serviceId: string; readonly tags: readonly string[] }
+  /** Without a removal, the saved one is deleted. */
+  | { readonly kind: 'save-removal'; readonly key: string; readonly removal: Removal | undefined }
+  | {
+      readonly kind: 'log'
+      readonly level: 'info' | 'warn'
+      readonly message: string
+      readonly fields: Fields | undefined
+    }
+
+export type Emit = (effect: SyncEffect) => void
+
+/** Each call becomes an effect. */
+export type SyncLog = Readonly<Record<'info' | 'warn', (message: string, fields?: Fields) => void>>
+
+/** The catalog entries of one node. Updated in place with every acknowledged change. */
+export interface KnownContents extends NodeContents {
+  node: NodeData | undefined
+  readonly services: Map<string, ServiceData>
+  readonly checks: Map<string, CheckData>
+}
+
+export interface Reading {
+  readonly contents: KnownContents
+  /** The token may not see some entries, so what is missing is unknown, not absent. */
+  readonly isPartial: boolean
+  /** Of the services and of the checks of this node. They only decrease if the catalog returns to an older state. */
+  readonly indexes: Readonly<Record<Removal['kind'], number>>
+}
+
+export type RefusalCode =
+  /** The token lacks a permission. */
+  | 'forbidden'
+  /** The token does not exist, or its permissions are unknown. */
+  | 'bad-token'
+  | 'over-quota'
+  /** The servers may be too old for a field of the change. */
+  | 'unsupported'
+  /** The service or check does not exist. */
+  | 'absent'
+  | 'no-leader'
+  /** Anything else, also a timeout. The change may have taken effect. */
+  | 'failed'
+
+export interface Refusal {
+  readonly code: RefusalCode
+  /** For people. */
+  readonly reason: string
+}
+
+/** It is pointless to try again soon with the same token. */
+export const isDenial = (refusal: Refusal | undefined): boolean =>
+  refusal?.code === 'forbidden' || refusal?.code === 'bad-token'
+
+export interface SentChange {
+  readonly change: CatalogChange
+  /** If empty, the token of the agent. */
+  readonly token: string
+  /** It only has new results of checks, for which the right to the node is enough. */
+  readonly isResults?: boolean
+}
+
+/** A service or check that was removed on this agent. */
+export type Removal = {
+  readonly id: string
+  /** Once the catalog has confirmed the removal: an index at which the entry was gone. */
+  readonly goneAtIndex?: number | undefined
+} & (
+  | { readonly kind: 'service'; readonly ending?: Ending | undefined }
+  | { readonly kind: 'check'; readonly serviceId: string }
+)

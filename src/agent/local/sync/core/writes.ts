@@ -1,0 +1,131 @@
+/** Sends the changes of one pass, and tries a refused one in each other form that the catalog may accept. */
+import { anonymousSecret } from '../../../../access/built-in.ts'
+import { hasLevel4Fields, withoutLevel4Fields } from '../../../../records/service.ts'
+import { type CatalogChange, same } from './compare.ts'
+import { resultsIn } from './denials.ts'
+import type { PassOutcome } from './schedule.ts'
+import { type Emit, isDenial, type KnownContents, type Refusal, type SentChange } from './types.ts'
+
+/** Enough that a thousand services are registered within a second, although each write waits for disks. */
+const requestsMax = 64
+
+export interface Write {
+  readonly wanted: SentChange
+  /** The form that was sent last. */
+  readonly sent: SentChange
+  /** The first denial of an earlier form. */
+  readonly denial?: Refusal | undefined
+  /** Why the service goes without named ports, `Proxy` and `Connect`, which a cluster below format level 4 refuses. */
+  readonly reducedFor?: Refusal | undefined
+}
+
+interface BatchParts {
+  readonly known: KnownContents
+  readonly emit: Emit
+  /** The catalog has the change, or refuses it for a lasting reason. */
+  readonly onDecided: (write: Write, refusal: Refusal | undefined) => void
+}
+
+/** Several changes are in flight at a time, so that servers can write them together. */
+export class WriteBatch {
+  readonly #parts: BatchParts
+  readonly #changes: readonly SentChange[]
+  /** By position in `#changes`. */
+  readonly #inFlight = new Map<number, Write>()
+  readonly #failures: Refusal[] = []
+  #begun = 0
+
+  constructor(parts: BatchParts, changes: readonly SentChange[]) {
+    this.#parts = parts
+    this.#changes = changes
+    this.#fill()
+  }
+
+  /** Undefined while requests are in flight. */
+  get outcome(): PassOutcome | undefined {
+    if (this.#inFlight.size > 0) return undefined
+    // Only a change of a service or check shows that health reaches the catalog.
+    const answers = this.#begun - this.#failures.length - (this.#hasNode ? 1 : 0)
+    return { isAnswered: answers > 0 || this.#failures.length === 0, refusal: this.#failures[0] }
+  }
+
+  finish(id: number, result: Refusal | undefined): void {
+    const { known, onDecided } = this.#parts
+    const write = this.#inFlight.get(id) as Write
+    const isGone = result?.code === 'absent' && write.sent.change.kind.startsWith('deregister')
+    const refusal = isGone ? undefined : result
+    const next = refusal && nextForm(write, refusal, known)
+    if (next) return this.#send(id, next)
+    this.#inFlight.delete(id)
+    if (!refusal) onDecided(write, accept(write, known))
+    else if (isDenial(refusal)) onDecided(write, write.denial ?? refusal)
+    else if (refusal.code === 'over-quota') onDecided(write, refusal)
+    else this.#failures.push(refusal)
+    // Nothing can be registered without the node.
+    if (!(id === 0 && this.#hasNode && this.#failures.length > 0)) this.#fill()
+  }
+
+  get #hasNode(): boolean {
+    return this.#changes[0]?.change.kind === 'register-node'
+  }
+
+  #fill(): void {
+    const inFlightMax = this.#begun === 0 && this.#hasNode ? 1 : requestsMax
+    while (this.#inFlight.size < inFlightMax && this.#failures.length < requestsMax) {
+      const wanted = this.#changes[this.#begun]
+      if (!wanted) return
+      this.#send(this.#begun++, { wanted, sent: wanted })
+    }
+  }
+
+  #send(id: number, write: Write): void {
+    this.#inFlight.set(id, write)
+    this.#parts.emit({ kind: 'write', id, sent: write.sent })
+  }
+}
+
+function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write | undefined {
+  const { sent } = write
+  const { change } = sent
+  if (change.kind !== 'register' || sent.isResults) return undefined
+  if (refusal.code === 'unsupported' && change.service && hasLevel4Fields(change.service)) {
+    const reduced = { ...change, service: withoutLevel4Fields(change.service) }
+    return { ...write, sent: { ...sent, change: reduced }, reducedFor: refusal }
+  }
+  if (!isDenial(refusal)) return undefined
+  const denial = write.denial ?? refusal
+  // The anonymous token has allowed a registration without a token, and may have more rights than that of the agent.
+  if (refusal.code === 'forbidden' && sent.token === '')
+    return { ...write, sent: { ...sent, token: anonymousSecret }, denial }
+  // Tokens expire while their services run, and health must not stand still then.
+  const results = resultsIn(change, known)
+  return results && { wanted: write.wanted, sent: results, denial }
+}
+
+/** Adds an accepted change to `known`. Returns the denial of what it has left out. */
+function accept({ wanted: { change }, sent, denial }: Write, known: KnownContents): Refusal | undefined {
+  // A reduced service counts as whole until the next read. Otherwise every result of a check would send it again.
+  apply(sent.isResults ? sent.change : change, known)
+  if (!sent.isResults || change.kind !== 'register') return undefined
+  const isAll = !change.service && change.checks.every((check) => same(check, known.checks.get(check.id)))
+  return isAll ? undefined : denial
+}
+
+function apply(change: CatalogChange, known: KnownContents): void {
+  switch (change.kind) {
+    case 'register-node':
+      known.node = change.node
+      return
+    case 'register':
+      if (change.service) known.services.set(change.service.id, change.service)
+      for (const check of change.checks) known.checks.set(check.id, check)
+      return
+    case 'deregister-service':
+      known.services.delete(change.id)
+      for (const check of known.checks.values())
+        if (check.serviceId === change.id) known.checks.delete(check.id)
+      return
+    case 'deregister-check':
+      known.checks.delete(change.id)
+  }
+}

@@ -1,0 +1,53 @@
+import type { Logger } from '../../../base/logger.ts'
+import { endingCauses, isExitCode } from '../../../base/rules/ending.ts'
+import { membersOf, text } from '../../../records/decode.ts'
+import type { RecordFolder } from '../files/record-folder.ts'
+import type { Removal } from './core/types.ts'
+
+/** Lets removals outlast a restart. The file of a service with a cause is also read by release 0.5.0. */
+export class RemovalFiles {
+  readonly #log: Logger
+  readonly #folder: RecordFolder
+  #loaded: Removal[] = []
+
+  constructor(log: Logger, folder: RecordFolder) {
+    this.#log = log
+    this.#folder = folder
+  }
+
+  async load(): Promise<void> {
+    this.#loaded = await this.#folder.load(readRemoval)
+  }
+
+  takeLoaded(): readonly Removal[] {
+    return this.#loaded.splice(0)
+  }
+
+  /** Undefined deletes the file. */
+  save(key: string, removal: Removal | undefined): void {
+    this.#folder
+      .save(key, () => removal && removalRecord(removal))
+      .catch((error: unknown) => {
+        this.#log.warn('could not save a removal that the catalog has yet to confirm', { id: key, error })
+      })
+  }
+}
+
+function removalRecord(removal: Removal): unknown {
+  const { id, goneAtIndex } = removal
+  return {
+    id,
+    goneAtIndex,
+    ...(removal.kind === 'service' ? removal.ending : { checkOf: removal.serviceId }),
+  }
+}
+
+function readRemoval(json: unknown): Removal | undefined {
+  const { id, goneAtIndex, checkOf, cause: given, output, exitCode } = membersOf(json)
+  if (typeof id !== 'string') return undefined
+  const common = { id, goneAtIndex: typeof goneAtIndex === 'number' ? goneAtIndex : undefined }
+  if (typeof checkOf === 'string') return { ...common, kind: 'check', serviceId: checkOf }
+  const cause = endingCauses.find((each) => each === given)
+  const ending = cause && { cause, output: text(output), ...(isExitCode(exitCode) && { exitCode }) }
+  return { ...common, kind: 'service', ending }
+}

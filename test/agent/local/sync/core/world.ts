@@ -1,0 +1,183 @@
+import type { CatalogChange } from '../../../../../src/agent/local/sync/core/compare.ts'
+import { SyncMachine } from '../../../../../src/agent/local/sync/core/sync-machine.ts'
+import type {
+  KnownContents,
+  Refusal,
+  Removal,
+  SyncEffect,
+  SyncEvent,
+} from '../../../../../src/agent/local/sync/core/types.ts'
+import { aNode } from '../../../../state/builders.ts'
+
+type Request = Extract<SyncEffect, { kind: 'read' | 'write' }>
+
+const empty = (): KnownContents => ({ node: undefined, services: new Map(), checks: new Map() })
+
+/** A state machine with an agent, a disk and a catalog around it. Delays are at the middle of their range. */
+export class World {
+  readonly lines: string[] = []
+  readonly local: KnownContents = { ...empty(), node: aNode() }
+  readonly tokens = new Map<string, string>()
+  readonly refusals: { readonly code: Refusal['code']; readonly words: readonly string[] }[] = []
+  catalog = { ...empty(), index: 1 }
+  backup = this.catalog
+  agents = 3
+  hidesServices = false
+  losesAnswer = false
+  isHolding = false
+  readonly #disk = new Map<string, Removal>()
+  readonly #inFlight: Request[] = []
+  #nowMs = 0
+  #machine!: SyncMachine
+
+  constructor() {
+    this.restart()
+  }
+
+  /** Like a crash: the old machine gets no event. */
+  restart(): void {
+    const forService = (id: string): string => this.tokens.get(id) ?? ''
+    this.#inFlight.length = 0
+    this.#machine = new SyncMachine(
+      {
+        random: { next: () => 0.5, below: (limit) => limit - 1 },
+        tokens: { forService, forCheck: ({ serviceId }) => forService(serviceId) },
+        clusterSize: () => this.agents,
+        outputsEveryMs: 300_000,
+        local: () => this.local,
+      },
+      [...this.#disk.values()],
+    )
+    this.step({ kind: 'start' })
+  }
+
+  step(event: SyncEvent): void {
+    for (const effect of this.#machine.step(event, this.#nowMs)) this.#perform(effect)
+  }
+
+  wait(ms: number): void {
+    const untilMs = this.#nowMs + ms
+    for (;;) {
+      const request = this.isHolding ? undefined : this.#inFlight.shift()
+      if (request) this.#answer(request)
+      else if (this.#machine.wakeAtMs > untilMs) break
+      else {
+        this.#nowMs = Math.max(this.#nowMs, this.#machine.wakeAtMs)
+        this.step({ kind: 'timer' })
+      }
+    }
+    this.#nowMs = untilMs
+  }
+
+  removeCheck(id: string): void {
+    const serviceId = this.local.checks.get(id)?.serviceId ?? ''
+    this.local.checks.delete(id)
+    this.step({ kind: 'removed', removal: { kind: 'check', id, serviceId } })
+  }
+
+  status(): void {
+    const { catalog } = this
+    const machine = this.#machine
+    const checks = Array.from(catalog.checks.values(), ({ id, status }) => `${id}=${status}`)
+    const facts = [
+      `catalog has ${[...catalog.services.keys(), ...checks].join(' ') || 'nothing'}`,
+      machine.unsettledVersion !== undefined && 'callers wait',
+      machine.isUnanswered && 'unanswered',
+      machine.isCutOff && 'cut off',
+      ...Array.from(machine.denials().keys(), (name) => `${name} is refused`),
+      ...machine.conditions().map(({ code }) => `condition ${code}`),
+    ]
+    this.#say(facts.filter(Boolean).join(', '))
+  }
+
+  write(change: CatalogChange): void {
+    const { services, checks } = this.catalog
+    this.catalog.index += 1
+    if (change.kind === 'register-node') this.catalog.node = change.node
+    else if (change.kind === 'deregister-check') checks.delete(change.id)
+    else if (change.kind === 'deregister-service') {
+      services.delete(change.id)
+      for (const { id, serviceId } of checks.values()) if (serviceId === change.id) checks.delete(id)
+    } else {
+      if (change.service) services.set(change.service.id, change.service)
+      for (const check of change.checks) checks.set(check.id, check)
+    }
+  }
+
+  #perform(effect: SyncEffect): void {
+    switch (effect.kind) {
+      case 'read':
+      case 'write':
+        this.#inFlight.push(effect)
+        return this.#say(describe(effect))
+      case 'settled':
+        return
+      case 'inherit-result':
+        this.local.checks.set(effect.check.id, effect.check)
+        return this.#say(`inherit ${effect.check.id}=${effect.check.status}`)
+      case 'adopt-tags': {
+        const { serviceId: id, tags } = effect
+        const service = this.local.services.get(id)
+        if (service) this.local.services.set(id, { ...service, tags })
+        return this.#say(`adopt tags ${tags.join()} of ${id}`)
+      }
+      case 'save-removal': {
+        const { key, removal } = effect
+        if (removal) this.#disk.set(key, removal)
+        else this.#disk.delete(key)
+        const state = removal?.goneAtIndex === undefined ? 'pending' : 'confirmed'
+        return this.#say(`${removal ? `save ${state}` : 'delete saved'} removal of ${key.replace('\n', ' ')}`)
+      }
+      case 'log':
+        return this.#say(
+          `${effect.level}: ${effect.message.split(';')[0]} ${JSON.stringify(effect.fields ?? {})}`,
+        )
+    }
+  }
+
+  #answer(request: Request): void {
+    const text = describe(request).split(' ')
+    const { code } = this.refusals.find(({ words }) => words.every((word) => text.includes(word))) ?? {}
+    let refusal: Refusal | undefined = code && { code, reason: code }
+    if (request.kind === 'write' && !refusal) {
+      this.write(request.sent.change)
+      if (this.losesAnswer) [refusal, this.losesAnswer] = [{ code: 'failed', reason: 'timeout' }, false]
+    }
+    if (refusal) this.#say(`  ${refusal.reason}`)
+    if (request.kind === 'write') return this.step({ kind: 'write-done', id: request.id, refusal })
+    const { index, ...all } = structuredClone(this.catalog)
+    const isPartial = this.hidesServices && all.services.size > 0
+    if (isPartial && !refusal) this.#say('  partial answer')
+    const contents = isPartial ? { ...empty(), node: all.node } : all
+    const result = refusal ?? { contents, isPartial, indexes: { service: index, check: index } }
+    this.step({ kind: 'read-done', result })
+  }
+
+  #say(line: string): void {
+    this.lines.push(`${(this.#nowMs / 1_000).toFixed(2).padStart(6)}  ${line}`)
+  }
+}
+
+function describe(request: Request): string {
+  if (request.kind === 'read') return 'read'
+  const { change, token, isResults } = request.sent
+  return ['write', ...wordsOf(change), isResults && 'results', `token=${token || 'agent'}`]
+    .filter(Boolean)
+    .join(' ')
+}
+
+function wordsOf(change: CatalogChange): readonly (string | undefined)[] {
+  switch (change.kind) {
+    case 'register-node':
+      return ['node']
+    case 'register': {
+      const { id, ports, tags = [] } = change.service ?? {}
+      const checks = change.checks.map((check) => `${check.id}=${check.status}`)
+      return [id, ports && 'ports', ...tags.map((tag) => `tag=${tag}`), ...checks]
+    }
+    case 'deregister-service':
+      return ['removal of', change.id, change.ending && `cause=${change.ending.output}`]
+    case 'deregister-check':
+      return ['removal of check', change.id]
+  }
+}
