@@ -69,3 +69,15 @@ test('an answer that is another one has a higher index', async () => {
     { seed: 1, numRuns: 30 },
   )
 })
+
+test('a new port moves the index of the list of services, as gateways expect', async () => {
+  const { api } = registryWorld()
+  const indexWith = async (Port: number): Promise<number> => {
+    const body = { Node: 'a', Address: '10.0.0.1', Service: { Service: 'web', Port } }
+    await ask(api, 'PUT /v1/catalog/register', { body })
+    return Number((await ask(api, 'GET /v1/catalog/services')).headers['X-Consul-Index'])
+  }
+  const first = await indexWith(1)
+  expect(await indexWith(1)).toBe(first)
+  expect(await indexWith(2)).toBeGreaterThan(first)
+})

@@ -47,10 +47,7 @@ function allQuestions(store: StateStore, model: NaiveRegistry): Question[] {
     {
       query: store.services(),
       answer: () => new Map(servicesOf(model)),
-      scope: () =>
-        model.services
-          .map(({ node, id, name, tags }) => [node.toLowerCase(), id, name, tags].join())
-          .toSorted(),
+      scope: () => model.nodes().flatMap(({ name }) => model.node(name)?.services ?? []),
     },
     ...['web', 'db', 'never'].flatMap((name) => [
       { query: store.instances(name), answer: () => model.instances(name) },

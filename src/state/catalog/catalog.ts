@@ -94,8 +94,7 @@ export class Catalog {
   }
 
   sizes(): Omit<StateSizes, 'keys'> {
-    let instances = 0
-    for (const group of this.#groups.values()) instances += group.size
+    const instances = this.#groups.valuesArray().reduce((sum, group) => sum + group.size, 0)
     return { nodes: this.#hosts.size, services: this.#groups.size, instances }
   }
 
@@ -117,6 +116,7 @@ export class Catalog {
     const instance = host.setService(record)
     this.#joinGroup(instance)
     this.mesh.restore(instance)
+    this.#scopes.raise(topics.servicesTopic, record.modifyIndex)
   }
 
   /** Sets or removes an overlay. A restore gives no index, and then no scope moves. */
@@ -350,6 +350,7 @@ export class Catalog {
     this.#moveAdded(host, data.id, oldAdded)
     this.#moveNode(host)
     this.#moveInstance(record)
+    this.#scopes.raise(topics.servicesTopic, this.#index)
     if (old?.name !== record.name || !sameContent(old.tags, record.tags)) {
       this.#joinGroup(instance, oldOverlaid)
       this.#moveNames(record.name, old?.name)
@@ -476,9 +477,7 @@ export class Catalog {
   /** Called when the tags of services with these names changed, or the last instance was removed. */
   #moveNames(name: string, former = name): void {
     this.#move(topics.servicesTopic)
-    for (const service of new Set([former, name])) {
-      this.#changes.services.add({ index: this.#index, service })
-    }
+    for (const service of new Set([former, name])) this.#changes.services.add({ index: this.#index, service })
   }
 
   #move(...changed: readonly string[]): void {

@@ -16,6 +16,8 @@ export class Scopes {
   readonly #byTopic = new Map<Topic, Scope>()
   /** Answers that depend on several topics. */
   readonly #joint = new Map<readonly Topic[], Answer<unknown>>()
+  /** See `raise`. */
+  readonly #raised = new Map<Topic, number>()
   readonly #watchers: Watchers
 
   constructor(watchers: Watchers, permanent: readonly Topic[]) {
@@ -43,6 +45,18 @@ export class Scopes {
       scope.answer = undefined
       scope.endedAt = 0
     }
+    this.#watchers.touch(topic)
+  }
+
+  /**
+   * Gives a permanent scope a higher index for readers, although its answer stays. Snapshots keep the index of the last `move`,
+   * so they are the same in every release. The caller raises it again from the restored records.
+   */
+  raise(topic: Topic, index: number): void {
+    if (index <= (this.#raised.get(topic) ?? 0)) return
+    this.#raised.set(topic, index)
+    const scope = this.#byTopic.get(topic)
+    if (scope?.answer) scope.answer = { index: this.indexOf(topic), value: scope.answer.value }
     this.#watchers.touch(topic)
   }
 
@@ -76,7 +90,8 @@ export class Scopes {
 
   /** For answers that are cheap to compute. */
   indexOf(topic: Topic): number {
-    return this.#byTopic.get(topic)?.index ?? this.tombstones.reaped
+    const index = this.#byTopic.get(topic)?.index ?? this.tombstones.reaped
+    return Math.max(index, this.#raised.get(topic) ?? 0)
   }
 
   /** Whether `answer` costs nothing, because nothing has changed since the last one. */
@@ -89,7 +104,7 @@ export class Scopes {
   answer<T>(topic: Topic, read: () => T): Answer<T> {
     const scope = this.#byTopic.get(topic)
     if (!scope) return { index: this.tombstones.reaped, value: read() }
-    scope.answer ??= { index: scope.index, value: read() }
+    scope.answer ??= { index: this.indexOf(topic), value: read() }
     return scope.answer as Answer<T>
   }
 
