@@ -37,8 +37,16 @@ interface Known extends Resolved {
   readonly untilMs: number
 }
 
+interface Lookup {
+  readonly answer: Promise<Caller>
+  /** Resolves when it has taken too long for a renewal. */
+  readonly overdue: Promise<void>
+}
+
 /** More than an agent has services. Beyond this, the oldest are removed from the cache. */
 const knownMax = 4_096
+/** A longer wait for a renewal would let TTL checks expire whose heartbeats carry the token. */
+const renewalWaitMsMax = 1_000
 
 /** Requests the rights of tokens from a server, and caches them for a while. */
 export class RemoteCallers implements Callers {
@@ -51,7 +59,7 @@ export class RemoteCallers implements Callers {
   readonly #known = new BoundedMap<string, Known>({ countMax: knownMax })
   /** Whether the log already mentions the current outage. */
   #isTold = false
-  readonly #asking = new Map<string, Promise<Caller>>()
+  readonly #asking = new Map<string, Lookup>()
 
   constructor(parts: RemoteParts, settings: RemoteSettings) {
     const { defaultPolicy, downPolicy } = settings.acl
@@ -70,10 +78,13 @@ export class RemoteCallers implements Callers {
     if (known && this.#parts.clock.nowMs() < known.untilMs) {
       return isExpired ? Promise.reject(failure('access.unknown-token')) : known.caller
     }
-    const asked = this.#asking.get(key) ?? this.#ask(key, secret)
-    if (!known || isExpired || this.#settings.acl.downPolicy !== 'async-cache') return asked
+    const { answer, overdue } = this.#asking.get(key) ?? this.#ask(key, secret)
+    const { downPolicy } = this.#settings.acl
+    if (!known || isExpired || downPolicy === 'deny') return answer
+    if (downPolicy !== 'async-cache')
+      return Promise.race([answer, overdue.then(() => (this.#isExpired(known) ? answer : known.caller))])
     // The next request for this token gets the result.
-    asked.catch(() => {})
+    answer.catch(() => {})
     return known.caller
   }
 
@@ -81,10 +92,15 @@ export class RemoteCallers implements Callers {
     return this.#parts.wallNowMs() >= expiresAtMs
   }
 
-  #ask(key: string, secret: string): Promise<Caller> {
-    const asked = this.#resolve(key, secret).finally(() => this.#asking.delete(key))
-    this.#asking.set(key, asked)
-    return asked
+  #ask(key: string, secret: string): Lookup {
+    const { promise: overdue, resolve } = Promise.withResolvers<void>()
+    const cancelTimer = this.#parts.clock.after(renewalWaitMsMax, resolve)
+    const answer = this.#resolve(key, secret).finally(() => {
+      cancelTimer()
+      this.#asking.delete(key)
+    })
+    this.#asking.set(key, { answer, overdue })
+    return { answer, overdue }
   }
 
   async #resolve(key: string, secret: string): Promise<Caller> {

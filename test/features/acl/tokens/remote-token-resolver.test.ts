@@ -196,3 +196,35 @@ test('with rights that no server could tell, a list is an error instead of empty
   const { status, body } = await api(apiRequest('GET', '/v1/catalog/services'))
   expect(`${status} ${body.toString()}`).toMatch(/^503 the permissions of the token are unknown/)
 })
+
+test.each([
+  ['extend-cache', true],
+  ['allow', true],
+  ['deny', false],
+] as const)(
+  'while servers are silent, a known token works after a second with %s: %s',
+  async (downPolicy, works) => {
+    let isSilent = false
+    const ask = (request: ApiRequest) => (isSilent ? new Promise<never>(() => {}) : server.api(request))
+    const client = new RemoteCallers(
+      { ask, clock, wallNowMs: () => clock.nowMs(), log: silentLogger },
+      { datacenter: 'dc1', acl: { defaultPolicy: 'deny', downPolicy, cacheMs: 30_000 } },
+    )
+    await client.of('SECRET')
+    isSilent = true
+    clock.advance(30_000)
+    const answers: boolean[] = []
+    const request = (): void => void mayRead(client, 'shop/a').then((may) => answers.push(may))
+    const after = async (ms: number): Promise<readonly boolean[]> => {
+      clock.advance(ms)
+      await new Promise((resume) => setImmediate(resume))
+      return answers.splice(0)
+    }
+    request()
+    expect(await after(999)).toEqual([])
+    expect(await after(1)).toEqual(works ? [true] : [])
+    // Later requests do not wait for the same renewal again.
+    request()
+    expect(await after(0)).toEqual(works ? [true] : [])
+  },
+)
