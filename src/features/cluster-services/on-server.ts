@@ -102,12 +102,12 @@ interface LeadingParts extends Pick<Tools, 'clock' | 'log' | 'metrics'> {
 }
 
 function startLeading(parts: LeadingParts, repeat: Repeat): Leading & { readonly stop: Stop } {
-  const { registry, clock } = parts
+  const { registry, clock, board } = parts
   const writer = new StatusWriter(parts)
   const heartbeats = new Heartbeats({ ...parts, state: registry.state, writer })
   const formerOwners = new FormerOwners(registry, clock)
   const stop = stopAll([heartbeats.task(), formerOwners.task(), keepTidy(parts)].map(repeat))
-  return { heartbeats, coordinator: new Coordinator({ ...parts, writer }), formerOwners, stop }
+  return { board, heartbeats, coordinator: new Coordinator({ ...parts, writer }), formerOwners, stop }
 }
 
 function leaderConditions({ coordinator }: Leading, board: JobBoard, view: View): readonly Condition[] {

@@ -16,6 +16,7 @@ import { onChange } from '../../server/leader/passes.ts'
 import type { CheckRecord, CheckStatus, Command, ServiceData } from '../../state/index.ts'
 import type { Coordinator } from './checks/coordinator.ts'
 import type { Heartbeats } from './checks/heartbeats.ts'
+import type { JobBoard } from './checks/job-board.ts'
 import type { FormerOwners } from './former-owners.ts'
 import { checkOf, checksAskedAs, viewOf } from './instances.ts'
 import { planRegistration, planRemoval, type Asked, type RegisterChange, type Rules } from './registration.ts'
@@ -23,6 +24,7 @@ import { catalogCommand, checkTable, hasInstanceRow, instanceOf, type View } fro
 
 /** What only the leader has. */
 export interface Leading {
+  readonly board: Pick<JobBoard, 'noteRegistered'>
   readonly heartbeats: Heartbeats
   readonly coordinator: Coordinator
   readonly formerOwners: FormerOwners
@@ -100,11 +102,14 @@ export class ClusterOwner implements ServiceOwner {
 
   async #register(asked: Asked): Promise<void> {
     const command = planRegistration(this.#view, asked, this.#parts)
-    const { heartbeats } = this.#parts.leading()
-    for (const { data } of command.registration.checks) if (data.type === 'ttl') heartbeats.renew(data.id)
+    const { board, heartbeats } = this.#parts.leading()
+    const { serviceId: service, node, checks } = command.registration
+    for (const { data } of checks) {
+      board.noteRegistered({ node: node.name, id: data.id })
+      if (data.type === 'ttl') heartbeats.renew(data.id)
+    }
     if (this.#isRegistered(command)) return
     await this.#write(command)
-    const { serviceId: service, node } = command.registration
     for (const holder of command.holders.filter(({ id }) => command.deletedServices.includes(id))) {
       const fields = { service, node: node.name, replaced: holder.id, from: holder.node }
       this.#parts.log.warn('an instance has taken an ID from another address', fields)

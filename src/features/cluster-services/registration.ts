@@ -98,11 +98,17 @@ export function planRegistration(state: View, asked: Asked, rules: Rules): Regis
     registration: {
       node,
       serviceId,
-      service,
+      service: service && stays ? withKeptTags(service, before) : service,
       ...(caller && { caller }),
       checks: checks.map((check) => ({ data: check.data, terms: formatTerms(check) })),
     },
   }
+}
+
+/** Others set these tags in the catalog, and programs repeat their registration. */
+function withKeptTags(service: ServiceData, before: ServiceRecord): ServiceData {
+  const areKept = service.enableTagOverride && before.enableTagOverride && service.name === before.name
+  return areKept ? { ...service, tags: before.tags } : service
 }
 
 function storedCaller(state: View, { host, caller, serviceId, service }: Asked): string | undefined {

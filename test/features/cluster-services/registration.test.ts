@@ -238,3 +238,39 @@ test('only servers can use the paths between them', async () => {
   await report(world.registry.state.metadata('server-secret'))
   expect(world.checks()).toEqual([`${here}/service:a=critical`])
 })
+
+test('a repeated registration restarts the time until a critical instance is removed', async () => {
+  const world = await clusterWorld()
+  const check = ttl('critical', { DeregisterCriticalServiceAfter: '1m' })
+  for (let times = 0; times < 2; times++) {
+    await world.register('a', here, check)
+    await world.pass(55_000)
+  }
+  expect(world.checks()).toEqual([`${here}/service:a=critical`])
+  await world.pass(10_000)
+  expect(world.checks()).toEqual([])
+})
+
+test('with EnableTagOverride, a registration keeps the tags of the catalog', async () => {
+  const world = await clusterWorld()
+  const stored = () => world.registry.state.catalog.service(here, 'a')
+  await world.register('a', here, { Tags: ['ours'], EnableTagOverride: true })
+  const service = aService({
+    id: 'a',
+    name: 'shop',
+    address: here,
+    tags: ['theirs'],
+    enableTagOverride: true,
+  })
+  world.registry.apply({
+    type: 'register',
+    node: aNode({ name: here }),
+    skipNodeUpdate: true,
+    service,
+    checks: [],
+  })
+  await world.register('a', here, { Tags: ['ours'], Port: 81, EnableTagOverride: true })
+  expect(stored()).toMatchObject({ tags: ['theirs'], port: 81 })
+  await world.register('a', here, { Tags: ['ours'] })
+  expect(stored()?.tags).toEqual(['ours'])
+})

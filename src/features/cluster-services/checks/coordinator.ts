@@ -7,7 +7,7 @@ import type { RunResult } from '../../../ports/local-services.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { parseDurationMs } from '../../../base/duration.ts'
 import type { CheckRecord } from '../../../state/index.ts'
-import { keyOf, type JobBoard } from './job-board.ts'
+import { isRegisteredAgain, keyOf, type JobBoard } from './job-board.ts'
 import type { Presence, Report, Result, Roster } from './messages.ts'
 import { shareAmong } from './sharing.ts'
 import type { StatusWriter } from './status-writer.ts'
@@ -103,9 +103,9 @@ export class Coordinator {
     server: string,
     { Node: node, CheckID: id, Index: index, Status: status, Output: output, IsOverdue }: Result,
   ): Promise<void> {
-    const { board, writer } = this.#parts
+    const { board, writer, clock } = this.#parts
     const job = board.jobs.get(keyOf({ node, id }))
-    if (IsOverdue && job?.check.modifyIndex === index) {
+    if (IsOverdue && job?.check.modifyIndex === index && !isRegisteredAgain(job, clock.nowMs())) {
       if (this.#isOnly(server)) return writer.deregister(job)
       this.#witnesses.askRemoval(job, server)
     }

@@ -28,6 +28,8 @@ export interface Job {
   readonly isExternal: boolean
   /** When this server first saw the check with this status and these terms. It survives elections. */
   readonly sinceMs: number
+  /** On the leader: when its program last registered it. */
+  registeredAtMs: number
   /** Until then, the check is critical only because it is new. */
   readonly startingUntilMs: number
   /** Its service may need a longer time than `terms` allow. */
@@ -38,11 +40,18 @@ export const keyOf = ({ node, id }: Pick<CheckRecord, 'node' | 'id'>): string =>
   `${node.length}:${node}/${id}`
 
 /** Whether the check has been critical for longer than its service may be. */
-export function isOverdue({ check, terms, sinceMs, criticalMsMin }: Job, nowMs: number): boolean {
-  const limitMs = terms.deregisterCriticalAfterMs
-  if (check.status !== 'critical' || check.serviceId === '' || !limitMs) return false
-  return nowMs - sinceMs >= Math.max(limitMs, criticalMsMin())
+export function isOverdue(job: Job, nowMs: number): boolean {
+  const { check, terms, sinceMs } = job
+  if (check.status !== 'critical' || check.serviceId === '' || !terms.deregisterCriticalAfterMs) return false
+  return nowMs - sinceMs >= criticalMsMax(job) && !isRegisteredAgain(job, nowMs)
 }
+
+/** Whether a registration has restarted that time. An equal one is not in the log, so other servers do not know. */
+export const isRegisteredAgain = (job: Job, nowMs: number): boolean =>
+  nowMs - job.registeredAtMs < criticalMsMax(job)
+
+const criticalMsMax = ({ terms, criticalMsMin }: Job): number =>
+  Math.max(terms.deregisterCriticalAfterMs ?? 0, criticalMsMin())
 
 /** How long a new check may need to pass. */
 function startMsOf({ action, successBeforePassing }: Terms): number {
@@ -85,6 +94,11 @@ export class JobBoard {
   /** The leader says this before it changes the status, because a scan may miss a short time of health. */
   noteHealthy(check: CheckRecord): void {
     this.#healthy.set(keyOf(check), check)
+  }
+
+  noteRegistered(check: Pick<CheckRecord, 'node' | 'id'>): void {
+    const job = this.jobs.get(keyOf(check))
+    if (job) job.registeredAtMs = this.#clock.nowMs()
   }
 
   /** Whether a critical check is new, and has not had the time to pass. */
@@ -198,6 +212,7 @@ export class JobBoard {
       earlier.check.output !== check.output
     const sinceMs = hasOnlyNewReason ? earlier.sinceMs : nowMs
     const criticalMsMin = (): number => keptMsMax(this.#state.catalog.service(check.node, check.serviceId))
-    return { key, check, terms, source, isExternal, sinceMs, startingUntilMs, criticalMsMin }
+    const registeredAtMs = earlier?.registeredAtMs ?? -Infinity
+    return { key, check, terms, source, isExternal, sinceMs, registeredAtMs, startingUntilMs, criticalMsMin }
   }
 }

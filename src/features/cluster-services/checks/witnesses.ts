@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
 import type { RunResult } from '../../../ports/local-services.ts'
 import { isNetworkAction } from '../guard.ts'
-import type { Job, JobBoard } from './job-board.ts'
+import { isRegisteredAgain, type Job, type JobBoard } from './job-board.ts'
 import type { FinishedRun, RunRequest } from './messages.ts'
 import { attemptsMax } from './shared-probe.ts'
 import type { StatusWriter } from './status-writer.ts'
@@ -144,7 +144,8 @@ export class Witnesses {
     const [reaching] = [...answers].find(([, status]) => status !== 'critical') ?? []
     if (reaching === undefined) {
       heard.dispute = undefined
-      if (accuser !== undefined && answers.size > 0) await parts.writer.deregister(job)
+      const isConfirmed = accuser !== undefined && answers.size > 0
+      if (isConfirmed && !isRegisteredAgain(job, parts.clock.nowMs())) await parts.writer.deregister(job)
       return
     }
     // The target may just have recovered.
