@@ -1,7 +1,8 @@
 import { compareKeys } from '../../base/order.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
-import type { CheckStatus } from '../../state/records.ts'
+import { warningsHeaders } from '../../base/warnings-header.ts'
+import type { CheckData, CheckStatus } from '../../state/records.ts'
 import type { AgentContext, OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { checkFields } from '../filter/fields.ts'
@@ -62,11 +63,27 @@ export async function register(context: OwnerContext, { request, rights }: Call)
 
 export async function deregister(context: OwnerContext, call: Call): Promise<ApiReply> {
   const { local } = context
-  const { rest: id } = call
-  const check = local.checks().get(id)
-  if (check) requireOwner(context, call.rights, check)
-  if (await local.deregisterCheck(id)) return emptyReply
+  const { rest: id, rights } = call
+  const check = local.checks().get(id) ?? firstSharer(context, id)
+  if (!check) throw unknownCheck(id)
+  requireOwner(context, rights, check)
+  const sharers = check.id === id && check.serviceId !== '' ? writableChecks(context, id, rights) : []
+  const others = sharers.filter((each) => local.checks().get(each)?.serviceId !== check.serviceId)
+  // The request may come from any of these instances, and one that loses its check counts as healthy.
+  if (others.length > 0) {
+    const names = [`${id}@${check.serviceId}`, ...others].join(', ')
+    const warning = `several instances share the check ID ${id}, so no check was removed; deregister the instance, or one of ${names}`
+    return { ...emptyReply, headers: { ...emptyReply.headers, ...warningsHeaders([warning]) } }
+  }
+  if (await local.deregisterCheck(check.id)) return emptyReply
   throw unknownCheck(id)
+}
+
+/** The check that has kept a shared ID can be named like those that were renamed: `ID@SERVICE`. */
+function firstSharer({ local }: OwnerContext, name: string): CheckData | undefined {
+  const at = name.lastIndexOf('@')
+  const check = at > 0 ? local.checks().get(name.slice(0, at)) : undefined
+  return check?.serviceId && check.serviceId === name.slice(at + 1) ? check : undefined
 }
 
 const withoutProbe: ReadonlySet<string> = new Set(['ttl', 'alias', 'maintenance'])

@@ -97,3 +97,15 @@ test.each(['disk', 'up', '_node_maintenance', 'serfHealth', '_service_maintenanc
     expect(world.registry.index).toBe(index)
   },
 )
+
+test('a deregistration of a shared ID removes no check, because any instance may have sent it', async () => {
+  await register('api', 'up', { ID: 'two' })
+  const before = owners()
+  const headers = { 'x-consul-token': 'api' }
+  const reply = await ask(world.api, 'PUT /v1/agent/check/deregister/up', { headers })
+  expect([reply.status, owners()]).toEqual([200, before])
+  expect(reply.headers['X-Proconsul-Warnings']).toContain('one of up@api, up@two')
+  expect(await put('web', 'agent/check/deregister/up@api')).toBe(403)
+  expect(await put('api', 'agent/check/deregister/up@api')).toBe(200)
+  expect(owners()).toEqual({ ...before, up: undefined })
+})
