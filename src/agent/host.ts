@@ -9,6 +9,7 @@ import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import { openLocalAgent, type LocalServices } from './local/local-services.ts'
 import { reportCoordinate } from './membership/coordinate-reports.ts'
+import { onSyncRequest } from './membership/sync-requests.ts'
 import { taggedAddressesOf } from './membership/tagged-addresses.ts'
 import { followEvents, onNewLeader } from './membership/user-events.ts'
 import { executeOrder } from './programs/remote-exec.ts'
@@ -59,10 +60,11 @@ function openLocal(parts: HostParts): Promise<LocalServices> {
   )
 }
 
-/** Compares the catalog entries of this node again when there is a new leader or server. */
+/** Compares the catalog entries of this node again when there is a new leader or server, or the leader asks for it. */
 function syncWithNewServers(local: LocalServices, { pool, server }: HostParts): void {
   server?.onNewLeader(() => local.syncSoon())
   onNewLeader(pool, () => local.syncSoon())
+  onSyncRequest(pool, () => local.syncSoon())
   pool.onEvent(({ kind, member }) => {
     if (!server && kind === 'join' && member.tags['role'] === 'consul') local.syncSoon()
   })

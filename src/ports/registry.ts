@@ -46,6 +46,8 @@ export interface RegistryWriter {
   renewSession(id: string): Promise<SessionRecord | undefined>
   /** Leader only. Coordinates are written in batches, after a short time. */
   updateCoordinate(update: NodeCoordinate): void
+  /** Leader only: somebody else than its agent has changed or removed entries of this node. An agent there is told. */
+  noteForeignChange(node: string): void
   /** Wall-clock milliseconds, which are added to commands before they are proposed. */
   nowMs(): number
   /** Returns a random UUID, for the same purpose. */

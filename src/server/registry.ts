@@ -1,6 +1,7 @@
 /** The replicated registry, as a server provides it to its HTTP handlers. */
 import { hash, randomUUID } from 'node:crypto'
 import type { Clock } from '../base/clock.ts'
+import { Listeners } from '../base/listeners.ts'
 import { failure, isFailure } from '../base/failure.ts'
 import type { Meter } from '../base/metrics.ts'
 import type { RaftServer } from '../raft/index.ts'
@@ -80,6 +81,7 @@ export class ServerRegistry implements Registry {
   readonly sessions: SessionKeeper
   readonly age: AgeMonitor
   readonly reportedConditions: ConditionReports
+  readonly foreignChanges = new Listeners<[node: string]>()
   readonly #parts: RegistryParts
   readonly #raft: RaftServer
   readonly #clock: Clock
@@ -157,6 +159,10 @@ export class ServerRegistry implements Registry {
 
   serverCoordinates(): readonly (NodeCoordinate & { readonly datacenter: string })[] {
     return this.#parts.network.datacenters.coordinates()
+  }
+
+  noteForeignChange(node: string): void {
+    this.foreignChanges.notify(node)
   }
 
   updateCoordinate(update: NodeCoordinate): void {

@@ -22,6 +22,8 @@ export class FakePool {
   readonly orders: string[] = []
   /** One-dimensional: milliseconds from us. */
   readonly places = new Map<string, number>()
+  /** The members that answer no query. */
+  readonly silent = new Set<string>()
   refusal: Error | undefined
   readonly #self: string | undefined
   readonly #listeners = new Set<(event: MemberEvent) => void>()
@@ -47,6 +49,11 @@ export class FakePool {
       self: () => this.members.find(({ name }) => name === this.#self) as PoolMember,
       setTags: (tags) => this.tell('update', { ...(used.self as GossipPool['self'])(), tags }),
       fireEvent: ({ name }) => void this.orders.push(`fire ${name}`),
+      query: async ({ nodes = [] }, listener) => {
+        this.orders.push(`ask ${nodes.join(' ')}`)
+        for (const from of nodes)
+          if (!this.silent.has(from)) listener.onAnswer({ from, payload: Buffer.alloc(0) })
+      },
       onEvent: (listener) => {
         this.#listeners.add(listener)
         return () => this.#listeners.delete(listener)

@@ -72,6 +72,13 @@ export class LocalRegistry implements Registry {
     this.fired.push(event)
   }
 
+  /** The nodes of `noteForeignChange`. */
+  readonly foreignChanges: string[] = []
+
+  noteForeignChange(node: string): void {
+    this.foreignChanges.push(node)
+  }
+
   updateCoordinate(update: NodeCoordinate): void {
     this.noted.push(update)
   }

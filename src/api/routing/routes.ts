@@ -77,8 +77,11 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/health/node/', health.readNodeChecks),
     get('/v1/health/checks/', health.readServiceChecks),
     get('/v1/health/state/', health.readChecksInState),
-    put('/v1/catalog/register', registration.register, { hasDatacenterInBody: true }),
-    put('/v1/catalog/deregister', registration.deregister, { hasDatacenterInBody: true }),
+    put('/v1/catalog/register', registration.register, { hasDatacenterInBody: true, wantsNodeName: true }),
+    put('/v1/catalog/deregister', registration.deregister, {
+      hasDatacenterInBody: true,
+      wantsNodeName: true,
+    }),
     get('/v1/catalog/datacenters', catalog.listDatacenters, {
       needsNoState: true,
       coversAllDatacenters: true,

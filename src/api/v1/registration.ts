@@ -1,9 +1,10 @@
 /** Writes to the catalog, for nodes without an agent. */
-import type { ApiReply } from '../../ports/request.ts'
+import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { exactHeader } from '../../ports/route.ts'
 import { levelOf, serviceFieldsLevel } from '../../state/commands/core-commands.ts'
-import type { RegisterCommand } from '../../state/commands/command.ts'
+import type { DeregisterCommand, RegisterCommand } from '../../state/commands/command.ts'
+import type { StateReader } from '../../state/reader.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'
 import type { Call } from '../call.ts'
 import { registrationAsSent } from '../reading/exact-records.ts'
@@ -28,6 +29,7 @@ import { nodeFields, nodeOf } from '../../consul-json/node.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
 import { uuidFault } from '../../consul-json/uuid.ts'
 import { endingOf } from './ending.ts'
+import { askingNode } from './session.ts'
 import { write, type RegistryContext } from '../reading/registry-context.ts'
 import { mayReportResults, requireDeregistration, requireRegistration } from './catalog-rights.ts'
 
@@ -127,7 +129,25 @@ export function register(context: RegistryContext, { request, query, rights }: C
   const asked = { ...command, service: sent }
   if (!query.has('results') || !mayReportResults(rights, state, asked))
     requireRegistration(rights, state, asked)
-  return write(context, command)
+  return replacesEntries(state, command) ? writeOnNode(context, request, command) : write(context, command)
+}
+
+/** What others add to the node of an agent is not urgent, and stays until that agent's next periodic read. */
+function replacesEntries({ catalog }: StateReader, { node, service, checks }: RegisterCommand): boolean {
+  if (service && catalog.service(node.name, service.id)) return true
+  return checks.some(({ id }) => catalog.check(node.name, id))
+}
+
+/** Only requests of programs name the agent that has received them. Those of the sync do not. */
+function writeOnNode(
+  context: RegistryContext,
+  request: ApiRequest,
+  command: RegisterCommand | DeregisterCommand,
+): Promise<ApiReply> {
+  const written = write(context, command)
+  if (askingNode(request) === '') return written
+  const node = typeof command.node === 'string' ? command.node : command.node.name
+  return written.finally(() => context.registry.noteForeignChange(node))
 }
 
 /**
@@ -169,8 +189,8 @@ export function deregister(context: RegistryContext, { request, query, rights }:
   const ending = endingOf(query, what.serviceId)
   // The instance must leave also while older servers cannot record why.
   if (ending && context.registry.state.formatLevel >= levelOf('deregister-with-cause'))
-    return write(context, { type: 'deregister-with-cause', ...what, ending })
-  return write(context, { type: 'deregister', ...what })
+    return writeOnNode(context, request, { type: 'deregister-with-cause', ...what, ending })
+  return writeOnNode(context, request, { type: 'deregister', ...what })
 }
 
 function refuseBadNode({ ID, Node, Address, SkipNodeUpdate }: Registration): void {

@@ -16,6 +16,8 @@ export interface PassParts {
 export interface Job {
   /** Completes the warning "could not …". */
   readonly purpose: string
+  /** Runs when the task starts. `wake` asks for a pass. */
+  start?(wake: () => void): Stop
   /** Returns true if this change in gossip needs a pass. */
   onMember?(event: MemberEvent): boolean
   /** Two passes never overlap. A pass that rejects is repeated. */
@@ -23,7 +25,7 @@ export interface Job {
 }
 
 export interface Pass {
-  /** False if only `onMember` or a new format level has asked for this pass. */
+  /** False if only the job or a new format level has asked for this pass. */
   readonly isFull: boolean
   /** True shortly after the election, while members that gossip does not know yet may still appear. */
   isStarting(): boolean
@@ -47,6 +49,7 @@ export function inPasses({ raft, state, pool, clock }: PassParts, job: Job): Lea
         wake()
       }
       return stopAll([
+        ...(job.start ? [job.start(wake)] : []),
         raft.onStatus(({ role, ready }) => {
           if (role === 'leader' && ready) requestFull()
         }),

@@ -1,12 +1,15 @@
 /** Keeps the catalog consistent with gossip. `catalog-member.ts` decides what must change for one member. */
 import type { Clock } from '../../base/clock.ts'
 import { isFailure } from '../../base/failure.ts'
+import type { Listeners } from '../../base/listeners.ts'
 import type { Logger } from '../../base/logger.ts'
 import { TimeSlice } from '../../base/steps.ts'
+import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import type { CommandResult } from '../../state/index.ts'
+import { SyncRequests } from '../../agent/membership/sync-requests.ts'
 import { serverOf } from '../../agent/membership/tags.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
 import { absentCommand, catalogCommand, releaseName, serfHealth } from './catalog-member.ts'
@@ -15,7 +18,9 @@ import { fullPassMs, type Job, type Pass } from './passes.ts'
 
 interface ReconcilerParts {
   readonly raft: Pick<RaftServer, 'status'>
-  readonly registry: Pick<Registry, 'state' | 'write'>
+  readonly registry: Pick<Registry, 'state' | 'write'> & {
+    readonly foreignChanges: Listeners<[node: string]>
+  }
   readonly autopilot: Pick<Autopilot, 'settings'>
   readonly pool: GossipPool
   /** True while client agents are still finding the servers of a cluster that was set up again. */
@@ -24,7 +29,7 @@ interface ReconcilerParts {
   readonly log: Logger
 }
 
-/** Serves one term of a leader. */
+/** Serves one term of a leader. It tells each agent whose node it has brought back, or whose entries others have changed. */
 export class CatalogReconciler implements Job {
   readonly purpose = 'update the catalog'
   readonly #parts: ReconcilerParts
@@ -37,10 +42,28 @@ export class CatalogReconciler implements Job {
   readonly #pending = new Set<string>()
   /** Members that gossip has removed for good and that must be removed from the catalog. */
   readonly #reaped = new Set<string>()
+  /** Members that have joined or changed since their last turn. */
+  readonly #fresh = new Set<string>()
+  /** Members that are alive, but whose node ID the catalog has under the name of another. */
+  readonly #displaced = new Set<string>()
+  readonly #syncRequests: SyncRequests
 
   constructor(parts: ReconcilerParts) {
     this.#parts = parts
     this.#ledSinceMs = parts.clock.nowMs()
+    this.#syncRequests = new SyncRequests(parts)
+  }
+
+  start(wake: () => void): Stop {
+    const unwatch = this.#parts.registry.foreignChanges.add((node) => {
+      const member = this.#members.get(node.toLowerCase())
+      if (!member) return
+      this.#syncRequests.add(member)
+      // The change may also have removed what the leader maintains.
+      this.#pending.add(member.name)
+      wake()
+    })
+    return stopAll([unwatch, () => this.#syncRequests.stop()])
   }
 
   onMember({ kind, member }: MemberEvent): boolean {
@@ -51,6 +74,8 @@ export class CatalogReconciler implements Job {
       this.#members.set(member.name.toLowerCase(), member)
     }
     this.#pending.add(member.name)
+    if (kind === 'join' || kind === 'update') this.#fresh.add(member.name)
+    else for (const name of this.#displaced) this.#pending.add(name)
     return true
   }
 
@@ -82,6 +107,11 @@ export class CatalogReconciler implements Job {
   async #reconcile(name: string, pass: Pass): Promise<void> {
     const { pool, registry, clock, log } = this.#parts
     const member = this.#members.get(name.toLowerCase())
+    const twin = member && this.#twinInCatalog(member)
+    const isFresh = this.#fresh.delete(name)
+    // Gossip has both names of a renamed agent as alive for a while, and each write of the other name removes the node.
+    if (twin && !isFresh) return void this.#displaced.add(name)
+    this.#displaced.delete(name)
     // When this server leaves, its successor writes that. Without a successor, the entries must still exist when it
     // returns.
     if (member?.status === 'left' && member.name === pool.self().name) return
@@ -102,7 +132,17 @@ export class CatalogReconciler implements Job {
       // After a restore, gossip may not know a node yet. It becomes critical, and is removed only later.
       const status = member?.status ?? (gone ? 'reaped' : 'absent')
       log.info('updated a member in the catalog', { member: name, status })
+      if (member) this.#syncRequests.add(member)
+      if (twin) this.#displaced.add(twin.name)
     }
+  }
+
+  /** Another live member, under whose name the catalog has the node ID of this one. */
+  #twinInCatalog({ name, status, tags: { id = '' } }: PoolMember): PoolMember | undefined {
+    const holder = this.#parts.registry.state.catalog.nodeById(id)?.name.toLowerCase()
+    if (holder === undefined || holder === name.toLowerCase()) return undefined
+    const twin = status === 'alive' || status === 'leaving' ? this.#members.get(holder) : undefined
+    return twin?.status === 'alive' && twin.tags['id'] === id ? twin : undefined
   }
 
   /** Lost servers do not come back. */

@@ -4,6 +4,7 @@ import { coreLeaderTasks, whileLeader } from '../../../src/server/leader/leader.
 import type { Autopilot } from '../../../src/server/raft-group/autopilot.ts'
 import type { ServerRegistry } from '../../../src/server/registry.ts'
 import type { SessionKeeper } from '../../../src/server/leader/session-keeper.ts'
+import { Listeners } from '../../../src/base/listeners.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { Stop } from '../../../src/base/stop.ts'
 import type { PoolMember } from '../../../src/gossip/index.ts'
@@ -18,6 +19,8 @@ let start = (): void => {}
 let stop: Stop | undefined
 afterEach(() => stop?.())
 
+const foreignChanges = new Listeners<[string]>()
+
 const nothingToDo = (): (() => void) => () => {}
 
 /** A leader whose writes are applied at once. */
@@ -26,6 +29,7 @@ function lead(pool: FakePool, clock = new ManualClock(), expectsAgents = (): boo
   const status = { role: 'leader', ready: true, applied: 1, configuration: { servers: [] } }
   const registry: Partial<ServerRegistry> = {
     state: log.store,
+    foreignChanges,
     quota: { floorToRecord: () => undefined } as ServerRegistry['quota'],
     newId: () => 'id',
     nowMs: () => 0,
@@ -238,4 +242,49 @@ test('after a start from a snapshot, absent hosts keep their health for a while,
   }
   expect(await healthAfter(10_000)).toEqual(['passing', 'critical'])
   expect(await healthAfter(60_000)).toEqual([undefined, undefined])
+})
+
+const agent = (name: string, id = name): PoolMember => ({ ...client(name), tags: { id, proconsul: '0.6.0' } })
+const questionsIn = ({ orders }: FakePool): string[] =>
+  orders.splice(0).filter((each) => each.startsWith('ask'))
+
+test('while gossip has both names of a renamed agent, a full pass keeps the new one', async () => {
+  const [pool, clock] = [new FakePool(serverMember('server', 'dc1'), agent('old', 'same')), new ManualClock()]
+  const log = lead(pool, clock)
+  start()
+  await settled(log)
+  pool.tell('join', agent('new', 'same'))
+  await settled(log)
+  const { index } = log
+  clock.advance(60_000)
+  await settled(log)
+  expect([nodesIn(log), log.index]).toEqual([['new', 'server'], index])
+  // The agent has gone back to its old name, which gossip never lost.
+  pool.tell('failed', { ...agent('new', 'same'), status: 'failed' })
+  await settled(log)
+  expect(nodesIn(log)).toEqual(['old', 'server'])
+})
+
+test('an agent is told when its node returns to the catalog, or others change it, and else never', async () => {
+  const [pool, clock] = [new FakePool(serverMember('server', 'dc1'), agent('one')), new ManualClock()]
+  const log = lead(pool, clock)
+  const questionsAfter = async (change: () => void): Promise<string[]> => {
+    clock.advance(60_000)
+    await settled(log)
+    change()
+    await settled(log)
+    return questionsIn(pool)
+  }
+  start()
+  await settled(log)
+  pool.orders.length = 0
+  expect(await questionsAfter(() => foreignChanges.notify('without-agent'))).toEqual([])
+  expect(await questionsAfter(() => pool.tell('reap', agent('one')))).toEqual([])
+  expect(await questionsAfter(() => pool.tell('join', agent('one')))).toEqual(['ask one'])
+  const removeNode = (): void => {
+    log.write({ type: 'deregister', node: 'one', serviceId: '', checkId: '' })
+    foreignChanges.notify('ONE')
+  }
+  expect(await questionsAfter(removeNode)).toEqual(['ask one'])
+  expect(log.store.nodeChecks('one').run().value).toMatchObject([{ id: 'serfHealth', status: 'passing' }])
 })
