@@ -87,61 +87,12 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
         where: isForDns,
       }),
   },
-  'heartbeat-waits-for-token': {
-    issue: 62,
-    fault:
-      'While the servers are silent, a heartbeat waits for the renewal of its token until its check has expired.',
-    matches: (failure) =>
-      failure.settings.hasAccessControl &&
-      failure.breaks(['offered', 'true-message']) &&
-      failure.followsLine({ text: /^heartbeats/, withinMs: 30_000, onSameHost }),
-  },
-  'narrow-agent-token': {
-    issue: 62,
-    fault: 'An agent whose token may not read services takes them for absent, and never removes them.',
-    matches: (failure) =>
-      failure.settings.hasAccessControl &&
-      failure.settings.hasNarrowAgentTokens &&
-      failure.breaks('unlisted') &&
-      (failure.follows(['restore', 'rebuild', 'recover-with-peers', ...cuts]) ||
-        failure.followsLine({ text: /^back: / })),
-  },
-  'renamed-agent': {
-    issue: 62,
-    fault:
-      'The leader writes the old name of a renamed agent again, which removes its services and sessions.',
-    // The leader's full pass comes within a minute, and the agent's periodic read within two more.
-    matches: (failure) =>
-      failure.breaks(['listed', 'offered', 'session-lasts']) &&
-      failure.follows('rename', { withinMs: 190_000, onSameHost }),
-  },
-  'reaped-on-return': {
-    issue: 62,
-    fault:
-      'An agent whose node is reaped just after it has reconnected only notices at its next periodic read.',
-    matches: (failure) =>
-      failure.settings.forgetsQuickly &&
-      failure.breaks(['listed', 'offered'], /absent/) &&
-      failure.follows(['isolate', 'partition', 'pause'], {
-        withinMs: 130_000,
-        onSameHost,
-        where: ({ forMs }) => forMs > 20_000,
-      }),
-  },
   'slow-resolver': {
     issue: 62,
     fault: 'The lookups of checks wait for each other, so healthy instances turn critical.',
     matches: (failure) =>
       failure.breaks(['offered', 'true-message']) &&
       failure.follows('slow-resolver', { withinMs: 30_000, onSameHost }),
-  },
-  'registered-again': {
-    issue: 62,
-    fault: 'An equal registration does not restart the time of DeregisterCriticalServiceAfter.',
-    matches: (failure) =>
-      failure.settings.hasRemovableInstances &&
-      failure.breaks(['listed', 'offered'], /absent/) &&
-      failure.follows(['crash', 'restart-loop', 'maintain'], { withinMs: 60_000 }),
   },
   'reinstalled-host': {
     issue: 64,
@@ -228,6 +179,50 @@ const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
     matches: (failure) =>
       failure.breaks(['offered', 'session-lasts']) &&
       failure.follows(cuts, { withinMs: 10_000, hasEnded: true }),
+  },
+  'heartbeat-waits-for-token': {
+    fault:
+      'While the servers are silent, a heartbeat waits for the renewal of its token until its check has expired.',
+    matches: (failure) =>
+      failure.settings.hasAccessControl &&
+      failure.breaks(['offered', 'true-message']) &&
+      failure.followsLine({ text: /^heartbeats/, withinMs: 30_000, onSameHost }),
+  },
+  'narrow-agent-token': {
+    fault: 'An agent whose token may not read services takes them for absent, and never removes them.',
+    matches: (failure) =>
+      failure.settings.hasAccessControl &&
+      failure.settings.hasNarrowAgentTokens &&
+      failure.breaks('unlisted') &&
+      (failure.follows(['restore', 'rebuild', 'recover-with-peers', ...cuts]) ||
+        failure.followsLine({ text: /^back: / })),
+  },
+  'renamed-agent': {
+    fault:
+      'The leader writes the old name of a renamed agent again, which removes its services and sessions.',
+    // The leader's full pass comes within a minute, and the agent's periodic read within two more.
+    matches: (failure) =>
+      failure.breaks(['listed', 'offered', 'session-lasts']) &&
+      failure.follows('rename', { withinMs: 190_000, onSameHost }),
+  },
+  'reaped-on-return': {
+    fault:
+      'An agent whose node is reaped just after it has reconnected only notices at its next periodic read.',
+    matches: (failure) =>
+      failure.settings.forgetsQuickly &&
+      failure.breaks(['listed', 'offered'], /absent/) &&
+      failure.follows(['isolate', 'partition', 'pause'], {
+        withinMs: 130_000,
+        onSameHost,
+        where: ({ forMs }) => forMs > 20_000,
+      }),
+  },
+  'registered-again': {
+    fault: 'An equal registration does not restart the time of DeregisterCriticalServiceAfter.',
+    matches: (failure) =>
+      failure.settings.hasRemovableInstances &&
+      failure.breaks(['listed', 'offered'], /absent/) &&
+      failure.follows(['crash', 'restart-loop', 'maintain'], { withinMs: 60_000 }),
   },
 }
 

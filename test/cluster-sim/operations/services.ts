@@ -64,6 +64,21 @@ export const serviceOperations = {
     },
   ),
 
+  'remove-from-catalog': onInstance(
+    () => ({}),
+    async (run, instance, _, tell) => {
+      // Agents of the last release only notice at their next periodic read.
+      if (run.settings.oldRelease !== 'none') return
+      const { id, host } = instance.definition
+      tell(`an operator removes ${instance.name} from the catalog, but not from its agent`)
+      instance.requests++
+      instance.recall(['absent'])
+      await host.ask('PUT /v1/catalog/deregister', { body: { Node: host.name, ServiceID: id } })
+      instance.requests--
+      instance.recall(['absent'])
+    },
+  ),
+
   move: onInstance(
     (dice) => ({ warmUpMs: drawWarmUp(dice) }),
     async (run, instance, { warmUpMs }, tell) => {
