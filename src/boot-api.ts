@@ -22,6 +22,7 @@ import type { FeatureOnAgent, XdsObserver } from './features/feature.ts'
 import { features } from './features/features.ts'
 import { openAuditFiles } from './log/audit-files.ts'
 import type { AgentTokens } from './ports/agent-tokens.ts'
+import type { ConditionSink } from './ports/conditions.ts'
 import type { ApiHandler } from './ports/request.ts'
 import type { ClassifiedHandler } from './ports/route.ts'
 import type { Tools } from './ports/tools.ts'
@@ -29,6 +30,7 @@ import type { Tools } from './ports/tools.ts'
 interface ApiParts {
   readonly config: AgentConfig
   readonly limits: () => Limits
+  readonly conditions: ConditionSink
   readonly tools: Tools & { readonly log: LogFeed; readonly metrics: Telemetry }
   readonly network: Pick<Network, 'servers' | 'certificates' | 'autoEncrypt'>
   readonly routes: RouteTable
@@ -58,7 +60,6 @@ export function catalogApi({
 
 export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<RunningApis> {
   const { config, tools, routes, role, tokens } = parts
-  const { clock, random, log, metrics } = tools
   const { servers } = parts.network
   const fromPrograms = parts.used.map((feature) => feature.fromPrograms)
   const entrances = agentLayers(
@@ -68,20 +69,21 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   const reloads = new Listeners()
   await serveHttp(entrances.http, { ...parts, leases: leaseSource(parts, reloads) }, shutdown)
 
-  const watches = new WatchRunner({ api: routes.classified(entrances.watches), clock, log })
+  const watches = new WatchRunner({ ...tools, api: routes.classified(entrances.watches) })
   watches.set(config.watches)
   shutdown.push(() => watches.set([]))
 
   const handler = routes.classified(entrances.dns)
   const access = role.control && { callers: role.control.callers, secret: () => tokens?.get('dns') ?? '' }
   const declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? [])
-  const dnsParts = { registry: role.registry, handler, declaredNames, access, clock, random, log, metrics }
+  const dnsParts = { ...tools, registry: role.registry, handler, declaredNames, access }
   const dns = await startDns(
     { ...dnsParts, observer: parts.dnsObserver, layer: role.directoryLayer },
     config.dns,
     config.datacenter,
   )
   shutdown.push(() => dns.stop())
+  parts.conditions.add(() => dns.conditions())
 
   const issuedCertificate = () => {
     const { certificate, key } = parts.network.autoEncrypt?.current ?? {}

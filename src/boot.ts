@@ -22,6 +22,7 @@ import { openClientRole, type Role, type RoleParts } from './boot-client.ts'
 import { openAgentFeatures } from './boot-features.ts'
 import type { AgentConfig } from './config/config.ts'
 import { features, metricTable } from './features/features.ts'
+import { AgentFollowMonitor } from './follow/monitor.ts'
 
 export type { RunningAgent, StartAgent }
 
@@ -45,10 +46,8 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const nodeId = config.nodeId ?? crypto.randomUUID()
   const current = { config }
   const limits = () => current.config.limits
-  const { telemetry, stop: stopTelemetry } = startTelemetry(clock, config.telemetry, metricTable)
-  shutdown.push(stopTelemetry)
-  const random = seededRandom(crypto.getRandomValues(new Uint32Array(1))[0] as number)
-  const tools = { clock, random, log, metrics: telemetry }
+  const tools = openTools(config, log, shutdown)
+  const { metrics: telemetry, followMonitor } = tools
   const lifecycle = new Lifecycle(shutdown, tools)
   const { onFatal } = lifecycle
   const resources = watchResources(config, tools, shutdown)
@@ -59,6 +58,8 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const opened = await openAgentFeatures({ config, tools, conditions }, () => conditions.current())
   const { access, dnsObserver, xdsObserver, selfFields } = opened
   const tokens = access?.tokens
+  conditions.add(() => followMonitor.conditions())
+  tokens?.onChange(followMonitor.notifyInputChange)
 
   const role = await openRole(
     { config, nodeId, limits, tools, network, resources, routes, access, onFatal },
@@ -92,7 +93,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const parts = { config, nodeId, tools, pools, local, server, used }
   const self = describeSelf({ ...parts, current, certificates, resources, selfFields, leave, reload })
   const apis = await startApis(
-    { ...parts, limits, network, routes, role, tokens, self, host, dnsObserver, xdsObserver },
+    { ...parts, limits, conditions, network, routes, role, tokens, self, host, dnsObserver, xdsObserver },
     shutdown,
   )
 
@@ -103,10 +104,18 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
     (next: AgentConfig) => telemetry.setFilter(next.telemetry.filter),
     ...used.flatMap((feature) => feature.reconfigure ?? []),
     apis.reconfigure,
+    followMonitor.notifyInputChange,
   ]
   return lifecycle.running(departure, (next) =>
     reconfigure(next, { current, certificates, local, key, pools, listeners }),
   )
+}
+
+function openTools(config: AgentConfig, log: Start['log'], shutdown: Shutdown) {
+  const { telemetry: metrics, stop } = startTelemetry(clock, config.telemetry, metricTable)
+  shutdown.push(stop)
+  const random = seededRandom(crypto.getRandomValues(new Uint32Array(1))[0] as number)
+  return { clock, random, log, metrics, followMonitor: new AgentFollowMonitor(clock) }
 }
 
 /** Client agents never load the code of servers, which saves them memory. */

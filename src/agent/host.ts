@@ -50,12 +50,11 @@ export async function startHost(parts: HostParts, shutdown: Shutdown): Promise<H
 
 function openLocal(parts: HostParts): Promise<LocalServices> {
   const { config, nodeId, pool, catalog, tokens } = parts
-  const { clock, random, log } = parts.tools
   const clusterSize = (): number => pool.members().length
   const fileToken = (): string => tokens?.get('config_file_service_registration') ?? ''
   const ownTls = parts.certificates.forChecks
   return openLocalAgent(
-    { clock, random, log, wallNowMs: Date.now, catalog, clusterSize, ownTls, fileToken },
+    { ...parts.tools, wallNowMs: Date.now, catalog, clusterSize, ownTls, fileToken },
     { ...config, nodeId, address: config.advertiseHost, taggedAddresses: taggedAddressesOf(config) },
   )
 }

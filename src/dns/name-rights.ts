@@ -1,7 +1,8 @@
 /** Determines which names DNS may answer: those that this agent's token may read. */
 import type { Authorizer, Caller, Callers } from '../ports/access.ts'
 import type { Clock } from '../base/clock.ts'
-import type { Logger } from '../base/logger.ts'
+import type { Condition } from '../base/condition.ts'
+import { UnconfirmedError } from '../base/unconfirmed-error.ts'
 
 interface RightsParts {
   readonly callers: Callers
@@ -10,21 +11,23 @@ interface RightsParts {
   /** On a server. Its state tells the rights once it has caught up, and each new log entry may change them. */
   readonly registry?: { readonly state: { readonly applied: number }; isCaughtUp(): boolean } | undefined
   readonly clock: Clock
-  readonly log: Logger
 }
 
 const nothing: Authorizer = { id: 'nothing', allows: () => false, allowsAllBelow: () => false }
 /** While the state stays the same, the token is not checked for every query, because that would take longer than answering it. */
 const recheckMs = 100
+/** A client agent checks the token for this long after the last query. An idle one must not ask servers. */
+const inUseMs = 60_000
 
 export class NameRights {
   readonly #parts: RightsParts
   readonly #listeners: (() => void)[] = []
   #authorizer = nothing
   #nextCheckAtMs = Number.NEGATIVE_INFINITY
-  #isRefused = false
+  #queriedAtMs = Number.NEGATIVE_INFINITY
+  #refusal: Error | undefined
   #known = Promise.withResolvers<void>()
-  #isKnown = false
+  #isSettled = false
   #secret = ''
   #applied: number | undefined
   #isAsync = false
@@ -35,6 +38,20 @@ export class NameRights {
 
   /** Call this for every query. */
   refresh(nowMs = this.#parts.clock.nowMs()): void {
+    this.#queriedAtMs = nowMs
+    this.#check(nowMs)
+  }
+
+  conditions(): readonly Condition[] {
+    const nowMs = this.#parts.clock.nowMs()
+    if (this.#parts.registry || this.#refusal || nowMs - this.#queriedAtMs < inUseMs) this.#check(nowMs)
+    const refusal = this.#refusal
+    if (!refusal || refusal instanceof UnconfirmedError) return []
+    const problem = `DNS answers SERVFAIL, because its token is refused: ${refusal.message}`
+    return [{ code: 'token-refused', message: `${problem}; set acl.tokens.dns to a valid token` }]
+  }
+
+  #check(nowMs: number): void {
     const secret = this.#parts.secret()
     const applied = this.#parts.registry?.state.applied
     const isNew = secret !== this.#secret
@@ -60,13 +77,14 @@ export class NameRights {
     }
   }
 
+  /** A token that does not exist has no rights to apply. Only a server may answer then, and it refuses. */
   get isKnown(): boolean {
-    return this.#isKnown
+    return this.#isSettled && !this.#refusal
   }
 
-  /** Resolves when the rights are known. Undefined if they are, or if another server applies them meanwhile. */
+  /** Resolves when the token is resolved or refused. Undefined if it is, or if another server applies it meanwhile. */
   get pending(): Promise<void> | undefined {
-    return this.#isKnown || !this.#canResolve() ? undefined : this.#known.promise
+    return this.#isSettled || !this.#canResolve() ? undefined : this.#known.promise
   }
 
   get authorizer(): Authorizer {
@@ -81,22 +99,18 @@ export class NameRights {
     return this.#parts.registry?.isCaughtUp() ?? true
   }
 
-  readonly #take = ({ authorizer, isUnresolved = false }: Omit<Caller, 'accessorId'>): void => {
-    this.#isRefused = false
+  readonly #take = (
+    { authorizer, isUnresolved = false }: Omit<Caller, 'accessorId'>,
+    refusal?: Error,
+  ): void => {
+    this.#refusal = refusal
     if (!isUnresolved) this.#known.resolve()
-    else if (this.#isKnown) this.#known = Promise.withResolvers()
-    this.#isKnown = !isUnresolved
+    else if (this.#isSettled) this.#known = Promise.withResolvers()
+    this.#isSettled = !isUnresolved
     if (authorizer.id === this.#authorizer.id) return
     this.#authorizer = authorizer
     for (const run of this.#listeners) run()
   }
 
-  readonly #refuse = (error: unknown): void => {
-    const wasRefused = this.#isRefused
-    this.#take({ authorizer: nothing })
-    this.#isRefused = true
-    if (wasRefused) return
-    const reason = (error as Error).message
-    this.#parts.log.error('DNS answers no names because the token in acl.tokens.dns is invalid', { reason })
-  }
+  readonly #refuse = (error: unknown): void => this.#take({ authorizer: nothing }, error as Error)
 }

@@ -3,10 +3,8 @@ import type { DnsConfig } from '../config/dns.ts'
 import type { Callers } from '../ports/access.ts'
 import type { RegistryReader } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
-import type { Clock } from '../base/clock.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Metrics } from '../base/metrics.ts'
-import type { Random } from '../base/random.ts'
+import type { Tools } from '../ports/tools.ts'
+import type { Condition } from '../base/condition.ts'
 import type { DeclaredName } from './declared-name.ts'
 import { openBatch } from './sockets/batch.ts'
 import type { DirectoryLayer } from './directory/directory.ts'
@@ -20,7 +18,7 @@ import { serveTcp } from './sockets/tcp.ts'
 import { UdpHosts } from './sockets/udp-hosts.ts'
 import { CombinedDirectory } from './directory/combined-directory.ts'
 
-export interface DnsParts {
+export interface DnsParts extends Tools {
   /** The state of this agent, if it is a server. */
   readonly registry: RegistryReader | undefined
   /** Sends requests to a server. */
@@ -30,10 +28,6 @@ export interface DnsParts {
   readonly observer?: DnsObserver | undefined
   /** The names that features add. */
   readonly declaredNames: readonly DeclaredName[]
-  readonly clock: Clock
-  readonly random: Random
-  readonly log: Logger
-  readonly metrics: Metrics
   /** Determines which names may be answered. Undefined while access control is disabled. */
   readonly access?: { readonly callers: Callers; readonly secret: () => string } | undefined
 }
@@ -41,13 +35,15 @@ export interface DnsParts {
 export interface RunningDns {
   /** Applies new settings. The addresses stay the same. */
   reconfigure(config: DnsConfig): void
+  conditions(): readonly Condition[]
   stop(): Promise<void>
 }
 
 /** Rejects with `agent.cannot-start` if an address is in use. */
 export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: string): Promise<RunningDns> {
   const { hosts, port } = config
-  if (port === undefined) return { reconfigure: () => {}, stop: () => Promise.resolve() }
+  if (port === undefined)
+    return { reconfigure: () => {}, conditions: () => [], stop: () => Promise.resolve() }
   const endings: (() => void | Promise<void>)[] = []
   const stop = async (): Promise<void> => {
     for (const end of endings.toReversed()) await end()
@@ -55,7 +51,7 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
   const log = parts.log.child({ area: 'dns' })
   const far = new RemoteDirectory(parts, config)
   endings.push(() => far.stop())
-  const rights = parts.access && new NameRights({ ...parts, ...parts.access, log })
+  const rights = parts.access && new NameRights({ ...parts, ...parts.access })
   const responder = new Responder(
     { ...parts, ...source(parts, far, rights), log, wallNowMs: Date.now },
     config,
@@ -81,7 +77,7 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
     far.reconfigure(next)
     responder.reconfigure(next)
   }
-  return { stop, reconfigure }
+  return { stop, reconfigure, conditions: () => rights?.conditions() ?? [] }
 }
 
 function source(

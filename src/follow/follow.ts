@@ -1,28 +1,40 @@
 /** The loop around a blocking query, for every part that keeps an answer of the API up to date. */
-import type { Cancellation } from '../base/cancellation.ts'
+import { Cancellation } from '../base/cancellation.ts'
 import type { Clock } from '../base/clock.ts'
+import { failure } from '../base/failure.ts'
 import { InvariantViolation } from '../base/invariant.ts'
 import { pause } from '../base/pause.ts'
 import type { Random } from '../base/random.ts'
-import { apiRequest, isBehind, type ApiHandler, type ApiReply } from '../ports/request.ts'
+import { ReplyError } from '../base/reply-error.ts'
+import { stopAll } from '../base/stop.ts'
+import type { FollowMonitor } from '../ports/follow-monitor.ts'
+import { apiRequest, isBehind, type ApiHandler, type ApiReply, type ApiRequest } from '../ports/request.ts'
 import { shareQueries } from './shared-queries.ts'
+
+export type Timers = Pick<Clock, 'after' | 'nowMs'>
 
 export interface FollowParts {
   readonly handler: ApiHandler
   /** The timers of the system by default. */
-  readonly clock?: Pick<Clock, 'after'> | undefined
+  readonly clock?: Timers | undefined
   /** `Math.random` by default. */
   readonly random?: Pick<Random, 'next'> | undefined
+  /** From the tools of an agent. Without it, failures raise no condition. */
+  readonly followMonitor?: FollowMonitor | undefined
 }
 
 export interface FollowRequest {
+  /** For messages, such as `the certificate of "web"`. */
+  readonly subject: string
   /** Returns the path and query of the next request, without `index` and `wait`. */
   readonly target: () => string
-  /** Returns the secret, or undefined for the default token. A new secret ends the delay after a failure. */
+  /** Returns the secret, or undefined for a token of the agent. */
   readonly token?: () => string | undefined
   readonly headers?: Readonly<Record<string, string>>
-  /** How long a query waits for a change. Without it, the server decides. */
+  /** How long a query waits for a change. It fails if its reply is much later. Without it, the server decides. */
   readonly waitMs?: number
+  /** The endpoint cannot block, although it has an index. */
+  readonly isPolled?: boolean
   /** The delay after each answer, so that changes arrive together. */
   readonly intervalMs?: number
   /**
@@ -38,26 +50,39 @@ export interface FollowRequest {
 export interface Retry {
   /** Returns the delay after this many failures in a row. Jitter shortens it by up to a quarter. */
   readonly delayMs: (failures: number, error: Error) => number
-  readonly onFailure: (error: Error, attempt: { readonly failures: number; readonly delayMs: number }) => void
+  readonly onFailure?: (
+    error: Error,
+    attempt: { readonly failures: number; readonly delayMs: number },
+  ) => void
+  /** Whether the failure becomes a condition if it lasts. By default it does. */
+  readonly isReported?: () => boolean
 }
 
 /** Receives replies of any status, and throws if the reply is a failure. */
 export type Decode<T> = (reply: ApiReply) => T | Promise<T>
 
-/**
- * Yields the current answer and each later one, until the request is cancelled or the caller leaves the loop. The next
- * query starts when the caller asks for the next value. A query whose wait ends yields the unchanged answer again.
- */
-export type Follow = <T>(request: FollowRequest, decode: Decode<T>) => AsyncIterable<T>
+export interface Follow {
+  /**
+   * Yields the current answer and each later one, until the request is cancelled or the caller leaves the loop. The next
+   * query starts when the caller asks for the next value. A query whose wait ends yields the unchanged answer again.
+   */
+  <T>(request: FollowRequest, decode: Decode<T>): AsyncIterable<T>
+  readonly clock: Timers
+  /** Sends a single request that does not block. Rejects if it takes too long, or is cancelled. */
+  ask(request: ApiRequest, cancellation: Cancellation): Promise<ApiReply>
+}
 
 /** An endpoint without an index or a hash cannot block, so it is polled. */
 const pollMs = 10_000
 const tokenCheckMs = 1_000
+/** A reply may take this long, beyond the wait of its query and the sixteenth that a server adds to that. */
+const replyMsMax = 30_000
 const jitterMax = 0.25
 /** A position is the parameter that makes a query wait: `index=7`, or `hash=…` for the services of an agent. */
 const start = 'index=0'
 
-export const systemTimers: Pick<Clock, 'after'> = {
+export const systemTimers: Timers = {
+  nowMs: () => performance.now(),
   after(delayMs, run) {
     const timer = setTimeout(run, delayMs)
     return () => clearTimeout(timer)
@@ -70,70 +95,136 @@ export function exponentialBackoff({ min, max }: { min: number; max: number }): 
 }
 
 /** Equal requests with equal tokens share one query if they use the same `Follow`. */
-export function createFollow({ handler, clock = systemTimers, random }: FollowParts): Follow {
-  const shared = shareQueries(handler)
+export function createFollow(given: FollowParts): Follow {
+  const { handler, clock = systemTimers } = given
+  const parts = { ...given, clock, shared: shareQueries(handler) }
+  const ask: Follow['ask'] = (request, ended) => send(handler, request, { clock, ended, waitMs: 0 })
+  return Object.assign(<T>(request: FollowRequest, decode: Decode<T>) => follow(parts, request, decode), {
+    clock,
+    ask,
+  })
+}
 
-  /** Each query has its own cancellation, so that a handler can time it out without ending the loop. */
-  async function ask(request: FollowRequest, position: string, token: string | undefined): Promise<ApiReply> {
-    const headers = { ...request.headers, ...(token !== undefined && { 'x-consul-token': token }) }
-    const query = { ...apiRequest('GET', targetOf(request, position)), headers }
-    const forget = request.cancellation.onCancel(() => query.cancellation.cancel())
-    try {
-      return await (position === start ? handler : shared)(query)
-    } finally {
-      forget()
-    }
-  }
+interface LoopParts extends FollowParts {
+  readonly clock: Timers
+  readonly shared: ApiHandler
+}
 
-  async function backOff(request: FollowRequest, { error, failures, token }: Failure): Promise<void> {
-    const { retry, cancellation } = request
-    if (!retry || error instanceof InvariantViolation) throw error
-    const jitter = jitterMax * (random ? random.next() : Math.random())
-    const delayMs = Math.round(retry.delayMs(failures, error) * (1 - jitter))
-    retry.onFailure(error, { failures, delayMs })
-    for (let leftMs = delayMs; leftMs > 0; leftMs -= tokenCheckMs) {
-      if (cancellation.cancelled || token !== request.token?.()) return
-      await pause(clock, Math.min(leftMs, tokenCheckMs), cancellation)
-    }
-  }
-
-  return async function* follow<T>(request: FollowRequest, decode: Decode<T>): AsyncIterable<T> {
-    const { cancellation, knownIndex, intervalMs = 0 } = request
-    let position = start
-    let failures = 0
+async function* follow<T>(parts: LoopParts, request: FollowRequest, decode: Decode<T>): AsyncIterable<T> {
+  const { clock, followMonitor } = parts
+  const { cancellation, knownIndex, intervalMs = 0 } = request
+  let [position, failures] = [start, 0]
+  let round: Round | undefined
+  try {
     while (!cancellation.cancelled) {
-      const token = request.token?.()
+      round?.stop()
+      // The same index may have another answer now.
+      if (round?.isObsolete()) position = start
+      round = startRound(parts, request)
       let value: T
       try {
-        const reply = await ask(request, knownIndex ? `index=${knownIndex()}` : position, token)
-        if (cancellation.cancelled) return
-        if (knownIndex && isBehind(reply, knownIndex())) continue
+        const reply = await query(parts, request, knownIndex ? `index=${knownIndex()}` : position, round)
+        if (round.isObsolete() || (knownIndex && isBehind(reply, knownIndex()))) continue
         value = await decode(reply)
         // A lower index counts too: after a restore, the wait for the higher one could take forever.
-        position = positionOf(reply)
+        position = request.isPolled ? start : positionOf(reply)
       } catch (thrown) {
-        if (cancellation.cancelled) return
         // The next server then answers at once instead of waiting for a change.
         position = start
         const error = thrown instanceof Error ? thrown : new Error(String(thrown))
-        await backOff(request, { error, failures: ++failures, token })
+        if (!round.isObsolete()) await backOff(parts, request, round, { error, failures: ++failures })
         continue
       }
       failures = 0
+      followMonitor?.report(request, undefined)
       if (cancellation.cancelled) return
       yield value
       const delayMs = position === start ? pollMs : intervalMs
-      if (delayMs > 0 && !cancellation.cancelled) await pause(clock, delayMs, cancellation)
+      if (delayMs > 0 && !round.isObsolete()) await pause(clock, delayMs, round.ended)
     }
+  } finally {
+    round?.stop()
+    followMonitor?.report(request, undefined)
   }
 }
 
-interface Failure {
-  readonly error: Error
-  readonly failures: number
-  /** The token of the query that failed. */
+/** One query and the delay after it. */
+interface Round {
   readonly token: string | undefined
+  /** Cancelled with the loop, and when an input of the query has changed. */
+  readonly ended: Cancellation
+  isObsolete(): boolean
+  stop(): void
 }
+
+function startRound({ followMonitor }: LoopParts, request: FollowRequest): Round {
+  const token = request.token?.()
+  const ended = new Cancellation()
+  const isObsolete = (): boolean => {
+    if (token !== request.token?.()) ended.cancel()
+    return ended.cancelled
+  }
+  const stop = stopAll([
+    request.cancellation.onCancel(() => ended.cancel()),
+    followMonitor?.onInputChange(() => (token === undefined ? ended.cancel() : isObsolete())),
+  ])
+  return { token, ended, isObsolete, stop }
+}
+
+function query(
+  parts: LoopParts,
+  request: FollowRequest,
+  position: string,
+  { token, ended }: Round,
+): Promise<ApiReply> {
+  const { handler, shared, clock } = parts
+  const headers = { ...request.headers, ...tokenHeaderOf(token) }
+  const asked = { ...apiRequest('GET', targetOf(request, position)), headers }
+  return send(position === start ? handler : shared, asked, { clock, ended, waitMs: request.waitMs })
+}
+
+/** Each request has its own cancellation, so that a timeout does not end the loop. */
+function send(
+  handler: ApiHandler,
+  request: ApiRequest,
+  {
+    clock,
+    ended,
+    waitMs,
+  }: { readonly clock: Timers; readonly ended: Cancellation; readonly waitMs: number | undefined },
+): Promise<ApiReply> {
+  const { promise, resolve, reject } = Promise.withResolvers<ApiReply>()
+  const abort = (error: Error): void => {
+    reject(error)
+    request.cancellation.cancel()
+  }
+  const timeoutMs = waitMs === undefined ? undefined : Math.ceil((waitMs * 17) / 16) + replyMsMax
+  const stop = stopAll([
+    ended.onCancel(() => abort(failure('api.cancelled'))),
+    timeoutMs === undefined ? undefined : clock.after(timeoutMs, () => abort(new Error('no answer in time'))),
+  ])
+  handler(request).then(resolve, reject)
+  return promise.finally(stop)
+}
+
+async function backOff(
+  { clock, random, followMonitor }: LoopParts,
+  request: FollowRequest,
+  round: Round,
+  { error, failures }: { readonly error: Error; readonly failures: number },
+): Promise<void> {
+  const { retry, subject } = request
+  if (!retry || error instanceof InvariantViolation) throw error
+  const jitter = jitterMax * (random ? random.next() : Math.random())
+  const delayMs = Math.round(retry.delayMs(failures, error) * (1 - jitter))
+  followMonitor?.report(request, retry.isReported?.() === false ? undefined : { subject, error })
+  retry.onFailure?.(error, { failures, delayMs })
+  for (let leftMs = delayMs; leftMs > 0 && !round.isObsolete(); leftMs -= tokenCheckMs)
+    await pause(clock, Math.min(leftMs, tokenCheckMs), round.ended)
+}
+
+export const tokenHeaderOf = (token: string | undefined): Readonly<Record<string, string>> =>
+  token === undefined ? {} : { 'x-consul-token': token }
 
 function positionOf({ headers }: ApiReply): string {
   const { 'X-Consul-Index': index, 'X-Consul-Contenthash': hash } = headers
@@ -148,8 +239,8 @@ function targetOf(request: FollowRequest, position: string): string {
   return `${target}${target.includes('?') ? '&' : '?'}${position}${wait}`
 }
 
-/** Returns the JSON in a reply. Throws the text of any reply but 200. */
-export function decodeJson({ status, body }: ApiReply): unknown {
-  if (status !== 200) throw new Error(body.toString())
-  return JSON.parse(body.toString())
+/** Returns the JSON in a reply. Throws a `ReplyError` for any status but 200. */
+export function decodeJson(reply: ApiReply): unknown {
+  if (reply.status !== 200) throw new ReplyError(reply)
+  return JSON.parse(reply.body.toString())
 }

@@ -113,6 +113,13 @@ export function hadNoEffect(reply: ApiReply): boolean {
   return code === 'raft.no-leader' || code === 'raft.not-leader'
 }
 
+/** The index of an answer, or 0 if it has none. */
+export const indexIn = ({ headers }: ApiReply): number => Number(headers['X-Consul-Index']) || 0
+
+/** Whether the answer lacks something that the token may not read. */
+export const isPartial = ({ headers }: ApiReply): boolean =>
+  headers['X-Consul-Results-Filtered-By-Acls'] === 'true'
+
 /**
  * Whether a server without a leader answered with older data than `index`. With a leader, a lower index may also
  * mean that the cluster was rebuilt.

@@ -2,6 +2,7 @@ import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
+import type { FollowMonitor } from './follow-monitor.ts'
 
 /** What nearly every running part needs. Tests replace them. */
 export interface Tools {
@@ -9,4 +10,6 @@ export interface Tools {
   readonly random: Random
   readonly log: Logger
   readonly metrics: Metrics
+  /** Only an agent has one. */
+  readonly followMonitor?: FollowMonitor | undefined
 }

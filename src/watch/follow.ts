@@ -18,6 +18,7 @@ export async function followWatch(query: WatchQuery, options: WatchOptions): Pro
   const plan = new WatchPlan(query.subject)
   const updates = follow(
     {
+      subject: `the data of a watch of type ${query.subject.type}`,
       target: () => targetOf(query),
       token: () => token,
       retry: { delayMs: retryMsOf, onFailure: (error, { delayMs }) => options.failed(error, delayMs) },

@@ -2,6 +2,7 @@
  * Compares the answers to repeated queries and returns the changes.
  * Pure: the caller sends the queries and waits.
  */
+import { ReplyError } from '../base/reply-error.ts'
 import type { Subject } from '../config/watches.ts'
 import { payloadOf } from './subject.ts'
 
@@ -21,10 +22,13 @@ export interface WatchUpdate {
 
 const retryMs = 5_000
 const retryMsMax = 180_000
+/** A handler must not stay behind for minutes after an outage of the servers. */
+const outageRetryMsMax = 10_000
 
 /** Returns the delay after this many failures in a row. */
-export function retryMsOf(failures: number): number {
-  return Math.min(retryMs * failures ** 2, retryMsMax)
+export function retryMsOf(failures: number, error: Error): number {
+  const isOutage = error instanceof ReplyError && error.status >= 500
+  return Math.min(retryMs * failures ** 2, isOutage ? outageRetryMsMax : retryMsMax)
 }
 
 interface EventJson {
@@ -48,7 +52,8 @@ export class WatchPlan {
     const index = subject.type === 'agent_service' ? '0' : given
     const isAbsent = status === 404 && (subject.type === 'key' || subject.type === 'keyprefix')
     if (status !== 200 && !isAbsent) {
-      throw new Error(`Unexpected response code: ${status}${body && ` (${body.trim()})`}`)
+      const text = `Unexpected response code: ${status}${body && ` (${body.trim()})`}`
+      throw new ReplyError({ status, headers: {}, body: Buffer.from(body) }, text)
     }
     if (index === undefined) throw new Error('the answer has no X-Consul-Index')
     const payload = payloadOf(subject, isAbsent ? '' : body)

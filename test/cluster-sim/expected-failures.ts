@@ -67,26 +67,6 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
       failure.follows('replace-server', { where: ({ forMs }) => forMs < 20_000 }) &&
       failure.follows(['grow', 'roll-servers']),
   },
-  'deleted-dns-token': {
-    issue: 62,
-    fault: 'DNS answers NXDOMAIN while its token does not exist.',
-    matches: (failure) =>
-      failure.breaks('offered', /NXDOMAIN/) &&
-      failure.follows('delete-token', { withinMs: 15_000, onSameHost, where: isForDns }),
-  },
-  'rotated-dns-token': {
-    issue: 62,
-    fault:
-      'A blocking query of DNS keeps the previous token. When that is refused, the name does not exist for ten seconds.',
-    matches: (failure) =>
-      failure.breaks('offered', /NXDOMAIN/) &&
-      failure.follows(['rotate-token', 'delete-token'], {
-        withinMs: 300_000,
-        hasEnded: true,
-        onSameHost,
-        where: isForDns,
-      }),
-  },
   'slow-resolver': {
     issue: 62,
     fault: 'The lookups of checks wait for each other, so healthy instances turn critical.',
@@ -223,6 +203,24 @@ const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
       failure.settings.hasRemovableInstances &&
       failure.breaks(['listed', 'offered'], /absent/) &&
       failure.follows(['crash', 'restart-loop', 'maintain'], { withinMs: 60_000 }),
+  },
+  'deleted-dns-token': {
+    fault: 'DNS answers NXDOMAIN while its token does not exist.',
+    matches: (failure) =>
+      failure.breaks('offered', /NXDOMAIN/) &&
+      failure.follows('delete-token', { withinMs: 15_000, onSameHost, where: isForDns }),
+  },
+  'rotated-dns-token': {
+    fault:
+      'A blocking query of DNS keeps the previous token. When that is refused, the name does not exist for ten seconds.',
+    matches: (failure) =>
+      failure.breaks('offered', /NXDOMAIN/) &&
+      failure.follows(['rotate-token', 'delete-token'], {
+        withinMs: 300_000,
+        hasEnded: true,
+        onSameHost,
+        where: isForDns,
+      }),
   },
 }
 

@@ -48,9 +48,9 @@ export const mutations: Readonly<Record<string, Mutation>> = {
       'A token or policy that is deleted while the secondary datacenter changes its leader, or that a restore removes or brings back, stays valid there for ever.',
   },
   'unreachable-datacenter-is-nxdomain': {
-    file: 'src/dns/directory/remote-directory.ts',
-    find: `reply.status === 403 || codeOf(reply) === 'dc.unknown'`,
-    replace: `reply.status === 403 || codeOf(reply)?.startsWith('dc.') === true`,
+    file: 'src/follow/copy.ts',
+    find: `if (error.status === 404) return 'absent'`,
+    replace: `if (error.status === 404 || error.code === 'dc.unreachable') return 'absent'`,
     effect: 'While another datacenter is unreachable, DNS says that its services and nodes do not exist.',
   },
   'failover-drops-slow-answer': {

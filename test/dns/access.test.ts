@@ -1,13 +1,13 @@
 /** DNS answers only what the agent's token may see. */
 import { beforeEach, expect, test } from 'vitest'
 import { denied } from '../../src/access/authorizers.ts'
-import { silentLogger } from '../../src/base/logger.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { GuardedDirectory } from '../../src/dns/directory/guarded-directory.ts'
 import { RemoteDirectory } from '../../src/dns/directory/remote-directory.ts'
 import { StateDirectory } from '../../src/dns/directory/state-directory.ts'
 import { CombinedDirectory } from '../../src/dns/directory/combined-directory.ts'
 import { NameRights } from '../../src/dns/name-rights.ts'
+import type { ApiHandler } from '../../src/ports/request.ts'
 import { tokens } from '../support/access-control.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
 import { decodeReply, encodeQuestion } from '../support/dns-client.ts'
@@ -17,24 +17,26 @@ const root = 'node_prefix "" { policy = "write" } service_prefix "" { policy = "
 let control = tokens()
 let world: DnsWorld
 let secret = 'dns'
+let rights: NameRights
 
 beforeEach(async () => {
   secret = 'dns'
   control = tokens({ root, dns: 'service "web" { policy = "read" } node "n1" { policy = "read" }' })
   const registry = registryWorld({}, control.access)
   const { clock } = registry
-  const rights = new NameRights({
+  rights = new NameRights({
     callers: control.access.callers,
     secret: () => secret,
     clock,
-    log: silentLogger,
   })
   const near = new GuardedDirectory(
     new StateDirectory(registry.registry.state, clock),
     () => rights.authorizer,
   )
-  const far = new RemoteDirectory({ handler: registry.api, clock, metrics: silentMetrics }, usualConfig)
-  world = dnsWorld({}, { world: registry, directory: new CombinedDirectory(near, far, () => true), rights })
+  const handler: ApiHandler = (request) => registry.api({ ...request, headers: { 'x-consul-token': secret } })
+  const far = new RemoteDirectory({ handler, clock, metrics: silentMetrics }, usualConfig)
+  const directory = new CombinedDirectory(near, far, () => rights.isKnown)
+  world = dnsWorld({}, { world: registry, directory, rights })
   rights.onChange(() => world.responder.forget())
   for (const [Node, Service, Address] of [
     ['n1', 'web', '10.0.0.1'],
@@ -67,7 +69,7 @@ test('cached answers are discarded when the token or its rights change', () => {
   control.set('dns', root)
   world.clock.advance(100)
   expect(addressesOf('web.service')).toEqual(['10.0.0.1', '10.0.0.2'])
-  control.set('dns', undefined)
+  control.set('dns', '')
   world.clock.advance(100)
   expect(addressesOf('web.service')).toEqual([])
   secret = 'root'
@@ -75,14 +77,30 @@ test('cached answers are discarded when the token or its rights change', () => {
   expect(addressesOf('web.service')).toEqual(['10.0.0.1', '10.0.0.2'])
 })
 
+test('a token that does not exist gives SERVFAIL and a condition, until it is replaced', async () => {
+  const codeOf = async (name: string) => {
+    const packet = encodeQuestion({ name: `${name}.consul`, type: 'A' })
+    const reply = world.responder.answer(packet, false)
+    return decodeReply(reply instanceof Buffer ? reply : await world.responder.answerLater(packet, false))
+      .code
+  }
+  expect([await codeOf('web.service'), rights.conditions()]).toEqual([0, []])
+  control.set('dns', undefined)
+  world.clock.advance(100)
+  for (const name of ['web.service', 'n1.node', 'no.service', 'q.query']) expect(await codeOf(name)).toBe(2)
+  expect(rights.conditions()).toMatchObject([{ code: 'token-refused' }])
+  secret = 'root'
+  world.clock.advance(100)
+  expect([rights.conditions(), await codeOf('web.service')]).toEqual([[], 0])
+})
+
 test('the first query waits until the rights of the token are known', async () => {
   const { callers } = control.access
   const found = Promise.withResolvers<void>()
-  const rights = new NameRights({
+  rights = new NameRights({
     callers: { of: (name) => found.promise.then(() => callers.of(name)) },
     secret: () => secret,
     clock: world.clock,
-    log: silentLogger,
   })
   const directory = new GuardedDirectory(
     new StateDirectory(world.registry.state, world.clock),
@@ -107,14 +125,13 @@ test('the first query waits until the rights of the token are known', async () =
 test('while no server can tell the rights of the token, queries fail instead of finding nothing', async () => {
   const { callers } = control.access
   let isResolved = true
-  const rights = new NameRights({
+  rights = new NameRights({
     callers: {
       of: (name) =>
         isResolved ? callers.of(name) : { accessorId: '', authorizer: denied, isUnresolved: true },
     },
     secret: () => secret,
     clock: world.clock,
-    log: silentLogger,
   })
   const near = new GuardedDirectory(
     new StateDirectory(world.registry.state, world.clock),
@@ -148,9 +165,8 @@ test('a log entry that changes the rights counts for the next query', () => {
     callers: control.access.callers,
     secret: () => secret,
     clock: world.clock,
-    log: silentLogger,
   }
-  const rights = new NameRights({ ...parts, registry })
+  rights = new NameRights({ ...parts, registry })
   rights.refresh()
   control.set('dns', root)
   registry.state.applied++
@@ -160,11 +176,10 @@ test('a log entry that changes the rights counts for the next query', () => {
 
 test('after the token was changed, queries wait for its rights', async () => {
   const of = async (name: string) => control.access.callers.of(name)
-  const rights = new NameRights({
+  rights = new NameRights({
     callers: { of },
     secret: () => secret,
     clock: world.clock,
-    log: silentLogger,
   })
   for (const next of ['root', 'dns']) {
     secret = next

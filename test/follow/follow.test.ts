@@ -36,7 +36,7 @@ function start(more: Partial<FollowRequest> = {}) {
     onFailure: (_: Error, { delayMs }: { delayMs: number }) => void delays.push(delayMs),
   }
   const ended = (async () => {
-    const request = { target: () => '/v1/x', retry, cancellation, ...more }
+    const request = { subject: 'x', target: () => '/v1/x', retry, cancellation, ...more }
     for await (const value of follow(request, decodeJson)) values.push(value)
   })()
   return { cancellation, values, delays, ended }
@@ -95,7 +95,7 @@ test('a new token ends the delay', async () => {
 })
 
 test('without a rule for retries, a failure ends the loop', async () => {
-  const request = { target: () => '/v1/x', cancellation: new Cancellation() }
+  const request = { subject: 'x', target: () => '/v1/x', cancellation: new Cancellation() }
   const first = follow(request, decodeJson)[Symbol.asyncIterator]().next()
   void answer(9, 500)
   await expect(first).rejects.toThrow('9')

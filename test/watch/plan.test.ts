@@ -58,7 +58,7 @@ test('after an index decreases, the watch does not report the same content', () 
 })
 
 test('pauses after failures grow up to three minutes', () => {
-  expect([1, 2, 3, 4, 5, 6, 7].map(retryMsOf)).toEqual([
+  expect([1, 2, 3, 4, 5, 6, 7].map((failures) => retryMsOf(failures, new Error('refused')))).toEqual([
     5_000, 20_000, 45_000, 80_000, 125_000, 180_000, 180_000,
   ])
 })

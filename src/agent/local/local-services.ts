@@ -112,7 +112,7 @@ export class LocalServices implements LocalAgent {
       onTagsOverridden: (id, tags) => this.table.setTags(id, tags),
     })
     const tokenOf = (id: string): string => this.#tokens.forCheck(this.#checks.get(id))
-    this.#aliases = new Aliases({ clock, catalog, local: this, nodeName: settings.nodeName, tokenOf })
+    this.#aliases = new Aliases({ ...parts, local: this, nodeName: settings.nodeName, tokenOf })
     this.#restore(registered ?? nothingRegistered, settings.definitions)
   }
 

@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
+import type { FollowMonitor } from '../../ports/follow-monitor.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import type { ChecksConfig } from '../../config/checks.ts'
 import type { PortRange } from '../../config/converters.ts'
@@ -13,6 +14,7 @@ export interface LocalAgentParts {
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
+  readonly followMonitor?: FollowMonitor | undefined
   /** Milliseconds since 1970, for deadlines that outlive the process. */
   readonly wallNowMs: () => number
   /** Handles catalog requests, here or on another agent. */

@@ -1,18 +1,16 @@
 /** Runs the watches in the configuration. */
 import { Cancellation } from '../../base/cancellation.ts'
-import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { createFollow, type Follow } from '../../follow/follow.ts'
+import { createFollow, type Follow, type FollowParts } from '../../follow/follow.ts'
 import { followWatch } from '../../watch/follow.ts'
 import type { WatchUpdate } from '../../watch/plan.ts'
 import type { Watch } from '../../config/watches.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import { runHandler } from './watch-handlers.ts'
 
-interface RunnerParts {
+interface RunnerParts extends Omit<FollowParts, 'handler'> {
   /** Handles requests like this agent's HTTP API. */
   readonly api: ApiHandler
-  readonly clock: Clock
   readonly log: Logger
 }
 
@@ -22,9 +20,9 @@ export class WatchRunner {
   /** By definition. A watch that is unchanged after a reload continues, and does not run its handler again. */
   readonly #running = new Map<string, Cancellation>()
 
-  constructor({ api, clock, log }: RunnerParts) {
-    this.#follow = createFollow({ handler: api, clock })
-    this.#log = log
+  constructor(parts: RunnerParts) {
+    this.#follow = createFollow({ ...parts, handler: parts.api })
+    this.#log = parts.log
   }
 
   /** Handlers that are already running are not interrupted. */

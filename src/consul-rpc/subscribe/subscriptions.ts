@@ -11,6 +11,7 @@ import {
   apiRequest,
   isBehind,
   isLagging,
+  isPartial,
   peerAddress,
   type ApiHandler,
   type ApiReply,
@@ -124,6 +125,7 @@ export class Subscriptions {
     for (const event of await opening(view, first, known)) await write(call, event)
     // Without a leader, agents keep what they have, so this server may be behind.
     const request = {
+      subject: target,
       target: () => `${target}&stale`,
       headers,
       waitMs,
@@ -167,11 +169,11 @@ function viewIn(feed: Feed, { headers, body }: ApiReply, own?: View): View {
 }
 
 /** The first events for an agent that has the answer of `known`, or none if that is 0. */
-async function opening(view: View, { headers }: ApiReply, known: number): Promise<readonly Buffer[]> {
+async function opening(view: View, reply: ApiReply, known: number): Promise<readonly Buffer[]> {
   const { index: Index } = view
   const rows = await view.snapshot()
   // It has no row that this answer lacks, so it need not discard its list.
-  if (known === Index && headers['X-Consul-Results-Filtered-By-Acls'] === undefined) return rows
+  if (known === Index && !isPartial(reply)) return rows
   const reset = known > 0 ? [encodeEvent({ Index, NewSnapshotToFollow: true })] : []
   return [...reset, ...rows, encodeEvent({ Index, EndOfSnapshot: true })]
 }

@@ -2,15 +2,16 @@
  * The registry of a client agent, and of other datacenters. Results are kept up to date
  * with blocking queries as long as they are used.
  */
-import { isBehind, type ApiHandler, type ApiReply } from '../../ports/request.ts'
-import { Cancellation } from '../../base/cancellation.ts'
-import { codeOf } from '../../base/error-code.ts'
-import { failure } from '../../base/failure.ts'
 import type { Clock } from '../../base/clock.ts'
+import { failure } from '../../base/failure.ts'
 import type { Metrics } from '../../base/metrics.ts'
-import type { Random } from '../../base/random.ts'
+import { codeIn } from '../../base/reply-error.ts'
+import { stopAll } from '../../base/stop.ts'
 import { heapShare } from '../../base/system/heap-share.ts'
-import { createFollow, decodeJson, type Follow } from '../../follow/follow.ts'
+import type { Outcome } from '../../follow/copy.ts'
+import { createFollow, decodeJson, type FollowParts } from '../../follow/follow.ts'
+import { ReplicaCache } from '../../follow/replica-cache.ts'
+import type { ReplicaQuery } from '../../follow/replica.ts'
 import type { Query, Topic } from '../../state/reader.ts'
 import {
   pending,
@@ -27,10 +28,8 @@ import { readDatacenters, readInstances, readNode, readAddressOwner } from './re
 import type { DeclaredName } from '../declared-name.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 
-interface RemoteParts {
-  readonly handler: ApiHandler
+interface RemoteParts extends FollowParts {
   readonly clock: Clock
-  readonly random?: Random
   readonly metrics: Metrics
   /** Of all results as JSON. A template of a prepared query gives its large result for any number of names. */
   readonly bytesMax?: number
@@ -38,54 +37,24 @@ interface RemoteParts {
 
 /** Queries for random names must not fill the memory, nor burden the servers with blocking queries. */
 const subjectsMax = 2_048
-/** Duration of a blocking query. */
-const waitMs = 300_000
-/** Must be longer than a blocking query, because cached answers hide further use until it ends. */
-const idleMsMax = 2 * waitMs
-/** Time between attempts after an error. */
-const retryMs = 1_000
-/** A server that has just started knows no other datacenter until it has joined them again. */
-const rejoinMs = 60_000
-/** Endpoints without blocking queries are polled for this long after their last use. */
-const pollIdleMsMax = 20_000
-
-/** A result that is kept up to date. */
-interface Followed {
-  readonly topic: Topic
-  readonly ended: Cancellation
-  value: unknown
-  /** Of the value as JSON. */
-  bytes: number
-  /** Of the value; 0 if it has none. */
-  index: number
-  /** When a server last confirmed the value. */
-  confirmedMs: number
-  /** Whether the last request failed. */
-  isLost: boolean
-  /** Whether the datacenter is unreachable, so that waiting would not help. */
-  isUnreachable: boolean
-  /** Since when servers say that they do not know its datacenter. */
-  unknownSinceMs?: number | undefined
-  askedMs: number
-}
+/** The delay after a failure, and after an answer that something does not exist or may not be read. */
+const [failureRetryMs, refusalRetryMs] = [1_000, 10_000]
+/** A longer `max_stale`, such as the default, is not sent. Servers answer stale reads without a limit more cheaply. */
+const sentStaleMsMax = 86_400_000
 
 export class RemoteDirectory implements Directory {
-  readonly #parts: RemoteParts
-  readonly #follow: Follow
+  readonly #clock: Clock
+  readonly #replicas: ReplicaCache
   #settings: DnsConfig
-  /** Oldest first. */
-  readonly #followed = new Map<Topic, Followed>()
-  readonly #watchers = new Map<Topic, Set<() => void>>()
-  readonly #bytesMax: number
-  #bytes = 0
+  #isStopped = false
 
   constructor(parts: RemoteParts, settings: DnsConfig) {
-    this.#bytesMax = parts.bytesMax ?? heapShare(1 / 8)
-    this.#parts = parts
-    this.#follow = createFollow(parts)
+    const { clock, metrics, bytesMax = heapShare(1 / 8) } = parts
+    this.#clock = clock
+    this.#replicas = new ReplicaCache(createFollow(parts), { countMax: subjectsMax, bytesMax })
     this.#settings = settings
-    parts.metrics.gauge('dns.followed', () => this.#followed.size)
-    parts.metrics.gauge('dns.unconfirmed', () => this.#unconfirmedMs())
+    metrics.gauge('dns.followed', () => this.#replicas.size)
+    metrics.gauge('dns.unconfirmed', () => this.#unconfirmedMs())
   }
 
   instances(service: string, datacenter?: string): Query<readonly Instance[] | Pending> {
@@ -126,157 +95,89 @@ export class RemoteDirectory implements Directory {
   }
 
   watch(topics: readonly Topic[], run: () => void): () => void {
-    const unwatch = (): void => {
-      for (const topic of topics) {
-        const watchers = this.#watchers.get(topic)
-        // Watchers of values that were given up before they arrived would otherwise stay forever.
-        if (watchers?.delete(once) && watchers.size === 0) this.#watchers.delete(topic)
-      }
-    }
+    let isWaiting = true
     const once = (): void => {
+      if (!isWaiting) return
       unwatch()
       run()
     }
-    for (const topic of topics) {
-      const watchers = this.#watchers.get(topic) ?? new Set()
-      this.#watchers.set(topic, watchers.add(once))
-    }
+    const stops = topics.map((topic) => this.#replicas.watch(topic, once))
+    const unwatch = stopAll([() => (isWaiting = false), ...stops])
+    // A result may have been evicted while the same lookup added another.
+    if (stops.includes(undefined)) this.#clock.soon(once)
     return unwatch
   }
 
   reconfigure(settings: DnsConfig): void {
+    const before = this.#staleness()
     this.#settings = settings
+    if (this.#staleness() !== before) this.forget()
   }
 
   stop(): void {
-    for (const followed of this.#followed.values()) this.#giveUp(followed)
+    this.#isStopped = true
+    this.forget()
   }
 
   /** Discards all results. Those that someone waits for are requested again at once, the others when they are needed. */
   forget(): void {
-    const topics = [...this.#followed.keys()]
-    this.stop()
-    for (const topic of topics) this.#wake(topic)
+    this.#replicas.clear()
   }
 
-  /** `topic` is the URL of the result, whose fragment is not sent. Throws if its datacenter is unreachable. */
+  /** `topic` is the URL of the result, whose fragment is not sent. `read` gets undefined for what does not exist. */
   #query<T>(topic: Topic, read: (json: unknown) => T): Query<T | Pending> {
     const run = (): { index: number; value: T | Pending } => {
-      const followed = this.#followed.get(topic) ?? this.#start(topic, read)
-      followed.askedMs = this.#parts.clock.nowMs()
-      if (followed.isUnreachable && followed.value === pending) throw failure('dc.unreachable')
-      return { index: 1, value: followed.value as T | Pending }
+      if (this.#isStopped) throw failure('agent.stopping')
+      const outcome = this.#replicas.read(topic, () => this.#replicaQuery(topic, read))
+      return { index: 1, value: this.#valueOf(outcome, read) }
     }
     return { key: topic, topics: [topic], run }
   }
 
-  #start(topic: Topic, read: (json: unknown) => unknown): Followed {
-    if (this.#followed.size >= subjectsMax) this.#giveUp(this.#leastUseful())
-    const nowMs = this.#parts.clock.nowMs()
-    const followed: Followed = {
-      topic,
-      ended: new Cancellation(),
-      value: pending,
-      bytes: 0,
-      index: 0,
-      confirmedMs: nowMs,
-      isLost: false,
-      isUnreachable: false,
-      askedMs: nowMs,
-    }
-    this.#followed.set(topic, followed)
-    void this.#keepUpdated(followed, read)
-    return followed
-  }
-
-  /** While servers are unreachable, queries for random names must not displace known values. */
-  #leastUseful(): Followed {
-    const [oldest, ...others] = this.#followed.values()
-    const isUnknown = ({ isLost, value }: Followed): boolean => isLost && value === pending
-    return others.find(isUnknown) ?? (oldest as Followed)
-  }
-
-  async #keepUpdated(followed: Followed, read: (json: unknown) => unknown): Promise<void> {
-    const { topic, ended } = followed
+  #replicaQuery<T>(topic: Topic, read: (json: unknown) => T): ReplicaQuery<T> {
     const [url = ''] = topic.split('#')
-    const target = (): string =>
-      this.#settings.allowStale ? `${url}${url.includes('?') ? '&' : '?'}stale` : url
-    const retry = { delayMs: () => retryMs, onFailure: () => this.#lose(followed) }
-    const answers = this.#follow({ target, waitMs, retry, cancellation: ended }, (reply) => {
-      followed.isUnreachable = codeOf(reply) === 'dc.unreachable'
-      if (this.#isDoubtful(followed, reply)) throw new Error('the server may know less than this agent')
-      const value = read(isNowhere(reply) ? undefined : decodeJson(reply))
-      return { value, bytes: reply.body.length, index: Number(reply.headers['X-Consul-Index'] ?? 0) }
-    })
-    for await (const { value, bytes, index } of answers) {
-      if (ended.cancelled) return
-      const confirmedMs = this.#parts.clock.nowMs()
-      Object.assign(followed, { value, index, confirmedMs, isLost: false, unknownSinceMs: undefined })
-      this.#resize(followed, bytes)
-      // Reverse lookups concern addresses anywhere, most of them only once.
-      if (confirmedMs - followed.askedMs > (index === 0 ? pollIdleMsMax : idleMsMax))
-        return this.#giveUp(followed)
-      // Even if nothing changed, because new lookups then show that the value is still in use.
-      this.#wake(topic)
+    const staleness = this.#staleness()
+    return {
+      subject: `${url} for DNS`,
+      target: staleness ? `${url}${url.includes('?') ? '&' : '?'}${staleness}` : url,
+      retryMs: (_, { is }) => (is === 'unknown' ? failureRetryMs : refusalRetryMs),
+      decode: (reply) => read(decodeJson(reply)),
     }
   }
 
-  /** Gives up the oldest other results until all fit. */
-  #resize(followed: Followed, bytes: number): void {
-    this.#bytes += bytes - followed.bytes
-    followed.bytes = bytes
-    for (const other of this.#followed.values()) {
-      if (this.#bytes <= this.#bytesMax) return
-      if (other !== followed && other.bytes > 0) this.#giveUp(other)
-    }
-  }
-
-  #lose(followed: Followed): void {
-    followed.isLost = true
-    this.#forgetIfTooOld(followed)
-    if (!followed.isUnreachable || followed.value !== pending) return
-    this.#wake(followed.topic)
-    if (this.#parts.clock.nowMs() - followed.askedMs > pollIdleMsMax) this.#giveUp(followed)
-  }
-
-  /** Whether the server that answered may know less than we do. */
-  #isDoubtful(followed: Followed, reply: ApiReply): boolean {
-    if (followed.value === pending || followed.index === 0) return false
-    if (codeOf(reply) !== 'dc.unknown') return isBehind(reply, followed.index)
-    followed.unknownSinceMs ??= this.#parts.clock.nowMs()
-    return this.#parts.clock.nowMs() - followed.unknownSinceMs < rejoinMs
-  }
-
-  /**
-   * How long the oldest values in use have been without confirmation
-   * by a server. 0 if all servers are reachable.
-   */
-  #unconfirmedMs(): number {
-    const lost = [...this.#followed.values()].filter(({ isLost }) => isLost)
-    return lost.reduce((most, { confirmedMs }) => Math.max(most, this.#parts.clock.nowMs() - confirmedMs), 0)
-  }
-
-  #forgetIfTooOld(followed: Followed): void {
+  #staleness(): string | undefined {
     const { allowStale, maxStaleMs } = this.#settings
-    const ageMs = this.#parts.clock.nowMs() - followed.confirmedMs
-    if (followed.value === pending || (allowStale && ageMs < maxStaleMs)) return
-    followed.value = pending
-    this.#wake(followed.topic)
+    if (!allowStale) return undefined
+    return maxStaleMs < sentStaleMsMax ? `stale&max_stale=${maxStaleMs}ms` : 'stale'
   }
 
-  #giveUp(followed: Followed): void {
-    this.#followed.delete(followed.topic)
-    this.#bytes -= followed.bytes
-    followed.bytes = 0
-    followed.ended.cancel()
-    // Waiting lookups would immediately follow it again and displace another one, without end.
-    if (followed.value !== pending) this.#wake(followed.topic)
+  /** Throws if waiting would not help. That gives SERVFAIL, after which a resolver tries its next agent. */
+  #valueOf<T>(outcome: Outcome<T>, read: (json: undefined) => T): T | Pending {
+    switch (outcome.is) {
+      case 'known':
+        return outcome.value
+      case 'absent':
+        return read(undefined)
+      case 'denied':
+        if (outcome.error.isUnknownToken) throw failure('access.unknown-token')
+        // What a valid token may not read does not exist, as in Consul.
+        return read(undefined)
+      case 'unknown': {
+        const { last, error } = outcome
+        const { allowStale, maxStaleMs } = this.#settings
+        if (last && allowStale && this.#clock.nowMs() - last.confirmedAtMs < maxStaleMs) return last.value
+        if (codeIn(error) === 'dc.unreachable') throw failure('dc.unreachable')
+        return pending
+      }
+    }
   }
 
-  #wake(topic: Topic): void {
-    const watchers = this.#watchers.get(topic)
-    this.#watchers.delete(topic)
-    if (watchers) for (const run of watchers) run()
+  /** How long ago a server has confirmed the oldest value that cannot be followed. 0 if there is none. */
+  #unconfirmedMs(): number {
+    const nowMs = this.#clock.nowMs()
+    const ageOf = (outcome: Outcome<unknown>): number =>
+      outcome.is === 'unknown' && outcome.last ? nowMs - outcome.last.confirmedAtMs : 0
+    return Math.max(0, ...this.#replicas.outcomes().map(ageOf))
   }
 }
 
@@ -289,12 +190,4 @@ function scope(datacenter: string | undefined, caller?: string): string {
   const parts = [datacenter !== undefined && `dc=${datacenter}`, caller !== undefined && `caller=${caller}`]
   const given = parts.filter(Boolean)
   return given.length === 0 ? '' : `?${given.join('&')}`
-}
-
-/**
- * True if the answer is that nothing exists: the datacenter is unknown, the server has another version without this
- * endpoint (404), or our token has no permission.
- */
-function isNowhere(reply: ApiReply): boolean {
-  return reply.status === 404 || reply.status === 403 || codeOf(reply) === 'dc.unknown'
 }

@@ -23,7 +23,7 @@ export function openServerAccess(server: Omit<ServerPorts, 'callerOf'>, tokens: 
   const aclLog = tools.log.child({ area: 'acl' })
   const log = tools.log.child({ area: 'server' })
   const usage = observeTokens(config, aclLog)
-  const replicator = replicatorOf({ registry, tokens, clock, log }, config)
+  const replicator = replicatorOf({ ...tools, registry, tokens, log }, config)
   const methods = registry.state.access.all('authMethods')
   server.conditions.add(() => {
     const message = methods

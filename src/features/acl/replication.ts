@@ -1,22 +1,19 @@
 /** Copies policies, roles and global tokens from the primary datacenter while this server leads. */
 import { Cancellation } from '../../base/cancellation.ts'
-import type { Clock } from '../../base/clock.ts'
 import { isFailure } from '../../base/failure.ts'
-import type { Logger } from '../../base/logger.ts'
 import { createFollow, decodeJson, exponentialBackoff, type Retry } from '../../follow/follow.ts'
 import type { Replication } from '../../ports/acl.ts'
 import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { Registry } from '../../ports/registry.ts'
-import { apiRequest, type ApiReply, type ApiRequest } from '../../ports/request.ts'
+import { apiRequest, indexIn, type ApiReply, type ApiRequest } from '../../ports/request.ts'
+import type { Tools } from '../../ports/tools.ts'
 import type { ConfigWithAcl } from './settings.ts'
 import type { AccessRecord } from '../../state/index.ts'
 import { changeAccess } from './commands.ts'
 
-export interface ReplicatorParts {
+export interface ReplicatorParts extends Pick<Tools, 'clock' | 'log' | 'followMonitor'> {
   readonly registry: Pick<Registry, 'state' | 'inDatacenter' | 'write' | 'nowMs'>
   readonly tokens: Pick<AgentTokens, 'get'>
-  readonly clock: Clock
-  readonly log: Logger
 }
 
 type Kind = 'policies' | 'roles' | 'tokens'
@@ -37,7 +34,7 @@ interface Page {
 const recordsPath = '/v1/internal/acl/records/'
 /** Maximum time that a request waits for a change. */
 const waitMs = 60_000
-const backoff = exponentialBackoff({ min: 1_000, max: 60_000 })
+const backoff = exponentialBackoff({ min: 1_000, max: 10_000 })
 /** While new records exceed the quota, each attempt still copies the revocations. */
 const overQuotaRetryMsMax = 4_000
 /** Changes within this time are copied together. */
@@ -98,7 +95,7 @@ export class Replicator {
   }
 
   async #follow(kind: Kind, end: Cancellation): Promise<void> {
-    const { clock, registry, tokens } = this.#parts
+    const { clock, followMonitor, registry, tokens } = this.#parts
     let basis = ''
     const since = (): number => (this.#bases[kind] === this.#basisOf(kind) ? this.#indexes[kind] : 0)
     const target = (): string => {
@@ -107,8 +104,9 @@ export class Replicator {
     }
     const token = (): string => tokens.get('replication')
     const retry = this.#retry(kind)
-    const rounds = createFollow({ handler: this.#askPrimary, clock })(
-      { target, token, knownIndex: since, waitMs, intervalMs: roundMs, retry, cancellation: end },
+    const subject = `the ${kind} of the primary datacenter`
+    const rounds = createFollow({ handler: this.#askPrimary, clock, followMonitor })(
+      { subject, target, token, knownIndex: since, waitMs, intervalMs: roundMs, retry, cancellation: end },
       (reply) => this.#copy(kind, pageOf(reply), end),
     )
     for await (const index of rounds) {
@@ -185,7 +183,7 @@ export class Replicator {
 }
 
 function pageOf(reply: ApiReply): Page {
-  return { ...(decodeJson(reply) as Omit<Page, 'index'>), index: Number(reply.headers['X-Consul-Index']) }
+  return { ...(decodeJson(reply) as Omit<Page, 'index'>), index: indexIn(reply) }
 }
 
 /** Splits items so that each piece fits into one log entry. */

@@ -1,6 +1,6 @@
 /** Keeps a Service in the cluster for each service that asks for one, for one term of the lock. */
 import { Cancellation } from '../../base/cancellation.ts'
-import type { ApiReply } from '../../ports/request.ts'
+import { isPartial, type ApiReply } from '../../ports/request.ts'
 import { proxyKind } from '../../records/proxy.ts'
 import { isRefusal } from './api-server.ts'
 import {
@@ -15,7 +15,7 @@ import {
   type Write,
 } from './exports.ts'
 import type { Term } from './lock.ts'
-import { isFiltered, jsonIn, RegistryRefusal } from './registry.ts'
+import { jsonIn, RegistryRefusal } from './registry.ts'
 import { Wakeup } from './wakeup.ts'
 import type { WriterParts } from './writer.ts'
 
@@ -75,12 +75,12 @@ export class Exporter {
   async #follow(target: string, cancellation: Cancellation, take: (reply: ApiReply) => void): Promise<void> {
     const decode = (reply: ApiReply): void => {
       if (reply.status !== 200) throw new RegistryRefusal(reply)
-      request.waitMs = isFiltered(reply) ? hiddenWaitMs : waitMs
+      request.waitMs = isPartial(reply) ? hiddenWaitMs : waitMs
       take(reply)
     }
-    // The lock needs the same servers and the same token, and reports their failures.
-    const retry = { delayMs: () => retryMs, onFailure: () => {} }
-    const request = { target: () => target, waitMs, intervalMs, retry, cancellation }
+    const retry = { delayMs: () => retryMs }
+    const subject = `${target} for Kubernetes`
+    const request = { subject, target: () => target, waitMs, intervalMs, retry, cancellation }
     for await (const _ of this.#parts.follow(request, decode)) this.#wakeup.wake()
   }
 
@@ -97,7 +97,7 @@ export class Exporter {
           ? `The service ${name} is not exported: at most ${servicesMax} can be`
           : `The service ${name} is not exported: give it a name of at most 63 letters, digits and dashes that begins with a letter`,
       )
-    if (tagged.length === 0 && isFiltered(reply))
+    if (tagged.length === 0 && isPartial(reply))
       this.#listProblems = [hidden(`any service with the tag ${tag}`)]
   }
 
@@ -122,7 +122,7 @@ export class Exporter {
         const rows = jsonIn<readonly Row[]>(reply).filter(
           ({ Node, Service }) => Node.Node.toLowerCase() !== node.toLowerCase() && Service.Kind !== proxyKind,
         )
-        followed.isHidden = isFiltered(reply)
+        followed.isHidden = isPartial(reply)
         if (rows.length > 0) followed.wanted = exportOf(name, rows)
         else followed.wanted = followed.isHidden ? undefined : 'empty'
       },

@@ -166,6 +166,16 @@ export class Lock {
 
   /** The session belongs to the node, so the token needs no right on the nodes of agents. */
   async #ensureNode(): Promise<void> {
+    if (await this.#hasNode()) return
+    const Node = { Node: this.#parts.node, Address: '127.0.0.1', Meta: sourceMeta, ModifyIndex: 0 }
+    await this.#parts.ask('PUT /v1/txn', [{ Node: { Verb: 'cas', Node } }]).catch(async (error: unknown) => {
+      // Another agent, or the other direction, may have been faster.
+      if (!(await this.#hasNode())) throw error
+    })
+  }
+
+  /** Throws if the name belongs to something else. */
+  async #hasNode(): Promise<boolean> {
     const { ask, node } = this.#parts
     const reply = await ask(`GET /v1/catalog/node-services/${node}?registered&filter=ID%3D%3D%22%22`)
     const found = jsonIn<{ Node: { Meta: Record<string, string> | null } | null } | null>(reply)?.Node
@@ -173,12 +183,7 @@ export class Lock {
       throw new Error(
         'a node with that name exists and is no Kubernetes cluster. Choose another kubernetes.node',
       )
-    if (found) return
-    const Node = { Node: node, Address: '127.0.0.1', Meta: sourceMeta, ModifyIndex: 0 }
-    await ask('PUT /v1/txn', [{ Node: { Verb: 'cas', Node } }]).catch((error: Error) => {
-      // Another agent, or the other direction, was faster.
-      if (!error.message.endsWith('index is stale')) throw error
-    })
+    return Boolean(found)
   }
 
   /** Returns the session, or undefined if another agent was faster. */

@@ -68,7 +68,7 @@ export interface Sync {
 
 export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync {
   const { api, agent, isAway, world, conditions } = parts
-  const { clock, random, metrics } = parts.tools
+  const { clock, metrics } = parts.tools
   const { node = '', exportNamespace: namespace, exportTag: tag } = settings
   const log = parts.tools.log.child({ area: 'kubernetes' })
   const running = new Cancellation()
@@ -81,7 +81,7 @@ export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync 
     node,
     clock,
     reports,
-    follow: createFollow({ handler: api, clock, random }),
+    follow: createFollow({ ...parts.tools, handler: api }),
   }
   let writer: Writer | undefined
 

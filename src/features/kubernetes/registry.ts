@@ -1,11 +1,9 @@
 /** Requests to the registry, through the agent's own API. */
 import type { Cancellation } from '../../base/cancellation.ts'
-import { codeOf } from '../../base/error-code.ts'
+import { ReplyError } from '../../base/reply-error.ts'
 import { apiRequest, type ApiHandler, type ApiReply } from '../../ports/request.ts'
 
-export class RegistryRefusal extends Error {
-  readonly status: number
-  readonly code: string | undefined
+export class RegistryRefusal extends ReplyError {
   /** Of a transaction: the reasons, by the place of their operation. */
   readonly operations: ReadonlyMap<number, string>
 
@@ -15,9 +13,7 @@ export class RegistryRefusal extends Error {
     const { Errors = [] } = isTransaction
       ? (JSON.parse(text) as { Errors?: { OpIndex: number; What: string }[] })
       : {}
-    super(Errors[0]?.What ?? text.trim())
-    this.status = reply.status
-    this.code = codeOf(reply)
+    super(reply, Errors[0]?.What)
     this.operations = new Map(Errors.map(({ OpIndex, What }) => [OpIndex, What]))
   }
 }
@@ -37,9 +33,3 @@ export function asking(api: ApiHandler, cancellation?: Cancellation): AskRegistr
 }
 
 export const jsonIn = <T>({ body }: ApiReply): T => JSON.parse(body.toString()) as T
-
-export const indexOf = ({ headers }: ApiReply): number => Number(headers['X-Consul-Index'] ?? 0)
-
-/** Whether the answer lacks something that the token may not read. */
-export const isFiltered = ({ headers }: ApiReply): boolean =>
-  headers['X-Consul-Results-Filtered-By-Acls'] === 'true'

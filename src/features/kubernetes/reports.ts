@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { Logger } from '../../base/logger.ts'
+import { isDenial } from '../../base/reply-error.ts'
 import { isRefusal } from './api-server.ts'
 import type { Failure } from './mirror.ts'
 
@@ -70,7 +71,7 @@ export class Reports {
       unreachable && unreachableCondition(address, resource, unreachable.error),
       refused && {
         code: 'kubernetes-cannot-write',
-        message: `The agent cannot keep the node ${this.#node} current: ${refused.error.message}${tokenAdvice(refused.error.message)}`,
+        message: `The agent cannot keep the node ${this.#node} current: ${refused.error.message}${tokenAdvice(refused.error)}`,
       },
       problems.length > 0 && { code: 'kubernetes-problems', message: summaryOf(problems) },
     ]
@@ -78,10 +79,8 @@ export class Reports {
   }
 }
 
-export const tokenAdvice = (reason: string): string =>
-  /Permission denied|ACL not found/.test(reason)
-    ? '. Set kubernetes.token to a token with the policy in the manual'
-    : ''
+export const tokenAdvice = (error: Error): string =>
+  isDenial(error) ? '. Set kubernetes.token to a token with the policy in the manual' : ''
 
 function summaryOf(problems: readonly string[]): string {
   const more = problems.length > shownMax ? `. The log has ${problems.length - shownMax} more` : ''

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts'
 import { pause } from '../../base/pause.ts'
 import { endingQuery, type Ending } from '../../base/rules/ending.ts'
 import type { Follow } from '../../follow/follow.ts'
-import type { ApiReply } from '../../ports/request.ts'
+import { indexIn, isPartial, type ApiReply } from '../../ports/request.ts'
 import { podStartingOutput } from '../../state/container-marks.ts'
 import type { ApiServer } from './api-server.ts'
 import type { Cluster, Wanted } from './cluster.ts'
@@ -22,7 +22,7 @@ import { Inspector } from './inspector.ts'
 import type { ServiceJson } from './instances.ts'
 import type { Term } from './lock.ts'
 import { stopped } from './pods.ts'
-import { indexOf, isFiltered, jsonIn, RegistryRefusal, type AskRegistry } from './registry.ts'
+import { jsonIn, RegistryRefusal, type AskRegistry } from './registry.ts'
 import { tokenAdvice, type Reports } from './reports.ts'
 import { Wakeup } from './wakeup.ts'
 
@@ -117,14 +117,16 @@ export class Writer {
   async #noticeOthers(): Promise<void> {
     const { follow, node } = this.#parts
     const request = {
+      subject: `the node ${node}`,
       target: () => `/v1/health/node/${node}?registered&filter=CheckID%3D%3D%22%22`,
       intervalMs: noticeEveryMs,
-      retry: { delayMs: () => noticeEveryMs, onFailure: () => {} },
+      // The next pass reports a failure.
+      retry: { delayMs: () => noticeEveryMs, isReported: () => false },
       cancellation: this.#term.cancellation,
     }
     const decode = (reply: ApiReply): number => {
       if (reply.status !== 200) throw new RegistryRefusal(reply)
-      return indexOf(reply)
+      return indexIn(reply)
     }
     for await (const index of follow(request, decode)) {
       if (index < this.#nodeIndex) this.#compareAtMs = 0
@@ -168,8 +170,8 @@ export class Writer {
     const services = await ask(`GET /v1/catalog/node-services/${node}?registered&consistent`)
     const found = jsonIn<{ Services: ServiceJson[] | null } | null>(services)?.Services ?? []
     this.#stored = entriesOf(found, jsonIn<CheckJson[] | null>(checks) ?? [], this.#stored)
-    this.#hasHidden = isFiltered(services)
-    this.#storedIndex = Math.max(indexOf(checks), noticed)
+    this.#hasHidden = isPartial(services)
+    this.#storedIndex = Math.max(indexIn(checks), noticed)
     if (isPlanned) for (const refusal of this.#refused.values()) refusal.isDue = true
   }
 
@@ -250,7 +252,7 @@ export class Writer {
     if (byAge.size > 1) return [...byAge.values()]
     for (const { entry, operations } of batch) {
       const { ID, Service, Meta } = entry.service
-      const problem = `The servers refuse ${Service} from the namespace ${Meta?.['external-k8s-ns']}: ${error.message}${tokenAdvice(error.message)}`
+      const problem = `The servers refuse ${Service} from the namespace ${Meta?.['external-k8s-ns']}: ${error.message}${tokenAdvice(error)}`
       this.#refused.set(ID, { content: JSON.stringify(operations), problem, isDue: false })
     }
     return []

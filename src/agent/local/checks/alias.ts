@@ -1,11 +1,12 @@
 /** Checks that copy the health of another service, on this node or another. */
 import type { Clock } from '../../../base/clock.ts'
+import { createFollow, type Follow, type FollowParts } from '../../../follow/follow.ts'
 import type { CheckData } from '../../../state/records.ts'
 import type { ApiHandler } from '../../../ports/request.ts'
 import { type Alias, type Report, aliasResult } from './alias-result.ts'
-import { RemoteAliases } from './remote-alias.ts'
+import { followRemoteAlias } from './remote-alias.ts'
 
-export interface AliasParts {
+export interface AliasParts extends Omit<FollowParts, 'handler'> {
   readonly clock: Clock
   readonly catalog: ApiHandler
   readonly local: {
@@ -22,19 +23,19 @@ export interface AliasParts {
 export class Aliases {
   readonly #parts: AliasParts
   readonly #looks = new Set<() => void>()
-  readonly #remote: RemoteAliases
+  readonly #follow: Follow
   #due = false
 
   constructor(parts: AliasParts) {
     this.#parts = parts
-    this.#remote = new RemoteAliases(parts)
+    this.#follow = createFollow({ ...parts, handler: parts.catalog })
   }
 
   /** The returned function stops following. `checkId` is the alias itself, which must not depend on itself. */
   follow(checkId: string, alias: Alias, report: Report): () => void {
     const isRemote = alias.node !== '' && alias.node.toLowerCase() !== this.#parts.nodeName.toLowerCase()
     const token = (): string => this.#parts.tokenOf(checkId)
-    if (isRemote) return this.#remote.follow(alias, token, report)
+    if (isRemote) return followRemoteAlias(this.#follow, alias, token, report)
     const look = (): void => {
       const { local } = this.#parts
       // Also ignores aliases of the node itself. They would wait for each other to pass, and they affect the node

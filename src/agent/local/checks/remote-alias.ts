@@ -1,72 +1,60 @@
-import { Cancellation } from '../../../base/cancellation.ts'
-import type { Clock } from '../../../base/clock.ts'
+/** Follows the health of a service on another node in the catalog. */
 import type { Stop } from '../../../base/stop.ts'
 import { readCheck } from '../../../consul-json/check.ts'
+import { decodeJson, exponentialBackoff, type Follow } from '../../../follow/follow.ts'
+import { Replica, type ReplicaQuery } from '../../../follow/replica.ts'
+import { type ApiHandler, apiRequest, isPartial } from '../../../ports/request.ts'
 import { membersOf } from '../../../records/decode.ts'
-import {
-  createFollow,
-  decodeJson,
-  exponentialBackoff,
-  type Follow,
-  type Retry,
-} from '../../../follow/follow.ts'
-import { type ApiHandler, type ApiReply, apiRequest } from '../../../ports/request.ts'
-import { answerWithin } from '../sync/answer-within.ts'
+import type { ProbeResult } from '../probes/probe.ts'
 import { type Alias, type Report, aliasResult } from './alias-result.ts'
 
 const waitMs = 60_000
-const answerMsMax = waitMs + 10_000
-const delayMs = exponentialBackoff({ min: 1_000, max: 60_000 })
-/** Failures that are not reported: a restart of a server says nothing about the service. */
-const quietFailures = 3
+const retryMs = exponentialBackoff({ min: 1_000, max: 10_000 })
+/** Refusals in a row that change nothing, because the token may be about to be replaced. */
+const toleratedRefusals = 3
 
-/** Follows the health of services on other nodes in the catalog. */
-export class RemoteAliases {
-  readonly #handler: ApiHandler
-  readonly #follow: Follow
+/**
+ * Reports at the start and after every change. `secret` is that of the registration, which must not see more than its
+ * caller. If it is empty, the token of the agent applies.
+ */
+export function followRemoteAlias(follow: Follow, alias: Alias, secret: () => string, report: Report): Stop {
+  let refusals = 0
+  const replica: Replica<ProbeResult> = new Replica(follow, queryOf(alias, secret), () => {
+    const { outcome } = replica
+    // An outage of the servers says nothing about the service, so the check keeps its status.
+    if (outcome.is === 'unknown') return
+    refusals = outcome.is === 'known' ? 0 : refusals + 1
+    if (outcome.is === 'known') report(outcome.value)
+    else if (refusals > toleratedRefusals)
+      report({
+        status: 'critical',
+        output: `Failure checking aliased node or service: ${outcome.error.message}`,
+      })
+  })
+  replica.start()
+  return () => replica.stop()
+}
 
-  constructor(parts: { readonly clock: Clock; readonly catalog: ApiHandler }) {
-    this.#handler = (request) => answerWithin(answerMsMax, parts, request)
-    this.#follow = createFollow({ handler: this.#handler, clock: parts.clock })
-  }
-
-  /**
-   * Reports at the start and after every change. `secret` is that of the registration, which must not see more than its
-   * caller. If it is empty, the token of the agent applies.
-   */
-  follow(alias: Alias, secret: () => string, report: Report): Stop {
-    const cancellation = new Cancellation()
-    const token = (): string | undefined => secret() || undefined
-    const onFailure: Retry['onFailure'] = ({ message }, { failures }) => {
-      const output = `Failure checking aliased node or service: ${message}`
-      if (failures > quietFailures) report({ status: 'critical', output })
-    }
-    const decode = async (reply: ApiReply): Promise<Parameters<Report>[0]> => {
+function queryOf(alias: Alias, secret: () => string): ReplicaQuery<ProbeResult> {
+  return {
+    subject: `the node ${JSON.stringify(alias.node)} for an alias check`,
+    target: `/v1/health/node/${encodeURIComponent(alias.node)}?stale`,
+    token: () => secret() || undefined,
+    waitMs,
+    retryMs,
+    async decode(reply, ask) {
       const json = decodeJson(reply)
       const checks = (Array.isArray(json) ? json : []).map(readCheck).filter((check) => check !== undefined)
       const isMentioned = checks.some(({ serviceId }) => serviceId === alias.service)
-      return aliasResult(alias, checks, isMentioned || (await this.#exists(alias, token(), cancellation)))
-    }
-    const target = (): string => `/v1/health/node/${encodeURIComponent(alias.node)}?stale`
-    const results = this.#follow(
-      { target, token, waitMs, retry: { delayMs, onFailure }, cancellation },
-      decode,
-    )
-    void (async () => {
-      for await (const result of results) if (!cancellation.cancelled) report(result)
-    })()
-    return () => cancellation.cancel()
+      const isFound = isMentioned || (await exists(alias, ask))
+      const result = aliasResult(alias, checks, isFound)
+      if (isFound || !isPartial(reply)) return result
+      return { ...result, output: `${result.output}, or the token may not read it` }
+    },
   }
+}
 
-  async #exists(
-    { node, service }: Alias,
-    token: string | undefined,
-    stopped: Cancellation,
-  ): Promise<boolean> {
-    const headers = token === undefined ? {} : { 'x-consul-token': token }
-    const request = { ...apiRequest('GET', `/v1/catalog/node/${encodeURIComponent(node)}?stale`), headers }
-    const forget = stopped.onCancel(() => request.cancellation.cancel())
-    const json = decodeJson(await this.#handler(request).finally(forget))
-    return service === '' ? json !== null : Object.hasOwn(membersOf(membersOf(json)['Services']), service)
-  }
+async function exists({ node, service }: Alias, ask: ApiHandler): Promise<boolean> {
+  const json = decodeJson(await ask(apiRequest('GET', `/v1/catalog/node/${encodeURIComponent(node)}?stale`)))
+  return service === '' ? json !== null : Object.hasOwn(membersOf(membersOf(json)['Services']), service)
 }

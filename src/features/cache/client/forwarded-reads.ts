@@ -9,8 +9,9 @@ import { ownBytes } from '../../../base/own-bytes.ts'
 import { pause } from '../../../base/pause.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import { objectsIn } from '../../../consul-rpc/subscribe/rows.ts'
+import { Copy } from '../../../follow/copy.ts'
 import type { Registry } from '../../../ports/registry.ts'
-import type { ApiReply } from '../../../ports/request.ts'
+import { indexIn, isBehind, type ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
 import type { Cache, Held } from './cache.ts'
 import { contentParameters } from './endpoints.ts'
@@ -23,11 +24,6 @@ export const patienceMs = 1_000
 
 /** `?cached` takes a last reply of this age instead of asking a server. A longer `max-age` would hide changes. */
 const reusedMs = 1_000
-
-/** A server that has just started knows no other datacenter until it has joined them again. */
-const rejoinMs = 60_000
-
-const isUnknownDatacenter = (reply: ApiReply): boolean => codeOf(reply) === 'dc.unknown'
 
 export interface ForwardParts {
   readonly cache: Cache
@@ -51,6 +47,9 @@ export function isOutage(reply: ApiReply): boolean {
   if (isUnknownToken(reply)) return isUnconfirmed(reply)
   return /^(agent\.no-servers|raft\.|link\.|dc\.unreachable|limits\.)/.test(codeOf(reply) ?? '')
 }
+
+const mayKnowLess = (reply: ApiReply): boolean =>
+  isOutage(reply) || codeOf(reply) === 'dc.unknown' || (reply.status === 200 && isUnconfirmed(reply))
 
 /** The same blocking query, for the rest of its time. */
 export function withWait(request: ClassifiedRequest, waitMs: number): ClassifiedRequest {
@@ -80,11 +79,11 @@ export class ForwardedReads {
       const isDown = held.view.isDown(held.entry)
       const last = isDown || index === 0 ? this.#last(held, call) : undefined
       const reply = last && isDown ? undefined : await this.#ask(held, asked, last !== undefined)
-      if (reply && !isOutage(reply) && !isUnknownDatacenter(reply)) return reply
-      const fallback = this.#last(held, call)
+      const fallback = !reply || mayKnowLess(reply) ? this.#last(held, call) : undefined
       if (!fallback) return reply ?? forward(request)
+      if (reply?.status === 200 && !isBehind(reply, indexIn(fallback))) return reply
       const leftMs = untilMs - clock.nowMs()
-      const isNewer = Number(fallback.headers['X-Consul-Index']) > index
+      const isNewer = indexIn(fallback) > index
       if (isNewer || leftMs <= 0 || request.cancellation.cancelled) return fallback
       await pause(clock, Math.min(leftMs, patienceMs), request.cancellation)
     }
@@ -107,15 +106,17 @@ export class ForwardedReads {
     return hasFallback ? withTimeout(clock, patienceMs, asked) : asked
   }
 
-  #keep(held: Held, request: ClassifiedRequest, last: LastReply): void {
-    const { reply } = last
-    if (isOutage(reply) || !held.view.head) return
+  #keep(held: Held, request: ClassifiedRequest, last: Omit<LastReply, 'copy'>): void {
+    const { reply, receivedAtMs } = last
+    if (!held.view.head) return
     const key = keyOf(held, request)
-    const before = isUnknownDatacenter(reply) && this.#replies.get(key)
-    if (before && last.receivedAtMs - (before.unknownSinceMs ??= last.receivedAtMs) < rejoinMs) return
-    if (reply.status !== 200 || reply.stream) return void this.#replies.delete(key)
+    const copy = this.#replies.get(key)?.copy ?? new Copy()
+    const isRejected = copy.reject(reply, receivedAtMs) !== undefined
+    if (isRejected && copy.outcome.is === 'unknown') return
+    if (isRejected || reply.stream) return void this.#replies.delete(key)
+    copy.accept(undefined, reply, receivedAtMs)
     const { 'X-Cache': _, Age: __, ...headers } = reply.headers
-    this.#replies.set(key, { ...last, reply: { ...reply, headers, body: ownBytes(reply.body) } })
+    this.#replies.set(key, { ...last, copy, reply: { ...reply, headers, body: ownBytes(reply.body) } })
   }
 
   /** The last reply, if it saves asking a server that is there. */
@@ -149,7 +150,7 @@ export class ForwardedReads {
     const { route, scope } = request
     const isHere = (scope.datacenter ?? datacenter) === datacenter && scope.peer === undefined
     if (!route.listsInstances || !isHere || !ownNode.applies(held)) return reply
-    const index = Number(reply.headers['X-Consul-Index'])
+    const index = indexIn(reply)
     last.sent ??= { rows: objectsIn(reply.body.toString()), index, generation: 0 }
     const shown = ownNode.shownReply(held, request, last.sent)
     if (!shown) return reply

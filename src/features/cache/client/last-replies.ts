@@ -1,18 +1,19 @@
 /** The last reply to each read that no entry can answer, such as a prepared query. It only serves while servers fail. */
 import { BoundedMap } from '../../../base/bounded-map.ts'
+import type { Copy } from '../../../follow/copy.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { Sent } from './own/shown.ts'
 
 const countMax = 1_024
 
 export interface LastReply {
+  /** Decides whether a later reply replaces it. */
+  readonly copy: Copy<undefined>
   readonly reply: ApiReply
   readonly askedAtMs: number
   readonly receivedAtMs: number
   /** A list of instances as rows, once the agent has had to correct its own. */
   sent?: Sent
-  /** Since when servers say that they do not know its datacenter. */
-  unknownSinceMs?: number
 }
 
 export class LastReplies extends BoundedMap<string, LastReply> {

@@ -1,15 +1,14 @@
 /** The leader creates the authority, removes old roots, watches over Vault, and in a secondary datacenter follows the primary one. */
 import { Cancellation } from '../../../base/cancellation.ts'
-import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { codeOf } from '../../../base/error-code.ts'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Random } from '../../../base/random.ts'
 import { isObject } from '../../../config/values.ts'
 import { createFollow, decodeJson, exponentialBackoff } from '../../../follow/follow.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { apiRequest, type ApiReply } from '../../../ports/request.ts'
+import type { Tools } from '../../../ports/tools.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { metadataTopic } from '../../../state/index.ts'
 import { tableTopic } from '../../../state/schema/table-topics.ts'
@@ -33,11 +32,8 @@ import { vaultProvider } from './vault-configuration.ts'
 import type { Vault } from './vault/vault.ts'
 import type { Vaults } from './vaults.ts'
 
-export interface KeeperParts {
+export interface KeeperParts extends Omit<Tools, 'metrics'> {
   readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'nowMs' | 'inDatacenter'>
-  readonly clock: Clock
-  readonly random: Random
-  readonly log: Logger
   readonly primaryDatacenter: string
   /** From `connect.ca_provider` and `connect.ca_config`. */
   readonly initial: { readonly provider: string; readonly config: unknown }
@@ -244,19 +240,20 @@ export class Keeper {
   }
 
   async #followPrimary(wake: () => void, cancellation: Cancellation): Promise<void> {
-    const { registry, clock, random, primaryDatacenter } = this.#parts
+    const { registry, primaryDatacenter } = this.#parts
     const take = (found: Roots | Error): void => {
       this.#primaryRoots = found
       wake()
     }
     const follow = createFollow({
+      ...this.#parts,
       handler: (request) => registry.inDatacenter(primaryDatacenter, request),
-      clock,
-      random,
     })
     const request = {
+      subject: 'the roots of the primary datacenter',
       target: () => agentRootsPath,
-      retry: { delayMs: retryDelayMs, onFailure: take },
+      // The next pass reports it.
+      retry: { delayMs: retryDelayMs, onFailure: take, isReported: () => false },
       cancellation,
     }
     for await (const found of follow(request, (reply) => roots.fromJson(decodeJson(reply)))) take(found)

@@ -4,13 +4,14 @@ import { read, type RegistryContext } from '../../../api/reading/registry-contex
 import { visibleToAll } from '../../../api/reading/visibility.ts'
 import { tokenHeader, type Rights } from '../../../api/rights.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
+import { ReplyError } from '../../../base/reply-error.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { encodeJson } from '../../../consul-json/encode.ts'
 import { createFollow, decodeJson, exponentialBackoff, type Retry } from '../../../follow/follow.ts'
 import type { Authorizer } from '../../../ports/access.ts'
 import type { AgentTokens } from '../../../ports/agent-tokens.ts'
 import type { Registry } from '../../../ports/registry.ts'
-import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
+import { apiRequest, indexIn, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
 import type { Tools } from '../../../ports/tools.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { changeEntries, gatewayEntriesLevel, type EntryChange } from '../writes/apply.ts'
@@ -33,7 +34,7 @@ const pageBytes = 8 * 1_048_576
 const waitMs = 60_000
 /** Changes within this time are copied together. */
 const roundMs = 250
-const backoff = exponentialBackoff({ min: 1_000, max: 30_000 })
+const backoff = exponentialBackoff({ min: 1_000, max: 10_000 })
 
 const neverWritten =
   'it has never had an entry, so it may have lost its data; restore it, or write any entry there to replace the copies'
@@ -107,7 +108,7 @@ function* inPieces<T>(items: readonly T[]): Iterable<readonly T[]> {
 export interface ReplicationParts {
   readonly registry: Pick<Registry, 'state' | 'inDatacenter' | 'write'>
   readonly tokens: Pick<AgentTokens, 'get'> | undefined
-  readonly tools: Pick<Tools, 'clock' | 'log'>
+  readonly tools: Pick<Tools, 'clock' | 'log' | 'followMonitor'>
 }
 
 /** Runs while this server leads a datacenter that is not the primary one. */
@@ -135,7 +136,7 @@ export function replicateEntries(parts: ReplicationParts, primary: string): Stop
   }
   const copy = async (reply: ApiReply): Promise<void> => {
     const first = pageOf(reply)
-    const index = Number(reply.headers['X-Consul-Index'])
+    const index = indexIn(reply)
     // Deleting the copies would drop every deny while somebody still looks for the backup.
     if (first.isBlank && registry.state.table(entryTable).rows().size > 0) throw new Error(neverWritten)
     const pages = [first]
@@ -149,6 +150,7 @@ export function replicateEntries(parts: ReplicationParts, primary: string): Stop
     copied = { ...asked, index }
   }
   const request = {
+    subject: 'the config entries of the primary datacenter',
     target,
     token,
     knownIndex: since,
@@ -158,7 +160,7 @@ export function replicateEntries(parts: ReplicationParts, primary: string): Stop
     cancellation,
   }
   void (async () => {
-    for await (const _ of createFollow({ handler, clock: tools.clock })(request, copy));
+    for await (const _ of createFollow({ ...tools, handler })(request, copy));
   })()
   return () => cancellation.cancel()
 }
@@ -168,7 +170,8 @@ class OlderPrimary extends Error {}
 function pageOf(reply: ApiReply): Page {
   if (reply.status === 404) throw new OlderPrimary('its servers run an older release; upgrade them')
   if (reply.status !== 403) return decodeJson(reply) as Page
-  throw new Error(
+  throw new ReplyError(
+    reply,
     `${reply.body.toString()}; give acl.tokens.replication acl = "write", or read access to mesh and all services`,
   )
 }

@@ -1,6 +1,5 @@
 /** Whether both ends have certificates that the other accepts. */
 import { vaultRootName, type Roots } from '../ca/records.ts'
-import { meshDisabled } from '../settings.ts'
 import type { Target } from './branches.ts'
 import { about, valueOf, type Fact, type Facts, type Finding, type Instance } from './facts.ts'
 import { oneLine, placeOf, roughly } from './words.ts'
@@ -9,8 +8,7 @@ const certificates = about('certificates')
 
 export function explainAuthority({ roots, nowMs }: Facts): Finding {
   if ('problem' in roots) {
-    if (!roots.problem.includes(meshDisabled))
-      return certificates('unknown', `the authority: ${roots.problem}`)
+    if (roots.code !== 'mesh.disabled') return certificates('unknown', `the authority: ${roots.problem}`)
     return certificates(
       'failed',
       'the mesh is disabled',

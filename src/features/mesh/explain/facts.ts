@@ -13,7 +13,7 @@ import type { HostReport } from '../xds/status/host-report.ts'
 /** An answer of the agent, or why there is none. A partial list lacks what the token may not read. */
 export type Fact<T> =
   | { readonly value: T; readonly isPartial: boolean }
-  | { readonly problem: string; readonly isDenied?: boolean }
+  | { readonly problem: string; readonly isDenied?: boolean; readonly code?: string | undefined }
 
 export const valueOf = <T>(fact: Fact<T> | undefined): T | undefined =>
   fact && 'value' in fact ? fact.value : undefined

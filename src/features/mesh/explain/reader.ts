@@ -1,8 +1,9 @@
 /** Turns the answers of an agent into facts, within a bounded time. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
+import { codeIn } from '../../../base/reply-error.ts'
 import { decodeJson } from '../../../follow/follow.ts'
-import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
+import { apiRequest, isPartial, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
 import type { Fact } from './facts.ts'
 import { oneLine } from './words.ts'
 
@@ -55,14 +56,14 @@ export class Reader {
     const { from, absent } = wanted
     const [reply, mayHide] = await Promise.all([this.#reply(wanted), this.#mayHide()])
     if (!reply) return { problem: from === 'agent' ? 'no answer in time' : 'no server answered in time' }
-    const isPartial = mayHide || reply.headers['X-Consul-Results-Filtered-By-Acls'] === 'true'
+    const marks = { isPartial: mayHide || isPartial(reply) }
     if (reply.status === 404)
-      return absent ? { ...absent, isPartial } : { problem: 'this agent or its servers are too old to tell' }
+      return absent ? { ...absent, ...marks } : { problem: 'this agent or its servers are too old to tell' }
     try {
-      return { value: decode(decodeJson(reply), reply), isPartial }
+      return { value: decode(decodeJson(reply), reply), ...marks }
     } catch (error) {
       const problem = oneLine((error as Error).message) || `status ${reply.status}`
-      return { problem, isDenied: reply.status === 403 }
+      return { problem, isDenied: reply.status === 403, code: codeIn(error) }
     }
   }
 

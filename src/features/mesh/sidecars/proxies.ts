@@ -2,16 +2,25 @@
 import type { LocalServices } from '../../../agent/local/local-services.ts'
 import type { Completer, Redirect } from '../../../agent/local/service-table.ts'
 import { portsOf } from '../../../agent/local/sidecars.ts'
+import type { Logger } from '../../../base/logger.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import { proxyWarnings } from '../../../consul-json/proxy-advice.ts'
 import { meshFault, unsupportedSetting } from '../../../consul-json/proxy-rules.ts'
-import { createFollow } from '../../../follow/follow.ts'
+import { lastKnown } from '../../../follow/copy.ts'
+import { createFollow, decodeJson } from '../../../follow/follow.ts'
+import { SharedReplicas, type SharedQuery, type Subscription } from '../../../follow/shared-replicas.ts'
 import { isZero, type ServiceProxy } from '../../../records/proxy.ts'
 import type { ServiceData } from '../../../records/service.ts'
+import { sameContent } from '../../../state/tables/same-content.ts'
 import type { AgentBasics, AgentPorts } from '../../feature.ts'
-import { defaultsPath, defaultsRequestOf, mergeDefaults } from '../chain/defaults.ts'
-import { DefaultsQuery, type QueryParts } from './defaults-query.ts'
+import {
+  defaultsPath,
+  defaultsRequestOf,
+  mergeDefaults,
+  resolvedDefaults,
+  type ResolvedDefaults,
+} from '../chain/defaults.ts'
 import { ExposedChecks } from './exposed-checks.ts'
 import { SavedDefaults } from './saved-defaults.ts'
 import { sidecarSettings } from './settings.ts'
@@ -20,29 +29,37 @@ export async function completeProxies(
   { config, tools }: AgentBasics,
   { local, catalog }: Pick<AgentPorts, 'local' | 'catalog'>,
 ): Promise<Stop> {
-  const { clock, random } = tools
   const log = tools.log.child({ area: 'mesh' })
   const saved = new SavedDefaults(config.dataDir, log)
   await saved.load((id) => local.services().has(id))
   const exposed = new ExposedChecks(settingsOf(config, sidecarSettings).exposePorts)
-  const follow = createFollow({ handler: catalog, clock, random })
-  const proxies = new Proxies({ local, saved, exposed, follow, clock, log })
+  const replicas = new SharedReplicas(createFollow({ ...tools, handler: catalog }), log)
+  const proxies = new Proxies({ local, saved, exposed, replicas, log })
   local.table.completeWith(proxies)
   return () => proxies.stop()
 }
 
-interface Parts extends QueryParts {
+interface Parts {
+  readonly replicas: SharedReplicas
+  readonly log: Logger
   readonly local: LocalServices
   readonly saved: SavedDefaults
   readonly exposed: ExposedChecks
 }
 
+interface Followed extends Subscription<ResolvedDefaults> {
+  readonly path: string
+  /** Empty for the token of the agent. */
+  readonly token: string
+}
+
+/** After this time without an answer, saved defaults are better than none. */
+const timeoutMs = 1_000
+
 export class Proxies implements Completer {
   readonly #parts: Parts
-  /** By token and path. The instances of a service share one. */
-  readonly #queries = new Map<string, DefaultsQuery>()
   /** The following are by the ID of the proxy. */
-  readonly #queryOf = new Map<string, DefaultsQuery>()
+  readonly #followed = new Map<string, Followed>()
   /** The ID of the service whose checks it exposes. */
   readonly #exposing = new Map<string, string>()
   readonly #warnings = new Map<string, string>()
@@ -55,12 +72,9 @@ export class Proxies implements Completer {
   complete(service: ServiceData): ServiceData | string {
     const request = defaultsRequestOf(service)
     if (!request) return service
-    const { saved } = this.#parts
     const { id } = service
-    const { path, defaults: current, trouble } = this.#join(id, defaultsPath(request))
-    if (current && current !== saved.get(id, path)) saved.set(id, { path, defaults: current })
-    const defaults = current ?? (trouble === undefined ? undefined : saved.get(id, path))
-    if (!defaults) return `its defaults have not been read${trouble === undefined ? '' : `: ${trouble}`}`
+    const defaults = this.#defaultsOf(id, defaultsPath(request))
+    if (typeof defaults === 'string') return defaults
     const { proxy, ...others } = mergeDefaults(service, defaults)
     const { shown, warning } = this.#withExposedChecks(service, proxy)
     // The catalog would refuse it. A definition in a file of release 0.3.0 may have a fault of its own.
@@ -71,31 +85,30 @@ export class Proxies implements Completer {
     return isZero(shown) ? others : { ...others, proxy: shown }
   }
 
-  #join(id: string, path: string): DefaultsQuery {
-    const { local } = this.#parts
-    const token = local.tokenOf(id)
-    const key = keyOf({ path, token })
-    const running = this.#queries.get(key)
-    if (running?.users.has(id)) return running
-    this.#leave(id)
-    const query = running ?? new DefaultsQuery(path, token)
-    query.users.add(id)
-    this.#queries.set(key, query)
-    this.#queryOf.set(id, query)
-    if (running || this.#isStopped) return query
-    query.start(this.#parts, () => {
-      for (const user of query.users) local.table.refresh(user)
-    })
-    return query
+  /** Returns the defaults, or why there are none. Saved ones also serve while the token is refused. */
+  #defaultsOf(id: string, path: string): ResolvedDefaults | string {
+    const { saved } = this.#parts
+    const { outcome, isOverdue } = this.#follow(id, path).replica
+    const current = lastKnown(outcome)?.value
+    if (current && current !== saved.get(id, path)) saved.set(id, { path, defaults: current })
+    if (current) return current
+    const error = outcome.is === 'known' ? undefined : outcome.error
+    const reason = error?.message ?? (isOverdue ? 'no server has answered' : undefined)
+    if (reason === undefined) return 'its defaults have not been read'
+    return saved.get(id, path) ?? `its defaults have not been read: ${reason}`
   }
 
-  #leave(id: string): void {
-    const query = this.#queryOf.get(id)
-    this.#queryOf.delete(id)
-    query?.users.delete(id)
-    if (query?.users.size !== 0) return
-    query.stop()
-    this.#queries.delete(keyOf(query))
+  #follow(id: string, path: string): Followed {
+    const { local, replicas } = this.#parts
+    const token = local.tokenOf(id)
+    const before = this.#followed.get(id)
+    if (before?.path === path && before.token === token) return before
+    before?.stop()
+    const subscription = replicas.subscribe(defaultsQuery(path, token), () => local.table.refresh(id))
+    const followed = { ...subscription, path, token }
+    if (this.#isStopped) followed.stop()
+    else this.#followed.set(id, followed)
+    return followed
   }
 
   #withExposedChecks(service: ServiceData, proxy: ServiceProxy): { shown: ServiceProxy; warning?: string } {
@@ -138,7 +151,8 @@ export class Proxies implements Completer {
   }
 
   forget(id: string): void {
-    this.#leave(id)
+    this.#followed.get(id)?.stop()
+    this.#followed.delete(id)
     this.#stopExposing(id)
     this.#warnings.delete(id)
     this.#parts.saved.set(id, undefined)
@@ -155,11 +169,20 @@ export class Proxies implements Completer {
 
   async stop(): Promise<void> {
     this.#isStopped = true
-    for (const query of this.#queries.values()) query.stop()
+    for (const { stop } of this.#followed.values()) stop()
     await this.#parts.saved.idle()
   }
 }
 
-function keyOf({ path, token }: Pick<DefaultsQuery, 'path' | 'token'>): string {
-  return `${path} ${token}`
+function defaultsQuery(target: string, token: string): SharedQuery<ResolvedDefaults> {
+  return {
+    subject: 'the defaults of a proxy',
+    target,
+    token: () => token || undefined,
+    timeoutMs,
+    decode(reply, _, last) {
+      const defaults = resolvedDefaults.fromJson(decodeJson(reply))
+      return last && sameContent(defaults, last) ? last : defaults
+    },
+  }
 }

@@ -4,7 +4,7 @@ import { boundGateway, boundPath, serviceNamesOn, type BoundGateway } from '../a
 import { withoutRouter } from '../api-gateway/chains.ts'
 import type { Chain } from '../chain/chain.ts'
 import { required } from './derive.ts'
-import type { Query } from './live-queries.ts'
+import type { Query } from './answers.ts'
 import type { ApiGatewayState, CommonState, Registration, UpstreamState } from './proxy-state.ts'
 import { chainQuery, leafQuery } from './queries.ts'
 import { keepIfSame } from './unchanged.ts'

@@ -1,7 +1,8 @@
-/** Computes a value from live queries, and again whenever one of them changes. */
+/** Computes a value from replicas, and again whenever one of them changes. */
 import { TurnQueue } from '../../../base/steps.ts'
 import { processLocal } from '../../../base/system/process-local.ts'
-import type { Answer, LiveQueries, LiveQuery, Query } from './live-queries.ts'
+import type { SharedReplicas, Subscription } from '../../../follow/shared-replicas.ts'
+import { answerOf, replicaQueryOf, type Answer, type Query } from './answers.ts'
 import { WatchEnded, type WatchRequest } from './proxy-state.ts'
 
 /** Returns the current answer, and follows the query for as long as each computation reads it. */
@@ -18,30 +19,32 @@ const queue = processLocal(() => new TurnQueue(shareOfWait))
 export const untilTurn = (): Promise<void> => queue.wait()
 
 export async function* derive<T>(
-  queries: LiveQueries,
+  replicas: SharedReplicas,
   { token, cancellation }: WatchRequest,
   compute: Compute<T>,
 ): AsyncIterable<T> {
-  const joined = new Map<string, LiveQuery>()
+  const joined = new Map<string, Subscription<unknown>>()
   const used = new Set<string>()
   let changed = Promise.withResolvers<void>()
   const wake = (): void => changed.resolve()
   const read: Read = <V>(query: Query<V>) => {
     const key = `${query.target} ${query.variant ?? ''}`
-    const live = joined.get(key) ?? queries.join(query, token, wake)
-    joined.set(key, live)
+    const subscription = (joined.get(key) ??
+      replicas.subscribe(replicaQueryOf(query, token), wake)) as Subscription<V>
+    joined.set(key, subscription)
     used.add(key)
-    const answer = live.answer as Answer<V>
+    const { outcome } = subscription.replica
+    const answer = answerOf(query, subscription.replica)
+    const isTokenGone = outcome.is === 'denied' && outcome.error.isUnknownToken && !query.mayMissToken
     // Any query may learn of it first, and none may take an upstream away for that.
-    if (answer.is === 'denied' && isTokenGone(query, answer.problem))
-      throw new WatchEnded('denied', answer.problem, true)
+    if (answer.is === 'denied' && isTokenGone) throw new WatchEnded('denied', answer.problem, true)
     return answer
   }
   const leaveUnused = (): void => {
-    for (const [key, live] of joined) {
+    for (const [key, { stop }] of joined) {
       if (used.has(key)) continue
       joined.delete(key)
-      queries.leave(live, wake)
+      stop()
     }
   }
   const end = (): void => {
@@ -71,9 +74,6 @@ export async function* derive<T>(
     end()
   }
 }
-
-const isTokenGone = ({ mayMissToken }: Query<unknown>, problem: string): boolean =>
-  !mayMissToken && problem.endsWith('ACL not found')
 
 /** For what a watch cannot do without. Undefined until it is known; ends the watch if the token is refused. */
 export function required<T>(answer: Answer<T>): { readonly value: T } | undefined {

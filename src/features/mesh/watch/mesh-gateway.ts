@@ -1,13 +1,14 @@
 /** The part of the state that only a mesh gateway has: all services of its datacenter, and the gateways of the others. */
 import { decodeJson } from '../../../follow/follow.ts'
+import { isPartial } from '../../../ports/request.ts'
 import { foldCase } from '../../../state/topics.ts'
 import { entryFromJson } from '../entries/entry.ts'
 import type { ServiceResolver } from '../entries/kinds/service-resolver.ts'
 import { servicesPath } from '../mesh-gateways/routes.ts'
 import { required } from './derive.ts'
-import type { Query } from './live-queries.ts'
+import type { Query } from './answers.ts'
 import type { CommonState, Endpoint, MeshGatewayState, OfferedService, Registration } from './proxy-state.ts'
-import { endpointsQuery, headerOf } from './queries.ts'
+import { endpointsQuery } from './queries.ts'
 import { gatewaysQuery } from './through-gateways.ts'
 import { keepIfSame } from './unchanged.ts'
 import type { Reading } from './upstream.ts'
@@ -17,7 +18,7 @@ const servicesQuery: Query<{ readonly names: readonly string[]; readonly hasHidd
   target: `${servicesPath}?stale`,
   decode: (reply) => ({
     names: decodeJson(reply) as string[],
-    hasHidden: headerOf(reply, 'X-Consul-Results-Filtered-By-Acls') === 'true',
+    hasHidden: isPartial(reply),
   }),
 }
 

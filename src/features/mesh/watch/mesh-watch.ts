@@ -1,10 +1,12 @@
 /** Follows all that proxies need, over the HTTP API. */
+import type { Logger } from '../../../base/logger.ts'
 import { processLocal } from '../../../base/system/process-local.ts'
+import { createFollow, type FollowParts } from '../../../follow/follow.ts'
+import { SharedReplicas } from '../../../follow/shared-replicas.ts'
 import { parseServiceUri } from '../names.ts'
 import type { readApiGateway } from './api-gateway.ts'
 import { derive, required, type Read } from './derive.ts'
 import { readIngress, readTerminating } from './gateways.ts'
-import { LiveQueries, type WatchParts } from './live-queries.ts'
 import type { readMeshGateway } from './mesh-gateway.ts'
 import {
   WatchEnded,
@@ -31,18 +33,27 @@ export async function loadGatewayReader(kind: keyof typeof loaded): Promise<void
   else loaded[kind] = (await import('./mesh-gateway.ts')).readMeshGateway
 }
 
+/** The handler must also answer `/v1/agent/`. */
+export interface WatchParts extends FollowParts {
+  readonly log: Logger
+  /** For the names in the certificates of ingress gateways. `consul` by default. */
+  readonly dnsDomains?: readonly string[]
+  /** The address that the agent advertises. Exposed checks may come from there. */
+  readonly agentAddress?: string
+}
+
 export function createMeshWatch(parts: WatchParts): MeshWatch {
-  const queries = new LiveQueries(parts)
+  const replicas = new SharedReplicas(createFollow(parts), parts.log)
   const { dnsDomains = ['consul'], agentAddress } = parts
   return {
     watchProxy: (request) =>
-      derive<ProxyState>(queries, request, (read, previous) =>
+      derive<ProxyState>(replicas, request, (read, previous) =>
         readProxy(read, { proxy: request.proxy, dnsDomains, agentAddress }, previous),
       ),
     watchUpstream: (request) =>
-      derive<UpstreamState>(queries, request, (read, previous) => readOne(read, request, previous)),
+      derive<UpstreamState>(replicas, request, (read, previous) => readOne(read, request, previous)),
     watchIdentity: (request) =>
-      derive<Identity>(queries, request, (read, previous) => {
+      derive<Identity>(replicas, request, (read, previous) => {
         const [roots, leaf] = [required(read(rootsQuery)), required(read(leafQuery(request.service)))]
         return roots && leaf && keepIfSame(previous, { roots: roots.value, leaf: leaf.value })
       }),

@@ -1,6 +1,6 @@
 /** What a proxy asks its agent. Reads of the registry are `?stale`, so a client agent answers from its copy. */
 import { decodeJson } from '../../../follow/follow.ts'
-import { apiRequest, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
+import { apiRequest, isPartial, type ApiHandler } from '../../../ports/request.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
 import { serviceFields } from '../../../records/service.ts'
 import { leaf, roots, type Leaf, type Roots } from '../ca/records.ts'
@@ -11,27 +11,17 @@ import { entryFromJson, type EntryKind, type EntryOf } from '../entries/entry.ts
 import { defaultPolicyHeader, matchPath, readMatches, wildcard } from '../intentions/intention.ts'
 import { querySni, serviceUri } from '../names.ts'
 import { endpointsOf, type HealthRow } from './endpoints.ts'
-import type { Query } from './live-queries.ts'
+import type { Query } from './answers.ts'
 import type { Endpoint, Intentions, Registration, TargetState, UpstreamState } from './proxy-state.ts'
 
 const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
 const quoted = JSON.stringify
-
-export function headerOf({ headers }: ApiReply, name: string): string | undefined {
-  return Object.entries(headers).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1]
-}
 
 /** Its `kind` may be one that is no proxy. */
 export function registrationQuery(id: string, agentAddress?: string): Query<Registration> {
   return {
     subject: `the registration of ${quoted(id)}`,
     target: `/v1/agent/service/${escaped(id)}`,
-    // This endpoint blocks on a hash instead of an index.
-    adapt: (handler) => async (request) => {
-      const reply = await handler({ ...request, query: request.query.replace(/^index=/, 'hash=') })
-      const hash = headerOf(reply, 'X-Consul-Contenthash')
-      return { ...reply, headers: hash ? { 'X-Consul-Index': escaped(hash) } : {} }
-    },
     decode(reply) {
       const json = decodeJson(reply) as Readonly<Record<string, unknown>>
       return {
@@ -87,7 +77,7 @@ export function intentionsQuery(service: string): Query<Intentions> {
     target: `${matchPath(service)}&stale`,
     async decode(reply, ask) {
       const list = readMatches(decodeJson(reply), service)
-      const policy = headerOf(reply, defaultPolicyHeader)
+      const policy = reply.headers[defaultPolicyHeader]
       if (policy !== undefined) return { list, defaultAllow: policy === 'allow' }
       // Behind a wildcard, the default never decides about a connection.
       const isHidden = list.some(({ sourceName, sourcePeer }) => sourceName === wildcard && !sourcePeer)
@@ -169,7 +159,7 @@ export function targetQuery(target: ChainTarget, seeker: Seeker): Query<TargetSt
     variant: `${query.variant} ${target.name} ${target.sni}`,
     async decode(reply, ask) {
       const state = targetState(target, await query.decode(reply, ask))
-      const isHidden = state.endpoints.length === 0 && headerOf(reply, 'X-Consul-Results-Filtered-By-Acls')
+      const isHidden = state.endpoints.length === 0 && isPartial(reply)
       return isHidden ? { ...state, isHidden: true } : state
     },
   }
@@ -193,8 +183,7 @@ export function preparedQuery(
     target: `/v1/query/${escaped(name)}/execute?stale&connect=true${place}`,
     variant: sni,
     mayMissToken: true,
-    // It cannot block. Without an index, it is polled.
-    adapt: (handler) => async (request) => ({ ...(await handler(request)), headers: {} }),
+    isPolled: true,
     decode(reply) {
       const { Service, Datacenter, Nodes } = decodeJson(reply) as QueryResult
       const identities = [serviceUri({ trustDomain, datacenter: Datacenter, service: Service })]

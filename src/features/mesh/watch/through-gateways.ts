@@ -1,14 +1,15 @@
 /** A target behind mesh gateways has the gateways as its endpoints, and keeps its own server name and identity. */
 import { decodeJson } from '../../../follow/follow.ts'
+import { isPartial } from '../../../ports/request.ts'
 import { membersOf } from '../../../records/decode.ts'
 import type { Chain, ChainTarget } from '../chain/chain.ts'
 import { chainInEffect, gatewayModeOf, hasGatewayModes } from '../chain/gateway-modes.ts'
 import type { GatewayMode } from '../entries/gateway-modes.ts'
 import { gatewaysPath, modesPath } from '../mesh-gateways/routes.ts'
 import { endpointsOf, isReallyHealthy, type HealthRow } from './endpoints.ts'
-import type { Answer, Query } from './live-queries.ts'
+import type { Answer, Query } from './answers.ts'
 import type { Endpoint, TargetState } from './proxy-state.ts'
-import { headerOf, targetQuery, targetState, type Seeker } from './queries.ts'
+import { targetQuery, targetState, type Seeker } from './queries.ts'
 import type { Reading } from './upstream.ts'
 
 /** Consul lacks the endpoint. */
@@ -38,7 +39,7 @@ export function gatewaysQuery(datacenter: string, own: string): Query<Gateways> 
       if (reply.status === 404)
         return { endpoints: [], problem: `${name} cannot be found; upgrade the servers there` }
       const endpoints = endpointsOf(decodeJson(reply) as HealthRow[] | null, { onlyPassing: false, isRemote })
-      if (endpoints.length > 0 || !headerOf(reply, 'X-Consul-Results-Filtered-By-Acls')) return { endpoints }
+      if (endpoints.length > 0 || !isPartial(reply)) return { endpoints }
       return { endpoints, problem: `the token may not read ${name}; it needs service:read and node:read` }
     },
   }

@@ -1,7 +1,7 @@
 /** Joins a chain with the endpoints of its targets, so that no change leaves a proxy without endpoints. */
 import type { Chain } from '../chain/chain.ts'
 import type { Read } from './derive.ts'
-import type { Answer } from './live-queries.ts'
+import type { Answer } from './answers.ts'
 import type { HeldBack, TargetState, UpstreamState } from './proxy-state.ts'
 import { targetState, type Seeker } from './queries.ts'
 import { readChainInEffect, readTarget } from './through-gateways.ts'

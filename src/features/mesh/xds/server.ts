@@ -49,9 +49,8 @@ export function startXds({ config, tools }: AgentBasics, ports: ServingPorts, ro
     domain ? domain.replace(/\.$/, '') : [],
   )
   const watch = createMeshWatch({
+    ...tools,
     handler: unrecorded(api),
-    log,
-    clock,
     dnsDomains,
     agentAddress: config.advertiseHost,
   })

@@ -5,7 +5,7 @@ import { serverListenerPrefix } from '../../../../src/features/mesh/grpc/bootstr
 import { refreshMs } from '../../../../src/features/mesh/grpc/host-names.ts'
 import { grpcSource, listenersMax, retryMs } from '../../../../src/features/mesh/xds/grpc-source.ts'
 import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/intention.ts'
-import { patienceMs } from '../../../../src/features/mesh/watch/live-queries.ts'
+import { patienceMs } from '../../../../src/features/mesh/watch/answers.ts'
 import { createMeshWatch } from '../../../../src/features/mesh/watch/mesh-watch.ts'
 import { encodeResource } from '../../../../src/features/mesh/xds/encode.ts'
 import type { Resource } from '../../../../src/features/mesh/envoy/resource.ts'

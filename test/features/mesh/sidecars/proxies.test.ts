@@ -9,6 +9,7 @@ import { ExposedChecks } from '../../../../src/features/mesh/sidecars/exposed-ch
 import { Proxies } from '../../../../src/features/mesh/sidecars/proxies.ts'
 import { SavedDefaults } from '../../../../src/features/mesh/sidecars/saved-defaults.ts'
 import { createFollow } from '../../../../src/follow/follow.ts'
+import { SharedReplicas } from '../../../../src/follow/shared-replicas.ts'
 import type { ApiReply, ApiRequest } from '../../../../src/ports/request.ts'
 import { aWorld } from '../../../agent/local/builders.ts'
 import { MemoryCatalog } from '../../../agent/local/memory-catalog.ts'
@@ -29,8 +30,7 @@ async function start(dataDir?: string, memory = new MemoryCatalog()) {
     local: agent,
     saved,
     exposed,
-    follow: createFollow({ handler, clock }),
-    clock,
+    replicas: new SharedReplicas(createFollow({ handler, clock }), log),
     log,
   })
   agent.table.completeWith(proxies)
@@ -79,7 +79,7 @@ test('it follows the defaults with the token of the registration, and merges the
   const last = await answer({})
   expect(shown()?.config).toEqual({ own: 1 })
   await agent.deregisterService('web')
-  expect([last.query, agent.table.incomplete.size]).toEqual(['upstream=db&index=1', 0])
+  expect([last.query, agent.table.incomplete.size]).toEqual(['upstream=db&index=1&wait=300000ms', 0])
 })
 
 test('the catalog gets a proxy only with its defaults, and only once', async () => {

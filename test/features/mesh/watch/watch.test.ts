@@ -4,7 +4,7 @@ import { silentLogger } from '../../../../src/base/logger.ts'
 import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/intention.ts'
 import { untilTurn } from '../../../../src/features/mesh/watch/derive.ts'
 import { endpointsOf } from '../../../../src/features/mesh/watch/endpoints.ts'
-import { patienceMs } from '../../../../src/features/mesh/watch/live-queries.ts'
+import { patienceMs } from '../../../../src/features/mesh/watch/answers.ts'
 import { createMeshWatch, loadGatewayReader } from '../../../../src/features/mesh/watch/mesh-watch.ts'
 import type {
   ApiGatewayState,

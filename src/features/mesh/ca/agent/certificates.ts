@@ -42,7 +42,7 @@ export class AgentCertificates {
   readonly #settings: Settings
 
   constructor(parts: Omit<LeafParts, 'roots'>, settings: Settings) {
-    this.#parts = { ...parts, roots: new KnownRoots(parts.ask, parts) }
+    this.#parts = { ...parts, roots: new KnownRoots({ ...parts, handler: parts.ask }) }
     this.#settings = settings
     this.leaves = new Leaves(this.#parts)
   }

@@ -1,9 +1,8 @@
 /** The agent's copy of the roots. It follows the servers from the first request on, and answers without them. */
-import { Cancellation } from '../../../../base/cancellation.ts'
 import { Listeners } from '../../../../base/listeners.ts'
-import { createFollow, decodeJson, exponentialBackoff } from '../../../../follow/follow.ts'
-import { apiRequest, type ApiHandler, type ApiReply } from '../../../../ports/request.ts'
-import type { Tools } from '../../../../ports/tools.ts'
+import { createFollow, decodeJson, type FollowParts } from '../../../../follow/follow.ts'
+import { Replica, type ReplicaQuery } from '../../../../follow/replica.ts'
+import { indexIn, type ApiReply } from '../../../../ports/request.ts'
 import { roots, type Roots } from '../records.ts'
 import { agentRootsPath } from '../routes.ts'
 
@@ -13,79 +12,41 @@ export interface RootsCopy {
   readonly reply: ApiReply
 }
 
-/** Short, because a proxy with old roots refuses the leaves of a root that was not cross-signed. */
-const retryDelayMs = exponentialBackoff({ min: 250, max: 5_000 })
+const query: ReplicaQuery<RootsCopy> = {
+  subject: 'the roots of the service mesh',
+  target: `${agentRootsPath}?stale`,
+  decode(reply, _, last) {
+    const index = indexIn(reply) || 1
+    if (index === last?.index && reply.body.equals(last.reply.body)) return last
+    return { index, roots: roots.fromJson(decodeJson(reply)), reply }
+  },
+}
 
 export class KnownRoots {
   readonly changes = new Listeners()
-  readonly #ask: ApiHandler
-  readonly #tools: Pick<Tools, 'clock' | 'random' | 'log'>
-  readonly #running = new Cancellation()
-  #copy: RootsCopy | undefined
+  /** Roots are public, so they also stay in use while the agent's token is refused. */
+  copy: RootsCopy | undefined
+  readonly #replica: Replica<RootsCopy>
   #fetching: Promise<ApiReply> | undefined
 
-  constructor(ask: ApiHandler, tools: Pick<Tools, 'clock' | 'random' | 'log'>) {
-    this.#ask = ask
-    this.#tools = tools
-  }
-
-  get copy(): RootsCopy | undefined {
-    return this.#copy
+  constructor(parts: FollowParts) {
+    this.#replica = new Replica(createFollow(parts), query, () => this.#update())
   }
 
   /** Asks the servers now. Resolves with their reply, which may be an error. */
   fetch(): Promise<ApiReply> {
-    return (this.#fetching ??= this.#fetch().finally(() => (this.#fetching = undefined)))
+    return (this.#fetching ??= this.#replica.refresh().finally(() => (this.#fetching = undefined)))
   }
 
   stop(): void {
-    this.#running.cancel()
+    this.#replica.stop()
   }
 
-  async #fetch(): Promise<ApiReply> {
-    const reply = await this.#ask(apiRequest('GET', agentRootsPath))
-    if (reply.status !== 200) return reply
-    const [before, copy] = [this.#copy, copyOf(reply)]
-    if (!before || copy.index > before.index) this.#take(copy)
-    if (!before) void this.#follow()
-    return reply
-  }
-
-  async #follow(): Promise<void> {
-    const { clock, random, log } = this.#tools
-    const onFailure = (error: Error): void =>
-      log.debug('could not follow the roots of the service mesh', { error: error.message })
-    const request = {
-      // Any server may say that there are newer roots.
-      target: () => `${agentRootsPath}?stale`,
-      knownIndex: () => this.#copy?.index ?? 0,
-      retry: { delayMs: retryDelayMs, onFailure },
-      cancellation: this.#running,
-    }
-    for await (const copy of createFollow({ handler: this.#ask, clock, random })(request, copyOf)) {
-      if (copy.index >= request.knownIndex()) this.#take(copy)
-      else await this.#takeIfCurrent()
-    }
-  }
-
-  /** A lower index comes from a server that is behind, or from a cluster that was rebuilt. The leader knows which. */
-  async #takeIfCurrent(): Promise<void> {
-    const before = this.#copy
-    const reply = await this.#ask(apiRequest('GET', agentRootsPath))
-    if (reply.status === 200 && this.#copy === before) this.#take(copyOf(reply))
-  }
-
-  #take(copy: RootsCopy): void {
-    if (copy.index === this.#copy?.index && copy.reply.body.equals(this.#copy.reply.body)) return
-    this.#copy = copy
+  #update(): void {
+    const { outcome } = this.#replica
+    if (outcome.is !== 'known' || outcome.value === this.copy) return
+    if (!this.copy) this.#replica.start()
+    this.copy = outcome.value
     this.changes.notify()
-  }
-}
-
-function copyOf(reply: ApiReply): RootsCopy {
-  return {
-    index: Number(reply.headers['X-Consul-Index']) || 1,
-    roots: roots.fromJson(decodeJson(reply)),
-    reply,
   }
 }

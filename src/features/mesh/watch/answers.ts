@@ -1,0 +1,56 @@
+/** The queries of the mesh as replicas, and their outcomes as a proxy sees them. */
+import { isOutdated } from '../../../follow/copy.ts'
+import { defaultRetryMs } from '../../../follow/replica.ts'
+import type { SharedQuery, Subscription } from '../../../follow/shared-replicas.ts'
+import type { ApiHandler, ApiReply } from '../../../ports/request.ts'
+import { keepUnchanged } from './unchanged.ts'
+
+type Options = 'subject' | 'target' | 'variant' | 'checksToken' | 'mayBeAbsent' | 'isPolled'
+
+export interface Query<T> extends Pick<SharedQuery<T>, Options> {
+  /** It may answer `ACL not found` although the token exists: another datacenter may lag, and a prepared query has its own. */
+  readonly mayMissToken?: boolean
+  /** `ask` sends a further request with the same token. */
+  decode(reply: ApiReply, ask: ApiHandler): T | Promise<T>
+}
+
+export type Answer<T> =
+  /** The last good value, also while the query fails. */
+  | { readonly is: 'known'; readonly value: T }
+  | { readonly is: 'pending' }
+  /** `late`: there was no answer in time. The query goes on in all three cases. */
+  | { readonly is: 'late' | 'denied' | 'absent'; readonly problem: string }
+
+/** How long a proxy waits for an upstream before it goes on without it. */
+export const patienceMs = 5_000
+/** Also the longest time until a revoked token is noticed. */
+const waitMs = 60_000
+/** A proxy often starts a moment before it is registered. */
+const absentRetryMsMax = 500
+
+export function replicaQueryOf<T>(query: Query<T>, token: string | undefined): SharedQuery<T> {
+  return {
+    ...query,
+    token: () => token,
+    waitMs,
+    timeoutMs: patienceMs,
+    // Without a failover, the last instances in a lost datacenter are better than none.
+    needsDatacenter: true,
+    // What a proxy has never had, or may not read, is among its problems.
+    isReported: isOutdated,
+    retryMs: (failures, { is }) =>
+      Math.min(defaultRetryMs(failures), is === 'absent' ? absentRetryMsMax : Infinity),
+    decode: async (reply, ask, last) => keepUnchanged(last, await query.decode(reply, ask)),
+  }
+}
+
+export function answerOf<T>(
+  { subject }: Query<T>,
+  { outcome, isOverdue }: Subscription<T>['replica'],
+): Answer<T> {
+  if (outcome.is === 'known') return outcome
+  if (outcome.is === 'unknown' && outcome.last) return outcome.last
+  if (outcome.is === 'unknown' && !isOverdue) return { is: 'pending' }
+  const problem = `cannot read ${subject}: ${outcome.error?.message ?? 'no answer'}`
+  return { is: outcome.is === 'unknown' ? 'late' : outcome.is, problem }
+}

@@ -1,0 +1,48 @@
+/** Turns the failures of all loops of an agent into conditions. */
+import type { Clock } from '../base/clock.ts'
+import type { Condition } from '../base/condition.ts'
+import { Listeners } from '../base/listeners.ts'
+import { isDenial } from '../base/reply-error.ts'
+import type { Stop } from '../base/stop.ts'
+import type { FollowFailure, FollowMonitor } from '../ports/follow-monitor.ts'
+
+/** An election, a change of server and a token that is still being replicated take less. */
+const graceMs = 15_000
+
+type LastingFailure = FollowFailure & { readonly sinceMs: number }
+
+export class AgentFollowMonitor implements FollowMonitor {
+  readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #inputChanges = new Listeners()
+  /** The oldest first. */
+  readonly #failures = new Map<object, LastingFailure>()
+
+  constructor(clock: Pick<Clock, 'nowMs'>) {
+    this.#clock = clock
+  }
+
+  report(loop: object, failure: FollowFailure | undefined): void {
+    if (!failure) return void this.#failures.delete(loop)
+    const sinceMs = this.#failures.get(loop)?.sinceMs ?? this.#clock.nowMs()
+    this.#failures.set(loop, { ...failure, sinceMs })
+  }
+
+  onInputChange(run: () => void): Stop {
+    return this.#inputChanges.add(run)
+  }
+
+  readonly notifyInputChange = (): void => this.#inputChanges.notify()
+
+  conditions(): readonly Condition[] {
+    const nowMs = this.#clock.nowMs()
+    const lasting = [...this.#failures.values()].filter(({ sinceMs }) => nowMs - sinceMs >= graceMs)
+    const byCode = Map.groupBy(lasting, ({ error }) => (isDenial(error) ? 'token-refused' : 'copy-outdated'))
+    return [...byCode].map(([code, [first, ...others]]) => {
+      const { subject, error, sinceMs } = first as LastingFailure
+      const more = others.length > 0 ? ` and ${others.length} more` : ''
+      const problem = `cannot follow ${subject}${more} for ${Math.round((nowMs - sinceMs) / 1_000)} s`
+      const remedy = code === 'token-refused' ? 'check the token' : 'check the servers and the network'
+      return { code, message: `${problem}: ${error.message}; ${remedy}` }
+    })
+  }
+}

@@ -1,0 +1,15 @@
+import type { Stop } from '../base/stop.ts'
+
+export interface FollowFailure {
+  /** What is followed, such as `the certificate of "web"`. */
+  readonly subject: string
+  readonly error: Error
+}
+
+/** Connects the loops that follow remote data to their agent. */
+export interface FollowMonitor {
+  /** `loop` identifies the caller. Without a failure, it follows its source again, or has ended. */
+  report(loop: object, failure: FollowFailure | undefined): void
+  /** Calls `run` when a token of the agent or its configuration has changed. */
+  onInputChange(run: () => void): Stop
+}
