@@ -220,6 +220,7 @@ test('no file imports itself through others, except for types', () => {
 
 test('pure folders import nothing from node: but types', () => {
   const impure = [
+    'src/base/dial/',
     'src/base/files/',
     'src/base/http/',
     'src/base/steps.ts',

@@ -5,6 +5,7 @@
  */
 import { X509Certificate } from 'node:crypto'
 import { parseAddress, type Address } from '../base/net/address.ts'
+import { dial } from '../base/dial/connect.ts'
 import { connectTls } from '../base/tls/sockets.ts'
 import { fingerprintOf } from './agent-name.ts'
 import type { OpenedCall } from './credentials.ts'
@@ -70,13 +71,19 @@ export class KeyedCalls {
 }
 
 /** Resolves with the server's certificate, or undefined if we do not trust it. */
-function exchangeCertificates(
+async function exchangeCertificates(
   { host, port }: Address,
   servername: string,
   { context }: RingIdentity,
 ): Promise<X509Certificate | undefined> {
+  const transport = await dial({ host, port }, { signal: AbortSignal.timeout(proofTimeoutMs) }).catch(
+    () => {},
+  )
+  if (!transport) return undefined
   return new Promise((resolve) => {
-    const socket = connectTls({ host, port, servername, secureContext: context, timeout: proofTimeoutMs })
+    const socket = connectTls({ socket: transport, servername, secureContext: context }).setTimeout(
+      proofTimeoutMs,
+    )
     socket.on('secureConnect', () => {
       resolve(socket.getPeerX509Certificate())
       socket.end()

@@ -67,13 +67,6 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
       failure.follows('replace-server', { where: ({ forMs }) => forMs < 20_000 }) &&
       failure.follows(['grow', 'roll-servers']),
   },
-  'slow-resolver': {
-    issue: 62,
-    fault: 'The lookups of checks wait for each other, so healthy instances turn critical.',
-    matches: (failure) =>
-      failure.breaks(['offered', 'true-message']) &&
-      failure.follows('slow-resolver', { withinMs: 30_000, onSameHost }),
-  },
   'reinstalled-host': {
     issue: 64,
     fault: 'When a failed node returns, its earlier results count again before its agent has confirmed them.',
@@ -109,6 +102,12 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
 
 /** These are fixed. They only count in runs with agents of the last release, and go when that changes. */
 const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
+  'slow-resolver': {
+    fault: 'The lookups of checks wait for each other, so healthy instances turn critical.',
+    matches: (failure) =>
+      failure.breaks(['offered', 'true-message']) &&
+      failure.follows('slow-resolver', { withinMs: 30_000, onSameHost }),
+  },
   'starved-follower': {
     fault: 'A follower that gets heartbeats but no entries calls its state fresh.',
     matches: (failure) =>

@@ -1,6 +1,7 @@
 /** Sends metrics to a statsd or DogStatsD daemon, at the end of each interval. */
 import { createSocket, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
+import { lookupOne } from '../../base/dial/lookup.ts'
 import type { Address } from '../../base/net/address.ts'
 import type { Labels } from '../../base/metrics.ts'
 import type { MetricReport } from '../../ports/metrics.ts'
@@ -28,9 +29,10 @@ export class StatsdSender {
 
   send(report: MetricReport): void {
     const { address, tags } = this.#settings
-    for (const packet of packets(statsdLines(report, tags))) {
-      this.#socket.send(packet, address.port, address.host, () => {})
-    }
+    const all = [...packets(statsdLines(report, tags))]
+    lookupOne(address.host)
+      .then((host) => all.forEach((packet) => this.#socket.send(packet, address.port, host, () => {})))
+      .catch(() => {})
   }
 
   close(): void {

@@ -1,5 +1,6 @@
 /** Sends metrics to a statsite daemon: the statsd format over a persistent connection. */
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
+import { dial } from '../../base/dial/connect.ts'
 import type { Address } from '../../base/net/address.ts'
 import type { MetricReport } from '../../ports/metrics.ts'
 import { statsdLines } from './statsd.ts'
@@ -10,28 +11,33 @@ const unreadBytesMax = 1_048_576
 /** Metrics are lost while the daemon is down; the next interval tries again. */
 export class StatsiteSender {
   readonly #address: Address
-  #socket: Socket | undefined
+  readonly #closing = new AbortController()
+  #socket: Promise<Socket | undefined> | undefined
 
   constructor(address: Address) {
     this.#address = address
   }
 
   send(report: MetricReport): void {
-    const socket = (this.#socket ??= this.#connect())
-    if (socket.writableLength > unreadBytesMax) return
-    socket.write([...statsdLines(report)].map((line) => `${line}\n`).join(''))
+    const text = [...statsdLines(report)].map((line) => `${line}\n`).join('')
+    this.#socket ??= this.#connect()
+    void this.#socket.then(
+      (socket) => socket && socket.writableLength <= unreadBytesMax && socket.write(text),
+    )
   }
 
   close(): void {
-    this.#socket?.end()
+    this.#closing.abort()
+    void this.#socket?.then((socket) => socket?.end())
   }
 
-  #connect(): Socket {
-    const socket = connect(this.#address.port, this.#address.host)
+  async #connect(): Promise<Socket | undefined> {
+    const forget = (): undefined => (this.#socket = undefined)
+    const socket = await dial(this.#address, this.#closing).catch(forget)
     // Every error is followed by a 'close' event.
-    socket.on('error', () => {})
-    socket.on('close', () => (this.#socket = undefined))
-    socket.unref()
     return socket
+      ?.on('error', () => {})
+      .on('close', forget)
+      .unref()
   }
 }

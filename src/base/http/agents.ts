@@ -1,51 +1,64 @@
-/** Connections with TLS, and those in a tunnel through a proxy. */
+/** Opens the connections of `node:http`: directly or in a tunnel through a proxy, with or without TLS. */
 import { Agent, type AgentOptions, request } from 'node:http'
 import type { RequestOptions } from 'node:https'
 import type { Duplex } from 'node:stream'
+import { connectAddress, dial, nameIn, type Destination } from '../dial/connect.ts'
+import type { Lookup } from '../dial/lookup.ts'
 import { type Address, formatAddress } from '../net/address.ts'
 import { isSocks, type Proxy } from '../net/proxy.ts'
-import { HttpsAgent } from '../tls/https.ts'
 import { userAgent } from '../version.ts'
 import { toProxyOptions } from './endpoints.ts'
 import { openSocks } from './socks.ts'
 
-export interface TunnelOptions {
-  /** Ends a tunnel that is still being opened. Node.js does not pass `signal` on to an agent. */
-  readonly tunnelSignal?: AbortSignal | undefined
+export interface DialSettings {
+  /** Ends a connection that is still being opened. Node.js does not pass `signal` on to an agent. */
+  readonly dialSignal?: AbortSignal | undefined
+  readonly dialLookup?: Lookup | undefined
 }
 
+type Wanted = RequestOptions & DialSettings
 type Connected = (error: Error | null, socket?: Duplex) => void
 
 /** With `proxy`, each connection is a tunnel. Node.js has its own, but those cannot be aborted while the proxy does not respond. */
-export function createAgent(protocol: string, options: AgentOptions, proxy: Proxy | undefined): Agent {
+export async function createAgent(protocol: string, options: AgentOptions, proxy?: Proxy): Promise<Agent> {
+  // Loading TLS takes longer than most commands need for their request.
+  const tls = protocol === 'https:' ? await import('../tls/https.ts') : undefined
   // A server does not show its certificate again in a resumed session, and clients that share an agent trust different ones.
-  const secure = protocol === 'https:' ? new HttpsAgent({ ...options, maxCachedSessions: 0 }) : undefined
+  const secure = tls && new tls.HttpsAgent({ ...options, maxCachedSessions: 0 })
   const agent = secure ?? new Agent(options)
-  if (!proxy) return agent
   const startTls = secure?.createConnection.bind(secure)
-  const open = async (wanted: RequestOptions & TunnelOptions): Promise<Duplex> => {
-    const target = { host: wanted.host ?? '', port: Number(wanted.port) }
-    const tunnel = isSocks(proxy)
-      ? await openSocks(new URL(proxy.url), target, wanted.tunnelSignal)
-      : await openTunnel(proxy, target, wanted.tunnelSignal)
-    if (!startTls) return tunnel
+  const over = (transport: Duplex, wanted: Wanted): Duplex => {
+    if (!startTls) return transport
     try {
-      const socket = startTls({ ...wanted, socket: tunnel } as RequestOptions) as Duplex
-      return expectingBytes(socket).on('close', () => tunnel.destroy())
+      const socket = startTls({ ...wanted, socket: transport } as RequestOptions) as Duplex
+      return socket.on('close', () => transport.destroy())
     } catch (error) {
       // The client's certificate or key is unusable.
-      tunnel.destroy()
+      transport.destroy()
       throw error
     }
   }
-  agent.createConnection = (wanted: RequestOptions, connected?: unknown) =>
-    void open(wanted).then((socket) => (connected as Connected)(null, socket), connected as Connected)
+  agent.createConnection = (wanted: Wanted, connected?: unknown) => {
+    if (!proxy && nameIn(wanted as Destination) === undefined)
+      return over(connectAddress(wanted as Destination), wanted)
+    open(wanted, proxy)
+      .then((transport) => expectingBytes(over(transport, wanted)))
+      .then((socket) => (connected as Connected)(null, socket), connected as Connected)
+    return undefined
+  }
   return agent
+}
+
+function open(wanted: Wanted, proxy: Proxy | undefined): Promise<Duplex> {
+  const { dialSignal: signal, dialLookup: lookup } = wanted
+  if (!proxy) return dial(wanted as Destination, { signal, lookup })
+  const target = { host: wanted.host ?? '', port: Number(wanted.port) }
+  return isSocks(proxy) ? openSocks(new URL(proxy.url), target, signal) : openTunnel(proxy, target, signal)
 }
 
 /**
  * Node.js fails a request with "socket hang up" if bytes wait on the connection that it gets, because they could be a forged response.
- * In a tunnel, they are the answer of a fast server to the handshake that has just begun. There is no public way to tell it so.
+ * On a new connection, they are the answer of a fast server to the handshake that has just begun. There is no public way to tell it so.
  */
 function expectingBytes(socket: Duplex): Duplex {
   const { _handle: handle } = socket as { _handle?: { hasPendingRead?: () => boolean } | null }
@@ -56,12 +69,13 @@ function expectingBytes(socket: Duplex): Duplex {
   return socket
 }
 
-function openTunnel(proxy: Proxy, address: Address, signal: AbortSignal | undefined): Promise<Duplex> {
+async function openTunnel(proxy: Proxy, address: Address, signal: AbortSignal | undefined): Promise<Duplex> {
   const target = formatAddress(address)
   const options = toProxyOptions(proxy, target, { host: target, 'user-agent': userAgent })
-  const agent = options.protocol === 'https:' && new HttpsAgent()
+  const agent = await createAgent(options.protocol ?? '', {})
+  const own: DialSettings = { dialSignal: signal }
   return new Promise((resolve, reject) => {
-    const opening = request({ ...options, method: 'CONNECT', agent, signal })
+    const opening = request({ ...options, ...own, method: 'CONNECT', agent, signal })
     opening.on('connect', ({ statusCode, statusMessage }, tunnel) => {
       if (statusCode === 200) return resolve(tunnel)
       tunnel.destroy()

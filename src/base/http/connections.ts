@@ -1,10 +1,11 @@
 /** Decides how a request reaches its server: directly or through a proxy, on a new connection or a kept one. */
-import { Agent, type AgentOptions, type OutgoingHttpHeaders, type RequestOptions } from 'node:http'
-import type { LookupFunction } from 'node:net'
+import type { Agent, AgentOptions, OutgoingHttpHeaders, RequestOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
+import type { Lookup } from '../dial/lookup.ts'
 import { isSocks, type Proxy, proxyOf } from '../net/proxy.ts'
 import type { Trust } from '../net/trust.ts'
 import { processLocal } from '../system/process-local.ts'
+import { createAgent, type DialSettings } from './agents.ts'
 import { endpointOf, loginOf, toProxyOptions } from './endpoints.ts'
 
 export type ClientTls = Trust &
@@ -25,7 +26,7 @@ export interface ConnectionSettings {
   /** A Unix socket or named pipe, in the place of the URL's host. */
   readonly socketPath?: string | undefined
   /** Called before each request and redirect. May throw to refuse the host. */
-  readonly lookupFor?: (host: string) => LookupFunction
+  readonly lookupFor?: (host: string) => Lookup
 }
 
 /** One request on the wire. A redirect leads to another. */
@@ -60,11 +61,11 @@ export class Connections {
   }
 
   /** The options with which `request` of `node:http` sends the hop. */
-  async optionsFor(hop: Hop, proxy: Proxy | undefined): Promise<RequestOptions> {
+  async optionsFor(hop: Hop, proxy: Proxy | undefined): Promise<RequestOptions & DialSettings> {
     const { tls, socketPath, lookupFor } = this.#settings
     const { url, method, path, headers } = hop
     const target = endpointOf(url)
-    const common = { method, auth: loginOf(url), lookup: lookupFor?.(target.host) }
+    const common = { method, auth: loginOf(url), dialLookup: lookupFor?.(target.host) }
     const isSecure = url.protocol === 'https:'
     if (isSecure || !proxy || isSocks(proxy)) {
       const agent = await this.#agent(url.protocol, proxy)
@@ -87,11 +88,8 @@ export class Connections {
     const key = `${protocol} ${tunnel?.url ?? ''}`
     const known = this.#agents.get(key)
     if (known) return known
-    const options = this.#settings.keepAlive ? kept : {}
-    // Loading TLS takes longer than most commands need for their request.
-    const agents = protocol === 'https:' || tunnel ? await import('./agents.ts') : undefined
-    const agent =
-      this.#agents.get(key) ?? agents?.createAgent(protocol, options, tunnel) ?? new Agent(options)
+    const created = await createAgent(protocol, this.#settings.keepAlive ? kept : {}, tunnel)
+    const agent = this.#agents.get(key) ?? created
     this.#agents.set(key, agent)
     return agent
   }

@@ -6,7 +6,7 @@ import type { Proxy } from '../net/proxy.ts'
 import { userAgent } from '../version.ts'
 import type { Connections, Hop } from './connections.ts'
 import { headersAfter, redirectIn, type RedirectRule, redirectsMax } from './redirects.ts'
-import type { TunnelOptions } from './agents.ts'
+import type { DialSettings } from './agents.ts'
 
 type RequestBody = string | Uint8Array | Readable
 
@@ -45,7 +45,6 @@ export class HttpError extends Error {
   declare readonly cause: Error
 
   constructor(cause: NodeJS.ErrnoException, { url, method }: Hop, proxy: Proxy | undefined) {
-    // If a name has several addresses, the error has a code and no message.
     super(cause.message || cause.code || 'no reason given', { cause })
     this.code = cause.code
     this.url = url
@@ -161,14 +160,14 @@ export class Exchange {
     const options = await this.#connections.optionsFor(hop, this.#proxy)
     this.#hop = hop
     if (this.#failure) throw this.#failure
-    const tunnel = this.#proxy && new AbortController()
-    const own: TunnelOptions = { tunnelSignal: tunnel?.signal }
+    const dialing = new AbortController()
+    const own: DialSettings = { dialSignal: dialing.signal }
     const lenience = this.#request.repair && { insecureHTTPParser: true }
     const outgoing = request({ ...options, ...own, ...lenience, maxHeaderSize: headBytesMax })
     try {
       return await this.#responseTo(outgoing)
     } catch (error) {
-      tunnel?.abort()
+      dialing.abort()
       outgoing.destroy()
       // The server may have closed a kept connection just as the request left. Each attempt uses up one of them.
       const wasStale = outgoing.reusedSocket && /^(?:ECONNRESET|EPIPE)$/.test((error as HttpError).code ?? '')

@@ -1,5 +1,7 @@
 /** Opens a connection through a SOCKS5 proxy (RFC 1928 and 1929). The proxy resolves names, as in Go. */
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
+import { addAbortSignal } from 'node:stream'
+import { dial } from '../dial/connect.ts'
 import { type Address, formatAddress } from '../net/address.ts'
 import { parseIp } from '../net/ip.ts'
 import { userAndPassword } from './endpoints.ts'
@@ -18,7 +20,8 @@ const refusals: Readonly<Record<number, string>> = {
 
 export async function openSocks(proxy: URL, target: Address, signal?: AbortSignal): Promise<Socket> {
   const host = proxy.hostname.replace(/^\[|\]$/g, '')
-  const socket = connect({ host, port: Number(proxy.port || 1080), ...(signal && { signal }) })
+  const socket = await dial({ host, port: Number(proxy.port || 1080) }, { signal })
+  if (signal) addAbortSignal(signal, socket)
   // Errors reach the caller through `read`, and later through the request.
   socket.on('error', () => {})
   try {

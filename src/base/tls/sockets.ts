@@ -3,6 +3,7 @@
  * option turns verification off, never `NODE_TLS_REJECT_UNAUTHORIZED`. The linter keeps other folders from creating their own.
  */
 import { getBuiltinModule } from 'node:process'
+import type { Duplex } from 'node:stream'
 import type {
   ConnectionOptions,
   SecureContext,
@@ -28,7 +29,11 @@ export function clientOptions<Options extends { rejectUnauthorized?: boolean | u
   return { ...options, ...anyAnchor, rejectUnauthorized: options.rejectUnauthorized !== false }
 }
 
-export function connectTls(options: ConnectionOptions, onSecure?: () => void): TLSSocket {
+/** The socket comes from `base/dial/`. */
+export function connectTls(
+  options: ConnectionOptions & { readonly socket: Duplex },
+  onSecure?: () => void,
+): TLSSocket {
   return tls().connect(clientOptions(options), onSecure)
 }
 

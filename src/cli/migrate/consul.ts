@@ -1,5 +1,5 @@
 /** Requests to the agents of a Consul cluster, and which of its servers still run. */
-import { connect } from 'node:net'
+import { dial } from '../../base/dial/connect.ts'
 import { parseAddress } from '../../base/net/address.ts'
 import { mainReason, Refusal } from '../refusal.ts'
 import { isConsul, serverStatusOf, type AgentSelf, type ServerStatus } from './agent-status.ts'
@@ -42,16 +42,11 @@ export class Consul extends Cluster {
 export function presenceOf(serverPort: string): Promise<Presence> {
   const address = parseAddress(serverPort, 8300)
   if (!address) return Promise.resolve('unknown')
-  return new Promise((resolve) => {
-    const socket = connect({ ...address, timeout: probeMs })
-    const end = (presence: Presence): void => {
+  return dial(address, { signal: AbortSignal.timeout(probeMs) }).then(
+    (socket) => {
       socket.destroy()
-      resolve(presence)
-    }
-    socket.on('connect', () => end('running'))
-    socket.on('timeout', () => end('unknown'))
-    socket.on('error', ({ code }: NodeJS.ErrnoException) =>
-      end(code === 'ECONNREFUSED' ? 'stopped' : 'unknown'),
-    )
-  })
+      return 'running'
+    },
+    ({ code }: NodeJS.ErrnoException) => (code === 'ECONNREFUSED' ? 'stopped' : 'unknown'),
+  )
 }

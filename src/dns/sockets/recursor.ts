@@ -1,6 +1,7 @@
 /** Forwards queries for external names to other name servers. */
 import { createSocket } from 'node:dgram'
-import { connect, isIPv6 } from 'node:net'
+import { isIPv6 } from 'node:net'
+import { connectAddress } from '../../base/dial/connect.ts'
 import type { Address } from '../../base/net/address.ts'
 import type { Clock } from '../../base/clock.ts'
 import { descriptors } from '../../base/files/descriptors.ts'
@@ -91,7 +92,7 @@ function overUdp(question: Buffer, { host, port }: Address, { take, lost }: Exch
 }
 
 function overTcp(question: Buffer, { host, port }: Address, { take, lost }: Exchange): () => void {
-  const socket = connect({ host, port })
+  const socket = connectAddress({ host, port })
   if (!descriptors.admit(socket, 'recursor')) lost()
   let received = Buffer.alloc(0)
   socket.on('data', (chunk: Buffer) => {

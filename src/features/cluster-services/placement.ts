@@ -1,11 +1,11 @@
 /** Decides whether a registration that a server receives is about another host, and finds that host's address. */
-import type { LookupAddress } from 'node:dns'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { lookup } from '../../agent/local/probes/dial.ts'
+import { lookupTarget } from '../../agent/local/probes/dial.ts'
 import { taggedAddressesOf } from '../../agent/membership/tagged-addresses.ts'
 import type { Clock } from '../../base/clock.ts'
 import { formatIp, parseIp } from '../../base/net/ip.ts'
+import { withTimeout } from '../../base/timeout.ts'
 import { compareText } from '../../base/order.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
@@ -48,15 +48,10 @@ export function chooseHost(
 }
 
 /** Resolves with an empty list if the name has no address, or the name server does not answer. */
-export function resolveHost(host: string, clock: Clock): Promise<readonly string[]> {
+export async function resolveHost(host: string, clock: Clock): Promise<readonly string[]> {
   const literal = normalIp(host)
-  if (literal !== undefined) return Promise.resolve([literal])
-  if (!/^[\w.-]{1,253}$/.test(host)) return Promise.resolve([])
-  return new Promise((resolve) => {
-    const cancel = clock.after(lookupMsMax, () => resolve([]))
-    lookup(host, { all: true }, (error, found) => {
-      cancel()
-      resolve(error ? [] : (found as LookupAddress[]).flatMap(({ address }) => normalIp(address) ?? []))
-    })
-  })
+  if (literal !== undefined) return [literal]
+  if (!/^[\w.-]{1,253}$/.test(host)) return []
+  const found = await withTimeout(clock, lookupMsMax, lookupTarget(host)).catch(() => undefined)
+  return found?.flatMap((address) => normalIp(address) ?? []) ?? []
 }

@@ -1,5 +1,6 @@
 /** Exchanges one frame in each direction over TCP, with a timeout. */
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
+import { connectAddress } from '../../base/dial/connect.ts'
 import type { Address } from '../../base/net/address.ts'
 import type { Clock } from '../../base/clock.ts'
 import { descriptors } from '../../base/files/descriptors.ts'
@@ -30,7 +31,7 @@ export class Streams {
   ask(to: Address, { frame, timeoutMs }: { frame: Buffer; timeoutMs: number }): Promise<Frame> {
     if (this.#closed) return Promise.reject(new Error('this pool is stopped'))
     return new Promise((resolve, reject) => {
-      const socket = connect({ host: to.host, port: to.port, localAddress: this.#source })
+      const socket = connectAddress({ host: to.host, port: to.port, localAddress: this.#source })
       const stopWaiting = this.#guard(socket, timeoutMs)
       socket.once('data', (first: Buffer) => {
         const other = otherProtocol(first)

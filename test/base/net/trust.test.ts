@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { get, type Agent } from 'node:http'
 import { createServer, get as getSecurely } from 'node:https'
-import type { AddressInfo } from 'node:net'
+import { connect, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
@@ -159,7 +159,7 @@ test('the Docker engine', () =>
 
 test('plain sockets', () =>
   expectCalls(async (url) => {
-    const socket = connectTls({ host, port: Number(new URL(url).port), ca: authorities })
+    const socket = connectTls({ host, socket: connect(Number(new URL(url).port), host), ca: authorities })
     await once(socket, 'secureConnect').finally(() => socket.destroy())
   }))
 

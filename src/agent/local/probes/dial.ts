@@ -1,8 +1,9 @@
 /** How checks connect to their targets, and the error messages when they cannot. */
 import { constants } from 'node:crypto'
-import { lookup as ask, type LookupAddress } from 'node:dns'
-import { isIP, connect as connectTcp, type LookupFunction, type Socket } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import { checkServerIdentity, getCACertificates, type ConnectionOptions, type SecureContext } from 'node:tls'
+import { dial } from '../../../base/dial/connect.ts'
+import { lookup, type Lookup } from '../../../base/dial/lookup.ts'
 import { parseAddress, type Address } from '../../../base/net/address.ts'
 import { trusting } from '../../../base/net/trust.ts'
 import { connectTls, createTlsContext } from '../../../base/tls/sockets.ts'
@@ -22,44 +23,41 @@ interface Target extends Address {
   readonly guard?: AddressGuard | undefined
 }
 
-/**
- * Most checks probe `localhost`. Its addresses are known. Resolving it would queue behind all names that wait for an
- * unresponsive name server, and healthy services would fail their checks.
- */
-export const lookup: LookupFunction = (name, options, answer) => {
-  if (name.toLowerCase() !== 'localhost') return ask(name, options, answer)
-  const addresses = [
-    { address: '::1', family: 6 },
-    { address: '127.0.0.1', family: 4 },
-  ]
-  if (options.all) process.nextTick(answer, null, addresses)
-  else process.nextTick(answer, null, '127.0.0.1', 4)
-}
+/** Most checks probe `localhost`. Its addresses are known, whatever the hosts file lacks. */
+export const lookupTarget: Lookup = async (name) =>
+  name.toLowerCase() === 'localhost' ? ['127.0.0.1', '::1'] : lookup(name)
 
 /** Ends the output of a check that its guard has stopped. */
 export const notAllowed = 'is outside the allowed networks'
 
 /**
  * Returns the `lookup` for a connection to `host`. It yields only addresses that the guard accepts, so the address that was
- * checked is the one that is dialled. Node.js does not look up an IP address, so this throws if the guard refuses one.
+ * checked is the one that is dialled. An IP address is not looked up, so this throws if the guard refuses one.
  */
-export function lookupFor(host: string, guard: AddressGuard | undefined): LookupFunction {
-  if (!guard) return lookup
+export function lookupFor(host: string, guard: AddressGuard | undefined): Lookup {
+  if (!guard) return lookupTarget
   if (isIP(host) && !guard(host)) throw new Error(`${host} ${notAllowed}`)
-  return (name, options, answer) =>
-    lookup(name, { ...options, all: true }, (error, found) => {
-      const allowed = error ? [] : (found as LookupAddress[]).filter(({ address }) => guard(address))
-      const [first] = allowed
-      if (!first) answer(error ?? new Error(`${name} ${notAllowed}`), [])
-      else if (options.all) answer(null, allowed)
-      else answer(null, first.address, first.family)
-    })
+  return async (name) => {
+    const [first, ...others] = (await lookupTarget(name)).filter((address) => guard(address))
+    if (first === undefined) throw new Error(`${name} ${notAllowed}`)
+    return [first, ...others]
+  }
 }
 
-/** Calls `ready` when the connection is open, and the certificate is valid if TLS is required. */
-export function dial(target: Target, tls: TlsTerms | undefined, ready: () => void): Socket {
-  const options = { ...target, lookup: lookupFor(target.host, target.guard) }
-  return tls ? connectTls({ ...options, ...tlsOptions(target.host, tls) }, ready) : connectTcp(options, ready)
+/** Resolves when the connection is open, and the certificate is valid if TLS is required. Until then, `signal` ends it. */
+export async function dialTarget(
+  target: Target,
+  tls: TlsTerms | undefined,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const { host, port, guard, ALPNProtocols } = target
+  const options = tls && { ...tlsOptions(host, tls), ALPNProtocols }
+  const socket = await dial({ host, port }, { signal, lookup: lookupFor(host, guard) })
+  if (!options) return socket
+  return new Promise((resolve, reject) => {
+    const secure = connectTls({ ...options, host, socket }, () => resolve(secure)).on('error', reject)
+    signal.addEventListener('abort', () => secure.destroy(signal.reason as Error))
+  })
 }
 
 /** OpenSSL rejects servers without secure renegotiation. Go accepts them, and a check never renegotiates. */
@@ -101,18 +99,16 @@ const reasons: Readonly<Record<string, string>> = {
 
 /** Formats connection errors as Consul does, because users search for them: `dial tcp 10.0.0.1:80: connect: …`. */
 export function dialErrorText(error: Error, target: string): string {
-  // A name with several addresses causes one error for each; report the last one.
-  const last = error instanceof AggregateError ? (error.errors.at(-1) as Error) : error
   const {
     code = '',
     syscall,
     address,
     port,
-  } = last as NodeJS.ErrnoException & { address?: string; port?: number }
+  } = error as NodeJS.ErrnoException & { address?: string; port?: number }
   if (code === 'ENOTFOUND') return `dial tcp: lookup ${target}: no such host`
   // OpenSSL adds numbers and names of source files to its reason.
-  const [, tlsReason] = /:SSL routines:[^:]*:([^:]+):/.exec(last.message) ?? []
-  const reason = tlsReason ? `tls: ${tlsReason}` : (reasons[code] ?? last.message)
+  const [, tlsReason] = /:SSL routines:[^:]*:([^:]+):/.exec(error.message) ?? []
+  const reason = tlsReason ? `tls: ${tlsReason}` : (reasons[code] ?? error.message)
   if (syscall !== 'connect') return reason
   if (port === undefined) return `dial unix ${address}: connect: ${reason}`
   const at = address?.includes(':') ? `[${address}]:${port}` : `${address}:${port}`

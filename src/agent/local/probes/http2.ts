@@ -1,8 +1,9 @@
 import type { ClientHttp2Session } from 'node:http2'
+import type { Socket } from 'node:net'
 import { formatAddress } from '../../../base/net/address.ts'
 import { http2Over } from '../../../base/tls/http2.ts'
 import type { AddressGuard, TlsTerms } from '../../../ports/local-services.ts'
-import { dial, dialErrorText, targetOf } from './dial.ts'
+import { dialErrorText, dialTarget, targetOf } from './dial.ts'
 import { failedWith, type Probe, type ProbeResult, foregone } from './probe.ts'
 
 export const timedOut = 'i/o timeout'
@@ -26,29 +27,29 @@ export function http2Probe({ address, tls, guard, talk, failed }: Conversation):
   const authority = URL.parse(`${tls ? 'https' : 'http'}://${place}`)
   if (!authority) return foregone('critical', failed(`${place} is not a valid address`, false))
   return (done) => {
-    let connected = false
+    const run = new AbortController()
+    let connection: Socket | undefined
     let result: ProbeResult | undefined
-    const fail = (error: Error): void => {
-      result ??= failedWith(error, failed(dialErrorText(error, target.host), connected))
-    }
-    // We open the socket ourselves, because a session that is still connecting does not report its end.
-    const socket = dial({ ...target, guard, ALPNProtocols: ['h2'] }, tls, () => {
-      connected = true
+    const fail = (error: Error): ProbeResult =>
+      (result ??= failedWith(error, failed(dialErrorText(error, target.host), connection !== undefined)))
+    const converse = (socket: Socket): void => {
+      connection = socket
+        .on('error', fail)
+        .on('close', () => done(fail(new Error('the connection was closed'))))
       const session = http2Over(socket, authority)
       session.on('error', fail)
       talk(session, (conclusion) => {
         result ??= conclusion
         session.destroy()
       })
-    })
-    socket.on('error', fail)
-    socket.on('close', () => {
-      fail(new Error('the connection was closed'))
-      done(result as ProbeResult)
-    })
+    }
+    // We open the socket ourselves, because a session that is still connecting does not report its end.
+    const dialing = dialTarget({ ...target, guard, ALPNProtocols: ['h2'] }, tls, run.signal)
+    dialing.then(converse, (error: Error) => done(fail(error)))
     return () => {
       fail(new Error(timedOut))
-      socket.destroy()
+      run.abort()
+      connection?.destroy()
     }
   }
 }

@@ -1,5 +1,5 @@
 import type { CheckAction } from '../../../ports/local-services.ts'
-import { dial, dialErrorText, targetOf } from './dial.ts'
+import { dialErrorText, dialTarget, targetOf } from './dial.ts'
 import { failedWith, foregone, type Probe } from './probe.ts'
 
 /** Passing if the port accepts a connection; nothing is sent. */
@@ -8,11 +8,14 @@ export function tcpProbe({ address, tls, guard }: Extract<CheckAction, { kind: '
   if (typeof target === 'string') return foregone('critical', target)
   const output = `${tls ? 'TCP+TLS' : 'TCP'} connect ${address}: Success`
   return (done) => {
-    const socket = dial({ ...target, guard }, tls, () => {
-      socket.destroy()
-      done({ status: 'passing', output })
-    })
-    socket.on('error', (error) => done(failedWith(error, dialErrorText(error, target.host))))
-    return () => socket.destroy(new Error(`dial tcp ${address}: i/o timeout`))
+    const run = new AbortController()
+    dialTarget({ ...target, guard }, tls, run.signal).then(
+      (socket) => {
+        socket.destroy()
+        done({ status: 'passing', output })
+      },
+      (error: Error) => done(failedWith(error, dialErrorText(error, target.host))),
+    )
+    return () => run.abort(new Error(`dial tcp ${address}: i/o timeout`))
   }
 }

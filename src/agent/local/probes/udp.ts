@@ -1,4 +1,6 @@
 import { type Socket, createSocket } from 'node:dgram'
+import { isIPv6 } from 'node:net'
+import { lookupOne } from '../../../base/dial/lookup.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { dialErrorText, lookupFor, targetOf } from './dial.ts'
 import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
@@ -21,16 +23,15 @@ export function udpProbe({ address, guard }: Extract<CheckAction, { kind: 'udp' 
       const reason = dialErrorText(error, target.host).replace('dial tcp', 'dial udp')
       end(failedWith(error, reason.startsWith('dial') ? reason : `read udp ${address}: ${reason}`))
     }
-    lookupFor(target.host, guard)(target.host, {}, (error, address, family) => {
+    const send = (host: string): void => {
       if (over) return
-      if (error) return fail(error)
-      const host = address as string // Only one was requested.
-      socket = createSocket(family === 6 ? 'udp6' : 'udp4', () => end(passing))
+      socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4', () => end(passing))
       socket.on('error', fail)
       // A callback of `connect` would also be called after a failure.
       socket.on('connect', () => over || socket?.send(''))
       socket.connect(target.port, host)
-    })
+    }
+    lookupOne(target.host, lookupFor(target.host, guard)).then(send).catch(fail)
     return () => (socket ? end(passing) : fail(new Error(`dial udp: lookup ${target.host}: i/o timeout`)))
   }
 }

@@ -1,8 +1,8 @@
 /** The libraries take only IP addresses as endpoints, so the agent looks up the host names of instances. */
-import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
+import { lookupOne } from '../../../base/dial/lookup.ts'
 import { pause } from '../../../base/pause.ts'
 import type { UpstreamState } from '../watch/proxy-state.ts'
 
@@ -13,25 +13,7 @@ export const refreshMs = 10_000
 /** How long a new host name may delay the other changes of its service. */
 export const patienceMs = 1_000
 
-/** Asks for one name at a time, because a lookup blocks one of the threads that also write the agent's files. */
-export function systemLookup(): Lookup {
-  const running = new Map<string, Promise<string | undefined>>()
-  let last: Promise<unknown> = Promise.resolve()
-  return (host) => {
-    const known = running.get(host)
-    if (known) return known
-    const found = last
-      .then(() => lookup(host, { order: 'ipv4first' }))
-      .then(
-        ({ address }) => address,
-        () => undefined,
-      )
-      .finally(() => running.delete(host))
-    running.set(host, found)
-    last = found
-    return found
-  }
-}
+export const systemLookup: Lookup = (host) => lookupOne(host).catch(() => undefined)
 
 interface Parts {
   readonly lookup: Lookup

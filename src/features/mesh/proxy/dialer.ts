@@ -1,5 +1,5 @@
 /** Opens mutual TLS connections to instances, and checks who answers. */
-import { connect as connectTcp } from 'node:net'
+import { dial } from '../../../base/dial/connect.ts'
 import type { SecureContext } from 'node:tls'
 import { connectTls, createTlsContext } from '../../../base/tls/sockets.ts'
 import type { Endpoint } from '../watch/proxy-state.ts'
@@ -27,16 +27,23 @@ export class Dialer {
   }
 
   /** Resolves when the peer has proved its identity. No byte of the application has been sent by then. */
-  dial(
+  async dial(
     { target, endpoint }: Choice,
     { connectTimeoutMs: timeoutMs, isGrpc }: UpstreamPlan,
   ): Promise<Omit<Ends, 'plain'>> {
     const { sni, identities } = target
     const kept = this.#sessions.get(endpoint)
     const session = kept?.sni === sni && kept.peer.expiresAtMs > Date.now() ? kept : undefined
+    const timeout = new AbortController()
+    const timer = setTimeout(() => timeout.abort(new Error(`no connection in ${timeoutMs} ms`)), timeoutMs)
+    const destination = { host: endpoint.address, port: endpoint.port, ...socketOptions }
+    const transport = await dial(destination, timeout).catch((error: unknown) => {
+      clearTimeout(timer)
+      this.#sessions.delete(endpoint)
+      throw error
+    })
+    transport.on('error', ignore)
     return new Promise((resolve, reject) => {
-      const transport = connectTcp({ host: endpoint.address, port: endpoint.port, ...socketOptions })
-      transport.on('error', ignore)
       const secure = connectTls({
         socket: transport,
         secureContext: this.#context,
@@ -53,7 +60,7 @@ export class Dialer {
         transport.destroy()
         reject(error)
       }
-      const timer = setTimeout(() => fail(new Error(`no connection in ${timeoutMs} ms`)), timeoutMs)
+      timeout.signal.addEventListener('abort', () => fail(timeout.signal.reason as Error))
       secure.on('error', fail).once('secureConnect', () => {
         const isResumed = session !== undefined && secure.isSessionReused()
         const peer = isResumed ? session.peer : peerOf(secure)

@@ -1,5 +1,6 @@
 /** Connections from other services: mutual TLS, intentions, and then the local service. */
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
+import { dial } from '../../../base/dial/connect.ts'
 import type { Server, TLSSocket } from 'node:tls'
 import { createTlsServer } from '../../../base/tls/sockets.ts'
 import { decideConnection } from '../intentions/decision.ts'
@@ -44,12 +45,7 @@ export class Inbound {
       before.plan.isHttp2 === plan.isHttp2
     this.#setup = { state, plan, server: isSame ? before.server : this.#newServer(state, plan) }
     if (before.state.intentions === state.intentions) return
-    for (const [ends, source] of this.#callers) {
-      const reason = this.#denial(source)
-      if (reason === undefined) continue
-      this.tally.fail('revoked', { source, reason })
-      abort(ends)
-    }
+    for (const [ends, source] of this.#callers) this.#revokes(ends, source)
   }
 
   accept(socket: Socket): void {
@@ -116,23 +112,43 @@ export class Inbound {
 
   #pass({ secure, transport }: Omit<Ends, 'plain'>, source: string): void {
     const { local, connectTimeoutMs } = this.#setup.plan
-    const plain = connect({ ...local, ...socketOptions })
-    const ends = { plain, secure, transport }
-    this.#callers.set(ends, source)
+    const dialing = new AbortController()
+    const leave = (): void => dialing.abort()
     const timer = setTimeout(
-      () => plain.destroy(new Error(`no answer in ${connectTimeoutMs} ms`)),
+      () => dialing.abort(new Error(`no answer in ${connectTimeoutMs} ms`)),
       connectTimeoutMs,
     )
-    const onFailure = (error: Error): void =>
-      this.tally.fail('local', { address: formatSocket(local), reason: reasonOf(error) })
-    plain.once('error', onFailure).once('connect', () => {
-      clearTimeout(timer)
-      plain.off('error', onFailure)
-      this.tally.log.debug('passed a connection to the local service', { source })
-    })
-    plain.once('close', () => clearTimeout(timer))
+    secure.once('close', leave)
+    const onFailure = (error: Error): void => {
+      if (!secure.destroyed)
+        this.tally.fail('local', { address: formatSocket(local), reason: reasonOf(error) })
+      resetSecure({ secure, transport })
+    }
+    void dial({ ...local, ...socketOptions }, dialing)
+      .then(
+        (plain) => this.#relay({ plain, secure: secure.off('close', leave), transport }, source),
+        onFailure,
+      )
+      .finally(() => clearTimeout(timer))
+  }
+
+  #relay(ends: Ends, source: string): void {
+    const { plain, secure } = ends
     this.tally.hold(plain)
+    this.#callers.set(ends, source)
     secure.once('close', () => this.#callers.delete(ends))
+    // The intentions may have changed while the connection was opened.
+    if (this.#revokes(ends, source)) return
+    this.tally.log.debug('passed a connection to the local service', { source })
     relay(ends, this.tally)
+    if (secure.readableEnded) plain.end()
+  }
+
+  #revokes(ends: Ends, source: string): boolean {
+    const reason = this.#denial(source)
+    if (reason === undefined) return false
+    this.tally.fail('revoked', { source, reason })
+    abort(ends)
+    return true
   }
 }

@@ -1,6 +1,7 @@
 /** A port or Unix socket that the proxy keeps open. */
 import { chmodSync, lstatSync, rmSync } from 'node:fs'
-import { connect, createServer, type Server, type Socket } from 'node:net'
+import { createServer, type Server, type Socket } from 'node:net'
+import { connectAddress } from '../../../base/dial/connect.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { pause } from '../../../base/pause.ts'
@@ -62,7 +63,7 @@ function modeOf(text: string | undefined): number | undefined {
 async function removeStale(path: string): Promise<void> {
   if (!lstatSync(path, { throwIfNoEntry: false })?.isSocket()) return
   const isStale = await new Promise<boolean>((resolve) => {
-    const probe = connect(path, () => resolve(!probe.destroy()))
+    const probe = connectAddress({ path }).on('connect', () => resolve(!probe.destroy()))
     probe.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED'))
   })
   if (isStale) rmSync(path, { force: true })

@@ -70,10 +70,10 @@ export function startXds({ config, tools }: AgentBasics, ports: ServingPorts, ro
     { ...watch, watchProxy: (request) => kept.watchProxy(request) },
     { observer: xdsObserver, defaultToken },
   )
-  const lookup = systemLookup()
   const server = createXdsServer({
     sources: [
-      (client) => grpcSource({ watch: watchOf(client), log, clock, lookup, knowsRights })(client),
+      (client) =>
+        grpcSource({ watch: watchOf(client), log, clock, lookup: systemLookup, knowsRights })(client),
       (client) => envoySource({ watch: watchOf(client), api, log, nodeName: config.nodeName })(client),
     ],
     encoder: new SharedEncoder(),

@@ -1,4 +1,4 @@
-import dns from 'node:dns'
+import dns from 'node:dns/promises'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { syncBuiltinESMExports } from 'node:module'
@@ -200,7 +200,7 @@ describe('an HTTP check', () => {
   })
 })
 
-test('localhost is not looked up, because an unresponsive name server would delay the check', async () => {
+test('localhost is not looked up, so its checks need no name server and no hosts file', async () => {
   const [local, url] = await serve('localhost')
   const asked = vi.spyOn(dns, 'lookup')
   syncBuiltinESMExports()

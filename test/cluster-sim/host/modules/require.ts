@@ -6,7 +6,7 @@ import { Client } from '../grpc/client.ts'
 import { Server } from '../grpc/server.ts'
 import { kernel } from '../kernel/kernel.ts'
 import { timerPromises, timers } from '../kernel/timers.ts'
-import { lookup, lookupAsPromise } from '../network/resolver.ts'
+import { lookup, lookupAsPromise, Resolver } from '../network/resolver.ts'
 import { connect, Socket } from '../network/socket.ts'
 import { createSocket } from '../network/udp.ts'
 import { pureCrypto, simulatedCrypto } from './crypto.ts'
@@ -39,8 +39,8 @@ const restrictedModules: Readonly<Record<string, readonly [pure: string, simulat
   'node:crypto': [pureCrypto, simulatedCrypto],
   'node:dgram': ['', { createSocket }],
   'node:diagnostics_channel': ['', { subscribe: () => {} }],
-  'node:dns': ['', { lookup }],
-  'node:dns/promises': ['', { lookup: lookupAsPromise }],
+  'node:dns': ['ADDRCONFIG', { lookup }],
+  'node:dns/promises': ['', { lookup: lookupAsPromise, Resolver }],
   'node:fs': ['', fs],
   'node:fs/promises': ['', fsPromises],
   'node:http': [

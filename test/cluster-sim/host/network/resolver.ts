@@ -1,7 +1,7 @@
-/** `lookup` of `node:dns`, which calls getaddrinfo in the thread pool. */
+/** `lookup` of `node:dns`, which calls getaddrinfo in the thread pool, and `Resolver`, which needs no thread. */
 import type { LookupAddress, LookupOptions } from 'node:dns'
 import { isIP } from 'node:net'
-import { current } from '../kernel/kernel.ts'
+import { current, kernel } from '../kernel/kernel.ts'
 import { loopback } from './address.ts'
 
 type Answer = (error: NodeJS.ErrnoException | null, found: string | LookupAddress[], family?: number) => void
@@ -36,6 +36,27 @@ export function lookupAsPromise(
       else resolve(typeof found === 'string' ? { address: found, family } : found)
     }),
   )
+}
+
+/** It asks the same name server, and knows no hosts file. Names have no IPv6 address. */
+export class Resolver {
+  async resolve4(name: string): Promise<string[]> {
+    const address = await askNameServer(name)
+    if (address === undefined) throw notFound(name)
+    return [address]
+  }
+
+  async resolve6(name: string): Promise<string[]> {
+    const exists = (await askNameServer(name)) !== undefined
+    throw Object.assign(notFound(name), exists && { code: 'ENODATA' })
+  }
+}
+
+function askNameServer(name: string): Promise<string | undefined> {
+  const { machine } = current()
+  return new Promise((resolve) => {
+    kernel().schedule(current(), machine.lookupMs, () => resolve(machine.network.addressByName.get(name)))
+  })
 }
 
 function notFound(hostname: string): Error {

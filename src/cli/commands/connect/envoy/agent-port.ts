@@ -1,5 +1,5 @@
 /** Finds the gRPC port of the agent. */
-import { lookup } from 'node:dns/promises'
+import { lookupOne } from '../../../../base/dial/lookup.ts'
 import { resolve } from 'node:path'
 import { isAnyAddress, parseAddress, type Address } from '../../../../base/net/address.ts'
 import { readAuthorities, UnusableFile } from '../../../../config/tls-files.ts'
@@ -65,7 +65,7 @@ export async function resolveAddress(flag: string, text: string): Promise<Addres
   if (!address || address.port < 0)
     throw new Refusal(`${flag}=${text}: expected a host and a port, such as 127.0.0.1:8502`)
   try {
-    return { host: (await lookup(address.host, { order: 'ipv4first' })).address, port: address.port }
+    return { host: await lookupOne(address.host), port: address.port }
   } catch (error) {
     throw new Refusal(
       `${flag}=${text}: cannot find the address of ${address.host}: ${(error as Error).message}`,
