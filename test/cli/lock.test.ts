@@ -175,6 +175,30 @@ test('as many run as may hold the lock', async () => {
   expect(keys()).toEqual([])
 })
 
+test('the place of a failed holder stays taken until its lock delay has passed', async () => {
+  const failing = start('-n=2 a one')
+  await failing.program()
+  const ids = registry.state
+    .sessions()
+    .run()
+    .value.map(({ id }) => id)
+  await start('-n=2 a two').program()
+  registry.apply({ type: 'end-sessions', ids })
+  await failing.outcome
+  expect(await start('-n=2 -timeout=300ms a three').outcome).toMatchObject({ code: 1 })
+  registry.apply({ type: 'end-lock-delays', delays: registry.state.lockDelays().run().value })
+  await start('-n=2 a four').program()
+  expect(keys()).not.toContain(`a/${ids[0]}`)
+})
+
+test('the lock delay covers the TTL, and one that cannot is a warning', async () => {
+  await start('-session-ttl=40s a one').program()
+  expect(sessions()).toMatchObject([{ lockDelayMs: 45_000 }])
+  const { program, outcome } = start('-lock-delay=1s b one')
+  ;(await program()).end()
+  expect(await outcome).toMatchObject({ code: 0, stderr: expect.stringContaining('-lock-delay below 15s') })
+})
+
 test('losing the lock ends the program with an error', async () => {
   const { program, outcome } = start('a work')
   const running = await program()

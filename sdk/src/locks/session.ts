@@ -1,11 +1,7 @@
 import { hostname } from 'node:os'
 import type { Client } from '../client.ts'
-import { ApiError, ConnectionError } from '../transport/errors.ts'
-import { pause } from '../transport/pause.ts'
-
-/** The servers' default, and the most that they accept. */
-const lockDelayMsMin = 15_000
-const lockDelayMsMax = 60_000
+import { ApiError } from '../transport/errors.ts'
+import { keepLease, leaseTerms } from './lease.ts'
 
 const seconds = (ms: number): string => `${Math.ceil(ms / 1_000)}s`
 
@@ -25,10 +21,8 @@ export class HeldSession {
     signal?: AbortSignal,
   ): Promise<HeldSession> {
     const beganMs = performance.now()
-    // A session ends at once when its agent leaves or fails, and the holder cannot be told. Only the lock delay keeps
-    // others out then, so the holder must not rely on a renewal for longer than that.
-    const leaseMs = Math.min(ttlMs, lockDelayMsMax)
-    const session = { Name: name, TTL: seconds(ttlMs), LockDelay: seconds(Math.max(leaseMs, lockDelayMsMin)) }
+    const { leaseMs, lockDelayMs } = leaseTerms({ ttlMs })
+    const session = { Name: name, TTL: seconds(ttlMs), LockDelay: seconds(lockDelayMs) }
     const { ID: id } = await client.session.create(session, { signal })
     return new HeldSession(client, { id, leaseMs, beganMs })
   }
@@ -60,28 +54,13 @@ export class HeldSession {
   }
 
   async #renew(beganMs: number): Promise<void> {
-    const unwanted = this.#unwanted.signal
-    let sureUntilMs = beganMs + this.#leaseMs
-    let refusal = ''
-    const leftMs = (): number => Math.max(0, sureUntilMs - performance.now())
-    for (let waitMs = leftMs() / 2; ;) {
-      await pause(waitMs, unwanted).catch(() => {})
-      if (unwanted.aborted) return
-      if (leftMs() === 0)
-        return this.lose(`its session could not be renewed for ${this.#leaseMs} ms${refusal}`)
-      const askedMs = performance.now()
-      try {
-        const signal = AbortSignal.any([unwanted, AbortSignal.timeout(Math.ceil(leftMs()))])
-        await this.#client.session.renew(this.id, { signal })
-        sureUntilMs = askedMs + this.#leaseMs
-        refusal = ''
-        waitMs = leftMs() / 2
-      } catch (error) {
-        if (error instanceof ApiError && error.status === 404) return this.lose('its session has ended')
-        if (error instanceof ApiError || error instanceof ConnectionError) refusal = `: ${error.message}`
-        waitMs = Math.min(this.#leaseMs / 20, leftMs())
-      }
-    }
+    const renew = (signal: AbortSignal): Promise<boolean> =>
+      this.#client.session.renew(this.id, { signal }).then(
+        () => true,
+        (error: Error) => (error instanceof ApiError && error.status === 404 ? false : Promise.reject(error)),
+      )
+    const reason = await keepLease({ leaseMs: this.#leaseMs, beganMs, renew }, this.#unwanted.signal)
+    if (reason !== undefined) this.lose(reason)
   }
 }
 

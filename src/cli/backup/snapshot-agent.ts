@@ -1,4 +1,5 @@
 /** Takes backups at an interval, as the only one of all instances with the same lock. */
+import { leaseTerms } from '../../../sdk/src/locks/lease.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import type { AgentApi } from '../agent-api.ts'
 import type { Contest } from '../lock/contest.ts'
@@ -77,7 +78,7 @@ export class SnapshotAgent {
   /** Waits for the lock, and works while it is held. Resolves with true if others should have it next. */
   async #compete(signal: AbortSignal): Promise<boolean> {
     const { api, plan, contest, status, report } = this.#job
-    const wish = { name: 'Consul snapshot agent', behavior: contest.behavior, ttlMs, lockDelayMs: undefined }
+    const wish = { name: 'Consul snapshot agent', behavior: contest.behavior, ...leaseTerms({ ttlMs }) }
     const session = await HeldSession.create(api, wish)
     const over = new AbortController()
     const active = AbortSignal.any([signal, session.lost, over.signal])

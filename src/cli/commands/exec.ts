@@ -80,6 +80,7 @@ async function openSession(api: AgentApi, datacenter: string | undefined): Promi
     ttlMs,
     behavior: 'delete',
     lockDelayMs: 0,
+    leaseMs: ttlMs,
   } as const
   if (!datacenter || datacenter === here) return HeldSession.create(api, wish)
   const servers = await api.get<HealthEntry[]>('/v1/health/service/consul', { passing: true })

@@ -1,4 +1,6 @@
 import { posix } from 'node:path'
+import { leaseTerms, type LeaseTerms } from '../../../sdk/src/locks/lease.ts'
+import { formatDurationMs } from '../../base/duration.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import type { Contest } from '../lock/contest.ts'
@@ -13,7 +15,7 @@ import { Refusal } from '../refusal.ts'
 import type { World } from '../world.ts'
 
 const ttlMsUsual = 15_000
-/** How long a program may take to end before it is killed. Never longer than the TTL, see `HeldSession.lost`. */
+/** How long a program may take to end before it is killed. Never longer than the TTL, because the session expires after two. */
 const graceMsMax = 5_000
 
 export const lock = agentCommand({
@@ -48,12 +50,12 @@ export const lock = agentCommand({
     'session-ttl': {
       kind: 'duration',
       value: 'TIME',
-      help: 'TTL of the session; the lock of a failed host is released after twice this time (default 15s)',
+      help: 'TTL of the session; the program is ended if no renewal succeeds for this time, or for less with a short lock delay (default 15s)',
     },
     'lock-delay': {
       kind: 'duration',
       value: 'TIME',
-      help: 'How long the lock stays unavailable after its holder failed (default 15s)',
+      help: 'How long the lock stays unavailable after its holder failed (default: the TTL and 5s, from 15s to 60s)',
     },
     datacenter: clusterFlags.datacenter,
   },
@@ -72,14 +74,22 @@ export const lock = agentCommand({
     await api.get('/v1/agent/self')
     const prefix = (args[0] ?? '').replace(/^\//, '')
     const words = args.slice(1)
+    const graceMs = Math.min(graceMsMax, ttlMs)
+    const terms = leaseTerms({ ttlMs, graceMs, lockDelayMs: flags['lock-delay'] })
+    if (terms.lockDelayMs < terms.leaseMs + graceMs) {
+      const needed = formatDurationMs(terms.leaseMs + graceMs)
+      world.complain(
+        `Warning: with a -lock-delay below ${needed}, two programs may run at once if this agent fails`,
+      )
+    }
     const holding = new Holding({
       api,
       world,
       contest: contestFor(api, prefix, limit),
       name: flags.name || `Consul lock for '${words.join(' ')}' at '${prefix}'`,
       program: programOf(words, flags, world),
-      ttlMs,
-      lockDelayMs: flags['lock-delay'],
+      terms,
+      graceMs,
       timeoutMs: timeout,
       retries,
       verbose: flags.verbose ?? false,
@@ -113,8 +123,8 @@ interface Plan {
   readonly contest: Contest
   readonly name: string
   readonly program: Omit<Program, 'environment'>
-  readonly ttlMs: number
-  readonly lockDelayMs: number | undefined
+  readonly terms: LeaseTerms
+  readonly graceMs: number
   readonly timeoutMs: number
   readonly retries: number
   readonly verbose: boolean
@@ -132,11 +142,11 @@ class Holding {
 
   /** Resolves with whether the program failed. Throws a `Refusal` if it did not run, or was ended early. */
   async run(): Promise<boolean> {
-    const { api, contest, name, ttlMs, lockDelayMs } = this.#plan
+    const { api, contest, name, terms } = this.#plan
     const stop = (): void => this.#stop.abort()
     void passSignals(this.#plan.world, () => this.#program, stop)
     this.#report(contest.title)
-    const session = await HeldSession.create(api, { name, behavior: contest.behavior, ttlMs, lockDelayMs })
+    const session = await HeldSession.create(api, { name, behavior: contest.behavior, ...terms })
     try {
       this.#report('Attempting lock acquisition')
       await this.#acquire(session)
@@ -165,7 +175,7 @@ class Holding {
   }
 
   async #runProgram(session: HeldSession): Promise<'done' | 'failed' | 'stopped' | 'lost'> {
-    const { contest, world, program, retries, ttlMs } = this.#plan
+    const { contest, world, program, retries, graceMs } = this.#plan
     const sight = await contest.look({})
     if (!contest.isHeld(sight, session.id)) return 'lost'
     if (this.#stop.signal.aborted) return 'stopped'
@@ -186,7 +196,7 @@ class Holding {
     done.abort()
     if (outcome === 'lost' || outcome === 'stopped') {
       this.#report(outcome === 'lost' ? 'Lock lost, killing child' : 'Shutdown triggered, killing child')
-      await this.#end(running, Math.min(graceMsMax, ttlMs))
+      await this.#end(running, graceMs)
     }
     return outcome
   }

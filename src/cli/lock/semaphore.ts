@@ -4,8 +4,9 @@
  */
 import { posix } from 'node:path'
 import { Refusal } from '../refusal.ts'
-import type { Contest } from './contest.ts'
+import { retryMs, type Contest } from './contest.ts'
 import type { LockKeys, LockState } from './lock-keys.ts'
+import { pause } from './pause.ts'
 
 /** Marks keys as parts of a semaphore. */
 const semaphoreFlags = String(0xe0f69a2baa414de0n)
@@ -38,9 +39,14 @@ export class Semaphore implements Contest {
     let index: number | undefined
     while (!signal.aborted) {
       const sight = await this.look({ index, signal })
-      const holders = this.#holders(sight)
-      index = holders.length < this.#limit ? undefined : sight.index
-      if (index === undefined && (await this.#write(sight, [...holders, session]))) return true
+      const alive = this.#holders(sight)
+      index = alive.length < this.#limit ? undefined : sight.index
+      if (index !== undefined) continue
+      const holders = [...alive]
+      for (const holder of this.#listed(sight))
+        if (!alive.includes(holder) && (await this.#isDelayed(holder, session))) holders.push(holder)
+      if (holders.length >= this.#limit) await pause(retryMs, signal)
+      else if (await this.#write(sight, [...holders, session])) return true
     }
     return false
   }
@@ -60,7 +66,7 @@ export class Semaphore implements Contest {
   async release(session: string): Promise<void> {
     for (let isDone = false; !isDone;) {
       const sight = await this.look({})
-      const holders = this.#holders(sight)
+      const holders = this.#listed(sight)
       const others = holders.filter((holder) => holder !== session)
       isDone = others.length === holders.length || (await this.#write(sight, others))
     }
@@ -69,7 +75,7 @@ export class Semaphore implements Contest {
 
   async cleanUp(): Promise<boolean> {
     const sight = await this.look({})
-    if (this.#holders(sight).length > 0) return false
+    if (this.#listed(sight).length > 0) return false
     const places = this.#holdersKey(sight)
     return !places || this.#keys.delete(places.Key, places.ModifyIndex)
   }
@@ -82,8 +88,23 @@ export class Semaphore implements Contest {
     return keys.find(({ Key }) => Key === this.#placesName)
   }
 
+  /** A holder whose session has ended may still be stopping. Its own key cannot be acquired until its lock delay has passed. */
+  async #isDelayed(holder: string, session: string): Promise<boolean> {
+    // Any other text could name a key outside the prefix.
+    if (!/^[\w-]+$/.test(holder)) return false
+    const key = posix.join(this.#prefix, holder)
+    if (!(await this.#keys.write(key, { acquire: session, flags: semaphoreFlags }))) return true
+    await this.#keys.delete(key)
+    return false
+  }
+
   /** Holders whose session still exists. */
   #holders(sight: LockState): readonly string[] {
+    const alive = new Set(sight.keys.map(({ Session }) => Session))
+    return this.#listed(sight).filter((holder) => alive.has(holder))
+  }
+
+  #listed(sight: LockState): readonly string[] {
     const key = this.#holdersKey(sight)
     if (!key) return []
     if (key.Flags !== semaphoreFlags) {
@@ -94,8 +115,7 @@ export class Semaphore implements Contest {
       const limits = `lock: ${Limit}, local: ${this.#limit}`
       throw new Refusal(`Lock acquisition failed: semaphore limit conflict (${limits})`)
     }
-    const alive = new Set(sight.keys.map(({ Session }) => Session))
-    return Object.keys(Holders).filter((holder) => alive.has(holder))
+    return Object.keys(Holders)
   }
 
   /** False if the key has changed since. */
