@@ -16,6 +16,8 @@ let lost: Map<string, { readonly unsent: boolean }>
 let silent: Set<string>
 /** A server that is cut off from its leader. */
 let leaderless: string | undefined
+/** A server that has a leader, but an old state. */
+let lagging: string | undefined
 let asked: string[]
 /** Servers of another cluster that has the same name. */
 let namesakes: string[]
@@ -39,6 +41,8 @@ function fakeLink(take: (address: string) => void): AgentLink {
       }
       const loss = lost.get(address)
       if (loss) throw new LinkLost(address, loss)
+      const old = { 'X-Consul-Knownleader': 'true', 'X-Consul-Lastcontact': '8000' }
+      if (lagging === address) return { ...text(address), headers: old }
       return leaderless === address ? replyOf(failure('raft.no-leader')) : text(address)
     },
     hangUp: (address: string) => waiting.get(address)?.forEach((end) => end()),
@@ -48,7 +52,7 @@ function fakeLink(take: (address: string) => void): AgentLink {
 beforeEach(() => {
   lost = new Map()
   silent = new Set()
-  leaderless = undefined
+  leaderless = lagging = undefined
   asked = []
   namesakes = []
   noted = []
@@ -119,6 +123,11 @@ test('a server that cannot reach its leader costs one request', async () => {
   leaderless = 'near'
   expect(await ask('GET /a?dc2')).toBe('No cluster leader')
   expect(await ask('GET /a?dc2')).toBe('far')
+})
+
+test('a server that lags behind its leader gives one old answer', async () => {
+  lagging = 'near'
+  expect([await ask('GET /a?dc2'), await ask('GET /a?dc2')]).toEqual(['near', 'far'])
 })
 
 test('a datacenter without a server that answers is known, and unreachable', async () => {
