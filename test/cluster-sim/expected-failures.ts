@@ -75,6 +75,17 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
       failure.follows('reinstall', { withinMs: 10_000, onSameHost }) &&
       failure.followsLine({ text: /^back: /, withinMs: 45_000, onSameHost }),
   },
+  'narrow-token-lost-data': {
+    issue: 64,
+    fault:
+      'An agent that has lost its data, and whose token may not read services, cannot remove those of its earlier process.',
+    matches: (failure) =>
+      failure.settings.hasAccessControl &&
+      failure.settings.hasNarrowAgentTokens &&
+      ((failure.breaks('unlisted') && failure.follows('reinstall', { onSameHost })) ||
+        (failure.breaks('unlisted', /\) on s\d/) &&
+          failure.followsLine({ text: / loses? (its|their) data/ }))),
+  },
   'saved-results': {
     issue: 64,
     fault:

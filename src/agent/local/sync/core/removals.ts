@@ -4,7 +4,7 @@
  */
 import { BoundedMap } from '../../../../base/bounded-map.ts'
 import { type CatalogChange, type NodeContents, ofLeader } from './compare.ts'
-import type { Emit, Reading, Removal } from './types.ts'
+import type { Emit, Reading, Removal, SentChange } from './types.ts'
 
 /** Services that come and go while no server answers would otherwise fill the disk. The oldest are forgotten. */
 export const pendingMax = 8_192
@@ -24,8 +24,8 @@ export class Removals {
   readonly #confirmed = this.#bounded(confirmedMax)
   readonly #saved = new Set<string>()
   readonly #unsaved = new Set<string>()
-  /** Which services the token sees. An answer without any tells nothing. */
-  #visible: 'all' | 'some' | 'unknown' = 'unknown'
+  /** Whether the token of the agent may miss services. Undefined as long as nothing points either way. */
+  #mayMiss: boolean | undefined
 
   constructor(emit: Emit, saved: readonly Removal[]) {
     this.#emit = emit
@@ -74,7 +74,9 @@ export class Removals {
   }
 
   /** The catalog has accepted the change. Returns true if the next read should tell its index. */
-  confirm(change: CatalogChange): boolean {
+  confirm({ change, token }: SentChange): boolean {
+    // What the agent's own token has written, it may read.
+    if (token !== '') this.#mayMiss ??= true
     if (change.kind !== 'deregister-service' && change.kind !== 'deregister-check') return false
     const key = keyOf({ kind: change.kind === 'deregister-service' ? 'service' : 'check', id: change.id })
     const removal = this.#pending.get(key)
@@ -82,24 +84,30 @@ export class Removals {
     this.#forget(key)
     for (const [other, each] of removal.kind === 'service' ? this.#pending : [])
       if (each.kind === 'check' && each.serviceId === removal.id) this.#forget(other)
-    if (this.#visible === 'all') return false
+    if (!this.#mayMiss) return false
     this.#confirmed.set(key, removal)
     return true
   }
 
   /** A confirmed removal is pending again if the catalog has returned to a state from before it. */
   noteReading({ contents, isPartial, indexes }: Reading, nowMs: number): void {
-    if (isPartial || contents.services.size > 0) this.#visible = isPartial ? 'some' : 'all'
+    if (isPartial || contents.services.size > 0) this.#mayMiss = isPartial
     for (const [key, removal] of new Map(this.#confirmed)) {
       const index = indexes[removal.kind]
       const stamped = { ...removal, goneAtIndex: removal.goneAtIndex ?? index }
-      if (this.#visible === 'all') this.#forget(key)
+      if (this.#mayMiss === false) this.#forget(key)
       else if (index < stamped.goneAtIndex) this.add({ ...removal, goneAtIndex: undefined }, nowMs)
       else {
         this.#confirmed.set(key, stamped)
-        if (this.#visible === 'some' && !this.#saved.has(key)) this.#save(key, stamped)
+        if (!this.#saved.has(key)) this.#save(key, stamped)
       }
     }
+  }
+
+  /** The catalog may have been restored, and then the next index proves nothing about the latest removals. */
+  repeatLatest(nowMs: number): void {
+    for (const removal of this.#confirmed.values())
+      if (removal.goneAtIndex === undefined) this.add(removal, nowMs)
   }
 
   #goesWithService(removal: Removal): boolean {

@@ -136,6 +136,7 @@ export class SyncMachine {
         this.#version += 1
         return this.#removals.add(event.removal, this.#nowMs)
       case 'sync-soon':
+        this.#removals.repeatLatest(this.#nowMs)
         return this.#schedule.readSoon(this.#nowMs)
       case 'sync-now':
         this.#version += 1
@@ -238,11 +239,11 @@ export class SyncMachine {
     return this.#reduced.has(id) || (isPartial && !known.services.has(id))
   }
 
-  #onDecided({ wanted, reducedFor }: Write, refusal: Refusal | undefined): void {
+  #onDecided({ wanted, sent, reducedFor }: Write, refusal: Refusal | undefined): void {
     const { change } = wanted
     this.#denials.note(wanted, refusal)
     if (refusal) return
-    if (this.#removals.confirm(change)) this.#schedule.readBy(this.#nowMs + indexReadMs)
+    if (this.#removals.confirm(sent)) this.#schedule.readBy(this.#nowMs + indexReadMs)
     if (change.kind === 'deregister-service') {
       this.#reduced.delete(change.id)
       // The instance that replaces this one need not wait for the next read.
