@@ -38,8 +38,8 @@ export interface FollowRequest {
   /** The delay after each answer, so that changes arrive together. */
   readonly intervalMs?: number
   /**
-   * Returns the index of the data that the caller has, or 0. Queries then wait for newer data, also after a failure,
-   * and older answers of a server without a leader are skipped.
+   * Returns the index of the data that the caller has, or 0. Queries then wait for newer data, and
+   * older answers of a server without a leader are skipped.
    */
   readonly knownIndex?: () => number
   /** Without it, the first failure ends the loop with its error. */
@@ -123,11 +123,13 @@ async function* follow<T>(parts: LoopParts, request: FollowRequest, decode: Deco
       round = startRound(parts, request)
       let value: T
       try {
-        const reply = await query(parts, request, knownIndex ? `index=${knownIndex()}` : position, round)
-        if (round.isObsolete() || (knownIndex && isBehind(reply, knownIndex()))) continue
-        value = await decode(reply)
+        if (knownIndex && (failures === 0 || position !== start)) position = `index=${knownIndex()}`
+        const reply = await query(parts, request, position, round)
+        if (round.isObsolete()) continue
         // A lower index counts too: after a restore, the wait for the higher one could take forever.
         position = request.isPolled ? start : positionOf(reply)
+        if (knownIndex && isBehind(reply, knownIndex())) continue
+        value = await decode(reply)
       } catch (thrown) {
         // The next server then answers at once instead of waiting for a change.
         position = start

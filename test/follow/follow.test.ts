@@ -109,6 +109,15 @@ test('a caller with a known index gets no older answer of a server without a lea
   expect(values).toEqual([8])
 })
 
+test('with a known index too, the query after a failure does not block', async () => {
+  start({ knownIndex: () => 50 })
+  await answer(undefined, 500)
+  await advance(1_000)
+  expect(queries()).toEqual([''])
+  await answer(7, 200, { 'X-Consul-Knownleader': 'false' })
+  expect(queries()).toEqual(['index=50'])
+})
+
 test('an endpoint without an index is polled', async () => {
   start()
   await answer(undefined)
