@@ -1,4 +1,5 @@
 /** How an agent leaves the cluster: for good, or for a restart. */
+import { failure } from '../base/failure.ts'
 import { restartGraceMs } from '../gossip/index.ts'
 import type { LocalServices } from './local/local-services.ts'
 import type { Pools } from './membership/pools.ts'
@@ -6,7 +7,7 @@ import type { OwnServer } from '../ports/own-server.ts'
 
 interface DepartureParts {
   /** Undefined on a client agent. */
-  readonly server: Pick<OwnServer, 'refuseLoss' | 'refuseWeakening' | 'resign' | 'removed'> | undefined
+  readonly server: Pick<OwnServer, 'refuseLoss' | 'prepareStop' | 'resign' | 'removed'> | undefined
   readonly pools: Pools
   readonly local: Pick<LocalServices, 'stop' | 'prepareRestart'>
 }
@@ -36,11 +37,18 @@ export class Departure {
 
   /**
    * The same after a signal, which does not say whether the agent will return. Rejects with `agent.needed`, without
-   * having started, if the other servers could not tolerate a failure without this one.
+   * having started, unless the leader has removed this server from the group.
    */
   async leaveOnSignal(): Promise<void> {
-    if (!this.#gone) this.#parts.server?.refuseWeakening()
+    const { server, pools } = this.#parts
+    if (server && !this.#gone && !(await server.prepareStop(pools.lan, true))) throw failure('agent.needed')
     await (this.#gone ??= this.#go())
+  }
+
+  /** Call before a stop on a signal, without leaving. A server may be about to be replaced. */
+  async announceStop(): Promise<void> {
+    const { server, pools } = this.#parts
+    await server?.prepareStop(pools.lan, false)
   }
 
   /** Call before a stop after which the agent returns at once. Its services then stay available meanwhile. */

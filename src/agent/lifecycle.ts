@@ -24,14 +24,14 @@ export interface RunningAgent {
   reconfigure(config: AgentConfig): Promise<void>
   /**
    * Leaves the cluster for good and stops the agent. Rejects with `agent.needed`, and keeps running, if it is a
-   * server without which the others could not tolerate a failure.
+   * server that the leader has not removed.
    */
   leave(): Promise<void>
   /** Whether a leave has begun, also through the API. In that case `leave` resolves when it is complete. */
   isLeaving(): boolean
   /**
    * Stops without leaving the cluster. Other members see a failure until the agent is back, unless `isRestart` asks them
-   * to wait for it.
+   * to wait for it. After any other signal, a server first waits for a successor that is about to get its vote.
    */
   stop(how?: { readonly isRestart: boolean }): Promise<void>
   /** Resolves after a leave through the API; rejects if the agent cannot continue. */
@@ -68,7 +68,10 @@ export class Lifecycle {
     return {
       ended: this.#ended.promise,
       reconfigure,
-      stop: (how) => (how?.isRestart ? departure.announceRestart().then(shutDown) : shutDown()),
+      stop(how) {
+        if (!how) return shutDown()
+        return (how.isRestart ? departure.announceRestart() : departure.announceStop()).then(shutDown)
+      },
       leave: () => departure.leaveOnSignal().then(shutDown),
       isLeaving: () => departure.hasBegun,
     }

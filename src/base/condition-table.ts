@@ -148,6 +148,10 @@ export const conditionTable = {
     'Servers have different states at the same index. One that a majority outvotes acts as with `diverged`',
     'See [diverged servers](operating.md#diverged-servers)',
   ),
+  'gossip-lacks-voters': action(
+    'The leader reaches a majority of the voters with Raft, but not with gossip. It keeps trying to join them, hands over once, and marks no node as failed meanwhile',
+    'Check the gossip port (8301, UDP and TCP) and the gossip key, or run `proconsul join` there',
+  ),
   cloned: action(
     "A copy of a server's machine runs beside the original. The one that the leader does not serve answers nothing from its old data",
     'Stop it, or give it an empty data directory and another name',

@@ -102,8 +102,8 @@ export const failures = {
   'agent.needed': {
     status: 409,
     say: () =>
-      'without this server, the others could not tolerate a failure; it stays a member and rejoins when it ' +
-      'restarts',
+      'without this server, the others could not tolerate a failure, or no leader has removed it in time; it stays ' +
+      'a member and rejoins when it restarts',
   },
   'agent.stopping': { status: 503, say: () => 'the agent is shutting down' },
   'agent.no-servers': { status: 500, say: () => 'No known Consul servers' },

@@ -1,5 +1,14 @@
 /** The server part of an agent, as the parts that every agent has see it. */
 
+/** A server that was told to stop goes on voting for at most this long, while the leader changes the group. */
+export const handoverMsMax = 15_000
+
+/** The gossip pool of the datacenter. */
+export interface Tagged {
+  self(): { readonly tags: Readonly<Record<string, string>> }
+  setTags(tags: Readonly<Record<string, string>>): void
+}
+
 export interface OwnServer {
   /** ID of the cluster whose data this server stores; undefined for a new one. */
   clusterId(): string | undefined
@@ -14,8 +23,8 @@ export interface OwnServer {
   quota(): { readonly usedBytes: number; readonly bytes: number }
   /** Throws `agent.cannot-leave` if the cluster could not continue without this server. */
   refuseLoss(): void
-  /** Throws `agent.needed` if the other servers would not tolerate a failure without this one. */
-  refuseWeakening(): void
+  /** Call after a signal. Waits for a successor or a removal that is under way. True if this server may leave. */
+  prepareStop(pool: Tagged, leaves: boolean): Promise<boolean>
   /** Call before this agent leaves the pool: transfers leadership to another server, if there is one. */
   resign(): Promise<void>
   /** Call after it left: resolves when the group no longer includes this server, or after `limitMs`. */

@@ -1,26 +1,21 @@
 /** Shows a server to the rest of its agent, which knows nothing of Raft. */
-import type { Clock } from '../base/clock.ts'
 import type { Listeners } from '../base/listeners.ts'
-import type { Logger } from '../base/logger.ts'
 import { stopAll } from '../base/stop.ts'
-import type { ServerDirectory } from '../agent/membership/server-directory.ts'
 import type { OwnServer, ServerStatus } from '../ports/own-server.ts'
 import type { RaftServer } from '../raft/index.ts'
 import type { StateReader } from '../state/index.ts'
 import type { StateQuota } from './quota/state-quota.ts'
-import { refuseLoss, refuseWeakening, removedFrom, resign } from './raft-group/departure.ts'
+import { refuseLoss, removedFrom, resign } from './raft-group/departure.ts'
+import { prepareStop, type StopParts } from './raft-group/orderly-stop.ts'
 
-interface Parts {
-  readonly raft: RaftServer
+interface Parts extends StopParts {
   readonly state: StateReader
   readonly quota: Pick<StateQuota, 'report'>
-  readonly servers: ServerDirectory
   readonly withholdings: Listeners
-  readonly clock: Clock
-  readonly log: Logger
 }
 
-export function ownServer({ raft, state, quota, servers, withholdings, clock, log }: Parts): OwnServer {
+export function ownServer(parts: Parts): OwnServer {
+  const { raft, state, quota, servers, withholdings, clock, log } = parts
   return {
     clusterId: () => state.metadata('cluster-id'),
     hasState: () => raft.hasState(),
@@ -35,8 +30,8 @@ export function ownServer({ raft, state, quota, servers, withholdings, clock, lo
     onChange: (listener) => stopAll([raft.onStatus(listener), withholdings.add(listener)]),
     quota: () => quota.report(),
     refuseLoss: () => refuseLoss(raft, servers),
-    refuseWeakening: () => refuseWeakening(raft, servers),
-    resign: () => resign(raft, log),
+    prepareStop: (pool, leaves) => prepareStop(parts, pool, leaves),
+    resign: () => resign(raft, servers, log),
     removed: (limitMs) => removedFrom(raft, clock, limitMs),
   }
 }

@@ -127,7 +127,7 @@ async function open<Api extends ServerApi>(
   })
 
   const { withholdings } = group.agreement
-  const self = ownServer({ raft, state, quota, servers: network.servers, withholdings, clock, log })
+  const self = ownServer({ ...network, ...group, state, quota, withholdings, clock, log })
   return {
     self,
     registry,

@@ -19,6 +19,7 @@ import { handoverTask } from './quota/handover.ts'
 import { bootstrapWhenComplete } from './raft-group/bootstrap.ts'
 import { warnOfRemoval } from './raft-group/departure.ts'
 import { warnOfForeign } from './raft-group/foreign-servers.ts'
+import { GossipRepair } from './raft-group/gossip-repair.ts'
 import type { RaftGroup } from './group.ts'
 import { warnOfLeaderLoss } from './raft-group/leader-loss.ts'
 import type { ServerRegistry } from './registry.ts'
@@ -63,6 +64,8 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   const { repeat } = loop
   const { reportedConditions: reported } = registry
   parts.conditions.add(() => [...loop.conditions(), ...outdatedHealth(pool, reported.groups())])
+  const repair = new GossipRepair({ raft, servers, pool, clock, log }, config)
+  parts.conditions.add(() => repair.conditions())
   const leaderTasks = [
     ...coreLeaderTasks(
       {
@@ -75,6 +78,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
         clock,
         log,
         expectsAgents: snapshot.expectsAgents,
+        isGossipReliable: repair.isGossipReliable,
       },
       { issuesCertificates: config.tls.autoEncrypt.allowTls, versionLimits: config.limits.versions },
     ),
@@ -86,6 +90,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
     snapshot.announceIn(pool),
     publishCluster(registry.state, pools),
     levels.follow(),
+    repair.start(),
     ...features.map((feature) => feature.whileServer?.({ pool, wan, ask })),
     whileLeader(raft, [
       () => autopilot.start(),

@@ -40,33 +40,6 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
       failure.breaks(bySecondCluster) &&
       failure.follows('empty-server', { text: /^s1 / }),
   },
-  'scale-in-loses-majority': {
-    issue: 63,
-    fault: 'Servers that stop together decide by their IDs who may leave, so none may.',
-    matches: (failure) =>
-      failure.breaks(['converges', 'available']) &&
-      failure.followsLine({ text: /, s\d+ get SIGTERM, and their hosts are removed/ }),
-  },
-  'server-never-rejoins': {
-    issue: 63,
-    fault: 'A server that gossip has forgotten does not join again.',
-    matches: (failure) =>
-      failure.settings.forgetsQuickly &&
-      (failure.breaks('converges', /alive members lack|healthy nodes lack|no serfHealth/) ||
-        failure.breaks(['listed', 'offered'], /absent/)) &&
-      failure.follows(['isolate', 'partition', 'pause'], {
-        text: /\bs\d/,
-        where: ({ forMs }) => forMs > 20_000,
-      }),
-  },
-  'replaced-at-same-address': {
-    issue: 63,
-    fault: 'A failed voter of an even number stays in the group beside a successor that comes quickly.',
-    matches: (failure) =>
-      failure.breaks('converges', /^autopilot/) &&
-      failure.follows('replace-server', { where: ({ forMs }) => forMs < 20_000 }) &&
-      failure.follows(['grow', 'roll-servers']),
-  },
   'reinstalled-host': {
     issue: 64,
     fault: 'When a failed node returns, its earlier results count again before its agent has confirmed them.',
@@ -231,6 +204,30 @@ const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
         onSameHost,
         where: isForDns,
       }),
+  },
+  'scale-in-loses-majority': {
+    fault: 'Servers that stop together decide by their IDs who may leave, so none may.',
+    matches: (failure) =>
+      failure.breaks(['converges', 'available']) &&
+      failure.followsLine({ text: /, s\d+ get SIGTERM, and their hosts are removed/ }),
+  },
+  'server-never-rejoins': {
+    fault: 'A server that gossip has forgotten does not join again.',
+    matches: (failure) =>
+      failure.settings.forgetsQuickly &&
+      (failure.breaks('converges', /alive members lack|healthy nodes lack|no serfHealth/) ||
+        failure.breaks(['listed', 'offered'], /absent/)) &&
+      failure.follows(['isolate', 'partition', 'pause'], {
+        text: /\bs\d/,
+        where: ({ forMs }) => forMs > 20_000,
+      }),
+  },
+  'replaced-at-same-address': {
+    fault: 'A failed voter of an even number stays in the group beside a successor that comes quickly.',
+    matches: (failure) =>
+      failure.breaks('converges', /^autopilot/) &&
+      failure.follows('replace-server', { where: ({ forMs }) => forMs < 20_000 }) &&
+      failure.follows(['grow', 'roll-servers']),
   },
 }
 

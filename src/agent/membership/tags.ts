@@ -73,6 +73,9 @@ export const lacksSpace = (capacity: Capacity | undefined): boolean =>
 export const snapshotTag = 'snapshot'
 export const noDigest = { reading: 'reading', unusable: 'unusable' } as const
 
+/** Another one: a server is about to stop. `leaves` asks the leader to remove it from the Raft group. */
+export const stoppingTag = 'stopping'
+
 export function tagsOf(config: AgentConfig, nodeId: string): Record<string, string> {
   const forgetAfterMs = config.gossip.ownReconnectTimeoutMs
   const common = {
@@ -127,6 +130,10 @@ export interface ServerMember {
   readonly capacity?: Capacity | undefined
   /** See `snapshotTag`. */
   readonly snapshot?: string | undefined
+  /** See `stoppingTag`: `leaves` or `stays`. */
+  readonly stopping?: string | undefined
+  /** The version of Proconsul. */
+  readonly release?: string | undefined
 }
 
 export function serverOf({ name, host, status, tags }: PoolMember): ServerMember | undefined {
@@ -139,10 +146,11 @@ export function serverOf({ name, host, status, tags }: PoolMember): ServerMember
   const founded = Number(tags[foundedTag]) || 0
   const formatLevel = Number(tags[formatTag] ?? firstLevel)
   const known = { id: tags['id'], node: name, host, address, status, expect, build }
+  const own = { stopping: tags[stoppingTag], release: tags[releaseTag] }
   const accepts = (tags[tlsTag] || undefined)?.split(',') ?? []
   const versionLimits = limitsIn(tags[versionsTag])
   const limits = { versionLimits, capacity: parseCapacity(tags[capacityTag]), snapshot: tags[snapshotTag] }
-  return { ...known, cluster, founded, formatLevel, accepts: accepts as SecurityMode[], ...limits }
+  return { ...known, ...own, cluster, founded, formatLevel, accepts: accepts as SecurityMode[], ...limits }
 }
 
 function limitsIn(tag: string | undefined): VersionLimits | undefined {

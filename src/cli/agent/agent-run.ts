@@ -6,6 +6,7 @@ import type { Logger } from '../../base/logger.ts'
 import { RegistryError, isFailure } from '../../base/failure.ts'
 import { isDiskFull } from '../../base/files/write-queue.ts'
 import type { AgentLog } from '../../log/log.ts'
+import { handoverMsMax } from '../../ports/own-server.ts'
 import { Refusal } from '../refusal.ts'
 import type { Reloader } from './reloader.ts'
 import { notifyReady } from './service-manager.ts'
@@ -89,11 +90,12 @@ async function untilStopped(
   const isRestart = signal === 'SIGUSR2'
   const action = leaves ? 'leaving the cluster' : 'stopping without leaving the cluster'
   log.info(`${signal}: ${action}; send ${isRestart ? 'SIGTERM' : 'it again'} to stop immediately`)
+  const limitMs = shutdownTimeoutMs + (config.server && !isRestart ? handoverMsMax : 0)
   return Promise.race([
     end(agent, { leaves, isRestart }, log),
     world.nextStop().then(() => 1),
-    wait(shutdownTimeoutMs).then(() => {
-      log.error(`shutdown did not finish within ${shutdownTimeoutMs / 1_000} s; stopping now`)
+    wait(limitMs).then(() => {
+      log.error(`shutdown did not finish within ${limitMs / 1_000} s; stopping now`)
       return 1
     }),
   ])
@@ -113,7 +115,8 @@ async function end(
     if (!isFailure(error, 'agent.needed')) throw error
     log.info(`stopping without leaving: ${error.message}`)
   }
-  await agent.stop({ isRestart })
+  // A server that could not leave has waited already.
+  await agent.stop(leaves ? undefined : { isRestart })
   return 1
 }
 

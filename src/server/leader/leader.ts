@@ -45,6 +45,7 @@ interface LeaderParts {
   readonly sessions: SessionKeeper
   readonly pool: GossipPool
   readonly expectsAgents: () => boolean
+  readonly isGossipReliable: () => boolean
   readonly repeat: Repeat
   readonly clock: Clock
   readonly log: Logger
@@ -59,9 +60,10 @@ interface LeaderSettings {
 
 /** The tasks of the core, apart from autopilot. Features add their own. */
 export function coreLeaderTasks(
-  { raft, registry, autopilot, sessions, pool, expectsAgents, repeat, clock, log }: LeaderParts,
+  parts: LeaderParts,
   { issuesCertificates, versionLimits }: LeaderSettings,
 ): readonly LeaderDuty[] {
+  const { raft, registry, autopilot, sessions, pool, repeat, clock } = parts
   const passes: PassParts = { raft, state: registry.state, pool, clock }
   return [
     () => announceLeadership(registry.state, pool),
@@ -70,13 +72,7 @@ export function coreLeaderTasks(
     () => repeat(expireKeys({ registry, clock })),
     () => repeat(inPasses(passes, foundCluster({ registry, autopilot }, { issuesCertificates }))),
     () => repeat(inPasses(passes, limitVersions({ registry, pool }, versionLimits))),
-    () =>
-      repeat(
-        inPasses(
-          passes,
-          new CatalogReconciler({ raft, registry, autopilot, pool, expectsAgents, clock, log }),
-        ),
-      ),
+    () => repeat(inPasses(passes, new CatalogReconciler(parts))),
   ]
 }
 

@@ -25,15 +25,20 @@ interface ReconcilerParts {
   readonly pool: GossipPool
   /** True while client agents are still finding the servers of a cluster that was set up again. */
   readonly expectsAgents?: () => boolean
+  /** While it is not, no node is marked as failed or removed for being unknown. */
+  readonly isGossipReliable?: () => boolean
   readonly clock: Clock
   readonly log: Logger
 }
+
+const postponeMs = 2_000
 
 /** Serves one term of a leader. It tells each agent whose node it has brought back, or whose entries others have changed. */
 export class CatalogReconciler implements Job {
   readonly purpose = 'update the catalog'
   readonly #parts: ReconcilerParts
-  readonly #ledSinceMs: number
+  /** Since when this server has led with gossip that it can rely on. */
+  #informedSinceMs: number
   /**
    * Members known from gossip, by name in lower case. With thousands of members, a linear search for each would take
    * seconds per pass.
@@ -46,15 +51,20 @@ export class CatalogReconciler implements Job {
   readonly #fresh = new Set<string>()
   /** Members that are alive, but whose node ID the catalog has under the name of another. */
   readonly #displaced = new Set<string>()
+  /** Members that seem to have failed or to be gone, while gossip cannot be relied on. */
+  readonly #postponed = new Set<string>()
+  #cancelRetry: Stop | undefined
+  #wake = (): void => {}
   readonly #syncRequests: SyncRequests
 
   constructor(parts: ReconcilerParts) {
     this.#parts = parts
-    this.#ledSinceMs = parts.clock.nowMs()
+    this.#informedSinceMs = parts.clock.nowMs()
     this.#syncRequests = new SyncRequests(parts)
   }
 
   start(wake: () => void): Stop {
+    this.#wake = wake
     const unwatch = this.#parts.registry.foreignChanges.add((node) => {
       const member = this.#members.get(node.toLowerCase())
       if (!member) return
@@ -63,7 +73,7 @@ export class CatalogReconciler implements Job {
       this.#pending.add(member.name)
       wake()
     })
-    return stopAll([unwatch, () => this.#syncRequests.stop()])
+    return stopAll([unwatch, () => this.#syncRequests.stop(), () => this.#cancelRetry?.()])
   }
 
   onMember({ kind, member }: MemberEvent): boolean {
@@ -107,6 +117,8 @@ export class CatalogReconciler implements Job {
   async #reconcile(name: string, pass: Pass): Promise<void> {
     const { pool, registry, clock, log } = this.#parts
     const member = this.#members.get(name.toLowerCase())
+    const isMissing = !member || member.status === 'failed'
+    if (isMissing && this.#parts.isGossipReliable?.() === false) return this.#postpone(name)
     const twin = member && this.#twinInCatalog(member)
     const isFresh = this.#fresh.delete(name)
     // Gossip has both names of a renamed agent as alive for a while, and each write of the other name removes the node.
@@ -120,7 +132,7 @@ export class CatalogReconciler implements Job {
     if (release) await registry.write(release)
     const isReaped = this.#reaped.delete(name)
     if (!member && !isReaped && (pass.isStarting() || this.#isExpected(name))) return
-    const gone = isReaped || clock.nowMs() >= this.#ledSinceMs + fullPassMs
+    const gone = isReaped || clock.nowMs() >= this.#informedSinceMs + fullPassMs
     const command = member
       ? catalogCommand(registry.state, member)
       : absentCommand(registry.state, name, gone)
@@ -135,6 +147,20 @@ export class CatalogReconciler implements Job {
       if (member) this.#syncRequests.add(member)
       if (twin) this.#displaced.add(twin.name)
     }
+  }
+
+  #postpone(name: string): void {
+    const { clock } = this.#parts
+    this.#informedSinceMs = clock.nowMs()
+    // This gossip has forgotten it without reason.
+    this.#reaped.delete(name)
+    this.#postponed.add(name)
+    this.#cancelRetry ??= clock.after(postponeMs, () => {
+      this.#cancelRetry = undefined
+      for (const each of this.#postponed) this.#pending.add(each)
+      this.#postponed.clear()
+      this.#wake()
+    })
   }
 
   /** Another live member, under whose name the catalog has the node ID of this one. */

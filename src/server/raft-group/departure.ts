@@ -5,7 +5,8 @@ import type { Logger } from '../../base/logger.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
-import { canDoWithout, canSpare } from './raft-members.ts'
+import { stoppingTag } from '../../agent/membership/tags.ts'
+import { canDoWithout } from './raft-members.ts'
 import { majorityOf } from './server-health.ts'
 import { statusChange } from './status-change.ts'
 
@@ -25,23 +26,11 @@ export function refuseLoss(raft: RaftServer, servers: ServerDirectory): void {
   })
 }
 
-/**
- * For a server that stops and may come back: throws `agent.needed` unless the others tolerate a failure without it.
- * Staying in the group costs them nothing, and a cluster that is shut down can start again with any majority.
- */
-export function refuseWeakening(raft: RaftServer, servers: ServerDirectory): void {
-  const { id, configuration } = raft.status()
-  const voters = configuration.servers.filter(({ voter }) => voter)
-  const isAlive = (other: string): boolean => servers.byId(other)?.status === 'alive'
-  if (voters.length === 1 || canSpare(id, configuration, isAlive)) return
-  throw failure('agent.needed')
-}
-
 /** How long a leader that stops waits to learn whether a majority is left to elect a successor. */
 const majorityMsMax = 1_000
 
 /** A leader transfers leadership first, to avoid an election. */
-export async function resign(raft: RaftServer, log: Logger): Promise<void> {
+export async function resign(raft: RaftServer, servers: ServerDirectory, log: Logger): Promise<void> {
   const { role, term, configuration, id } = raft.status()
   if (role !== 'leader' || !configuration.servers.some((server) => server.voter && server.id !== id)) return
   // A successor begins a new term. A leader that steps down in its own has lost its majority, so none will come.
@@ -52,7 +41,7 @@ export async function resign(raft: RaftServer, log: Logger): Promise<void> {
   })
   try {
     await raft.readBarrier(majorityMsMax)
-    await Promise.race([raft.transferLeadership(), lostMajority.promise])
+    await Promise.race([raft.transferLeadership(successorOf(raft, servers)), lostMajority.promise])
   } catch (error) {
     log.info('could not transfer leadership; the other servers will elect a leader if a majority runs', {
       error,
@@ -60,6 +49,20 @@ export async function resign(raft: RaftServer, log: Logger): Promise<void> {
   } finally {
     forget()
   }
+}
+
+/** The voter that stays and has answered last, if others are about to stop. Undefined lets Raft choose. */
+function successorOf(raft: RaftServer, servers: ServerDirectory): string | undefined {
+  const { id: self, configuration } = raft.status()
+  const others = configuration.servers.flatMap(
+    ({ id, voter }) => (voter && id !== self && servers.byId(id)) || [],
+  )
+  const staying = others.filter(({ status, stopping }) => status === 'alive' && !stopping)
+  if (!others.some(({ status, stopping }) => stopping || status === 'leaving' || status === 'left'))
+    return undefined
+  const replicas = new Map(raft.replicas())
+  const silenceOf = (id: string): number => replicas.get(id)?.silentMs ?? Number.MAX_SAFE_INTEGER
+  return staying.map(({ id }) => id).toSorted((a, b) => silenceOf(a) - silenceOf(b))[0]
 }
 
 /** Resolves when the group no longer includes this server, when there is no leader, or after `limitMs`. */
@@ -84,7 +87,7 @@ export function warnOfRemoval(raft: RaftServer, pool: GossipPool, log: Logger): 
   }
   let wasMember = isMember()
   return raft.onStatus(() => {
-    if (wasMember && !isMember() && pool.self().status === 'alive') {
+    if (wasMember && !isMember() && pool.self().status === 'alive' && !pool.self().tags[stoppingTag]) {
       const remedy = "stop it with 'proconsul leave', or the leader will add it again within a minute or two"
       log.warn(`this server was removed from the Raft group and no longer votes; ${remedy}`)
     }

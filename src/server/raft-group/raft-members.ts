@@ -31,6 +31,9 @@ export interface GroupChange {
   readonly reason: string
 }
 
+/** Many heartbeats. A busy server may count as unhealthy much sooner, and still votes. */
+const silentMsMax = 2_000
+
 /** The next change; undefined if none is needed. */
 export function nextChange(view: GroupView): GroupChange | undefined {
   const group = new Group(view)
@@ -51,8 +54,9 @@ class Group {
     this.#voters = this.#servers.filter(({ voter }) => voter)
     this.#known = new Map([...view.servers].map((server) => [server.id, server]))
     this.#newcomers = [...this.#known.values()].filter(
-      ({ id, status, formatLevel }) =>
+      ({ id, status, stopping, formatLevel }) =>
         status === 'alive' &&
+        stopping === undefined &&
         formatLevel >= view.formatLevel &&
         !view.barred.has(id) &&
         !this.#servers.some((server) => server.id === id),
@@ -72,6 +76,8 @@ class Group {
     const others = this.#servers.filter(({ id }) => id !== this.#view.self)
     const left = others.find(({ id }) => this.#known.get(id)?.status === 'left')
     if (left) return this.#without(left, 'left')
+    const leaving = others.find(({ id }) => this.#mayLeave(id))
+    if (leaving) return this.#without(leaving, 'asked to leave')
     const replaced = others.find((server) => this.#isReplaced(server) && this.#canSpare(server))
     if (replaced) return this.#without(replaced, 'was replaced by a new server')
     if (!this.#view.settings.cleanupDeadServers) return undefined
@@ -90,28 +96,63 @@ class Group {
 
   /**
    * A vote that does not increase the majority is harmless, so the third server of a group of two gets its vote as
-   * soon as its log is up to date. The fourth of three must first be stable.
+   * soon as its log is up to date. The fourth of three must first be stable, unless a voter is about to stop.
    */
   promote(): GroupChange | undefined {
     const { health, settings, nowMs } = this.#view
     const grows = majorityOf(this.#voters.length + 1) > majorityOf(this.#voters.length)
-    const provenMs = grows ? settings.serverStabilizationMs : 0
-    const ready = this.#servers.find(({ id, voter }) => {
+    const isUrgent = this.#voters.some(({ id }) => this.#stoppingOf(id) !== undefined)
+    const provenMs = grows && !isUrgent ? settings.serverStabilizationMs : 0
+    const ready = this.#servers.find(({ id, voter, address }) => {
       const judged = health.get(id)
-      return !voter && judged?.healthy && nowMs - judged.sinceMs >= provenMs
+      const isStable = judged?.healthy && nowMs - judged.sinceMs >= provenMs
+      return !voter && isStable && !this.#stoppingOf(id) && !this.#hasPredecessor(id, address)
     })
     return ready && this.#replace({ ...ready, voter: true }, 'becomes a voter')
   }
 
+  #stoppingOf(id: ServerId): string | undefined {
+    const member = this.#known.get(id)
+    return member?.status === 'alive' ? member.stopping : undefined
+  }
+
+  /** Servers that wait for their turn still vote, so they count. If all of them stop, the group stays as it is. */
+  #mayLeave(id: ServerId): boolean {
+    const { configuration } = this.#view
+    const responds = (other: ServerId): boolean =>
+      this.#known.get(other)?.status === 'alive' && !this.#isSilent(other)
+    const isShutdown = this.#voters.every((voter) => !responds(voter.id) || this.#stoppingOf(voter.id))
+    return (
+      this.#stoppingOf(id) === 'leaves' && !isShutdown && toleratesFailureWithout(id, configuration, responds)
+    )
+  }
+
   /**
    * Detects a new server with an empty data directory that has the name or the address of this one. The other may not
-   * be a server of the group: when all containers restart they may swap addresses, and the slowest must not lose its
-   * place.
+   * be a voter: when all containers restart they may swap addresses, and the slowest must not lose its place.
    */
   #isReplaced({ id, address }: Server): boolean {
-    if (this.#known.has(id)) return false
+    const member = this.#known.get(id)
+    if (member && (member.status !== 'failed' || !this.#isSilent(id))) return false
     const name = this.#view.nameOf(id)
-    return this.#newcomers.some((newcomer) => newcomer.address === address || newcomer.node === name)
+    const nonVoters = this.#servers.flatMap((server) =>
+      server.voter ? [] : (this.#known.get(server.id) ?? []),
+    )
+    return [...this.#newcomers, ...nonVoters].some(
+      (other) => other.status === 'alive' && (other.address === address || other.node === name),
+    )
+  }
+
+  /** A silent voter has this address too. It is removed as soon as gossip has it as failed. */
+  #hasPredecessor(id: ServerId, address: string): boolean {
+    return this.#voters.some(
+      (voter) =>
+        voter.id !== id && voter.address === address && this.#isSilent(voter.id) && this.#canSpare(voter),
+    )
+  }
+
+  #isSilent(id: ServerId): boolean {
+    return (this.#view.health.get(id)?.silentMs ?? 0) >= silentMsMax
   }
 
   /** True if neither gossip nor Raft has had contact for long enough. */
@@ -169,19 +210,24 @@ export function canDoWithout(
   return !others || others.filter((other) => isAlive(other.id)).length >= majorityOf(others.length + 1)
 }
 
-/**
- * True if the other servers still tolerate a failure without this one. All servers may be stopped at the same moment,
- * so each also counts only those with lower IDs. However many stop, the rest can lose one more.
- */
-export function canSpare(
+/** True if the other voters, as a group of their own, can lose one more of those that are alive. */
+export function toleratesFailureWithout(
   id: ServerId,
   configuration: Configuration,
   isAlive: (id: ServerId) => boolean,
 ): boolean {
   const others = otherVoters(id, configuration)
-  const toleratesFailure = (group: readonly Server[]): boolean =>
-    group.filter((server) => isAlive(server.id)).length > majorityOf(group.length)
-  return !others || (toleratesFailure(others) && toleratesFailure(others.filter((other) => other.id < id)))
+  return !others || others.filter((other) => isAlive(other.id)).length > majorityOf(others.length)
+}
+
+/** The rule of 0.5.0, whose leaders cannot be asked. All servers may stop at once, so each counts only lower IDs. */
+export function canSpareByIds(
+  id: ServerId,
+  configuration: Configuration,
+  isAlive: (id: ServerId) => boolean,
+): boolean {
+  const lower = { servers: configuration.servers.filter((server) => server.id <= id) }
+  return [configuration, lower].every((group) => toleratesFailureWithout(id, group, isAlive))
 }
 
 /** Undefined if the server itself has no vote. */

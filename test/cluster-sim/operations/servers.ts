@@ -103,6 +103,23 @@ async function removeServers(run: Run, old: readonly Host[], tell: Tell): Promis
   })
 }
 
+async function replaceEarly(run: Run, old: Host, gapMs: number, tell: Tell): Promise<void> {
+  const { cluster, disruptions } = run
+  const successor = cluster.addServer()
+  tell(`${successor.name} is added to replace ${old.name}`)
+  const started = control([successor], () => startServer(run, successor))
+  const isPeer = async (): Promise<boolean> =>
+    (await old.get<string[]>('/v1/status/peers'))?.includes(`${successor.address}:8300`) ?? false
+  if (!(await run.until(patienceMs, isPeer))) return started
+  await run.world.sleep(gapMs)
+  tell(`${old.name} gets SIGTERM, and its host is removed`)
+  const end = disruptions.begin([old], { aftermathMs: startMs, mayShow: ['failing', 'absent'] })
+  await old.stop('SIGTERM')
+  await retire(run, old)
+  cluster.publishServers()
+  end()
+}
+
 export const serverOperations = {
   'transfer-leadership': routine({
     draw: () => ({}),
@@ -169,6 +186,44 @@ export const serverOperations = {
     perform: (run, { count }, tell) =>
       change(run, async () => {
         if (run.cluster.servers.length + count <= serversMax) await addServers(run, count, tell)
+      }),
+  }),
+
+  /** As a rolling update with one surplus host does: each old server ends as soon as a new one is among the peers. */
+  'replace-in-turn': fault({
+    needs,
+    draw: (dice) => ({ count: dice.pick([1, 2, 3, 3]), gapMs: dice.pick([0, 0, 2_000, 12_000]) }),
+    perform: (run, { count, gapMs }, tell) =>
+      change(run, async () => {
+        const { cluster, disruptions } = run
+        if (cluster.servers.length !== 3 || !cluster.servers.every((host) => disruptions.isCalm(host, 0)))
+          return
+        // A fault that met the rollout would be the operator's to repair.
+        await control(cluster.servers, async (...servers) => {
+          for (const old of servers.slice(0, count)) await replaceEarly(run, old, gapMs, tell)
+        })
+      }),
+  }),
+
+  /** As a StatefulSet does: the servers with the highest numbers end one after the other, and return with their data. */
+  'shrink-and-grow': fault({
+    needs,
+    draw: (dice) => ({ forMs: drawDuration(dice) }),
+    perform: (run, { forMs }, tell) =>
+      change(run, async () => {
+        const { cluster, disruptions } = run
+        if (cluster.servers.length === 3) await addServers(run, 2, tell)
+        if (!(await awaitHealth(run))) return
+        await run.world.sleep(startMs + 1_000)
+        await control(cluster.servers.slice(3).toReversed(), async (...surplus) => {
+          tell(`${listOf(surplus)} get SIGTERM one after the other, and start again after ${seconds(forMs)}`)
+          const end = disruptions.begin(surplus, { aftermathMs: reconnectMs, mayShow: ['failing', 'absent'] })
+          for (const host of surplus) await host.stop('SIGTERM')
+          await run.world.sleep(forMs)
+          for (const host of surplus) host.start()
+          await awaitHealth(run)
+          end()
+        })
       }),
   }),
 

@@ -17,7 +17,11 @@ import { FakePool, serverMember } from '../fake-pool.ts'
 
 let start = (): void => {}
 let stop: Stop | undefined
-afterEach(() => stop?.())
+let isGossipReliable = true
+afterEach(() => {
+  stop?.()
+  isGossipReliable = true
+})
 
 const foreignChanges = new Listeners<[string]>()
 
@@ -47,6 +51,7 @@ function lead(pool: FakePool, clock = new ManualClock(), expectsAgents = (): boo
     sessions: { task: () => ({ run: async () => {} }) } as unknown as SessionKeeper,
     pool: pool.pool,
     expectsAgents,
+    isGossipReliable: () => isGossipReliable,
     clock,
     log: silentLogger,
   }
@@ -287,4 +292,25 @@ test('an agent is told when its node returns to the catalog, or others change it
   }
   expect(await questionsAfter(removeNode)).toEqual(['ask one'])
   expect(log.store.nodeChecks('one').run().value).toMatchObject([{ id: 'serfHealth', status: 'passing' }])
+})
+
+test('a leader whose gossip lacks most voters fails and removes no node until it has them again', async () => {
+  const pool = new FakePool(serverMember('server', 'dc1'), agent('dead'), agent('forgotten'))
+  const clock = new ManualClock()
+  const log = lead(pool, clock)
+  const statusOf = (node: string) => log.store.nodeChecks(node).run().value[0]?.status
+  start()
+  await settled(log)
+  isGossipReliable = false
+  pool.tell('failed', { ...agent('dead'), status: 'failed' })
+  pool.tell('reap', agent('forgotten'))
+  for (let second = 0; second < 130; second += 2) {
+    await settled(log)
+    clock.advance(2_000)
+  }
+  expect([statusOf('dead'), statusOf('forgotten')]).toEqual(['passing', 'passing'])
+  isGossipReliable = true
+  clock.advance(2_000)
+  await settled(log)
+  expect([statusOf('dead'), statusOf('forgotten')]).toEqual(['critical', 'critical'])
 })

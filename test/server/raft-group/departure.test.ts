@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { resign } from '../../../src/server/raft-group/departure.ts'
+import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { RaftServer } from '../../../src/raft/index.ts'
 
@@ -19,7 +20,7 @@ function resigningLeader(readBarrier = (): Promise<void> => Promise.resolve()): 
       return () => listeners.delete(listener)
     },
   } as unknown as RaftServer
-  const ended = resign(raft, silentLogger).then(() => true)
+  const ended = resign(raft, new ServerDirectory(), silentLogger).then(() => true)
   return {
     endsAfter(change) {
       status = { ...status, ...change }

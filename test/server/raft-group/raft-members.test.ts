@@ -2,12 +2,13 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   canDoWithout,
-  canSpare,
+  canSpareByIds,
   canWork,
   nextChange,
   type GroupView,
 } from '../../../src/server/raft-group/raft-members.ts'
 import { majorityOf, type ServerHealth } from '../../../src/server/raft-group/server-health.ts'
+import { awaitedBeforeStop } from '../../../src/server/raft-group/stopping.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import type { Server } from '../../../src/raft/index.ts'
 
@@ -240,10 +241,77 @@ test.each([
   ['the last two of five', 'abcde', 'abcde', 'de'],
   ['one of five when another is dead', 'abcde', 'abcd', ''],
   ['the last two of seven when another is dead', 'abcdefg', 'bcdefg', 'fg'],
-])('on a signal %s may leave', (_, group, alive, expected) => {
+])('under a leader of 0.5.0, %s may leave on a signal', (_, group, alive, expected) => {
   const configuration = { servers: group.split('').map((id) => voter(id)) }
   const leaving = alive
     .split('')
-    .filter((id) => canSpare(id, configuration, (other) => alive.includes(other)))
+    .filter((id) => canSpareByIds(id, configuration, (other) => alive.includes(other)))
   expect(leaving.join('')).toBe(expected)
+})
+
+describe('servers that stop', () => {
+  const leaves = (id: string) => member(id, { stopping: 'leaves' })
+  const voters = (ids: string) => ids.split('').map((id) => voter(id))
+  const members = (ids: string, leaving: string) =>
+    ids.split('').map((id) => (leaving.includes(id) ? leaves(id) : member(id)))
+  /** The voters that remain when the leader has nothing more to change. */
+  function settled(group: readonly Server[], servers: readonly ServerMember[], scene: Scene = {}): string {
+    const changed = next(group, servers, scene)
+    return changed
+      ? settled(changed, servers, scene)
+      : group.flatMap((each) => (each.voter ? each.id : [])).join('')
+  }
+
+  test.each([
+    ['abcdef', 'bcd', 'aef'],
+    ['abcdef', 'def', 'abc'],
+    ['abcde', 'bcd', 'ade'],
+    ['abc', 'b', 'abc'],
+    ['abcde', 'abcde', 'abcde'],
+  ])('of %s, with %s asking to leave, the leader keeps %s', (group, leaving, kept) => {
+    expect(settled(voters(group), members(group, leaving))).toBe(kept)
+  })
+
+  test('a failed voter does not count as one that remains', () => {
+    expect(settled(voters('abcde'), [...members('abcd', 'b'), failed('e')])).toBe('abcde')
+  })
+
+  test('a successor gets its vote at once, and then the old server may leave', () => {
+    const scene = { sinceMs: { d: 0 } }
+    expect(settled([...three, nonVoter('d')], members('abcd', ''), scene)).toBe('abc')
+    expect(settled([...three, nonVoter('d')], members('abcd', 'b'), scene)).toBe('acd')
+  })
+
+  test('a successor at the same address gets its vote after its predecessor is removed', () => {
+    const successor = member('e', { address: 'd:8300' })
+    const group = [...voters('abcd'), nonVoter('e', 'd:8300')]
+    const health = group.map(({ id }): [string, ServerHealth] => [
+      id,
+      { id, healthy: id !== 'd', silentMs: id === 'd' ? 3_000 : 0, sinceMs: 0, lastIndex: 9, lastTerm: 1 },
+    ])
+    const unnoticed = { health: new Map(health) } as Scene
+    expect(settled(group, [...members('abcd', ''), successor], unnoticed)).toBe('abcd')
+    expect(settled(group, [...members('abc', ''), failed('d'), successor], { sinceMs: { d: 5_000 } })).toBe(
+      'abce',
+    )
+  })
+
+  /** What `a` waits for. `running`: the others; capitals are stopping too. */
+  test.each([
+    ['abc', 'bc', true, undefined],
+    ['abc', 'bcd', true, 'successor'],
+    ['abc', 'bcd', false, 'successor'],
+    ['abcd', 'bcd', true, 'removal'],
+    ['abcd', 'bcd', false, undefined],
+    ['abcd', 'cd', false, 'cleanup'],
+    ['abc', 'c', false, undefined],
+    ['abcde', 'de', false, undefined],
+    ['abcdef', 'BCdef', true, 'removal'],
+    ['abcde', 'BCDE', true, undefined],
+    ['bcd', 'bcd', true, undefined],
+  ])('a server of %s, beside %s, leaving: %s, waits for %s', (group, running, isLeaving, expected) => {
+    const others = running.split('').map((id) => (id < 'a' ? leaves(id.toLowerCase()) : member(id)))
+    const view = { self: 'a', leaves: isLeaving, others, cleanupDeadServers: true }
+    expect(awaitedBeforeStop({ ...view, configuration: { servers: voters(group) } })).toBe(expected)
+  })
 })

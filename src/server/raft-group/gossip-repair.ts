@@ -1,0 +1,135 @@
+/** Raft and gossip each have a list of the servers. This notices and repairs a difference. */
+import { keepJoining } from '../../agent/membership/joiner.ts'
+import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
+import type { Logger } from '../../base/logger.ts'
+import { formatAddress, parseAddress } from '../../base/net/address.ts'
+import type { Stop } from '../../base/stop.ts'
+import type { Joining } from '../../config/joining.ts'
+import type { GossipPool } from '../../gossip/index.ts'
+import type { RaftServer, Server } from '../../raft/index.ts'
+import { canWork } from './raft-members.ts'
+
+interface RepairParts {
+  readonly raft: Pick<RaftServer, 'status' | 'transferLeadership'>
+  readonly servers: Pick<ServerDirectory, 'byId' | 'nameOf'>
+  readonly pool: GossipPool
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+const lookEveryMs = 1_000
+/** After a start or a network partition, gossip catches up with Raft in less time. */
+const graceMs = 10_000
+/** Once it has the servers again, gossip needs a moment for the other members. */
+const settleMs = 5_000
+
+export class GossipRepair {
+  readonly #parts: RepairParts
+  readonly #joining: Joining
+  /** The addresses of the voters that gossip lacks, and since when. */
+  #missing = { key: '', sinceMs: 0 }
+  #stopJoining: Stop | undefined
+  /** When gossip was last found to have, and to lack, a majority of the voters. */
+  #agreedAtMs: number
+  #disagreedAtMs = Number.NEGATIVE_INFINITY
+  #hasHandedOver = false
+
+  constructor(parts: RepairParts, joining: Joining) {
+    this.#parts = parts
+    this.#joining = joining
+    this.#agreedAtMs = parts.clock.nowMs()
+  }
+
+  start(): Stop {
+    const look = (): void => {
+      cancel = this.#parts.clock.after(lookEveryMs, look)
+      this.#joinMissing()
+      this.#handOver()
+    }
+    let cancel = this.#parts.clock.after(lookEveryMs, look)
+    return () => {
+      cancel()
+      this.#stopJoining?.()
+    }
+  }
+
+  /** A leader hears a majority of the voters. If its gossip does not, that is no evidence against any node. */
+  readonly isGossipReliable = (): boolean =>
+    this.#seesMajority() && this.#parts.clock.nowMs() >= this.#disagreedAtMs + settleMs
+
+  conditions(): readonly Condition[] {
+    if (!this.#isBlindLeader()) return []
+    const { servers } = this.#parts
+    const unseen = this.#voters().filter(({ id }) => !this.#isSeen(id))
+    const names = unseen.map(({ id, address }) => servers.nameOf(id) ?? address).join(', ')
+    const problem = `this server leads, but its gossip does not have ${names} as alive, so it marks no node as failed`
+    const remedy =
+      'check the gossip port (8301, UDP and TCP) and the gossip key, or run proconsul join ADDRESS here'
+    return [{ code: 'gossip-lacks-voters', message: `${problem}; ${remedy}` }]
+  }
+
+  #voters(): readonly Server[] {
+    const { id: self, configuration } = this.#parts.raft.status()
+    const isMember = configuration.servers.some(({ id }) => id === self)
+    return isMember ? configuration.servers.filter(({ voter }) => voter) : []
+  }
+
+  readonly #isSeen = (id: string): boolean => {
+    const status = this.#parts.servers.byId(id)?.status
+    // A server that leaves is still in the group for a moment.
+    return status !== undefined && status !== 'failed'
+  }
+
+  #seesMajority(): boolean {
+    return canWork(this.#parts.raft.status().configuration, this.#isSeen)
+  }
+
+  #isBlindLeader(): boolean {
+    const { raft, clock } = this.#parts
+    return (
+      raft.status().role === 'leader' && !this.#seesMajority() && clock.nowMs() - this.#agreedAtMs >= graceMs
+    )
+  }
+
+  /** Gossip itself tries the members that it has as failed, but none that it has forgotten. */
+  #joinMissing(): void {
+    const { servers, pool, clock, log } = this.#parts
+    const lacking = (): readonly Server[] => this.#voters().filter(({ id }) => !servers.byId(id))
+    // Raft knows no gossip ports. They are usually equal, and `retry_join` has the others.
+    const { port } = pool.self()
+    const hosts = lacking().flatMap(({ address }) => parseAddress(address, 0)?.host ?? [])
+    const addresses = hosts.map((host) => formatAddress({ host, port }))
+    if (addresses.join() !== this.#missing.key) {
+      this.#missing = { key: addresses.join(), sinceMs: clock.nowMs() }
+      this.#stopJoining?.()
+      this.#stopJoining = undefined
+    }
+    if (addresses.length === 0 || this.#stopJoining || clock.nowMs() - this.#missing.sinceMs < graceMs) return
+    log.warn('gossip lacks voters of the Raft group; trying to join them', { addresses })
+    this.#stopJoining = keepJoining(
+      { pool, isJoined: () => lacking().length === 0, clock, log, giveUp: () => {} },
+      { ...this.#joining, retryJoin: [...addresses, ...this.#joining.retryJoin], retryMax: 0 },
+    )
+  }
+
+  /** Only once until gossip has recovered, because the successor may see no more. */
+  #handOver(): void {
+    const { raft, clock, log } = this.#parts
+    if (this.#seesMajority()) {
+      this.#agreedAtMs = clock.nowMs()
+      this.#hasHandedOver = false
+      return
+    }
+    this.#disagreedAtMs = clock.nowMs()
+    // Without a leader, most voters may really be down.
+    if (raft.status().leader === undefined) this.#agreedAtMs = clock.nowMs()
+    if (this.#hasHandedOver || !this.#isBlindLeader()) return
+    this.#hasHandedOver = true
+    log.warn('handing over the leadership, because the gossip of this server lacks most voters')
+    raft
+      .transferLeadership()
+      .catch((error: Error) => log.warn('could not hand over the leadership', { reason: error.message }))
+  }
+}

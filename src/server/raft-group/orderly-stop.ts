@@ -1,0 +1,97 @@
+/** A server that stops on a signal tells the leader, and goes on voting while that changes the group. */
+import type { AgentLink } from '../../agent/link/index.ts'
+import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
+import { stoppingTag, type ServerMember } from '../../agent/membership/tags.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { withTimeout } from '../../base/timeout.ts'
+import { handoverMsMax, type Tagged } from '../../ports/own-server.ts'
+import { apiRequest } from '../../ports/request.ts'
+import type { RaftServer } from '../../raft/index.ts'
+import type { Autopilot } from './autopilot.ts'
+import { resign } from './departure.ts'
+import { canSpareByIds } from './raft-members.ts'
+import { statusChange } from './status-change.ts'
+import { awaitedBeforeStop, type Awaited } from './stopping.ts'
+
+export interface StopParts {
+  readonly raft: RaftServer
+  readonly servers: ServerDirectory
+  readonly autopilot: Pick<Autopilot, 'settings'>
+  readonly link: Pick<AgentLink, 'request'>
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+const lookEveryMs = 250
+/** Longer than an election. */
+const leaderlessMsMax = 5_000
+const probeMsMax = 1_000
+
+const purposes: Readonly<Record<Awaited, string>> = {
+  successor: 'has given a new server its vote',
+  removal: 'has removed this server',
+  cleanup: 'has removed a failed server',
+}
+
+/** Resolves with true if this server may leave the gossip pool, because it has no vote that others need. */
+export async function prepareStop(parts: StopParts, pool: Tagged, leaves: boolean): Promise<boolean> {
+  const { raft, servers } = parts
+  const { id: self, leader = '', configuration } = raft.status()
+  const isNeeded = (): boolean => {
+    const voters = raft.status().configuration.servers.filter(({ voter }) => voter)
+    return voters.length > 1 && voters.some(({ id }) => id === self)
+  }
+  // A leader of 0.5.0 ignores the tag.
+  if (servers.byId(leader)?.release?.startsWith('0.5.'))
+    return !isNeeded() || canSpareByIds(self, configuration, (id) => servers.byId(id)?.status === 'alive')
+  const others = servers.alive().filter(({ id }) => id !== self)
+  const isEven = configuration.servers.filter(({ voter }) => voter).length % 2 === 0
+  if (isEven || awaited(parts, leaves, others)) {
+    pool.setTags({ ...pool.self().tags, [stoppingTag]: leaves ? 'leaves' : 'stays' })
+    await voteWhileUseful(parts, leaves)
+  }
+  return !isNeeded()
+}
+
+async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void> {
+  const { raft, servers, clock, log } = parts
+  const untilMs = clock.nowMs() + handoverMsMax
+  let ledAtMs = clock.nowMs()
+  let told: Awaited | undefined
+  while (clock.nowMs() < Math.min(untilMs, ledAtMs + leaderlessMsMax)) {
+    const next = awaited(parts, leaves, await runningOthers(parts))
+    if (!next) return
+    if (next !== told)
+      log.info(`voting for up to ${handoverMsMax / 1_000} s, until the leader ${purposes[next]}`)
+    told = next
+    // A leader never removes itself.
+    if (next === 'removal') await resign(raft, servers, log)
+    await statusChange(parts, { limitMs: lookEveryMs })
+    if (raft.status().leader !== undefined) ledAtMs = clock.nowMs()
+  }
+}
+
+function awaited(
+  { raft, autopilot }: StopParts,
+  leaves: boolean,
+  others: readonly ServerMember[],
+): Awaited | undefined {
+  const { id: self, configuration } = raft.status()
+  const { cleanupDeadServers } = autopilot.settings
+  return awaitedBeforeStop({ self, leaves, configuration, others, cleanupDeadServers })
+}
+
+/** Gossip takes seconds to notice that a server has stopped, and a rollout may be faster. */
+async function runningOthers({ raft, servers, link, clock }: StopParts): Promise<readonly ServerMember[]> {
+  const answers = async ({ id, address }: ServerMember): Promise<boolean> => {
+    if (id === raft.status().id) return false
+    const request = apiRequest('GET', '/v1/status/peers?stale')
+    const reply = await withTimeout(clock, probeMsMax, link.request(address, request)).catch(() => undefined)
+    request.cancellation.cancel()
+    return reply !== undefined
+  }
+  const alive = servers.alive()
+  const answered = await Promise.all(alive.map(answers))
+  return alive.flatMap(({ id }, at) => (answered[at] && servers.byId(id)) || [])
+}

@@ -1,0 +1,37 @@
+/** Whether a server that was told to stop should first go on voting, while the leader changes the group. Pure. */
+import { lacksSpace, type ServerMember } from '../../agent/membership/tags.ts'
+import type { Configuration, ServerId } from '../../raft/index.ts'
+import { toleratesFailureWithout } from './raft-members.ts'
+
+export interface StoppingView {
+  readonly self: ServerId
+  /** It wants to leave the group for good. */
+  readonly leaves: boolean
+  readonly configuration: Configuration
+  /** The other servers that are running. */
+  readonly others: readonly ServerMember[]
+  readonly cleanupDeadServers: boolean
+}
+
+/**
+ * - `successor`: a new server is about to get a vote.
+ * - `removal`: the leader can remove this server.
+ * - `cleanup`: the others are no majority until the leader has removed a failed server, as during a rolling update.
+ */
+export type Awaited = 'successor' | 'removal' | 'cleanup'
+
+/** Undefined if waiting would not help, as when a whole cluster shuts down. */
+export function awaitedBeforeStop(view: StoppingView): Awaited | undefined {
+  const { self, configuration, others } = view
+  const votes = (id: ServerId): boolean => configuration.servers.some((each) => each.id === id && each.voter)
+  const staying = others.filter(({ stopping }) => stopping === undefined)
+  const isAmong = (servers: readonly ServerMember[]) => (id: ServerId) =>
+    servers.some((each) => each.id === id)
+  if (!votes(self) || staying.length === 0) return undefined
+  if (view.leaves && toleratesFailureWithout(self, configuration, isAmong(others))) return 'removal'
+  if (staying.some(({ id, capacity }) => !votes(id) && !lacksSpace(capacity))) return 'successor'
+  const voters = configuration.servers.filter(({ voter }) => voter).map(({ id }) => id)
+  const hasFailed = voters.some((id) => id !== self && !isAmong(others)(id))
+  const isOneShort = 2 * voters.filter(isAmong(staying)).length === voters.length
+  return view.cleanupDeadServers && hasFailed && isOneShort ? 'cleanup' : undefined
+}

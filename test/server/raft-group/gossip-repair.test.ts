@@ -1,0 +1,77 @@
+import { beforeEach, expect, test } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import type { GossipPool } from '../../../src/gossip/index.ts'
+import type { RaftServer } from '../../../src/raft/index.ts'
+import { GossipRepair } from '../../../src/server/raft-group/gossip-repair.ts'
+import type { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+
+let clock: ManualClock
+let repair: GossipRepair
+/** What gossip says of each server that it knows. */
+let statuses: Record<string, string>
+let joined: (readonly string[])[]
+let transfers: number
+
+beforeEach(() => {
+  clock = new ManualClock()
+  statuses = { a: 'alive', b: 'alive', c: 'alive' }
+  joined = []
+  transfers = 0
+  const servers = ['a', 'b', 'c'].map((id, at) => ({ id, address: `10.0.0.${at + 1}:8300`, voter: true }))
+  const raft = {
+    status: () => ({ id: 'a', role: 'leader', leader: 'a', configuration: { servers } }),
+    transferLeadership: async () => ++transfers,
+  } as unknown as RaftServer
+  const directory = {
+    byId: (id: string) => (statuses[id] ? { status: statuses[id] } : undefined),
+    nameOf: (id: string) => id,
+  } as unknown as ServerDirectory
+  const pool = {
+    self: () => ({ port: 8301 }),
+    members: () => [],
+    join: async (addresses: readonly string[]) => joined.push(addresses),
+  } as unknown as GossipPool
+  const joining = { retryJoin: ['servers.example'], retryIntervalMs: 30_000, retryMax: 1 }
+  repair = new GossipRepair({ raft, servers: directory, pool, clock, log: silentLogger }, joining)
+  return repair.start()
+})
+
+async function advance(seconds: number): Promise<void> {
+  for (let second = 0; second < seconds; second++) {
+    clock.advance(1_000)
+    await new Promise(setImmediate)
+  }
+}
+
+test('a server keeps joining a voter that gossip has forgotten, but not one that it has as failed', async () => {
+  statuses['c'] = 'failed'
+  await advance(60)
+  expect(joined).toEqual([])
+  delete statuses['c']
+  await advance(120)
+  expect(joined.length).toBeGreaterThan(3)
+  expect(joined.at(-1)).toEqual(['10.0.0.3:8301', 'servers.example'])
+  expect([repair.isGossipReliable(), repair.conditions(), transfers]).toEqual([true, [], 0])
+  statuses['c'] = 'alive'
+  await advance(1)
+  const attempts = joined.length
+  await advance(120)
+  expect(joined).toHaveLength(attempts)
+})
+
+test('a leader whose gossip lacks a majority says so, and hands over once', async () => {
+  statuses = { a: 'alive', b: 'failed' }
+  expect(repair.isGossipReliable()).toBe(false)
+  await advance(9)
+  expect([repair.conditions(), transfers]).toEqual([[], 0])
+  await advance(100)
+  expect(repair.conditions()).toEqual([
+    { code: 'gossip-lacks-voters', message: expect.stringContaining('b, c') },
+  ])
+  expect(transfers).toBe(1)
+  statuses['b'] = 'alive'
+  expect([repair.conditions(), repair.isGossipReliable()]).toEqual([[], false])
+  await advance(5)
+  expect(repair.isGossipReliable()).toBe(true)
+})
