@@ -74,9 +74,13 @@ export class Lookups {
   }
 }
 
-/** As `net.connect` asks: a host without IPv6 does not wait for such addresses. */
+/**
+ * As `net.connect` asks: a host without IPv6 does not wait for such addresses. That hint ignores the loopback interface,
+ * so on a host with only IPv6 it would hide 127.0.0.1.
+ */
 async function system(name: string): Promise<readonly string[]> {
-  const found = await getaddrinfo(name, { all: true, hints: process.platform === 'win32' ? 0 : ADDRCONFIG })
+  const hints = process.platform === 'win32' || /^localhost\.?$/i.test(name) ? 0 : ADDRCONFIG
+  const found = await getaddrinfo(name, { all: true, hints })
   return found.map(({ address }) => address)
 }
 

@@ -1,6 +1,17 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { DirectLookup, type ResolverFiles } from '../../../src/base/dial/direct-lookup.ts'
-import { Lookups } from '../../../src/base/dial/lookup.ts'
+import { lookupOne, Lookups } from '../../../src/base/dial/lookup.ts'
+
+/** The C library of a host whose only address besides the loopback interface is one of IPv6. */
+vi.mock('node:dns/promises', async (original) => ({
+  ...(await original<object>()),
+  lookup: async (_: string, { hints }: { hints: number }) =>
+    (hints === 0 ? ['::1', '127.0.0.1'] : ['::1']).map((address) => ({ address })),
+}))
+
+test('localhost has its IPv4 address also on a host with only IPv6', async () => {
+  expect(await lookupOne('localhost')).toBe('127.0.0.1')
+})
 
 const failing = (code: string): Promise<never> => Promise.reject(Object.assign(new Error(code), { code }))
 
