@@ -4,7 +4,6 @@ import { failure, type RegistryError } from '../../base/failure.ts'
 import { exactHeader } from '../../ports/route.ts'
 import { levelOf, serviceFieldsLevel } from '../../state/commands/core-commands.ts'
 import type { DeregisterCommand, RegisterCommand } from '../../state/commands/command.ts'
-import type { StateReader } from '../../state/reader.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'
 import type { Call } from '../call.ts'
 import { registrationAsSent } from '../reading/exact-records.ts'
@@ -29,6 +28,7 @@ import { nodeFields, nodeOf } from '../../consul-json/node.ts'
 import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-json/service.ts'
 import { uuidFault } from '../../consul-json/uuid.ts'
 import { endingOf } from './ending.ts'
+import { notingChanges, type NodeEntry } from './foreign-changes.ts'
 import { askingNode } from './session.ts'
 import { write, type RegistryContext } from '../reading/registry-context.ts'
 import { mayReportResults, requireDeregistration, requireRegistration } from './catalog-rights.ts'
@@ -129,13 +129,7 @@ export function register(context: RegistryContext, { request, query, rights }: C
   const asked = { ...command, service: sent }
   if (!query.has('results') || !mayReportResults(rights, state, asked))
     requireRegistration(rights, state, asked)
-  return replacesEntries(state, command) ? writeOnNode(context, request, command) : write(context, command)
-}
-
-/** What others add to the node of an agent is not urgent, and stays until that agent's next periodic read. */
-function replacesEntries({ catalog }: StateReader, { node, service, checks }: RegisterCommand): boolean {
-  if (service && catalog.service(node.name, service.id)) return true
-  return checks.some(({ id }) => catalog.check(node.name, id))
+  return writeOnNode(context, request, command)
 }
 
 /** Only requests of programs name the agent that has received them. Those of the sync do not. */
@@ -144,10 +138,15 @@ function writeOnNode(
   request: ApiRequest,
   command: RegisterCommand | DeregisterCommand,
 ): Promise<ApiReply> {
-  const written = write(context, command)
-  if (askingNode(request) === '') return written
-  const node = typeof command.node === 'string' ? command.node : command.node.name
-  return written.finally(() => context.registry.noteForeignChange(node))
+  if (askingNode(request) === '') return write(context, command)
+  return notingChanges(context.registry, entriesOf(command), () => write(context, command))
+}
+
+function entriesOf(command: RegisterCommand | DeregisterCommand): readonly NodeEntry[] {
+  if (!('checks' in command)) return [command]
+  const node = command.node.name
+  const checks = command.checks.map(({ id }) => ({ node, checkId: id }))
+  return command.service ? [{ node, serviceId: command.service.id }, ...checks] : checks
 }
 
 /**

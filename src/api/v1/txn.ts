@@ -9,7 +9,6 @@ import type {
   ServiceOperation,
   TransactionOutcome,
 } from '../../state/commands/operations.ts'
-import type { StateReader } from '../../state/reader.ts'
 import type { Call } from '../call.ts'
 import { enclosed, encodePages, encodeRows } from '../../consul-json/encode.ts'
 import { kvText } from '../../consul-json/kv.ts'
@@ -20,6 +19,7 @@ import { readOptions, refuseForeign } from '../reading/read-options.ts'
 import { encodedReply } from '../replies.ts'
 import { freshness, type RegistryContext } from '../reading/registry-context.ts'
 import { endingOf } from './ending.ts'
+import { notingChanges, type NodeEntry } from './foreign-changes.ts'
 import { isRowShown, refusedOperations } from './txn-rights.ts'
 import { readTransaction, type TransactionBody } from './txn-body.ts'
 
@@ -64,21 +64,19 @@ export async function runTransaction(context: RegistryContext, call: Call): Prom
   if (refused.length > 0) return replyWith({ errors: refused }, call, registry)
   const author = operations.some(({ on }) => on === 'key') ? call.rights.author : undefined
   const explained = withEnding(operations, call, registry.state.formatLevel)
-  const changedNodes = operations.map((each) => nodeChangedBy(each, registry.state))
-  const { index, result } = await registry.write({ type: 'transaction', operations: explained }, author)
+  const { index, result } = await notingChanges(registry, operations.flatMap(entriesOf), () =>
+    registry.write({ type: 'transaction', operations: explained }, author),
+  )
   if ('refused' in result) throw failure('api.failed', { reason: result.refused })
-  for (const node of changedNodes) if (node !== undefined) registry.noteForeignChange(node)
   const reply = await replyWith(result.outcome ?? { rows: [] }, call, registry)
   return { ...reply, appliedIndex: index }
 }
 
-/** The node on which the operation replaces or removes an entry. Agents send no transactions for their own. */
-function nodeChangedBy(operation: Operation, { catalog }: StateReader): string | undefined {
-  if (operation.on === 'key' || operation.on === 'session' || operation.verb === 'get') return undefined
-  if (operation.on === 'node') return operation.node.name
-  return operation.on === 'service'
-    ? catalog.service(operation.node, operation.service.id)?.node
-    : catalog.check(operation.node, operation.check.id)?.node
+/** Agents send no transactions for their own node. */
+function entriesOf(operation: Operation): readonly NodeEntry[] {
+  if (operation.on === 'node') return [{ node: operation.node.name }]
+  if (operation.on === 'service') return [{ node: operation.node, serviceId: operation.service.id }]
+  return operation.on === 'check' ? [{ node: operation.node, checkId: operation.check.id }] : []
 }
 
 /** `?cause` applies to each instance that the transaction deletes. They must leave also while older servers cannot record why. */
