@@ -9,15 +9,18 @@ interface Reply {
 
 /** Consul sends no codes, and neither do transactions or the reports of proxies. No other place may look at such a text. */
 const codesByText: readonly (readonly [RegExp, string])[] = [
+  [/^Unknown (?:service|check) ID '/, 'catalog.unknown-id'],
   [/ACL not found$/, 'access.unknown-token'],
   [/Permission denied/, 'access.denied'],
-  [/No cluster leader$/, 'raft.no-leader'],
+  [/No cluster leader/, 'raft.no-leader'],
   [/No path to datacenter$/, 'dc.unknown'],
   [/^Connect must be enabled/, 'mesh.disabled'],
 ]
 
 export const codeOfText = (text: string): string | undefined =>
   codesByText.find(([pattern]) => pattern.test(text))?.[1]
+
+export const unknownTokenCodes = ['access.unknown-token', 'access.not-bootstrapped'] as const
 
 export class ReplyError extends Error {
   readonly status: number
@@ -38,7 +41,7 @@ export class ReplyError extends Error {
   }
 
   get isUnknownToken(): boolean {
-    return this.code === 'access.unknown-token' || this.code === 'access.not-bootstrapped'
+    return unknownTokenCodes.some((code) => code === this.code)
   }
 }
 

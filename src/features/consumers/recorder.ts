@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { DnsObserver } from '../../dns/responder.ts'
-import { peerAddress, type ApiReply } from '../../ports/request.ts'
+import { indexIn, peerAddress, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
 import { foldCase } from '../../state/topics.ts'
 import type { XdsRead } from '../feature.ts'
@@ -66,7 +66,7 @@ export class Recorder {
     if (index > 0 || isEndless) return this.#observeWatch(request, next, { read, index })
     return next(request).then((reply) => {
       if (!isAnswer(read, reply)) return reply
-      const [given, isEmptyNow] = [indexOf(reply), isEmpty(reply)]
+      const [given, isEmptyNow] = [indexIn(reply), isEmpty(reply)]
       this.#note(read, given, isEmptyNow)
       request.lease?.onRepeat(({ caller }) =>
         this.#noteRepeat({ ...read, address: caller.remoteAddress ?? '' }, given, isEmptyNow),
@@ -124,7 +124,7 @@ export class Recorder {
       cancellation.onCancel(close)
       return { ...reply, stream: withProgress(reply.stream, watcher, close) }
     } else {
-      watcher.index = indexOf(reply)
+      watcher.index = indexIn(reply)
       watcher.isEmpty = isEmpty(reply) || peer?.isSubscribed === true
       if (peer?.isSubscribed) cancellation.onCancel(close)
       else close()
@@ -156,8 +156,6 @@ export class Recorder {
 /** A key that does not exist has readers too. */
 const isAnswer = ({ kind }: Read, { status }: ApiReply): boolean =>
   status === 200 || (status === 404 && (kind === 'key' || kind === 'prefix'))
-
-const indexOf = ({ headers }: ApiReply): number => Number(headers['X-Consul-Index'] ?? 0)
 
 const isEmpty = ({ body, stream }: ApiReply): boolean => !stream && body.length <= '[]'.length
 

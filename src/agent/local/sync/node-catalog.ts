@@ -1,9 +1,17 @@
 import { Cancellation } from '../../../base/cancellation.ts'
-import { codeOf } from '../../../base/error-code.ts'
+import { ReplyError } from '../../../base/reply-error.ts'
 import { endingQuery } from '../../../base/rules/ending.ts'
+import { stopAll } from '../../../base/stop.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { NodeData } from '../../../state/records.ts'
-import { type ApiHandler, type ApiReply, type ApiRequest, apiRequest } from '../../../ports/request.ts'
+import {
+  type ApiHandler,
+  type ApiReply,
+  type ApiRequest,
+  apiRequest,
+  indexIn,
+  isPartial,
+} from '../../../ports/request.ts'
 import { omissionsHeader } from '../../../ports/route.ts'
 import { readService, serviceJson } from '../../../consul-json/service.ts'
 import { checkDataJson, readCheck } from '../../../consul-json/check.ts'
@@ -11,7 +19,6 @@ import { membersOf } from '../../../records/decode.ts'
 import { outerNodeJson, readNode } from '../../../consul-json/node.ts'
 import type { CatalogChange } from './core/compare.ts'
 import { isDenial, type Reading, type Refusal, type SentChange } from './core/types.ts'
-import { answerWithin } from './answer-within.ts'
 
 export interface NodeCatalogParts {
   readonly clock: Clock
@@ -22,6 +29,7 @@ export interface NodeCatalogParts {
 
 /** After this time without a response, the request is repeated later. */
 const replyMsMax = 10_000
+const timedOut: ApiReply = { status: 504, headers: {}, body: Buffer.from('no answer from the cluster') }
 
 /** The part of the cluster's catalog that belongs to this node. Refusals are returned with a code, not thrown. */
 export class NodeCatalog {
@@ -83,12 +91,13 @@ export class NodeCatalog {
     { body, headers }: { readonly body?: unknown; readonly headers: ApiRequest['headers'] },
   ): Promise<ApiReply> {
     const request = { ...apiRequest(method, target, body), headers }
-    const forget = this.#stopped.onCancel(() => request.cancellation.cancel())
-    try {
-      return await answerWithin(replyMsMax, this.#parts, request)
-    } finally {
-      forget()
-    }
+    const { clock, catalog } = this.#parts
+    const cancelled = new Promise<ApiReply>((resolve) =>
+      request.cancellation.onCancel(() => resolve(timedOut)),
+    )
+    const cancel = (): void => request.cancellation.cancel()
+    const stop = stopAll([this.#stopped.onCancel(cancel), clock.after(replyMsMax, cancel)])
+    return Promise.race([catalog(request), cancelled]).finally(stop)
   }
 }
 
@@ -98,24 +107,16 @@ const byErrorCode: Readonly<Record<string, Refusal['code']>> = {
   'cluster.too-old': 'unsupported',
   'api.bad-request': 'unsupported',
   'raft.no-leader': 'no-leader',
+  'catalog.unknown-id': 'absent',
 }
-
-/** The only place that reads the text of an error: these are Consul's, and not every server gives them a code of their own. */
-const byText: readonly (readonly [RegExp, Refusal['code']])[] = [
-  [/No cluster leader/, 'no-leader'],
-  [/^Unknown (?:service|check) ID '/, 'absent'],
-]
 
 function refusalOf(reply: ApiReply): Refusal | undefined {
   if (reply.status === 200) return undefined
-  const reason = reply.body.toString() || `status ${reply.status}`
-  const given = codeOf(reply) ?? ''
-  const code = byErrorCode[given] ?? (given.startsWith('access.') ? 'bad-token' : undefined)
-  return { code: code ?? byText.find(([text]) => text.test(reason))?.[1] ?? 'failed', reason }
+  const { code = '', message: reason } = new ReplyError(reply)
+  return { code: byErrorCode[code] ?? (code.startsWith('access.') ? 'bad-token' : 'failed'), reason }
 }
 
 function readingOf(services: ApiReply, checks: ApiReply): Reading | Refusal {
-  const indexOf = ({ headers }: ApiReply): number => Number(headers['X-Consul-Index']) || 0
   try {
     const { Node, Services } = membersOf(JSON.parse(services.body.toString()))
     return {
@@ -124,8 +125,8 @@ function readingOf(services: ApiReply, checks: ApiReply): Reading | Refusal {
         services: byId(Services, readService),
         checks: byId(JSON.parse(checks.body.toString()), readCheck),
       },
-      isPartial: [services, checks].some(({ headers }) => headers['X-Consul-Results-Filtered-By-Acls']),
-      indexes: { service: indexOf(services), check: indexOf(checks) },
+      isPartial: [services, checks].some(isPartial),
+      indexes: { service: indexIn(services), check: indexIn(checks) },
     }
   } catch (error) {
     return { code: 'failed', reason: `the catalog's answer is not JSON: ${String(error)}` }

@@ -1,8 +1,9 @@
 /** Keeps a set of entries current through one stream, which it opens again whenever that is necessary. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { codeOf, isUnconfirmed } from '../../../base/error-code.ts'
+import { isUnconfirmed } from '../../../base/error-code.ts'
 import type { Random } from '../../../base/random.ts'
+import { ReplyError } from '../../../base/reply-error.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { ApiHandler, ApiReply } from '../../../ports/request.ts'
 import {
@@ -277,7 +278,5 @@ function requestFor(
 /** A server without a leader may only be too old to know the token. */
 export const isRevocation = (reply: ApiReply): boolean => isUnknownToken(reply) && !isUnconfirmed(reply)
 
-export function isUnknownToken(reply: ApiReply): boolean {
-  const code = reply.status === 403 && codeOf(reply)
-  return code === 'access.unknown-token' || code === 'access.not-bootstrapped'
-}
+export const isUnknownToken = (reply: ApiReply): boolean =>
+  reply.status === 403 && new ReplyError(reply).isUnknownToken
