@@ -5,6 +5,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { codeOf, isUnconfirmed } from '../../../base/error-code.ts'
 import { failure, isFailure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { unknownTokenCodes } from '../../../base/reply-error.ts'
 import { UnconfirmedError } from '../../../base/unconfirmed-error.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
 import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
@@ -47,6 +48,8 @@ interface Lookup {
 const knownMax = 4_096
 /** A longer wait for a renewal would let TTL checks expire whose heartbeats carry the token. */
 const renewalWaitMsMax = 1_000
+/** A token that was unused for longer waits for the servers, because it may have been revoked long ago. */
+const inUseMs = 60_000
 
 /** Requests the rights of tokens from a server, and caches them for a while. */
 export class RemoteCallers implements Callers {
@@ -81,8 +84,10 @@ export class RemoteCallers implements Callers {
     const { answer, overdue } = this.#asking.get(key) ?? this.#ask(key, secret)
     const { downPolicy } = this.#settings.acl
     if (!known || isExpired || downPolicy === 'deny') return answer
-    if (downPolicy !== 'async-cache')
+    if (downPolicy !== 'async-cache') {
+      if (this.#parts.clock.nowMs() >= known.untilMs + inUseMs) return answer
       return Promise.race([answer, overdue.then(() => (this.#isExpired(known) ? answer : known.caller))])
+    }
     // The next request for this token gets the result.
     answer.catch(() => {})
     return known.caller
@@ -162,7 +167,6 @@ export class RemoteCallers implements Callers {
   }
 }
 
-const unknownTokenCodes = ['access.unknown-token', 'access.not-bootstrapped'] as const
 export const isUnknownToken = (error: unknown): boolean =>
   unknownTokenCodes.some((code) => isFailure(error, code))
 

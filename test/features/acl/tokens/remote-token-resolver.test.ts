@@ -7,7 +7,7 @@ import type { AclConfig } from '../../../../src/features/acl/settings.ts'
 import { failure } from '../../../../src/base/failure.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import type { AclSettings } from '../../../../src/ports/acl.ts'
-import { apiRequest, type ApiRequest } from '../../../../src/ports/request.ts'
+import { apiRequest, replyOf, type ApiReply, type ApiRequest } from '../../../../src/ports/request.ts'
 import { aPolicy, aToken } from '../../../state/builders.ts'
 import { registryWorld, type RegistryWorld } from '../../../support/api-world.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
@@ -228,3 +228,20 @@ test.each([
     expect(await after(0)).toEqual(works ? [true] : [])
   },
 )
+
+test('a slow answer does not let in a token that was revoked while it was unused', async () => {
+  const slow = Promise.withResolvers<ApiReply>()
+  let ask = server.api
+  const client = new RemoteCallers(
+    { ask: (request) => ask(request), clock, wallNowMs: () => clock.nowMs(), log: silentLogger },
+    { datacenter: 'dc1', acl: { defaultPolicy: 'deny', downPolicy: 'extend-cache', cacheMs: 30_000 } },
+  )
+  await client.of('SECRET')
+  ask = () => slow.promise
+  clock.advance(3_600_000)
+  const caller = client.of('SECRET')
+  clock.advance(2_000)
+  await new Promise((resume) => setImmediate(resume))
+  slow.resolve(replyOf(failure('access.unknown-token')))
+  await expect(caller).rejects.toThrow('ACL not found')
+})
