@@ -191,6 +191,31 @@ test('a leaf from a server whose clock is ahead is reported, and replaced when t
   expect(world.certificates.leaves.conditions()).toEqual([])
 })
 
+test('leaves that arrive expired are reported, and no reader makes the agent ask for more', async () => {
+  const world = await CaWorld.founded()
+  world.skewMs = -80 * hourMs
+  const late = await world.leaf('web')
+  expect([await world.leaf('web'), await world.leaf('web')]).toEqual([late, late])
+  await world.pass(600_000, 1_000)
+  expect(world.certificates.leaves.conditions()).toEqual([
+    { code: 'mesh-leaf-not-valid', message: expect.stringMatching(/already expired.*compare the clocks/) },
+  ])
+  expect(world.sent.length).toBeLessThan(30)
+  world.skewMs = 0
+  await world.pass(61_000, 1_000)
+  expect((await world.leaf('web')).validBeforeMs).toBeGreaterThan(world.nowMs())
+  expect(world.certificates.leaves.conditions()).toEqual([])
+})
+
+test('a valid leaf is not replaced by one that has expired', async () => {
+  const world = await CaWorld.founded(hourly)
+  const first = await world.leaf('web')
+  world.skewMs = -8 * hourMs
+  await world.pass(0.95 * hourMs, 10_000)
+  expect(await world.leaf('web')).toEqual(first)
+  expect(world.certificates.leaves.conditions()).toMatchObject([{ code: 'mesh-leaf-not-valid' }])
+})
+
 test('an agent whose clock stays behind keeps its first leaf, which becomes valid', async () => {
   const world = await CaWorld.founded()
   world.skewMs = 300_000

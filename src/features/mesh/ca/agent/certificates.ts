@@ -86,17 +86,17 @@ export class AgentCertificates {
     // Servers may have access control although this agent has none, so each token must pass there once.
     return this.leaves.with(name, isChecked ? '' : token, async (held) => {
       held.use(token)
-      const known = held.valid
+      const known = held.usable
       if (known && index >= known.modifyIndex)
         await this.#untilRenewed(
           held,
           index > known.modifyIndex ? Math.min(waitMs, aheadMsMax) : waitMs,
           call,
         )
-      if (!held.valid && !call.request.cancellation.cancelled) await this.#signPatiently(held, call)
+      if (!held.usable && !call.request.cancellation.cancelled) await this.#signPatiently(held, call)
       await call.rights.renew()
       held.use(token)
-      const found = held.refusal ? held.valid : held.last
+      const found = held.refusal ? held.usable : held.last
       if (!found && held.refusal) return held.refusal
       if (!found) throw failure('api.cancelled')
       const headers = {
@@ -143,14 +143,14 @@ export class AgentCertificates {
       await held.sign()
       if (held.refusal?.status !== 429) return
       await pause(clock, 500 + 2_000 * random.next(), cancellation)
-    } while (!held.valid && clock.nowMs() < untilMs && !cancellation.cancelled)
+    } while (!held.usable && clock.nowMs() < untilMs && !cancellation.cancelled)
   }
 
   /** Also ends when an attempt fails after the leaf has expired, so that its reader learns why. */
   async #untilRenewed(held: RenewedLeaf, waitMs: number, call: Call): Promise<void> {
     const { clock } = this.#parts
-    const [before, untilMs] = [held.valid, clock.nowMs() + waitMs]
-    while (held.valid === before && clock.nowMs() < untilMs && !call.request.cancellation.cancelled)
+    const [before, untilMs] = [held.usable, clock.nowMs() + waitMs]
+    while (held.usable === before && clock.nowMs() < untilMs && !call.request.cancellation.cancelled)
       await this.#untilChanged(held.changes, untilMs - clock.nowMs(), call)
   }
 

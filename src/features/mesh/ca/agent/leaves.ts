@@ -51,23 +51,25 @@ export class Leaves {
 
   /** Does not count as a use, so it keeps no leaf alive. */
   list(): HeldLeaf[] {
-    return [...this.#all.values()].flatMap(({ name: { service }, last, refusal, isEarly }) => {
+    return [...this.#all.values()].flatMap((held) => {
+      const { name, last, refusal } = held
       if (!last) return []
       const { serialNumber, validAfterMs, validBeforeMs } = last
-      const problem = refusal?.body.toString() ?? (isEarly ? `it ${notValidUntil(validAfterMs)}` : '')
-      return { service, serialNumber, validAfterMs, validBeforeMs, problem }
+      const fault = clockFaultOf(held)
+      const problem = refusal?.body.toString() ?? (fault ? `it ${fault}` : '')
+      return { service: name.service, serialNumber, validAfterMs, validBeforeMs, problem }
     })
   }
 
   conditions(): Condition[] {
-    return [...this.#early(), ...this.#overdue()]
+    return [...this.#misdated(), ...this.#overdue()]
   }
 
-  #early(): Condition[] {
-    const [first, ...others] = [...this.#all.values()].filter(({ isEarly }) => isEarly)
-    if (!first?.last) return []
+  #misdated(): Condition[] {
+    const [first, ...others] = [...this.#all.values()].filter(clockFaultOf)
+    if (!first) return []
     const more = others.length > 0 ? ` and ${others.length} more` : ''
-    const message = `the certificate of the service ${JSON.stringify(first.name.service)}${more} ${notValidUntil(first.last.validAfterMs)}`
+    const message = `the certificate of the service ${JSON.stringify(first.name.service)}${more} ${clockFaultOf(first)}`
     return [{ code: 'mesh-leaf-not-valid', message }]
   }
 
@@ -76,7 +78,7 @@ export class Leaves {
     const [first] = overdue.toSorted((a, b) => (a.last?.validBeforeMs ?? 0) - (b.last?.validBeforeMs ?? 0))
     if (!first?.last) return []
     const others = overdue.length > 1 ? ` and ${overdue.length - 1} more` : ''
-    const end = `${first.valid ? 'expires' : 'expired'} at ${new Date(first.last.validBeforeMs).toISOString()}`
+    const end = `${first.isExpired ? 'expired' : 'expires'} at ${new Date(first.last.validBeforeMs).toISOString()}`
     const message = `cannot renew the certificate of the service ${JSON.stringify(first.name.service)}${others}, which ${end}: ${first.refusal?.body.toString()}`
     return [{ code: 'mesh-leaf-expiring', message }]
   }
@@ -112,8 +114,13 @@ export class Leaves {
   }
 }
 
-const notValidUntil = (startMs: number): string =>
-  `is not valid until ${new Date(startMs).toISOString()}; compare the clocks of this host and the leader. The agent keeps asking for another`
+function clockFaultOf({ last, isEarly, isLate }: RenewedLeaf): string | undefined {
+  if (!last || (!isEarly && !isLate)) return undefined
+  const fault = isEarly
+    ? `is not valid until ${new Date(last.validAfterMs).toISOString()}`
+    : 'has already expired when the leader issues it'
+  return `${fault}; compare the clocks of this host and the leader. The agent keeps asking for another`
+}
 
 function tooMany(): Error {
   return failure('api.busy', {

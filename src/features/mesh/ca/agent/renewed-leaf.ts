@@ -59,8 +59,10 @@ export class RenewedLeaf {
   #rotateAtMs = Infinity
   #notBeforeMs = 0
   #failures = 0
-  /** Leaves in a row that were not valid yet. */
-  #earlyOnes = 0
+  /** Leaves in a row that were not valid yet, or due for renewal at once. */
+  #misdatedOnes = 0
+  /** The end of the newest leaf, if that had passed when it arrived. */
+  #lateEndMs = Infinity
   #signing: Promise<void> | undefined
   #cancelTimer: Stop | undefined
   #isStopped = false
@@ -74,10 +76,18 @@ export class RenewedLeaf {
     return this.#signed?.leaf
   }
 
-  /** Undefined if there is none, or if it has expired. */
-  get valid(): Leaf | undefined {
-    const { last } = this
-    return last && last.validBeforeMs > this.#parts.wallNowMs() ? last : undefined
+  /** Undefined if there is none, or if it has expired and a new one would help. The wrong clock may be ours. */
+  get usable(): Leaf | undefined {
+    return this.isExpired && !this.isLate ? undefined : this.last
+  }
+
+  get isExpired(): boolean {
+    return (this.last?.validBeforeMs ?? Infinity) <= this.#parts.wallNowMs()
+  }
+
+  /** True while leaves have expired when they arrive: the clock of their signer is behind, or ours is ahead. */
+  get isLate(): boolean {
+    return this.#lateEndMs <= this.#parts.wallNowMs()
   }
 
   /** True while the leaf is not valid yet: the clock of its signer was ahead, or ours is behind. */
@@ -124,7 +134,7 @@ export class RenewedLeaf {
     if (isCurrent) this.#rotateAtMs = Infinity
     else if (this.#rotateAtMs === Infinity || spreadMs === 0)
       this.#rotateAtMs = clock.nowMs() + random.next() * spreadMs
-    const renewInMs = this.isEarly ? 0 : this.#renewAtMs - wallNowMs()
+    const renewInMs = this.isEarly || this.isLate ? 0 : this.#renewAtMs - wallNowMs()
     const dueInMs = Math.min(renewInMs, this.#rotateAtMs - clock.nowMs())
     const delayMs = Math.max(dueInMs, this.#notBeforeMs - clock.nowMs())
     if (delayMs <= 0) void this.sign()
@@ -163,13 +173,12 @@ export class RenewedLeaf {
   #take(fresh: Signed, { isKnown }: { readonly isKnown: boolean }): void {
     const { clock, random, wallNowMs } = this.#parts
     const held = this.#signed
+    this.#lateEndMs = fresh.leaf.validBeforeMs <= wallNowMs() ? fresh.leaf.validBeforeMs : Infinity
     // If our clock is behind, every new leaf is early, and only one that is kept ever becomes valid.
     const isNoBetter =
-      held &&
-      this.isEarly &&
-      held.signingKeyId === fresh.signingKeyId &&
+      held?.signingKeyId === fresh.signingKeyId &&
       held.rootId === fresh.rootId &&
-      held.leaf.validAfterMs <= fresh.leaf.validAfterMs
+      (this.isEarly ? held.leaf.validAfterMs <= fresh.leaf.validAfterMs : this.isLate && !this.isExpired)
     const signed = isNoBetter ? held : fresh
     const { validAfterMs, validBeforeMs } = signed.leaf
     const lifetimeMs = validBeforeMs - validAfterMs
@@ -177,11 +186,11 @@ export class RenewedLeaf {
     this.#renewAtMs = validAfterMs + lifetimeMs * (0.6 + 0.3 * random.next())
     this.#rotateAtMs = Infinity
     // A wrong clock or outdated roots must not turn into a flood of requests.
-    const isDueAgain = !isKnown || this.#renewAtMs <= wallNowMs()
-    const pauseMs = isDueAgain ? Math.max(1_000, Math.min(rotationSpreadMs, lifetimeMs / 10)) : 0
-    this.#earlyOnes = this.isEarly ? this.#earlyOnes + 1 : 0
-    const earlyPauseMs = this.isEarly ? retryDelayMs(this.#earlyOnes) * (1 - random.next() / 2) : 0
-    this.#notBeforeMs = clock.nowMs() + Math.max(pauseMs, earlyPauseMs)
+    const pauseMs = isKnown ? 0 : Math.max(1_000, Math.min(rotationSpreadMs, lifetimeMs / 10))
+    const isMisdated = this.isEarly || this.isLate || this.#renewAtMs <= wallNowMs()
+    this.#misdatedOnes = isMisdated ? this.#misdatedOnes + 1 : 0
+    const backoffMs = isMisdated ? retryDelayMs(this.#misdatedOnes) * (1 - random.next() / 2) : 0
+    this.#notBeforeMs = clock.nowMs() + Math.max(pauseMs, backoffMs)
     this.#failures = 0
     this.refusal = undefined
   }
