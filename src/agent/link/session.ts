@@ -2,7 +2,7 @@ import type { ServerDuplexStream } from '@grpc/grpc-js'
 import { Body, type Arriving } from '../../base/body.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { failure } from '../../base/failure.ts'
-import { heldRequests, parsedFactor } from '../../base/system/held-requests.ts'
+import { heldRequests, memoryOf } from '../../base/system/held-requests.ts'
 import type { Frame__Output } from '../../gen/proconsul/agent/v1/Frame.ts'
 import type { Frames, Frames__Output } from '../../gen/proconsul/agent/v1/Frames.ts'
 import type { ReplyHead } from '../../gen/proconsul/agent/v1/ReplyHead.ts'
@@ -164,12 +164,6 @@ export class LinkSession {
     incoming?.body.drop()
     return incoming
   }
-}
-
-function memoryOf({ method = '', path = '', query = '', headers = {} }: RequestHead__Output): number {
-  let bytes = method.length + path.length + parsedFactor * query.length
-  for (const name in headers) bytes += 100 + name.length + (headers[name] as string).length
-  return bytes
 }
 
 async function* until(stream: AsyncIterable<Buffer>, end: () => void): AsyncGenerator<Buffer> {

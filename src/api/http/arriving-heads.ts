@@ -1,15 +1,21 @@
 /**
- * Bounds the heap that unfinished heads of requests take. Node.js moves a head there whenever 32 of its fields have arrived,
- * and tells only its own parser, so this file has to look into that.
+ * Bounds the memory that the parser of Node.js takes for heads of requests. It collects a head in buffers, which it keeps while
+ * the connection is open, and moves it to the heap whenever 32 of its fields have arrived. It tells nobody, so this file has to
+ * look into it.
  */
 import type { Socket } from 'node:net'
-import { heldRequests } from '../../base/system/held-requests.ts'
+import { getHeapStatistics } from 'node:v8'
+import { MiB } from '../../base/syntax/bytes.ts'
+import { HeldRequests, heldRequests } from '../../base/system/held-requests.ts'
+import { processLocal } from '../../base/system/process-local.ts'
 
-type OnFields = (this: Parser, fields: readonly string[], url: string) => void
+type Callback = (this: Parser, ...values: never[]) => void
 
 interface Parser {
   readonly socket: Socket
-  [callback: number]: OnFields | undefined
+  /** The request whose head was last complete. */
+  readonly incoming: { readonly complete: boolean } | null
+  [slot: number]: Callback | undefined
 }
 
 interface Head {
@@ -17,6 +23,13 @@ interface Head {
   release?: (() => void) | undefined
 }
 
+/** The longest head of each open connection. */
+export const headBuffers = processLocal(
+  () => new HeldRequests(Math.min(256 * MiB, getHeapStatistics().heap_size_limit / 4)),
+)
+
+/** About the read that is being parsed. */
+const reading = processLocal(() => ({ hasEndedHead: false }))
 const countingParsers = new WeakSet<Parser>()
 /** Parsers are reused, also for outgoing requests. */
 const watched = new WeakSet<Socket>()
@@ -27,18 +40,45 @@ export function watchHeads(socket: Socket): void {
   const { parser } = socket as { readonly parser?: Parser }
   if (!parser) return
   watched.add(socket)
+  countReads(socket, parser)
   if (countingParsers.has(parser)) return
   countingParsers.add(parser)
-  const slot = (parser.constructor as { readonly kOnHeaders?: number }).kOnHeaders ?? -1
+  const slot = slotOf(parser, 'kOnHeaders')
   const keep = parser[slot]
   if (!keep) return
-  parser[slot] = function (fields, url) {
-    if (!watched.has(this.socket) || fits(this.socket, [url, ...fields])) keep.call(this, fields, url)
+  parser[slot] = function (fields: readonly string[], url: string) {
+    if (!watched.has(this.socket) || fits(this.socket, [url, ...fields]))
+      Reflect.apply(keep, this, [fields, url])
+  }
+}
+
+const slotOf = (parser: Parser, name: string): number => Reflect.get(parser.constructor, name) ?? -1
+
+/** A read counts if it lies wholly within a head, so ordinary requests and bodies never do. */
+function countReads(socket: Socket, parser: Parser): void {
+  const slot = slotOf(parser, 'kOnExecute')
+  const afterRead = parser[slot]
+  if (!afterRead) return
+  let [bytes, longestBytes, isInBody] = [0, 0, false]
+  let release: (() => void) | undefined
+  parser[slot] = function (result: number | Error) {
+    const isWithinHead = !reading.hasEndedHead && !isInBody && typeof result === 'number'
+    reading.hasEndedHead = false
+    isInBody = parser.incoming?.complete === false
+    bytes = isWithinHead ? bytes + result : 0
+    Reflect.apply(afterRead, this, [result])
+    if (bytes <= longestBytes || socket.destroyed) return
+    if (longestBytes === 0) socket.once('close', () => release?.())
+    release?.()
+    const held = headBuffers.hold((longestBytes = bytes))
+    if (held instanceof Error) socket.destroy()
+    else release = held
   }
 }
 
 /** A head is complete. False if some of it was dropped, and its connection closed. */
 export function endHead(socket: Socket): boolean {
+  reading.hasEndedHead = true
   const head = heads.get(socket)
   if (!head) return true
   head.release?.()

@@ -235,13 +235,12 @@ class HttpListener implements Listener {
       : undefined
     const asked: Asked = { incoming, response, path, route, query, underWay, cancellation, kind: 'read' }
     const batch = (this.#batch ??= this.#newBatch())
-    const record = this.#parts.audit?.(auditedOf(asked))
+    if (this.#parts.audit) asked.record = this.#parts.audit(auditedOf(asked))
     const noRoom = hold(asked)
     const finish = (answer: ApiReply): void => {
       // If the client can still read this, the request was cancelled because the agent stops.
       const reply =
         this.#stopping && answer.status === failures['api.cancelled'].status ? stoppingReply : answer
-      record?.(reply.status)
       // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
       if (reply.stream) asked.kind = route?.isFile || isStreamedText(reply) ? 'read' : 'long'
       else underWay.remove(asked)
@@ -276,6 +275,7 @@ class HttpListener implements Listener {
         acceptEncoding: incoming.headers['accept-encoding'],
         stalledMs: this.#timeLimits.stalledMs,
         defaultPolicy: this.#rules.defaultPolicy ?? 'allow',
+        onStatus: asked.record,
       },
     )
     if (sending) void sending.then(() => this.#sent(asked))
@@ -446,6 +446,8 @@ interface Asked extends PendingRequest {
   readonly query: string
   /** On the same connection. */
   readonly underWay: UnderWay
+  /** Writes the audit log. */
+  record?: ReturnType<Audit>
 }
 
 function auditedOf(asked: Asked): Parameters<Audit>[0] {

@@ -14,6 +14,8 @@ export interface SendOptions {
   readonly stalledMs: number
   /** For the header `X-Consul-Default-ACL-Policy`. */
   readonly defaultPolicy: 'allow' | 'deny'
+  /** Gets the status that is sent, which may be a refusal instead of that of the reply. */
+  readonly onStatus?: ((status: number) => void) | undefined
 }
 
 /** Larger responses are not read by people, and indenting them takes time from other requests. */
@@ -38,18 +40,19 @@ export function sendReply(
     if (compresses && length >= 0) head.splice(length, 2)
     if (compresses) head.push('Content-Encoding', 'gzip')
     const stream = compresses ? gzippedText(reply.stream) : reply.stream
+    options.onStatus?.(status)
     return sendStream(response.writeHead(status, head), stream, options)
   }
   const { body } = reply
-  const { query, acceptEncoding, stalledMs } = options
+  const { query, acceptEncoding } = options
   const indents = query.includes('pretty') && wantsPretty.test(query) && canBePretty(reply)
   if (!indents && !isWorthCompressing(body, acceptEncoding))
-    return sendBody(response, { status, head, body }, stalledMs)
+    return sendBody(response, { status, head, body }, options)
   return Promise.resolve(indents ? indented(body) : body).then(async (text) => {
     if (!isWorthCompressing(text, acceptEncoding))
-      return sendBody(response, { status, head, body: text }, stalledMs)
+      return sendBody(response, { status, head, body: text }, options)
     head.push('Content-Encoding', 'gzip')
-    return sendBody(response, { status, head, body: await gzipped(text) }, stalledMs)
+    return sendBody(response, { status, head, body: await gzipped(text) }, options)
   })
 }
 
@@ -66,15 +69,17 @@ interface WholeResponse {
 function sendBody(
   response: ServerResponse,
   { status, head, body }: WholeResponse,
-  stalledMs: number,
+  options: SendOptions,
 ): Promise<void> | undefined {
   // The answer to a write must arrive, because the write has happened.
   const isCounted = body.length >= countedBytesMin && response.req.method === 'GET'
   const refusal = isCounted && unreadAnswers.hold(response, body)
   if (refusal) {
     const reply = errorReply(refusal)
-    return sendBody(response, { ...reply, head: Object.entries(reply.headers).flat() }, stalledMs)
+    return sendBody(response, { ...reply, head: Object.entries(reply.headers).flat() }, options)
   }
+  const { stalledMs, onStatus } = options
+  onStatus?.(status)
   head.push('Content-Length', String(body.length))
   response.writeHead(status, head)
   if (body.length > joinedBytesMax) response.end(body)

@@ -9,6 +9,22 @@ import { processLocal } from './process-local.ts'
 /** Parsed parameters, such as a filter, take this many times their length. */
 export const parsedFactor = 16
 const freeBytes = 32_768
+/** What the heap needs for each header besides its characters. */
+const headerBytes = 100
+
+interface Head {
+  readonly method?: string | undefined
+  readonly path?: string | undefined
+  readonly query?: string | undefined
+  readonly headers?: Readonly<Record<string, string>> | undefined
+}
+
+/** What a request of another agent or thread takes while it is in progress. */
+export function memoryOf({ method = '', path = '', query = '', headers = {} }: Head): number {
+  let bytes = method.length + path.length + parsedFactor * query.length
+  for (const name in headers) bytes += headerBytes + name.length + (headers[name] as string).length
+  return bytes
+}
 
 export class HeldRequests {
   readonly #bytesMax: number

@@ -3,6 +3,7 @@ import { connect, createServer, type Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { afterEach, expect, test, vi } from 'vitest'
 import { failure } from '../../../src/base/failure.ts'
+import { headBuffers } from '../../../src/api/http/arriving-heads.ts'
 import { heldRequests } from '../../../src/base/system/held-requests.ts'
 import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../../src/ports/request.ts'
 import { ApiClient } from '../../../src/api/client/client.ts'
@@ -449,6 +450,22 @@ test('after a file was refused halfway, the connection takes the next request', 
   socket.write(file)
   socket.write('GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n')
   expect(await readUntil(socket, 'second')).toContain('507')
+})
+
+test('a connection with one long header is closed when the buffers for heads are full, but none with a long body', async () => {
+  const { listener } = await serve(() => Promise.resolve(reply('handled')))
+  endings.push(headBuffers.hold(2 ** 50) as () => void)
+  const long = 'a'.repeat(500_000)
+  const refused = (await dial(listener)).on('error', () => {}).resume()
+  refused.write(`GET /v1/kv/a HTTP/1.1\r\nHost: x\r\nX: ${long}`)
+  await new Promise((closed) => refused.once('close', closed))
+  const socket = await dial(listener)
+  socket.write(`PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: ${long.length}\r\n\r\n${long}`)
+  socket.write('GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n')
+  expect([refused.bytesRead, await readUntil(socket, 'handled')]).toEqual([
+    0,
+    expect.stringContaining('200 OK'),
+  ])
 })
 
 test('unfinished headers count for the memory of long requests, and those without room are never handled', async () => {

@@ -1,6 +1,6 @@
 /** In the main thread: answers what one HTTP thread passes on. */
 import { Cancellation } from '../../../base/cancellation.ts'
-import { heldRequests, parsedFactor } from '../../../base/system/held-requests.ts'
+import { heldRequests, memoryOf } from '../../../base/system/held-requests.ts'
 import { keptBytesMax, RepeatableBody } from '../../../ports/repeatable-body.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
@@ -89,10 +89,4 @@ export class Requests {
     const grant = slot === undefined ? undefined : leases?.grant(slot, reply)
     thread.share({ type: 'reply', id, status, headers, hasStream: stream !== undefined, grant }, body)
   }
-}
-
-function memoryOf({ path, query, headers }: RequestMessage): number {
-  let bytes = path.length + parsedFactor * query.length
-  for (const name in headers) bytes += (headers[name] as string).length
-  return bytes
 }
