@@ -22,6 +22,8 @@ const pairBytes = 5
  * real state, it has a format level, and its release determines what it can read.
  */
 export class Machine implements StateMachine, Pick<StateReader, 'formatLevel' | 'watch'> {
+  /** It has no nodes. */
+  readonly catalog = { nodeById: (): undefined => undefined }
   /** The newest format level that it supports. */
   readonly release: number
   formatLevel = firstLevel

@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
 import { newestLevel } from '../../base/format-level.ts'
+import { lasting } from '../../base/lasting.ts'
 import type { Logger } from '../../base/logger.ts'
 import { pause } from '../../base/pause.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
@@ -23,6 +24,8 @@ import { leaderMoved, type ServerRegistry } from '../registry.ts'
 import { OwnFile, tagOf } from './own-file.ts'
 
 const lookEveryMs = 250
+/** While servers start, and when the restore ends, their tags differ for a moment. */
+const warningDelayMs = 3_000
 const retryDelayMs = exponentialBackoff({ min: 1_000, max: 30_000 })
 /** Client agents that have lost all servers try to join every 30 s by default. */
 const rejoinMs = 60_000
@@ -102,12 +105,14 @@ export class BootstrapSnapshot {
       const { tags } = pool.self()
       if (tags[snapshotTag] !== file.tag) pool.setTags({ ...tags, [snapshotTag]: file.tag })
     }
+    const ifLasting = lasting<string>(clock, warningDelayMs)
     let logged: string | undefined
     for (tell(); isNeeded(); await pause(clock, lookEveryMs, running)) {
       await file.verify(state.adoption(0, { formatLevel: newestLevel }), isNeeded)
       if (!isNeeded()) break
       tell()
-      const problem = this.#isFormed() ? undefined : this.#problem()
+      const found = this.#isFormed() ? undefined : this.#problem()
+      const problem = file.problem === undefined ? ifLasting(found) : found
       if (problem !== undefined && problem !== logged) log.warn(problem, { condition: 'awaiting-snapshot' })
       logged = problem
     }

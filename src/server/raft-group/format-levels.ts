@@ -6,6 +6,7 @@
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import { newestLevel } from '../../base/format-level.ts'
+import { lasting } from '../../base/lasting.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import { encodeCommand, formatLevelTopic, type StateReader } from '../../state/index.ts'
@@ -14,7 +15,9 @@ import { leaderMoved } from '../registry.ts'
 
 interface FormatLevelParts {
   readonly raft: RaftServer
-  readonly state: Pick<StateReader, 'formatLevel' | 'watch'>
+  readonly state: Pick<StateReader, 'formatLevel' | 'watch'> & {
+    readonly catalog: Pick<StateReader['catalog'], 'nodeById'>
+  }
   readonly servers: Pick<ServerDirectory, 'alive' | 'byId' | 'nameOf'>
   readonly clock: Clock
   readonly log: Logger
@@ -25,11 +28,12 @@ const warningDelayMs = 5_000
 
 export class FormatLevels {
   readonly #parts: FormatLevelParts
-  /** What prevents a higher level, and since when. */
-  #obstacle = { text: '', sinceMs: 0, isLogged: true }
+  readonly #lasting: (obstacle: string | undefined) => string | undefined
+  #logged: string | undefined
 
   constructor(parts: FormatLevelParts) {
     this.#parts = parts
+    this.#lasting = lasting(parts.clock, warningDelayMs)
   }
 
   /** Logs each increase. The returned function stops this. */
@@ -84,13 +88,13 @@ export class FormatLevels {
     return this.#parts.servers.byId(id)?.formatLevel ?? 0
   }
 
-  /** Names of the servers in the group that do not support this level. */
+  /** Names of the servers in the group that do not support this level. Gossip may never have seen one that is down. */
   #below(level: number): string {
-    const { raft, servers } = this.#parts
+    const { raft, state, servers } = this.#parts
     const { configuration } = raft.status()
     return configuration.servers
       .filter(({ id }) => this.#levelOf(id) < level)
-      .map(({ id }) => servers.nameOf(id) ?? id)
+      .map(({ id, address }) => servers.nameOf(id) ?? state.catalog.nodeById(id)?.name ?? address)
       .join(', ')
   }
 
@@ -115,12 +119,9 @@ export class FormatLevels {
     return `the format level stays at ${state.formatLevel} until these servers are upgraded: ${this.#below(own)}`
   }
 
-  #report(text = ''): void {
-    const { clock, log } = this.#parts
-    const nowMs = clock.nowMs()
-    if (text !== this.#obstacle.text) this.#obstacle = { text, sinceMs: nowMs, isLogged: text === '' }
-    if (this.#obstacle.isLogged || nowMs < this.#obstacle.sinceMs + warningDelayMs) return
-    this.#obstacle.isLogged = true
-    log.warn(text)
+  #report(obstacle: string | undefined): void {
+    const text = this.#lasting(obstacle)
+    if (text !== undefined && text !== this.#logged) this.#parts.log.warn(text)
+    this.#logged = text
   }
 }

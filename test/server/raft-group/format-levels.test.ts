@@ -5,7 +5,7 @@ import { silentLogger, type Logger } from '../../../src/base/logger.ts'
 import type { PoolMember } from '../../../src/gossip/index.ts'
 import type { RaftServer, RaftStatus } from '../../../src/raft/index.ts'
 import { decodeCommand } from '../../../src/state/index.ts'
-import { Registry } from '../../state/builders.ts'
+import { aNode, Registry } from '../../state/builders.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { FakePool, serverMember } from '../fake-pool.ts'
 
@@ -84,7 +84,7 @@ test('features that need a higher level return an error with the servers to upgr
   const { levels, pool } = aCluster(['a', 'b', 'c'], member('a', '2'), member('b'))
   levels.require(1)
   expect(() => levels.require(2)).toThrow(
-    'this needs format level 2 on all servers, but the cluster has level 1: upgrade b, c, or remove format_level',
+    'this needs format level 2 on all servers, but the cluster has level 1: upgrade b, c:8300, or remove format_level',
   )
   for (const name of ['b', 'c']) pool.tell('update', member(name, '2'))
   expect(() => levels.require(2)).toThrow('it will rise shortly; try again')
@@ -100,4 +100,11 @@ test('a server that cannot read the level is named with the way out', async () =
   clock.advance(5_000)
   await levels.raise()
   expect(lines.at(-1)).toMatch(/^not added to the Raft group: old\. The cluster has format level 2; install/)
+})
+
+test('a server that gossip has never seen is named as in the catalog', () => {
+  const { levels, state } = aCluster(['a', 'b'], member('a', '2'))
+  const node = aNode({ id: 'b', name: 'server-b' })
+  state.apply(1, { type: 'register', node, skipNodeUpdate: false, service: undefined, checks: [] })
+  expect(() => levels.require(2)).toThrow('upgrade server-b,')
 })

@@ -1,6 +1,7 @@
 /** What servers need for mesh gateways. See `ServerFeature`. */
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
+import { lasting } from '../../../base/lasting.ts'
 import { silentLogger } from '../../../base/logger.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
@@ -13,9 +14,16 @@ import { meshGatewayRoutes } from './routes.ts'
 export const meshGatewayHandlers: Handlers<RegistryContext> = (core) =>
   bindFeatureRoutes(meshGatewayRoutes, handlers, core)
 
-export async function open({ config, registry, conditions }: ServerPorts): Promise<FeatureOnServer> {
+/** The leader ends a pause that nothing needs in less time. */
+const pauseGraceMs = 10_000
+
+export async function open({ config, tools, registry, conditions }: ServerPorts): Promise<FeatureOnServer> {
   const bootstrap = usableEntries(settingsOf(config, entrySettings).bootstrap, silentLogger)
-  conditions.add(() => pauseConditions(registry.state))
+  const ifLasting = lasting<boolean>(tools.clock, pauseGraceMs)
+  conditions.add(() => {
+    const found = pauseConditions(registry.state)
+    return ifLasting(found.length > 0) ? found : []
+  })
   return {
     handlers: meshGatewayHandlers,
     whileLeader: (repeat) => repeat(endUnneededPause(registry, bootstrap)),

@@ -1,0 +1,14 @@
+import type { Clock } from './clock.ts'
+
+/** Filters out brief states. The returned function gives its argument back once it has got no other for `delayMs`. */
+export function lasting<T>(
+  clock: Pick<Clock, 'nowMs'>,
+  delayMs: number,
+): (value: T | undefined) => T | undefined {
+  let last: T | undefined
+  let sinceMs = 0
+  return (value) => {
+    if (value !== last) [last, sinceMs] = [value, clock.nowMs()]
+    return clock.nowMs() >= sinceMs + delayMs ? value : undefined
+  }
+}
