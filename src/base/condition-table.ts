@@ -120,6 +120,14 @@ export const conditionTable = {
     'The Raft log cannot open files. The server acts as with `disk-stalled`',
     'Raise `LimitNOFILE`, or the limit of the host',
   ),
+  'memory-short': action(
+    'The server can hold clearly less than a majority can, and the state is near that. It acts as with `disk-short`',
+    'Give it more memory, or stop it and run `proconsul force-leave`',
+  ),
+  'clock-differs': action(
+    "The server's [clock](operating.md#clocks) is over a minute away from those of others. If they are an agreeing majority, it hands over leadership and postpones deleting what has expired",
+    'Correct the clock, and run NTP',
+  ),
   'quota-near': action(
     'The state takes four fifths of [its quota](operating.md#the-quota)',
     'Delete data, or give the named server more memory or disk space',
@@ -265,7 +273,7 @@ export const conditionTable = {
     { followsOutage: true },
   ),
   'mesh-leaf-not-valid': action(
-    'A leaf is not valid yet. The agent asks for another at least once a minute',
+    'A new leaf is not valid yet, or has already expired. The agent asks for another at least once a minute',
     'Correct the clock of this host or of the leader',
   ),
   'mesh-intermediate-expiring': action(

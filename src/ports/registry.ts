@@ -50,6 +50,8 @@ export interface RegistryWriter {
   noteForeignChange(node: string): void
   /** Wall-clock milliseconds, which are added to commands before they are proposed. */
   nowMs(): number
+  /** False while `nowMs` may be far from the time of the other servers. Nothing may be deleted by it then: see `Lifetimes`. */
+  isClockTrusted(): boolean
   /** Returns a random UUID, for the same purpose. */
   newId(): string
   /**

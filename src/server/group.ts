@@ -4,6 +4,7 @@ import type { Shutdown } from '../base/shutdown.ts'
 import type { RaftServer } from '../raft/index.ts'
 import { Agreement } from './raft-group/agreement/agreement.ts'
 import { Autopilot } from './raft-group/autopilot.ts'
+import { ClockCheck } from './raft-group/clock-check.ts'
 import { FormatLevels } from './raft-group/format-levels.ts'
 import { joinRaft, type RaftNodeParts } from './raft-group/join-raft.ts'
 import { measureGroup, measureRaft } from './raft-group/raft-metrics.ts'
@@ -15,6 +16,7 @@ export interface RaftGroup {
   readonly autopilot: Autopilot
   readonly timeline: Timeline
   readonly agreement: Agreement
+  readonly clocks: ClockCheck
 }
 
 export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promise<RaftGroup> {
@@ -35,8 +37,11 @@ export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promi
   const raft = await joinRaft(parts, timeline, agreement)
   shutdown.push(() => raft.stop(), measureRaft(raft, { metrics, clock }), timeline.follow(raft))
   shutdown.push(() => agreement.stop())
+  const ask = async (id: string, at: string) => agreement.peers?.ask(id, at)
+  const clocks = new ClockCheck({ raft, ask, servers, clock, wallNowMs: Date.now })
+  shutdown.push(() => clocks.stop())
   const levels = new FormatLevels({ raft, state, servers, clock, log })
   const autopilot = new Autopilot({ raft, state, servers, levels, clock, log }, config.autopilot)
   measureGroup(autopilot, { raft, metrics })
-  return { raft, levels, autopilot, timeline, agreement }
+  return { raft, levels, autopilot, timeline, agreement, clocks }
 }

@@ -234,6 +234,10 @@ export class ServerRegistry implements Registry {
     return Date.now()
   }
 
+  isClockTrusted(): boolean {
+    return this.#parts.group.clocks.isTrusted
+  }
+
   newId(): string {
     return randomUUID()
   }

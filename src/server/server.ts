@@ -106,7 +106,7 @@ async function open<Api extends ServerApi>(
   measureState(metrics, state, sessions)
   const conditions = () => [...raft.conditions(), ...catchUpConditions(raft), ...quota.conditions()]
   resources.conditions.add(conditions, { logsItself: true })
-  resources.conditions.add(() => group.agreement.conditions())
+  resources.conditions.add(() => [...group.agreement.conditions(), ...group.clocks.conditions()])
   resources.conditions.add(() => (raft.isCaughtUp() ? registry.age.conditions() : []))
 
   const api = await parts.openApi(registry)

@@ -57,7 +57,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   const { config, registry, snapshot, pools, ask } = parts
   const { clock, log } = parts.tools
   const { link, servers } = parts.network
-  const { raft, levels, autopilot } = parts.group
+  const { raft, levels, autopilot, clocks } = parts.group
   const { datacenter, bootstrapExpect, raftMultiplier } = config
   const { lan: pool, wan } = pools
   const loop = new TaskLoop({ state: registry.state, clock, log })
@@ -82,7 +82,15 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
       },
       { issuesCertificates: config.tls.autoEncrypt.allowTls, versionLimits: config.limits.versions },
     ),
-    handoverTask({ nodeId: raft.status().id, operator: autopilot, servers, clock, log }),
+    handoverTask({
+      nodeId: raft.status().id,
+      operator: autopilot,
+      servers,
+      clocks,
+      gossip: repair,
+      clock,
+      log,
+    }),
     () => stopAll(features.map((feature) => feature.whileLeader?.(repeat))),
   ]
   registry.quota.start(pool)

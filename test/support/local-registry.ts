@@ -142,6 +142,10 @@ export class LocalRegistry implements Registry {
     return this.raftEvents
   }
 
+  isClockTrusted(): boolean {
+    return true
+  }
+
   nowMs(): number {
     return 0
   }

@@ -42,7 +42,7 @@ export interface Capacity {
   readonly isDiskFull: boolean
   /** What its memory could hold, if the source is the disk. */
   readonly memoryBytes?: number
-  /** Its disk is too small for the state, which the disks of a majority can store. */
+  /** Its memory or its disk is too small for the state, which a majority can hold. */
   readonly isShort?: boolean
 }
 

@@ -6,14 +6,17 @@ import { managementPolicyId } from '../../access/built-in.ts'
 import { configuredMark, initialDescription, markDeleted, wasDeleted } from '../../access/initial-token.ts'
 import { writeMissingBuiltIns } from '../../access/missing-built-ins.ts'
 import { tokenWithPolicies } from '../../access/new-token.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Registry } from '../../ports/registry.ts'
+import { Lifetimes, type WallClock } from '../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { ConfigWithAcl } from './settings.ts'
 import { changeAccess } from './commands.ts'
 
 interface KeeperParts {
-  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'hashOf' | 'newId' | 'nowMs'>
+  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'hashOf' | 'newId'> & WallClock
+  readonly clock: Clock
   readonly log: Logger
 }
 
@@ -28,6 +31,7 @@ export function keepAccess(
 ): LeaderTask {
   const { registry } = parts
   const isPrimary = config.primaryDatacenter === registry.datacenter
+  const lifetimes = new Lifetimes(registry, parts.clock)
   const keepInitialToken = initialTokenKeeper(parts, config.acl.initialManagement?.reveal())
   return {
     purpose: 'write the built-in policies and tokens, or remove expired tokens',
@@ -36,7 +40,7 @@ export function keepAccess(
     async run() {
       if (isPrimary) await writeMissingBuiltIns(registry)
       if (isPrimary) await keepInitialToken()
-      await removeExpired(parts, isPrimary)
+      await removeExpired(parts, lifetimes, isPrimary)
       return lookEveryMs
     },
   }
@@ -80,11 +84,16 @@ async function createInitialToken({ registry, log }: KeeperParts, secretId: stri
 }
 
 /** Other datacenters remove global tokens after the primary one has done so. */
-async function removeExpired({ registry, log }: KeeperParts, isPrimary: boolean): Promise<void> {
-  const nowMs = registry.nowMs()
+async function removeExpired(
+  { registry, log }: KeeperParts,
+  lifetimes: Lifetimes,
+  isPrimary: boolean,
+): Promise<void> {
   const all = registry.state.access.all('tokens').run().value
   const expired = all.filter(
-    ({ expiresAtMs, isLocal }) => (expiresAtMs ?? Infinity) <= nowMs && (isPrimary || isLocal),
+    (token) =>
+      (isPrimary || token.isLocal) &&
+      lifetimes.leftMs({ setAt: token.createdAtMs, expiresAt: token.expiresAtMs }, token) <= 0,
   )
   for (let at = 0; at < expired.length; at += expiredAtOnce) {
     const some = expired.slice(at, at + expiredAtOnce)

@@ -37,6 +37,7 @@ export function openServerAccess(server: Omit<ServerPorts, 'callerOf'>, tokens: 
   return {
     control: { ...accessControl(config, callers), followsState },
     handlers: aclHandlers(aclSettings(config, { usage, replicator })),
-    whileLeader: (repeat) => stopAll([repeat(keepAccess({ registry, log }, config)), replicator?.start()]),
+    whileLeader: (repeat) =>
+      stopAll([repeat(keepAccess({ registry, clock, log }, config)), replicator?.start()]),
   }
 }

@@ -35,11 +35,18 @@ export interface Period {
   readonly now: number
 }
 
+/** A time that is further ahead was written by a leader with a wrong clock. */
+const skewSecondsMax = 60
+
 export type TimelineJson = ReturnType<typeof timelineJson>
 
 /** Only a service has `counts`. */
 export function timelineJson(timeline: Timeline, { beganAt, now }: Period, counts: Counts | undefined) {
-  const since = (time: number) => ({ Since: timeOfSeconds(time), SinceIsExact: time !== beganAt })
+  const past = (time: number): number => (time > now + skewSecondsMax ? now : time)
+  const since = (time: number) => ({
+    Since: timeOfSeconds(past(time)),
+    SinceIsExact: time !== beganAt && past(time) === time,
+  })
   return {
     Node: timeline.node,
     ServiceID: timeline.serviceId,
@@ -53,7 +60,7 @@ export function timelineJson(timeline: Timeline, { beganAt, now }: Period, count
       ...since(check.since),
     })),
     State: counts ? serviceState(timeline) : memberState(timeline),
-    StateSince: timeOfSeconds(stateSince(timeline)),
+    StateSince: timeOfSeconds(past(stateSince(timeline))),
     Instances: counts && countsJson(counts),
     Gone: timeline.loss && isCausedByLoss(timeline, counts) ? lossJson(timeline.loss) : undefined,
   }

@@ -7,13 +7,15 @@ import { historyTimelines } from './tables.ts'
 /** Timelines change with most log entries, so the task does not wait for their topic. */
 const reviewEveryMs = 1_000
 
-export function reviewWhenDue(registry: Pick<Registry, 'state' | 'write' | 'nowMs'>): LeaderTask {
+export function reviewWhenDue(
+  registry: Pick<Registry, 'state' | 'write' | 'nowMs' | 'isClockTrusted'>,
+): LeaderTask {
   return {
     purpose: 'update the states of services',
     level: statesLevel,
     async run() {
       const now = Math.floor(registry.nowMs() / 1_000)
-      if (registry.state.store(historyTimelines).current().due(now).length > 0)
+      if (registry.state.store(historyTimelines).current().due(now).length > 0 && registry.isClockTrusted())
         await registry.write({ type: 'review-health' })
       return reviewEveryMs
     },

@@ -1,7 +1,7 @@
 /** The leader removes parts whose TTL has passed, and overrides whose instance or node has been gone for long. */
 import type { Registry } from '../../ports/registry.ts'
 import type { Tools } from '../../ports/tools.ts'
-import { Lifetimes } from '../../server/leader/lifetimes.ts'
+import { Lifetimes, type WallClock } from '../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import { nodeIdOf } from './following.ts'
 import { describe, partNames, parts, targetOf, type Origin, type OverrideRecord } from './record.ts'
@@ -15,7 +15,7 @@ const pauseMs = 500
 interface Moment {
   readonly nowMs: number
   readonly retentionMs: number
-  leftMs(this: void, origin: Origin): number
+  leftMs(this: void, period: Partial<Pick<Origin, 'setAt' | 'expiresAt'>>): number
   readonly isPresent: boolean
   /** Of the node in the catalog. Any change of a record stores it. */
   readonly nodeId?: string | undefined
@@ -26,7 +26,8 @@ export function dueChange(record: OverrideRecord, moment: Moment): OverrideChang
   const { nowMs, retentionMs, leftMs, isPresent, nodeId = record.nodeId } = moment
   const { origins, absentSince = 0 } = record
   const about = { ...targetOf(record), cas: record.modifyIndex }
-  if (!isPresent && absentSince > 0 && absentSince + retentionMs <= nowMs) return { ...about, remove: parts }
+  if (!isPresent && absentSince > 0 && leftMs({ expiresAt: absentSince + retentionMs }) <= 0)
+    return { ...about, remove: parts }
   const remove = parts.filter((part) => {
     const origin = origins[partNames[part]]
     return origin !== undefined && leftMs(origin) <= 0
@@ -46,15 +47,15 @@ function untilExpiryMs(records: readonly OverrideRecord[], leftMs: Moment['leftM
 }
 
 export interface ExpiryParts extends Pick<Tools, 'log' | 'clock'> {
-  readonly registry: Pick<Registry, 'state' | 'write' | 'nowMs'>
+  readonly registry: Pick<Registry, 'state' | 'write'> & WallClock
 }
 
 /** Runs no timer while there is no override. */
 export function expireOverrides({ registry, log, clock }: ExpiryParts, retentionMs: number): LeaderTask {
   const { state } = registry
   const all = state.table(overrideTable).all()
-  const lifetimes = new Lifetimes(clock)
-  const leftMs = (origin: Origin): number => lifetimes.leftMs(origin, registry.nowMs())
+  const lifetimes = new Lifetimes(registry, clock)
+  const leftMs: Moment['leftMs'] = (period) => lifetimes.leftMs(period)
   const changeOf = (record: OverrideRecord): OverrideChange | undefined =>
     dueChange(record, {
       nowMs: registry.nowMs(),

@@ -4,6 +4,7 @@ import { formatDurationMs } from '../../base/duration.ts'
 import type { Fields } from '../../base/logger.ts'
 import type { Meter } from '../../base/metrics.ts'
 import type { Tools } from '../../ports/tools.ts'
+import { postponedMs } from '../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { Topic } from '../../state/index.ts'
 import { nodesWithServicesTopic } from '../../state/topics.ts'
@@ -44,10 +45,11 @@ export class ProtectionLeader implements LeaderTask {
     const { clock } = this.#tools
     const services = await this.policies.findPending()
     this.#logChanges()
-    const now = { monotonicMs: clock.nowMs(), wallMs: this.#registry.nowMs() }
+    const isWallTrusted = this.#registry.isClockTrusted()
+    const now = { monotonicMs: clock.nowMs(), wallMs: this.#registry.nowMs(), isWallTrusted }
     await this.#forEach(this.#schedule.due(this.#registry.state, now), (due) => this.#commit(due), leading)
     await this.#forEach(services, (service) => this.policies.update(service), leading)
-    return this.#schedule.next - clock.nowMs()
+    return Math.min(this.#schedule.next - clock.nowMs(), isWallTrusted ? Infinity : postponedMs)
   }
 
   /** Protections end, and warnings are kept, without a step of the leader. */

@@ -8,7 +8,7 @@ import { level, rulesLevel } from './commands.ts'
 import { hasOptions, requestOf } from './policy.ts'
 import { isProtecting, protections } from './records.ts'
 
-export type LeaderRegistry = Pick<Registry, 'state' | 'write' | 'nowMs'>
+export type LeaderRegistry = Pick<Registry, 'state' | 'write' | 'nowMs' | 'isClockTrusted'>
 
 const upgradeProblem = 'protection begins when all servers run release 0.4.0 or newer; upgrade them'
 

@@ -14,6 +14,7 @@ import {
 export interface Now {
   readonly monotonicMs: number
   readonly wallMs: number
+  readonly isWallTrusted: boolean
 }
 
 /** A step that is due `afterMs` after the leader has first seen its `key`. */
@@ -92,11 +93,11 @@ function windowTimers(protection: Protection, state: State): readonly Timer[] {
   }))
 }
 
-function phaseTimers(protection: Protection, { wallMs }: Now): readonly Timer[] {
+function phaseTimers(protection: Protection, { wallMs, isWallTrusted }: Now): readonly Timer[] {
   const { service, phase, sinceMs, policy } = protection
   const timer = (step: Step, afterMs: number): readonly Timer[] => [
     {
-      key: `${step.kind} ${sinceMs} ${policy.durationMs} ${service}`,
+      key: `${step.kind} ${sinceMs} ${policy.durationMs} ${isWallTrusted} ${service}`,
       afterMs,
       protection,
       command: { type: 'advance-protection', service, step },
@@ -104,7 +105,7 @@ function phaseTimers(protection: Protection, { wallMs }: Now): readonly Timer[] 
   ]
   const nowMs = Math.max(0, Math.round(wallMs))
   // The clock of an earlier leader may have been ahead, which must not extend the limit.
-  const remainingMs = policy.durationMs - Math.max(0, nowMs - sinceMs)
+  const remainingMs = policy.durationMs - (isWallTrusted ? Math.max(0, nowMs - sinceMs) : 0)
   switch (phase) {
     case 'ready':
       return []

@@ -1,29 +1,41 @@
+/** Decides when the leader may delete what has expired by the wall clock. */
 import type { Clock } from '../../base/clock.ts'
+import type { Registry } from '../../ports/registry.ts'
 
 interface Period {
   readonly setAt?: number | undefined
   readonly expiresAt?: number | undefined
 }
 
+export type WallClock = Pick<Registry, 'nowMs' | 'isClockTrusted'>
+
+/** How soon a task looks again at what it has postponed. */
+export const postponedMs = 1_000
+
 /**
- * Tells how long stored periods still last. One that was set by a clock that was ahead would end that much later, so it also
- * ends when this leader has known it for its whole length. That is never too early, whichever clock is wrong.
+ * Tells how long stored periods still last. The wall clock ends none while it is not trusted. One that was set by a clock that
+ * was ahead would end that much later, so it also ends when this leader has known it for its whole length. That is never too
+ * early, whichever clock is wrong.
  */
 export class Lifetimes {
+  readonly #wall: WallClock
   readonly #clock: Pick<Clock, 'nowMs'>
-  readonly #seenAtMs = new WeakMap<Period, number>()
+  readonly #seenAtMs = new WeakMap<object, number>()
 
-  constructor(clock: Pick<Clock, 'nowMs'>) {
+  constructor(wall: WallClock, clock: Pick<Clock, 'nowMs'>) {
+    this.#wall = wall
     this.#clock = clock
   }
 
-  /** Infinity if it has no end. */
-  leftMs(period: Period, wallNowMs: number): number {
+  /** Infinity if it has no end. `record` is the stored object, if the period is not. */
+  leftMs(period: Period, record: object = period): number {
     const { setAt = 0, expiresAt } = period
     if (expiresAt === undefined) return Infinity
     const nowMs = this.#clock.nowMs()
-    const seenAtMs = this.#seenAtMs.get(period) ?? nowMs
-    this.#seenAtMs.set(period, seenAtMs)
-    return Math.min(expiresAt - wallNowMs, expiresAt - setAt - (nowMs - seenAtMs))
+    const seenAtMs = this.#seenAtMs.get(record) ?? nowMs
+    this.#seenAtMs.set(record, seenAtMs)
+    const byWallMs = expiresAt - this.#wall.nowMs()
+    const isPostponed = byWallMs <= 0 && !this.#wall.isClockTrusted()
+    return Math.min(isPostponed ? postponedMs : byWallMs, expiresAt - setAt - (nowMs - seenAtMs))
   }
 }

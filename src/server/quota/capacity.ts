@@ -3,6 +3,7 @@ import { MiB } from '../../base/syntax/bytes.ts'
 import { reservedBytes } from '../../base/files/disk-space.ts'
 import { lacksSpace, type Capacity } from '../../agent/membership/tags.ts'
 import type { DiskUse } from '../../agent/telemetry/disk-watch.ts'
+import { majorityOf } from '../raft-group/server-health.ts'
 
 /** The heap of a server without data, including the area for new objects. */
 const idleHeapBytes = 56 * MiB
@@ -17,7 +18,7 @@ const capacityBytesMin = 4 * MiB
 /** Free space changes all the time, and every change of a tag is gossiped to all members. */
 const announcedChangeMin = 0.1
 const upgradeHeadroom = 1.25
-/** Shares of what its disk can store: a server is short of space when the state exceeds the first, until it is below the second. */
+/** Shares of what it can hold: a server is short of space when the state exceeds the first, until it is below the second. */
 const shortShare = 0.8
 const recoveredShare = 0.7
 
@@ -93,31 +94,40 @@ export interface Quota {
   readonly source: Capacity['source'] | 'upgrade'
   /** A server with a full disk that is needed for a majority. If there is one, the state must not grow at all. */
   readonly fullServer: string | undefined
+  /** The voters that are not running. A larger one may raise the quota when it returns, a smaller one when it is removed. */
+  readonly absent: readonly string[]
+  /** False while gossip knows too few running voters, as at a start. The quota is then that of the known ones. */
+  readonly hasMajority: boolean
 }
 
-type Bound = Omit<Quota, 'fullServer'>
+type Bound = Pick<Quota, 'bytes' | 'server' | 'source'>
 
-/** What fits into the memory of every voter, and onto the disks of a majority that is running. */
+/** What a majority of running voters can hold, and the setting of every voter allows. */
 export function quotaOf(voters: readonly Voter[], floor: UpgradeFloor): Quota {
-  const majority = voters
-    .filter(({ isAlive }) => isAlive)
-    .toSorted((a, b) => roomierFirst(a.capacity, b.capacity))
-    .slice(0, Math.floor(voters.length / 2) + 1)
-  const bounds = [...voters.flatMap(memoryBound), ...majority.flatMap(diskBound)]
+  const running = voters.filter(({ isAlive }) => isAlive)
+  const majority = running.toSorted(roomierFirst).slice(0, majorityOf(voters.length))
+  const settings = voters.filter(({ capacity }) => capacity?.source === 'setting')
+  // A server with a setting does not tell its memory, and is not assumed to have more than all others.
+  const largest = voters.flatMap(memoryBound).toSorted((a, b) => b.bytes - a.bytes)
+  const bounds = [...[...settings, ...majority].flatMap(boundOf), ...largest.slice(0, 1)]
   let smallest: Bound = { bytes: Infinity, server: '', source: 'setting' }
   for (const bound of bounds.map((each) => withFloor(each, floor)))
     if (bound.bytes < smallest.bytes) smallest = bound
-  return { ...smallest, fullServer: majority.find(({ capacity }) => capacity?.isDiskFull)?.name }
+  return {
+    ...smallest,
+    fullServer: majority.find(({ capacity }) => capacity?.isDiskFull)?.name,
+    absent: voters.filter(({ isAlive }) => !isAlive).map(({ name }) => name),
+    hasMajority: running.length >= majorityOf(voters.length),
+  }
 }
 
-function memoryBound({ name: server, capacity }: Voter): readonly Bound[] {
-  if (capacity?.source === 'disk')
-    return [{ server, source: 'memory', bytes: capacity.memoryBytes ?? Infinity }]
+function boundOf({ name: server, capacity }: Voter): readonly Bound[] {
   return capacity ? [{ server, source: capacity.source, bytes: capacity.bytes }] : []
 }
 
-function diskBound({ name: server, capacity }: Voter): readonly Bound[] {
-  return capacity?.source === 'disk' ? [{ server, source: 'disk', bytes: capacity.bytes }] : []
+function memoryBound({ name: server, capacity }: Voter): readonly Bound[] {
+  const bytes = capacity?.source === 'memory' ? capacity.bytes : capacity?.memoryBytes
+  return bytes === undefined ? [] : [{ server, source: 'memory', bytes }]
 }
 
 function withFloor(bound: Bound, floor: UpgradeFloor): Bound {
@@ -127,14 +137,18 @@ function withFloor(bound: Bound, floor: UpgradeFloor): Bound {
     : bound
 }
 
-/** `Infinity` if the disk is not what limits the server. */
-function diskBytesOf(capacity: Capacity | undefined): number {
+/** `Infinity` if the server does not tell it. */
+function roomOf(capacity: Capacity | undefined): number {
   if (capacity?.isDiskFull) return 0
-  return capacity?.source === 'disk' ? capacity.bytes : Infinity
+  return capacity && capacity.source !== 'setting' ? capacity.bytes : Infinity
 }
 
-function roomierFirst(a: Capacity | undefined, b: Capacity | undefined): number {
-  return Math.sign(diskBytesOf(b) - diskBytesOf(a)) || 0
+interface Sized {
+  readonly capacity?: Capacity | undefined
+}
+
+function roomierFirst(a: Sized, b: Sized): number {
+  return Math.sign(roomOf(b.capacity) - roomOf(a.capacity)) || 0
 }
 
 interface Demand {
@@ -144,26 +158,24 @@ interface Demand {
 }
 
 /**
- * Whether a disk stores clearly less than the quota, and the state is near that. No two disks have the same free space, so
- * being the smallest is no fault.
+ * Whether a server holds clearly less than the quota, and the state is near that. No two have quite the same memory or free
+ * space, so being the smallest is no fault.
  */
 export function isShort(capacity: Capacity, { quota, floor, usedBytes }: Demand): boolean {
-  if (capacity.source !== 'disk') return false
-  const { bytes } = withFloor({ server: '', source: 'disk', bytes: capacity.bytes }, floor)
+  const { source } = capacity
+  if (source === 'setting') return false
+  const { bytes } = withFloor({ server: '', source, bytes: capacity.bytes }, floor)
   const share = capacity.isShort ? recoveredShare : shortShare
-  return (
-    bytes < quota.bytes * (1 - announcedChangeMin) && Math.max(usedBytes, capacityBytesMin) > bytes * share
-  )
+  // The Raft log needs space even for an empty state.
+  const neededBytes = source === 'disk' ? Math.max(usedBytes, capacityBytesMin) : usedBytes
+  return bytes < quota.bytes * (1 - announcedChangeMin) && neededBytes > bytes * share
 }
 
-/** The server that should lead instead of one that lacks space. It has more room, so it does not hand back. */
-export function successorOf<Server extends { readonly capacity?: Capacity | undefined }>(
+/** The roomiest candidate. If the leader lacks space, it must have more room, so that it does not hand back. */
+export function successorOf<Server extends Sized>(
   own: Capacity | undefined,
-  healthy: readonly Server[],
+  candidates: readonly Server[],
 ): Server | undefined {
-  if (!lacksSpace(own)) return undefined
-  const ownBytes = Math.max(capacityBytesMin, diskBytesOf(own))
-  return healthy
-    .filter(({ capacity }) => !lacksSpace(capacity) && diskBytesOf(capacity) > ownBytes)
-    .toSorted((a, b) => roomierFirst(a.capacity, b.capacity))[0]
+  const ownBytes = lacksSpace(own) ? Math.max(capacityBytesMin, roomOf(own)) : 0
+  return candidates.filter(({ capacity }) => roomOf(capacity) > ownBytes).toSorted(roomierFirst)[0]
 }

@@ -1,10 +1,12 @@
-/** A leader whose disk lacks space lets a server with more room lead, before it has to give up. */
+/** A leader that has a reason not to lead hands over to a healthy voter that has none. So leadership cannot go in circles. */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
-import { lacksSpace } from '../../agent/membership/tags.ts'
+import { lacksSpace, type ServerMember } from '../../agent/membership/tags.ts'
 import type { GroupOperator } from '../../ports/operator.ts'
+import type { ClockCheck } from '../raft-group/clock-check.ts'
+import type { GossipRepair } from '../raft-group/gossip-repair.ts'
 import { successorOf } from './capacity.ts'
 
 const lookEveryMs = 1_000
@@ -15,28 +17,47 @@ interface HandoverParts {
   readonly nodeId: string
   readonly operator: Pick<GroupOperator, 'health' | 'transferLeadership'>
   readonly servers: Pick<ServerDirectory, 'byId'>
+  readonly clocks: Pick<ClockCheck, 'isWrong'>
+  readonly gossip: Pick<GossipRepair, 'takeHandover'>
   readonly clock: Clock
   readonly log: Logger
 }
 
+interface Handover {
+  readonly reason: string
+  /** Without one, Raft chooses. */
+  readonly to?: ServerMember
+}
+
 /** Returns the leader's task. The pause lasts across its terms. */
-export function handoverTask({ nodeId, operator, servers, clock, log }: HandoverParts): () => Stop {
+export function handoverTask(parts: HandoverParts): () => Stop {
+  const { nodeId, operator, servers, clocks, gossip, clock, log } = parts
   let notBeforeMs = -Infinity
 
-  const handOver = async (): Promise<void> => {
-    const own = servers.byId(nodeId)?.capacity
-    if (!lacksSpace(own) || clock.nowMs() < notBeforeMs) return
+  const reasonAgainst = ({ id, capacity }: ServerMember): string | undefined => {
+    if (lacksSpace(capacity)) return 'this server lacks space for the state'
+    return clocks.isWrong(id) ? 'the clock of this server is wrong' : undefined
+  }
+
+  const due = (): Handover | undefined => {
+    // Such a leader cannot judge the others.
+    if (gossip.takeHandover()) return { reason: 'the gossip of this server lacks most voters' }
+    const own = servers.byId(nodeId)
+    const reason = own && reasonAgainst(own)
+    if (!reason) return undefined
     const healthy = operator.health().servers.filter((server) => server.voter && server.healthy)
-    const successor = successorOf(
-      own,
-      healthy.flatMap(({ id }) => servers.byId(id) ?? []),
-    )
-    if (!successor) return
+    const fit = healthy.flatMap(({ id }) => servers.byId(id) ?? []).filter((each) => !reasonAgainst(each))
+    const to = successorOf(own.capacity, fit)
+    return to && { reason, to }
+  }
+
+  const handOver = async (): Promise<void> => {
+    const handover = clock.nowMs() < notBeforeMs ? undefined : due()
+    if (!handover) return
+    const { reason, to } = handover
     notBeforeMs = clock.nowMs() + pauseMs
-    log.warn('handing over the leadership, because the disk of this server lacks space', {
-      to: successor.node,
-    })
-    await operator.transferLeadership(successor.id)
+    log.warn(`handing over the leadership, because ${reason}`, to && { to: to.node })
+    await operator.transferLeadership(to?.id)
   }
 
   return () => {

@@ -1,4 +1,5 @@
 /** What operators and clients read about the quota. */
+import type { Condition } from '../../base/condition.ts'
 import { formatBytes } from '../../base/syntax/bytes.ts'
 import type { Capacity } from '../../agent/membership/tags.ts'
 import type { StateUsage } from '../../state/index.ts'
@@ -18,16 +19,29 @@ export function describeUse(usage: StateUsage, quota: Quota): string {
   return `the state uses ${formatBytes(recordBytes + historyBytes)}${limit} (${history})`
 }
 
-export function describeShortage({ bytes, isDiskFull }: Capacity, usage: StateUsage, quota: Quota): string {
+export function shortageOf(
+  { bytes, source, isDiskFull }: Capacity,
+  use: string,
+  server: string,
+): Condition<'disk-short' | 'memory-short'> {
   const room = isDiskFull ? 'is nearly full' : `has room for a state of at most ${formatBytes(bytes)}`
-  return (
-    `the disk of this server ${room}, and ${describeUse(usage, quota)}; free some space. Until then this server ` +
+  const [part, remedy] =
+    isDiskFull || source === 'disk'
+      ? (['disk', 'free some space'] as const)
+      : (['memory', `give it more memory, or stop it and run ${forceLeave(server)}`] as const)
+  const message =
+    `the ${part} of this server ${room}, and ${use}; ${remedy}. Until then this server ` +
     'counts as unhealthy, and leaves the leadership to one with more room'
-  )
+  return { code: `${part}-short`, message }
 }
 
+const forceLeave = (server: string): string => `'proconsul force-leave ${server}'`
+
 /** Where the quota comes from, and how to get more room. */
-export function describeRemedy({ server, source, fullServer }: Quota, { canDelete = true } = {}): string {
+export function describeRemedy(
+  { server, source, fullServer, absent }: Quota,
+  { canDelete = true } = {},
+): string {
   if (fullServer !== undefined) {
     return `The disk of server ${fullServer} is nearly full, so the state must not grow: free some space there`
   }
@@ -38,6 +52,10 @@ export function describeRemedy({ server, source, fullServer }: Quota, { canDelet
     setting: `The quota is ${setting} of server ${server}: raise it`,
   }[source]
   const others = [
+    ...(absent.includes(server) ? [`run ${forceLeave(server)} if it is gone for good`] : []),
+    ...(source === 'setting' || absent.length === 0
+      ? []
+      : [`start ${absent.join(', ')} if that has more room`]),
     ...(source === 'setting' ? [] : [`set ${setting} on all servers`]),
     ...(canDelete ? ['delete keys and services'] : []),
   ]

@@ -28,8 +28,8 @@ export type TaggedPool = Pick<GossipPool, 'self' | 'setTags'>
 
 export interface SharedQuotaParts {
   readonly raft: Pick<RaftServer, 'status'>
-  readonly state: Pick<StateReader, 'usage' | 'metadata' | 'formatLevel'>
-  readonly servers: Pick<ServerDirectory, 'all'>
+  readonly state: Pick<StateReader, 'usage' | 'metadata' | 'formatLevel' | 'catalog'>
+  readonly servers: Pick<ServerDirectory, 'all' | 'nameOf'>
   readonly nodeId: string
   /** The current settings. */
   readonly limits: () => Pick<Limits, 'stateBytesMax'>
@@ -98,14 +98,17 @@ export class SharedQuota {
   }
 
   #voters(): readonly Voter[] {
-    const { raft, servers, nodeId } = this.#parts
+    const { raft, state, servers, nodeId } = this.#parts
     const { configuration, leader } = raft.status()
     const own = this.#measure()
     const members = new Map(Array.from(servers.all(), (member) => [member.id, member]))
     const ids = configuration.servers.filter(({ voter }) => voter).map(({ id }) => id)
     return (ids.length > 0 ? ids : [nodeId]).map((id) => {
       const member = members.get(id)
-      const known = { name: member?.node ?? id, isLeader: id === leader }
+      const known = {
+        name: servers.nameOf(id) ?? state.catalog.nodeById(id)?.name ?? id,
+        isLeader: id === leader,
+      }
       if (id === nodeId) return { ...known, isAlive: true, capacity: own }
       return { ...known, isAlive: member?.status === 'alive', capacity: member?.capacity }
     })

@@ -8,7 +8,7 @@ import type { Meter, Metrics } from '../../base/metrics.ts'
 import { writeBytesMax, type Command, type StateStore } from '../../state/index.ts'
 import { lacksSpace } from '../../agent/membership/tags.ts'
 import type { Quota } from './capacity.ts'
-import { countedUsage, describeRemedy, describeShortage, describeUse } from './messages.ts'
+import { countedUsage, describeRemedy, describeUse, shortageOf } from './messages.ts'
 import { priorityOf, type Priority } from './priority.ts'
 import { SharedQuota, type SharedQuotaParts, type TaggedPool } from './shared-quota.ts'
 
@@ -32,7 +32,7 @@ const deploymentShare = 0.25
 const reservedWriteBytesMax = 32_768
 const queuedMax = 4_096
 
-type Code = 'quota-near' | 'quota-exceeded' | 'disk-low' | 'disk-short'
+type Code = 'quota-near' | 'quota-exceeded' | 'disk-low' | 'disk-short' | 'memory-short'
 
 export interface QuotaReport extends Quota {
   readonly usedBytes: number
@@ -221,7 +221,7 @@ export class StateQuota {
   #condition(): Condition<Code> | undefined {
     const quota = this.#quota ?? this.#refresh()
     const room = this.#room(quota)
-    if (room >= quota.bytes * nearShare) return undefined
+    if (!quota.hasMajority || room >= quota.bytes * nearShare) return undefined
     const isExceeded = room < Math.max(this.#lastRefusedBytes, Math.min(quota.bytes / 50, MiB))
     const use = describeUse(this.#parts.state.usage(), quota)
     const effect = isExceeded ? 'are refused' : 'will be refused at the quota'
@@ -232,15 +232,16 @@ export class StateQuota {
   #shortage(): Condition<Code> | undefined {
     const { own } = this.#shared
     if (!own || !lacksSpace(own)) return undefined
-    const quota = this.#quota ?? this.#refresh()
-    return { code: 'disk-short', message: describeShortage(own, this.#parts.state.usage(), quota) }
+    const { state, servers, nodeId } = this.#parts
+    const use = describeUse(state.usage(), this.#quota ?? this.#refresh())
+    return shortageOf(own, use, servers.nameOf(nodeId) ?? nodeId)
   }
 
   #logShortage(): void {
     const { log } = this.#parts
     const shortage = this.#shortage()
     if (shortage && !this.#isShortageLogged) log.warn(shortage.message, { condition: shortage.code })
-    if (!shortage && this.#isShortageLogged) log.info('the disk of this server has room for the state again')
+    if (!shortage && this.#isShortageLogged) log.info('this server has room for the state again')
     this.#isShortageLogged = shortage !== undefined
   }
 

@@ -12,7 +12,7 @@ import type { RaftServer, Server } from '../../raft/index.ts'
 import { canWork } from './raft-members.ts'
 
 interface RepairParts {
-  readonly raft: Pick<RaftServer, 'status' | 'transferLeadership'>
+  readonly raft: Pick<RaftServer, 'status'>
   readonly servers: Pick<ServerDirectory, 'byId' | 'nameOf'>
   readonly pool: GossipPool
   readonly clock: Clock
@@ -46,7 +46,7 @@ export class GossipRepair {
     const look = (): void => {
       cancel = this.#parts.clock.after(lookEveryMs, look)
       this.#joinMissing()
-      this.#handOver()
+      this.#compare()
     }
     let cancel = this.#parts.clock.after(lookEveryMs, look)
     return () => {
@@ -58,6 +58,12 @@ export class GossipRepair {
   /** A leader hears a majority of the voters. If its gossip does not, that is no evidence against any node. */
   readonly isGossipReliable = (): boolean =>
     this.#seesMajority() && this.#parts.clock.nowMs() >= this.#disagreedAtMs + settleMs
+
+  /** Whether the leader should hand over now. Only once until gossip has recovered, because the successor may see no more. */
+  takeHandover(): boolean {
+    if (this.#hasHandedOver || !this.#isBlindLeader()) return false
+    return (this.#hasHandedOver = true)
+  }
 
   conditions(): readonly Condition[] {
     if (!this.#isBlindLeader()) return []
@@ -114,9 +120,8 @@ export class GossipRepair {
     )
   }
 
-  /** Only once until gossip has recovered, because the successor may see no more. */
-  #handOver(): void {
-    const { raft, clock, log } = this.#parts
+  #compare(): void {
+    const { raft, clock } = this.#parts
     if (this.#seesMajority()) {
       this.#agreedAtMs = clock.nowMs()
       this.#hasHandedOver = false
@@ -125,11 +130,5 @@ export class GossipRepair {
     this.#disagreedAtMs = clock.nowMs()
     // Without a leader, most voters may really be down.
     if (raft.status().leader === undefined) this.#agreedAtMs = clock.nowMs()
-    if (this.#hasHandedOver || !this.#isBlindLeader()) return
-    this.#hasHandedOver = true
-    log.warn('handing over the leadership, because the gossip of this server lacks most voters')
-    raft
-      .transferLeadership()
-      .catch((error: Error) => log.warn('could not hand over the leadership', { reason: error.message }))
   }
 }

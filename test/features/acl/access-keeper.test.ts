@@ -22,7 +22,7 @@ beforeEach(() => {
 /** A leader looks after access control for this long. */
 async function lead(forMs = 0, acl: Partial<AclConfig> = {}, primaryDatacenter = 'dc1'): Promise<void> {
   const config = { primaryDatacenter, acl: { enabled: true, ...acl } as AclConfig }
-  const stop = repeatOn(registry.state, clock)(keepAccess({ registry, log: silentLogger }, config))
+  const stop = repeatOn(registry.state, clock)(keepAccess({ registry, clock, log: silentLogger }, config))
   for (let passedMs = 0; passedMs <= forMs; passedMs += 500) {
     await new Promise(setImmediate)
     clock.advance(500)
@@ -51,7 +51,7 @@ test('a new cluster gets the built-in policies and the anonymous token, once', a
 
 test('what a restored snapshot lacks is written at once', async () => {
   const config = { primaryDatacenter: 'dc1', acl: { enabled: true } as AclConfig }
-  const stop = repeatOn(registry.state, clock)(keepAccess({ registry, log: silentLogger }, config))
+  const stop = repeatOn(registry.state, clock)(keepAccess({ registry, clock, log: silentLogger }, config))
   await new Promise(setImmediate)
   const remove = { policies: builtInPolicies.map(({ id }) => id), tokens: [anonymousAccessorId] }
   registry.apply({ type: 'change-access', set: {}, remove })
@@ -167,4 +167,31 @@ test('expired tokens are removed, in other datacenters only local ones', async (
   expect(tokenIds()).toEqual(['global', 'lasting'])
   await lead()
   expect(tokenIds()).toEqual([anonymousAccessorId, 'lasting'])
+})
+
+describe('with a wrong clock', () => {
+  const dayMs = 86_400_000
+  function addToken(createdAtMs: number): string {
+    const token = aToken({ createdAtMs, expiresAtMs: createdAtMs + 60_000 })
+    registry.apply({ type: 'change-access', set: { tokens: [token] }, remove: {} })
+    return token.accessorId
+  }
+
+  test('an expired token is only removed once the clock is trusted', async () => {
+    const id = addToken(clock.nowMs())
+    Object.assign(registry, { nowMs: () => clock.nowMs() + dayMs, isClockTrusted: () => false })
+    await lead(30_000)
+    expect(tokenIds()).toContain(id)
+    registry.isClockTrusted = () => true
+    await lead()
+    expect(tokenIds()).not.toContain(id)
+  })
+
+  test('a token from a leader that was ahead lasts no longer than its TTL', async () => {
+    const id = addToken(clock.nowMs() + dayMs)
+    await lead(50_000)
+    expect(tokenIds()).toContain(id)
+    await lead(75_000)
+    expect(tokenIds()).not.toContain(id)
+  })
 })

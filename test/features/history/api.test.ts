@@ -253,6 +253,7 @@ test('the leader writes an entry when a start is overdue, and none before or aft
   const task = reviewWhenDue({
     state: world.store,
     nowMs: () => world.time * 1_000,
+    isClockTrusted: () => true,
     write: async (command) => (world.write(command), { index: world.index, result: { done: true } }),
   })
   const start = world.index

@@ -68,6 +68,7 @@ test.each([0, 8])(
     const leader = {
       state: registry.state,
       write: registry.write.bind(registry),
+      isClockTrusted: () => true,
       nowMs: () => registry.nowMs() + clock.nowMs() - hours * 3_600_000,
     }
     onTestFinished(repeatOn(registry.state, clock)(expireSilences(leader, clock)))

@@ -228,6 +228,21 @@ test('a part lasts no longer than its TTL if the clock was ahead when it was set
   stop()
 })
 
+test('a leader whose clock is not trusted keeps a part, and removes it as soon as it is', async () => {
+  const { registry, clock, elect, record } = leader(3_600_000)
+  const setAt = registry.nowMs()
+  const origin = { accessorId: '', description: '', reason: '', setAt, expiresAt: setAt + 7_200_000 }
+  registry.apply(changeOverrides([{ ...web, set: { parts: { maintenance: 'x' }, origin } }]))
+  Object.assign(registry, { nowMs: () => setAt + 86_400_000, isClockTrusted: () => false })
+  const stop = elect()
+  await clock.advanceUntil(() => clock.nowMs() > 70_000, 1_000)
+  expect(record()).toBeDefined()
+  registry.isClockTrusted = () => true
+  await clock.advanceUntil(() => record() === undefined, 500)
+  expect(clock.nowMs()).toBeLessThan(75_000)
+  stop()
+})
+
 test('an override expires when its instance has been gone for the whole time, whoever leads', async () => {
   const { registry, clock, elect, register, record } = leader(600_000)
   const deregister = () =>

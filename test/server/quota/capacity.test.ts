@@ -12,6 +12,7 @@ import {
   successorOf,
   type Voter,
 } from '../../../src/server/quota/capacity.ts'
+import { describeRemedy } from '../../../src/server/quota/messages.ts'
 import { formatBytes, MiB } from '../../../src/base/syntax/bytes.ts'
 import { serverMember } from '../fake-pool.ts'
 
@@ -65,15 +66,34 @@ test.each([
   expect(serverOf(member)?.capacity).toBeUndefined()
 })
 
-test('the quota follows the memory of the smallest voter, even while it is down, and ignores older releases', () => {
-  const small = aVoter('small', aCapacity(GiB), { isAlive: false })
-  const voters = [aVoter('large', aCapacity(2 * GiB)), small, aVoter('old', undefined)]
-  expect(quotaOf(voters, noFloor)).toEqual({
-    bytes: GiB,
-    server: 'small',
-    source: 'memory',
-    fullServer: undefined,
-  })
+test.each([
+  [[90, 4, 80], [], 80],
+  [[90, 4, 80], [1], 80],
+  [[90, 4, 80], [0], 4],
+  [[90, 4], [], 4],
+])(
+  'memory for %j MiB, of which %j have failed, gives a quota of %d MiB',
+  (sizes, failed: number[], expected) => {
+    const voters = sizes.map((size, at) =>
+      aVoter(`${size}`, aCapacity(size * MiB), { isAlive: !failed.includes(at) }),
+    )
+    expect(quotaOf(voters, noFloor)).toMatchObject({
+      bytes: expected * MiB,
+      server: `${expected}`,
+      source: 'memory',
+    })
+  },
+)
+
+test('servers that do not tell their memory are not assumed to have more than the largest that does', () => {
+  const unlimited = aVoter('unlimited', aCapacity(Infinity, { source: 'setting' }))
+  expect(quotaOf([unlimited, aVoter('old', undefined), aVoter('a', aCapacity(GiB))], noFloor).bytes).toBe(GiB)
+})
+
+test('the setting of a voter counts while it is down, and the remedy names force-leave', () => {
+  const small = aVoter('small', aCapacity(MiB, { source: 'setting' }), { isAlive: false })
+  const quota = quotaOf([small, aVoter('a', aCapacity(GiB)), aVoter('b', aCapacity(GiB))], noFloor)
+  expect([quota.bytes, describeRemedy(quota)]).toEqual([MiB, expect.stringContaining('force-leave small')])
 })
 
 test('a full disk stops growth only if its server is needed for a majority', () => {
@@ -129,13 +149,9 @@ test.each([
   },
 )
 
-test('the memory of a server counts although its disk is smaller and outvoted', () => {
-  const small = aVoter('small', withDisk(4, { memoryBytes: 50 * MiB }), { isAlive: false })
-  expect(quotaOf([small, aVoter('a', withDisk(90)), aVoter('b', withDisk(90))], noFloor)).toMatchObject({
-    bytes: 50 * MiB,
-    server: 'small',
-    source: 'memory',
-  })
+test('a majority must hold the state both in memory and on disk', () => {
+  const voters = [aVoter('a', aCapacity(50 * MiB)), aVoter('b', withDisk(40)), aVoter('c', aCapacity(GiB))]
+  expect(quotaOf(voters, noFloor)).toMatchObject({ bytes: 50 * MiB, server: 'a', source: 'memory' })
 })
 
 test.each([
@@ -144,7 +160,10 @@ test.each([
   ['is smaller, but has room', withDisk(50), 39, false],
   ['was short, and has little more room', withDisk(50, { isShort: true }), 39, true],
   ['is about as large as the others', withDisk(95), 100, false],
-])('under a quota of 100 MiB, is a disk short that %s?', (_, capacity, usedMiB, expected) => {
+  ['has little memory, and an empty state', aCapacity(4 * MiB), 0, false],
+  ['has little memory, which is nearly used up', aCapacity(50 * MiB), 41, true],
+  ['has about as much memory as the others', aCapacity(95 * MiB), 100, false],
+])('under a quota of 100 MiB, is a server short that %s?', (_, capacity, usedMiB, expected) => {
   const quota = quotaOf([aVoter('a', withDisk(100))], noFloor)
   expect(isShort(capacity, { quota, floor: noFloor, usedBytes: usedMiB * MiB })).toBe(expected)
 })
@@ -158,6 +177,6 @@ test('a leader that lacks space hands over to the roomiest server, and to none t
     )?.capacity
   expect(successor(short, withDisk(50), withDisk(90))).toEqual(withDisk(90))
   expect(successor(full, full, aCapacity(GiB))).toEqual(aCapacity(GiB))
-  expect(successor(withDisk(50), withDisk(90))).toBeUndefined()
-  expect(successor(full, full, withDisk(4), withDisk(9, { isShort: true }))).toBeUndefined()
+  expect(successor(withDisk(50), withDisk(40))).toEqual(withDisk(40))
+  expect(successor(full, full, withDisk(4))).toBeUndefined()
 })

@@ -21,6 +21,8 @@ test('a leader without space asks only healthy voters, and pauses between attemp
       transferLeadership: async (to) => void asked.push(to),
     },
     servers: { byId: (id) => ({ id, capacity: capacityOf(id) }) as ServerMember },
+    clocks: { isWrong: () => false },
+    gossip: { takeHandover: () => false },
     clock,
     log: silentLogger,
   })
@@ -34,4 +36,30 @@ test('a leader without space asks only healthy voters, and pauses between attemp
   expect(asked).toEqual(['fit'])
   leadFor(15)
   expect([asked, clock.pending]).toEqual([['fit', 'fit'], 0])
+})
+
+test.each([
+  ['a wrong clock', ['self', 'b'], false, ['c']],
+  ['a wrong clock, like all healthy voters', ['self', 'b', 'c'], false, []],
+  ['a gossip that lacks most voters', [], true, [undefined]],
+  ['no fault of its own', ['b'], false, []],
+])('whom does a leader ask that has %s?', (_, wrong: string[], isBlind, expected) => {
+  const clock = new ManualClock()
+  const asked: unknown[] = []
+  const servers = ['self', 'b', 'c'].map((id) => ({ id, voter: true, healthy: true }))
+  const stop = handoverTask({
+    nodeId: 'self',
+    operator: {
+      health: () => ({ servers }) as unknown as GroupHealth,
+      transferLeadership: async (to) => void asked.push(to),
+    },
+    servers: { byId: (id) => ({ id }) as ServerMember },
+    clocks: { isWrong: (id) => wrong.includes(id) },
+    gossip: { takeHandover: () => isBlind },
+    clock,
+    log: silentLogger,
+  })()
+  clock.advance(1_000)
+  stop()
+  expect(asked).toEqual(expected)
 })

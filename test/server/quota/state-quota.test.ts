@@ -73,7 +73,7 @@ class Leader {
     const parts: StateQuotaParts = {
       raft: { status: () => ({ ...this.status, configuration }) as unknown as RaftStatus },
       state: this.log.store,
-      servers: { all: () => [{ id: 'a', node: 'a' }, ...this.others] as ServerMember[] },
+      servers: { all: () => [{ id: 'a', node: 'a' }, ...this.others] as ServerMember[], nameOf: (id) => id },
       nodeId: 'a',
       limits: () => this,
       disk: this.disk,
@@ -436,6 +436,24 @@ test('while a nearly full disk is needed for a majority, the state does not grow
     warning: undefined,
   })
   await expect(leader.write(put('a', 1))).resolves.toEqual({ done: true })
+})
+
+test('a server with less memory than a majority is short, names force-leave, and stops no write', async () => {
+  const leader = await full()
+  const capacity = { bytes: 100 * MiB, source: 'memory', isDiskFull: false } as const
+  for (const other of leader.others) Object.assign(other, { capacity })
+  await leader.write(put('more', 500_000))
+  expect(leader.quota.conditions()).toEqual([
+    { code: 'memory-short', message: expect.stringContaining("'proconsul force-leave a'") },
+  ])
+  expect(leader.tags['capacity']).toBe(`${4 * MiB}/memory/short`)
+})
+
+test('a starting server says nothing about the quota before gossip knows a majority', () => {
+  const leader = new Leader()
+  leader.others.length = 0
+  leader.disk.use = { freeBytes: MiB, totalBytes: 999 * MiB, raftBytes: 0 }
+  expect(leader.start().codes).toEqual(['disk-short'])
 })
 
 describe('after an upgrade', () => {

@@ -21,7 +21,6 @@ beforeEach(() => {
   const servers = ['a', 'b', 'c'].map((id, at) => ({ id, address: `10.0.0.${at + 1}:8300`, voter: true }))
   const raft = {
     status: () => ({ id: 'a', role: 'leader', leader: 'a', configuration: { servers } }),
-    transferLeadership: async () => ++transfers,
   } as unknown as RaftServer
   const directory = {
     byId: (id: string) => (statuses[id] ? { status: statuses[id] } : undefined),
@@ -40,6 +39,7 @@ beforeEach(() => {
 async function advance(seconds: number): Promise<void> {
   for (let second = 0; second < seconds; second++) {
     clock.advance(1_000)
+    if (repair.takeHandover()) transfers++
     await new Promise(setImmediate)
   }
 }

@@ -33,7 +33,10 @@ import type { Vault } from './vault/vault.ts'
 import type { Vaults } from './vaults.ts'
 
 export interface KeeperParts extends Omit<Tools, 'metrics'> {
-  readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'nowMs' | 'inDatacenter'>
+  readonly registry: Pick<
+    Registry,
+    'state' | 'datacenter' | 'write' | 'nowMs' | 'isClockTrusted' | 'inDatacenter'
+  >
   readonly primaryDatacenter: string
   /** From `connect.ca_provider` and `connect.ca_config`. */
   readonly initial: { readonly provider: string; readonly config: unknown }
@@ -160,7 +163,7 @@ export class Keeper {
   async #next(before: Authority | undefined, clusterId: string): Promise<Authority> {
     const nowMs = this.#parts.registry.nowMs()
     if (!before) return this.#first(clusterId, nowMs)
-    const pruned = withoutOldRoots(before, nowMs)
+    const pruned = this.#parts.registry.isClockTrusted() ? withoutOldRoots(before, nowMs) : before
     const { provider, config, usesVault } = before.configuration
     if (pruned !== before || (provider !== builtInProvider && !usesVault)) return pruned
     const vault = (this.#vault = usesVault ? await this.#parts.vaults.of(config) : undefined)

@@ -1,7 +1,7 @@
 /** The leader removes the silences that have ended. */
 import type { Clock } from '../../../base/clock.ts'
 import type { Registry } from '../../../ports/registry.ts'
-import { Lifetimes } from '../../../server/leader/lifetimes.ts'
+import { Lifetimes, type WallClock } from '../../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { changeTable } from '../../../state/schema/change-table.ts'
 import { silenceKey, silenceTable } from './table.ts'
@@ -12,26 +12,23 @@ const changesMax = 500
 
 /** Runs no timer while there is no silence. */
 export function expireSilences(
-  registry: Pick<Registry, 'state' | 'write' | 'nowMs'>,
+  registry: Pick<Registry, 'state' | 'write'> & WallClock,
   clock: Clock,
 ): LeaderTask {
-  const lifetimes = new Lifetimes(clock)
+  const lifetimes = new Lifetimes(registry, clock)
   const all = registry.state.table(silenceTable).all()
   return {
     purpose: 'remove silences that have ended',
     topics: all.topics,
     pauseMs: 500,
     async run() {
-      const nowMs = registry.nowMs()
-      const ended = all.run().value.filter((row) => !row.expiresAt || lifetimes.leftMs(row, nowMs) <= 0)
+      const ended = all.run().value.filter((row) => !row.expiresAt || lifetimes.leftMs(row) <= 0)
       // With `cas`, a silence that was renewed in between stays.
       const changes = ended
         .slice(0, changesMax)
         .map((row) => ({ delete: silenceKey(row), cas: row.modifyIndex }))
       if (changes.length > 0) await registry.write(changeTable(silenceTable, changes))
-      const waitsMs = all
-        .run()
-        .value.map((row) => (row.expiresAt ? lifetimes.leftMs(row, registry.nowMs()) : 0))
+      const waitsMs = all.run().value.map((row) => (row.expiresAt ? lifetimes.leftMs(row) : 0))
       return waitsMs.length === 0 ? Infinity : waitsMs.reduce((a, b) => Math.min(a, b), lookEveryMs)
     },
   }

@@ -26,6 +26,8 @@ export class Agreement {
   readonly files: DivergedFiles | undefined
   /** Notified when a server that has a leader begins to withhold its state. A clone is only found without one. */
   readonly withholdings = new Listeners()
+  /** Undefined before `start`. */
+  peers: Peers | undefined
   readonly #parts: AgreementParts
   #checks: { readonly state: StateCheck; readonly clone: CloneCheck } | undefined
 
@@ -40,7 +42,7 @@ export class Agreement {
     const samples = (): readonly Sample[] => this.samples.upTo(raft.status().applied)
     const sinceSetAsideMs = (): number => Date.now() - (this.files?.newestAtMs ?? 0)
     const onOutvoted = (): void => this.withholdings.notify()
-    const peers = new Peers({ raft, transport, servers, samples })
+    const peers = (this.peers = new Peers({ raft, transport, servers, samples }))
     this.#checks = {
       state: new StateCheck({ raft, peers, servers, samples, sinceSetAsideMs, onOutvoted, clock }),
       clone: new CloneCheck({ raft, peers, clock, address }),

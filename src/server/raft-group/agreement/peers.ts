@@ -19,6 +19,8 @@ export interface Report {
   /** Where gossip has the server that asks. */
   readonly askerAddress?: string | undefined
   readonly samples: readonly Sample[]
+  /** Its wall clock. Release 0.5.0 does not tell it. */
+  readonly wallMs?: number
 }
 
 interface PeerParts {
@@ -43,7 +45,7 @@ export class Peers {
   async ask(id: ServerId, address: string, sample?: Sample): Promise<Report | undefined> {
     const { raft, transport } = this.#parts
     const question: Question = { from: raft.status().id, sample }
-    const { process, hasLeader, askerAddress, samples } = parse<Report>(
+    const { process, hasLeader, askerAddress, samples, wallMs } = parse<Report>(
       await transport.ask(id, address, Buffer.from(JSON.stringify(question))),
     )
     if (typeof process !== 'string' || !Array.isArray(samples) || !samples.every(isSample)) return undefined
@@ -52,6 +54,7 @@ export class Peers {
       hasLeader: hasLeader === true,
       samples,
       ...(typeof askerAddress === 'string' && { askerAddress }),
+      ...(typeof wallMs === 'number' && { wallMs }),
     }
   }
 
@@ -63,6 +66,7 @@ export class Peers {
       hasLeader: raft.status().leader !== undefined,
       askerAddress: servers.byId(String(from))?.address,
       samples: sample ? samples() : [],
+      wallMs: Date.now(),
     }
   }
 }
