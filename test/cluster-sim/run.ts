@@ -12,6 +12,7 @@ import { differenceIn } from './truth/convergence.ts'
 import { Disruptions } from './truth/disruptions.ts'
 import type { PromiseName } from './truth/promises.ts'
 import { Backups } from './users/backups.ts'
+import { watchClocks } from './users/clocks.ts'
 import { watchConditions } from './users/conditions.ts'
 import { Keys } from './users/keys.ts'
 import { handoverMs, Lock } from './users/locks.ts'
@@ -151,6 +152,7 @@ export class Run {
     await setUp(this)
     this.#startMs = this.world.nowMs
     watchConditions(this)
+    watchClocks(this)
     await Promise.all(this.#steps.map((step) => this.#take(step)))
     await this.world.sleep(Math.max(0, this.disruptions.overAtMs - this.world.nowMs))
     this.tell('all faults are over')

@@ -1,6 +1,7 @@
 /** What happens to the clock, the disk and the resolver of a machine. */
 import type { Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
+import { followLeaf, judgeWrongClock, writeTimedRecords } from '../users/clocks.ts'
 import { drawClient, drawDuration, drawHostFault, fault, seconds, startMs, sustain } from './operation.ts'
 
 /** The condition outlasts the last slow write by up to 100 s, of which the observation covers the rest. */
@@ -15,10 +16,22 @@ export const machineOperations = {
     async perform(run, { host, forMs, hours }, tell) {
       const agent = await run.cluster.find(host)
       if (!agent) return
+      const judgeRecords = await writeTimedRecords(run, agent)
       tell(`the clock of ${agent.name} is off by ${hours} h for ${seconds(forMs)}`)
       const jump = (sign: number): void => void (agent.machine.clockOffsetMs += sign * hours * 3_600_000)
+      const [end, jumpedMs] = [
+        run.disruptions.begin([agent, 'clocks', 'receiver'], { aftermathMs: startMs }),
+        run.world.nowMs,
+      ]
       jump(1)
-      await sustain(run, [agent, 'clocks', 'receiver'], { aftermathMs: startMs }, forMs, () => jump(-1))
+      // Only an error beyond the life of a leaf makes each new one useless.
+      const reader = agent.isServer && hours < 0 ? await run.cluster.find('a') : agent
+      if (reader && Math.abs(hours) > 72) void followLeaf(run, reader, forMs)
+      await run.world.sleep(forMs)
+      await judgeWrongClock(run, agent, jumpedMs)
+      jump(-1)
+      end()
+      await judgeRecords()
     },
   }),
 

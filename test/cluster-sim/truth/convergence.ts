@@ -6,6 +6,8 @@ import { reportedFor } from '../users/conditions.ts'
 
 /** They wait for an operator, or stay for an hour on purpose. */
 const lastingConditions = ['notifications-skipped', 'diverged-files', 'damaged-files']
+/** An agent backs off for up to a minute before it asks for another leaf. */
+const leafConditions = ['mesh-leaf-not-valid', 'mesh-leaf-expiring']
 const alive = 1
 
 /** The first difference. */
@@ -97,9 +99,10 @@ async function inTokens({ settings }: Run, host: Host): Promise<string | undefin
 
 async function inConditions(host: Host): Promise<string | undefined> {
   const [remaining] = Object.entries((await host.conditions()) ?? {}).filter(
-    ([code]) => !lastingConditions.includes(code),
+    ([code]) => !lastingConditions.includes(code) && !leafConditions.includes(code),
   )
   if (remaining) return `the condition ${remaining[0]} remains: ${remaining[1].slice(0, 200)}`
-  const [reported] = (!host.isServer && (await reportedFor(host))) || []
+  const codes = host.isServer ? [] : await reportedFor(host)
+  const reported = codes?.find((code) => !leafConditions.includes(code))
   return reported && `the condition ${reported} has ended, but the leader still has it`
 }

@@ -50,6 +50,12 @@ export class Disruptions {
     return !this.#episodes.some((episode) => this.#disturbs(episode, subject, forMs))
   }
 
+  /** How many have disturbed one of these subjects since then. */
+  count(subjects: readonly Subject[], sinceMs: number): number {
+    const forMs = this.#nowMs - sinceMs
+    return this.#episodes.filter((each) => subjects.some((one) => this.#disturbs(each, one, forMs))).length
+  }
+
   isEverythingCalm(forMs: number): boolean {
     return this.#cluster.hosts.every((host) => this.isCalm(host, forMs))
   }

@@ -21,6 +21,7 @@ export const promises = {
   'recovery-announced': 'The receiver hears of every lasting recovery.',
   'true-message': 'No alarm comes without a failure, and no recovery during an outage.',
   'has-condition': 'An agent that cannot do its job has a condition, and the leader knows it.',
+  'true-time': 'Only a wrong clock counts as one. Its server hands over, and ends no timed record early.',
   converges: 'After healing, members, voters, nodes and readers agree, and no condition remains.',
 }
 
