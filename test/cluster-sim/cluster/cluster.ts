@@ -24,6 +24,8 @@ export class Cluster {
   /** The servers on which a majority may depend, also those that are off but may still be members. */
   readonly group = new Set<Host>()
   readonly serverStartsMs: number[] = []
+  /** When an operator last transferred the leadership. */
+  transferredMs = Number.NEGATIVE_INFINITY
   /** The operator is changing the set of servers, or their state. */
   isChanging = false
   /** Called after a host was added. */

@@ -123,8 +123,9 @@ async function replaceEarly(run: Run, old: Host, gapMs: number, tell: Tell): Pro
 export const serverOperations = {
   'transfer-leadership': routine({
     draw: () => ({}),
-    async perform({ cluster }, _, tell) {
+    async perform({ cluster, world }, _, tell) {
       if (cluster.servers.length === 1) return
+      cluster.transferredMs = world.nowMs
       tell('an operator transfers the leadership')
       await cluster.anyHost().ask('POST /v1/operator/raft/transfer-leader')
     },

@@ -123,7 +123,7 @@ class Turn {
 
   #checkHandover(): void {
     const { world, lock, cluster, disruptions } = this.#run
-    const waitingSinceMs = Math.max(this.#createdMs, lock.holder?.sinceMs ?? 0)
+    const waitingSinceMs = Math.max(this.#createdMs, lock.holder?.sinceMs ?? 0, cluster.transferredMs)
     const isCalm = cluster.voters('east').every((server) => disruptions.isCalm(server, handoverMs))
     if (world.nowMs > waitingSinceMs + handoverMs && isCalm && disruptions.isCalm(this.#host, handoverMs))
       this.#run.fail(
