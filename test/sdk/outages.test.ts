@@ -127,12 +127,15 @@ test('known instances stay in use when the token has expired', async () => {
   await expect(pool.next()).rejects.toThrow()
 })
 
-test('a watch continues after an error of the servers', async () => {
+test.each([
+  [500, {}],
+  [403, { 'X-Proconsul-Error': 'access.unknown-token', 'X-Consul-Knownleader': 'false' }],
+])('a watch continues after an error of the servers, with status %i', async (status, headers) => {
   const seen: string[] = []
   const client = await clientOf((request, response) => {
     seen.push(request.url ?? '')
     if (seen.length === 2)
-      return void response.writeHead(500).end('rpc error making call: i/o deadline reached')
+      return void response.writeHead(status, headers).end('rpc error making call: i/o deadline reached')
     response.writeHead(200, { 'X-Consul-Index': String(seen.length) }).end(`["${seen.length}"]`)
   })
   const watch = client.status.peers()[Symbol.asyncIterator]()

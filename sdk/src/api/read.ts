@@ -1,6 +1,6 @@
 /** A request for data: `await` it for the current data, or iterate over it to follow its changes. */
 import type { IncomingHttpHeaders } from 'node:http'
-import { ApiError, ConnectionError, mayRepeat } from '../transport/errors.ts'
+import { ApiError, ConnectionError, isServerFault, mayRepeat } from '../transport/errors.ts'
 import type { Http, HttpRequest } from '../transport/http.ts'
 import { backoff, pause } from '../transport/pause.ts'
 import { parametersOf, type ReadOptions } from './options.ts'
@@ -99,7 +99,7 @@ export class Read<T> implements Promise<T>, AsyncIterable<T> {
       } catch (error) {
         signal?.throwIfAborted()
         // A request that was answered before is valid, so later errors of the servers pass.
-        const isTheirs = known !== undefined && error instanceof ApiError && error.status >= 500
+        const isTheirs = known !== undefined && isServerFault(error)
         if (!isPassing(error) && !isTheirs) throw error
         // Agents restart, and close connections. That is only worth a word if it lasts.
         if (failures > 0) this.#http.problem(error)

@@ -3,7 +3,7 @@ import type { Client } from '../client.ts'
 import type { ReadOptions } from '../api/options.ts'
 import { isPassing, proxyError } from '../api/read.ts'
 import { KeyValue } from '../records/keys.ts'
-import { ApiError } from '../transport/errors.ts'
+import { ApiError, isServerFault } from '../transport/errors.ts'
 import { backoff, pause } from '../transport/pause.ts'
 
 export interface KeyChange {
@@ -60,7 +60,7 @@ export async function* watchKeys(
         continue
       }
       // A request that was answered before is valid, so later errors of the servers pass.
-      const isServerError = place.hadAnswer && error instanceof ApiError && error.status >= 500
+      const isServerError = place.hadAnswer && isServerFault(error)
       if (!isPassing(error) && !isServerError) throw error
       // A stream breaks with every change of the leader. That is only worth a word if it lasts.
       if (place.failures > 0) client.problem(error)

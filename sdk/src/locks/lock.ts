@@ -1,7 +1,7 @@
 /** Locks that exclude each other with those of Consul's clients and of `proconsul lock`. */
 import type { Client } from '../client.ts'
 import { isPassing } from '../api/read.ts'
-import { ApiError } from '../transport/errors.ts'
+import { ApiError, isServerFault } from '../transport/errors.ts'
 import { backoff, pause } from '../transport/pause.ts'
 import type { Operation, TransactionResult } from '../records/keys.ts'
 import { HeldSession, LockLostError, ownName } from './session.ts'
@@ -118,7 +118,7 @@ async function waitFor(
       options.signal?.throwIfAborted()
       hasAgent ||= error instanceof ApiError
       // Once a session was granted, the options are valid, and errors of the servers pass.
-      const isServerError = hadSession && error instanceof ApiError && error.status >= 500
+      const isServerError = hadSession && isServerFault(error)
       if (!hasAgent || !(isServerError || isTemporary(error))) throw error
       client.problem(error)
       await pause(backoff(failures), options.signal)

@@ -20,6 +20,13 @@ export class ApiError extends Error {
   }
 }
 
+/** A server without a leader refuses the token. It may only be too old to know it. */
+export class UnconfirmedRefusal extends ApiError {}
+
+/** Whether the same request may succeed later, if it has succeeded before. */
+export const isServerFault = (error: unknown): boolean =>
+  error instanceof UnconfirmedRefusal || (error instanceof ApiError && error.status >= 500)
+
 /** No answer from the agent. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError'

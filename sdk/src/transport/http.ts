@@ -3,7 +3,7 @@ import * as http from 'node:http'
 import * as https from 'node:https'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { ApiError, ConnectionError, mayRepeat } from './errors.ts'
+import { ApiError, ConnectionError, mayRepeat, UnconfirmedRefusal } from './errors.ts'
 import { backoff, pause } from './pause.ts'
 import { queryText, type QueryParameters } from './query.ts'
 import { targetOf, tlsOf, tokenOf, type ClientSettings, type Target } from './settings.ts'
@@ -126,10 +126,14 @@ export class Http {
     if (status === 200 || request.accept?.includes(status)) return response
     const text = (await wholeBody(response).catch(() => Buffer.alloc(0))).toString().trim()
     const code = headers['x-proconsul-error']
-    throw new ApiError(text || `${request.method} ${request.path}: status ${status}`, {
-      status,
-      code: typeof code === 'string' ? code : undefined,
-    })
+    const isUnconfirmed = code === 'access.unknown-token' && headers['x-consul-knownleader'] === 'false'
+    throw new (isUnconfirmed ? UnconfirmedRefusal : ApiError)(
+      text || `${request.method} ${request.path}: status ${status}`,
+      {
+        status,
+        code: typeof code === 'string' ? code : undefined,
+      },
+    )
   }
 
   #send(request: HttpRequest): Promise<http.IncomingMessage> {
