@@ -3,7 +3,7 @@ import type { FailureCode } from '../src/base/failure.ts'
 /** How users can resolve each error, for `docs/errors.md`. */
 export const remedies: Readonly<Record<FailureCode, string>> = {
   'raft.no-leader':
-    'Nothing was changed; retry. If the error persists, [most servers are down](operating.md#losing-the-majority).',
+    'Nothing was changed; retry. If the error persists, [most servers are down](recovery.md#losing-the-majority).',
   'raft.not-leader': 'Nothing was changed, except perhaps by a restore, which may be repeated; retry.',
   'raft.outcome-unknown': 'Read the data before you retry. Writes with `?cas` can simply be repeated.',
   'raft.overloaded': 'Write more slowly, or find the slow disk.',
@@ -14,11 +14,11 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'raft.restore-refused': 'Use another snapshot. Nothing was changed.',
   'raft.restore-interrupted': 'Restore the snapshot again. `proconsul snapshot restore` does so by itself.',
   'raft.log-unusable':
-    'Follow the message. [Replace the server](operating.md#replacing-a-server) if its disk is damaged.',
+    'Follow the message, and see [damaged files](recovery.md#damaged-files). Keep the data directory, which may be the only copy.',
   'raft.identity-lost':
     'The agent takes a new ID by itself. If `node_id` is set, change it or remove the setting, then start again.',
   'raft.diverged':
-    'The server repairs itself. Its old files may hold [writes that the cluster lacks](operating.md#diverged-servers).',
+    'The server repairs itself. Its old files may hold [writes that the cluster lacks](recovery.md#diverged-servers).',
   'raft.snapshot-missing':
     'The only server has lost data; restore its data directory or a snapshot from a backup.',
   'raft.snapshot-not-written':

@@ -76,7 +76,14 @@ export function ownLayers(tokens: AgentTokens | undefined, role: ClassifiedHandl
 /** Then, on a server. Requests of other agents enter here. It receives its layers, because client agents do not load them. */
 export function serverLayers(server: ServerLayers, registryApi: ClassifiedHandler): ClassifiedHandler {
   return stack(
-    [server.toOtherDatacenter, server.withinRates, server.untilCaughtUp, server.toLeader, omitUnchanged],
+    [
+      server.toOtherDatacenter,
+      server.withinRates,
+      server.refuseForOtherCluster,
+      server.untilCaughtUp,
+      server.toLeader,
+      omitUnchanged,
+    ],
     registryApi,
   )
 }

@@ -58,11 +58,12 @@ test('a server limits only requests for its own datacenter, before they wait for
   const layers = {
     toLeader: named('leader'),
     untilCaughtUp: named('caught-up'),
+    refuseForOtherCluster: named('cluster'),
     withinRates: named('rates'),
     toOtherDatacenter: named('datacenter'),
   }
   expect((await ask(serverLayers(layers, echo('api')), 'GET /v1/kv/a')).text).toBe(
-    'datacenter rates caught-up leader api',
+    'datacenter rates cluster caught-up leader api',
   )
 })
 

@@ -68,7 +68,15 @@ export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promis
   const { config, nodeId, clusterId, onFatal } = parts
   const { clock, random, log, metrics } = parts.tools
   const { keyrings, credentials, link, servers, datacenters } = parts.network
-  const owner = { config, nodeId, clusterId, nameTaken: onFatal, keyrings, accepts: credentials.accepts }
+  const owner = {
+    config,
+    nodeId,
+    clusterId,
+    nameTaken: onFatal,
+    servers,
+    keyrings,
+    accepts: credentials.accepts,
+  }
   const pools = await openPools({ clock, random, log }, owner)
   const { lan, wan } = pools
   shutdown.push(() => lan.stop())

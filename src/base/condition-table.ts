@@ -89,7 +89,7 @@ export const conditionTable = {
   ),
   'awaiting-snapshot': action(
     'With `bootstrap_snapshot`, the servers give no data until the backup is restored',
-    '[Start them from a backup](operating.md#losing-all-servers)',
+    '[Start them from a backup](recovery.md#losing-all-servers)',
   ),
   'leader-task-failing': action(
     'A task of the leader, such as ending sessions, has failed for 30 s. It is retried every 5 s, and the other tasks go on',
@@ -141,20 +141,20 @@ export const conditionTable = {
     'Check the disk',
   ),
   repairing: action(
-    'A starting server has found [a file damaged or missing](operating.md#damaged-files), and fetches the state from the leader. It cannot help to elect a leader that lacks acknowledged writes',
+    'A starting server has found [a file damaged or missing](recovery.md#damaged-files), and fetches the state from the leader. It cannot help to elect a leader that lacks acknowledged writes',
     'Check the disk. If no healthy server runs, start one',
   ),
   diverged: action(
     'The server has committed writes that the leader lacks. It sets its files aside and fetches the state from the leader',
-    '[Get the writes back](operating.md#diverged-servers)',
+    '[Get the writes back](recovery.md#diverged-servers)',
   ),
   'diverged-files': action(
     'The server keeps the files that it set aside when it diverged',
-    '[Get the writes back](operating.md#diverged-servers), then remove the files',
+    '[Get the writes back](recovery.md#diverged-servers), then remove the files',
   ),
   'state-differs': action(
     'Servers have different states at the same index. One that a majority outvotes acts as with `diverged`',
-    'See [diverged servers](operating.md#diverged-servers)',
+    'See [diverged servers](recovery.md#diverged-servers)',
   ),
   'gossip-lacks-voters': action(
     'The leader reaches a majority of the voters with Raft, but not with gossip. It keeps trying to join them, hands over once, and marks no node as failed meanwhile',
@@ -162,7 +162,16 @@ export const conditionTable = {
   ),
   cloned: action(
     "A copy of a server's machine runs beside the original. The one that the leader does not serve answers nothing from its old data",
-    'Stop it, or give it an empty data directory and another name',
+    '[Stop it](recovery.md#a-cloned-server), or move its data directory aside and give it another name',
+  ),
+  'no-leader': action(
+    'The server has had no leader for ten seconds or more, so its stale answers are old. Most servers are down, or this one is cut off, as a clone may be',
+    '[Find out whether the others have a leader](recovery.md#no-leader)',
+    { followsOutage: true },
+  ),
+  'two-clusters': action(
+    'A server of this datacenter has the data of another cluster. A single server that has started empty beside an older cluster refuses requests',
+    '[Stop the wrong cluster](recovery.md#two-clusters), and keep its data directories',
   ),
   'many-overrides': action(
     'Overrides are at 90 % of their limit, at which only [urgent writes](limits.md#reserves-for-incidents) add more',

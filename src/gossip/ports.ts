@@ -199,8 +199,9 @@ export interface PoolSettings {
   readonly rejoinAfterLeave: boolean
   /**
    * Returns why a member must not be admitted, for example because it is in another datacenter, or undefined.
+   * `isJoin`: it is only in the state of a pool that may yet be refused as a whole.
    */
-  readonly refuse: (member: PoolMember) => string | undefined
+  readonly refuse: (member: PoolMember, isJoin?: boolean) => string | undefined
   /**
    * Returns why a join must fail although some members could be admitted, or
    * undefined. Receives the live members of both sides.

@@ -129,6 +129,12 @@ export function isWriteMethod(method: string): boolean {
 
 /** Set on a request that one server has forwarded to another. It is never forwarded a second time. */
 export const forwardedHeader = 'x-proconsul-forwarded'
+/** The ID of the cluster that the sender expects. */
+export const clusterHeader = 'x-proconsul-cluster'
+
+/** For a server with `bootstrap_expect = 1`, which founds another cluster when it loses its data, before gossip can tell. */
+export const forCluster = (request: ClassifiedRequest, id: string | undefined): ClassifiedRequest =>
+  id ? { ...request, headers: { ...request.headers, [clusterHeader]: id } } : request
 
 /** Set on requests that must learn of omitted records, also without a token. External clients cannot set it. */
 export const omissionsHeader = 'x-proconsul-omissions'

@@ -6,7 +6,7 @@ import { failure } from '../base/failure.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
 import { LinkLost, type AgentLink } from '../agent/link/index.ts'
 import { type ApiReply, hadNoEffect, isLagging, replyOf } from '../ports/request.ts'
-import { routedHeader, type ClassifiedHandler, type ClassifiedRequest } from '../ports/route.ts'
+import { forCluster, routedHeader, type ClassifiedHandler, type ClassifiedRequest } from '../ports/route.ts'
 import type { Cluster } from '../agent/membership/namesakes.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
 import type { Reachability } from './reachability.ts'
@@ -76,7 +76,9 @@ export class DatacenterRouter {
       left = left.filter((other) => other !== server)
       const stopWatching = reachability.watch(server, left, datacenter)
       try {
-        const reply = await link.request(server.address, request, datacenter)
+        const addressed =
+          server.expect === 1 && servers.length > 1 ? forCluster(request, server.cluster) : request
+        const reply = await link.request(server.address, addressed, datacenter)
         // A caller that gives up early says nothing about the server, and may do so every time.
         if (request.cancellation.cancelled) reachability.look(server, datacenter)
         // Maybe only this server is cut off from its leader. The next request should not wait for it too.

@@ -22,15 +22,17 @@ export interface RaftGroup {
 export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promise<RaftGroup> {
   const { config, state } = parts
   const { clock, metrics } = parts.tools
-  const { servers } = parts.network
+  const { servers, link } = parts.network
   const log = parts.tools.log.child({ area: 'server' })
   const timeline = new Timeline(clock)
   const address = formatAddress({ host: config.advertiseHost, port: config.ports.server })
   const agreement = new Agreement({
     state,
     servers,
+    link,
     clock,
     address,
+    foundsAlone: config.bootstrapExpect === 1,
     nodeId: parts.nodeId,
     dataDir: config.dataDir,
   })

@@ -55,7 +55,7 @@ export function serverHandler(parts: HandlerParts, settings: { readonly holdMs: 
 }
 
 /** Keeps the code, so that client agents still try other servers. */
-function noLeaderBecause(reason: string): ApiReply {
+export function noLeaderBecause(reason: string): ApiReply {
   const reply = replyOf(failure('raft.no-leader'))
   return { ...reply, body: Buffer.from(`${reply.body.toString()}: ${reason}`) }
 }

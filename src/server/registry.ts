@@ -268,7 +268,10 @@ export class ServerRegistry implements Registry {
       })
     })
     const restore = { time: Math.floor(this.nowMs() / 1_000), author }
-    const adoption = this.state.adoption(raft.status().applied, { metadata, restore })
+    const adoption = this.state.adoption(raft.status().applied, {
+      metadata: { ...metadata, restored: '1' },
+      restore,
+    })
     const restored = raft.restoreSnapshot(adopt(content, adoption, this.quota))
     this.#restored = restored.catch(() => {})
     return { index: await restored, losses: adoption.losses }

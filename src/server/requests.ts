@@ -9,6 +9,7 @@ import type { RaftServer } from '../raft/index.ts'
 import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import { DatacenterRouter } from './datacenter-router.ts'
 import { serverHandler } from './handler.ts'
+import type { Agreement } from './raft-group/agreement/agreement.ts'
 import { Reachability } from './reachability.ts'
 import { withinRates } from './request-rates.ts'
 import { untilCaughtUp } from './until-caught-up.ts'
@@ -39,14 +40,15 @@ interface RequestParts {
   readonly raft: RaftServer
   readonly router: DatacenterRouter
   readonly snapshot: Pick<BootstrapSnapshot, 'isAwaited' | 'refuseUntilRestored'>
+  readonly agreement: Pick<Agreement, 'refuseForOtherCluster'>
 }
 
 export type ServerLayers = Readonly<
-  Record<'toOtherDatacenter' | 'withinRates' | 'untilCaughtUp' | 'toLeader', Layer>
+  Record<'toOtherDatacenter' | 'withinRates' | 'refuseForOtherCluster' | 'untilCaughtUp' | 'toLeader', Layer>
 >
 
 export function createLayers(parts: RequestParts): ServerLayers {
-  const { holdMs, limits, raft, router, snapshot } = parts
+  const { holdMs, limits, raft, router, snapshot, agreement } = parts
   const { clock, log, metrics } = parts.tools
   const { link, servers } = parts.network
   const leads = (): boolean => raft.status().role === 'leader'
@@ -54,6 +56,7 @@ export function createLayers(parts: RequestParts): ServerLayers {
     toOtherDatacenter: (next) => router.around(next),
     withinRates: (next) =>
       withinRates(next, { clock, log, metrics, requests: () => limits().requests, leads }),
+    refuseForOtherCluster: agreement.refuseForOtherCluster,
     untilCaughtUp: (next) =>
       untilCaughtUp(next, { raft, link, servers, clock, awaitsSnapshot: snapshot.isAwaited }, holdMs),
     toLeader: (next) =>

@@ -21,7 +21,7 @@ import { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import type { CertificateApi } from './consul-certificates.ts'
 import { ownServer } from './own-server.ts'
 import { openServerPort } from './port.ts'
-import { openGroup } from './group.ts'
+import { openGroup, type RaftGroup } from './group.ts'
 import { ServerRegistry } from './registry.ts'
 import { createLayers, openRouter, type ServerLayers } from './requests.ts'
 import { startTasks, type ServerTasks } from './tasks.ts'
@@ -104,13 +104,10 @@ async function open<Api extends ServerApi>(
   const { quota, sessions } = registry
   shutdown.push(() => registry.stop())
   measureState(metrics, state, sessions)
-  const conditions = () => [...raft.conditions(), ...catchUpConditions(raft), ...quota.conditions()]
-  resources.conditions.add(conditions, { logsItself: true })
-  resources.conditions.add(() => [...group.agreement.conditions(), ...group.clocks.conditions()])
-  resources.conditions.add(() => (raft.isCaughtUp() ? registry.age.conditions() : []))
+  addConditions(resources.conditions, group, registry)
 
   const api = await parts.openApi(registry)
-  const layers = createLayers({ holdMs: config.holdMs, limits, tools, network, raft, router, snapshot })
+  const layers = createLayers({ ...group, holdMs: config.holdMs, limits, tools, network, router, snapshot })
   const handler = parts.stackLayers(layers, api.handler)
   const fromAgents = api.fromAgents(handler)
   const answer = countedRequests((request) => fromAgents(classify(request)), metrics)
@@ -145,6 +142,17 @@ async function open<Api extends ServerApi>(
       await shutdown.run()
     },
   }
+}
+
+function addConditions(
+  sink: Resources['conditions'],
+  { raft, agreement, clocks }: RaftGroup,
+  { quota, age }: ServerRegistry,
+): void {
+  const catchingUp = () => (agreement.yields ? [] : catchUpConditions(raft))
+  sink.add(() => [...raft.conditions(), ...catchingUp(), ...quota.conditions()], { logsItself: true })
+  sink.add(() => [...agreement.conditions(), ...clocks.conditions()])
+  sink.add(() => (raft.isCaughtUp() ? age.conditions() : []))
 }
 
 function bootstrapSnapshot(

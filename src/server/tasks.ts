@@ -1,9 +1,10 @@
 /** What a server does in the background once its gossip pools are open. */
-import { X509Certificate } from 'node:crypto'
+import { isFailure } from '../base/failure.ts'
 import { stopAll, type Stop } from '../base/stop.ts'
+import { joinOnce } from '../agent/membership/joiner.ts'
 import { outdatedHealth } from '../agent/membership/outdated-health.ts'
 import type { Pools } from '../agent/membership/pools.ts'
-import { clusterTag, foundedTag } from '../agent/membership/tags.ts'
+import { clusterTag, foundedTag, yieldsTag } from '../agent/membership/tags.ts'
 import type { Network } from '../agent/network.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { GossipPool } from '../gossip/index.ts'
@@ -16,6 +17,7 @@ import { coreLeaderTasks, whileLeader } from './leader/leader.ts'
 import { TaskLoop, type Repeat } from './leader/task-loop.ts'
 import { gatherNeighbours } from './neighbours.ts'
 import { handoverTask } from './quota/handover.ts'
+import { foundedAt } from './raft-group/agreement/cluster-check.ts'
 import { bootstrapWhenComplete } from './raft-group/bootstrap.ts'
 import { warnOfRemoval } from './raft-group/departure.ts'
 import { warnOfForeign } from './raft-group/foreign-servers.ts'
@@ -97,6 +99,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   return stopAll([
     snapshot.announceIn(pool),
     publishCluster(registry.state, pools),
+    publishYielding(parts.group.agreement, pool),
     levels.follow(),
     repair.start(),
     ...features.map((feature) => feature.whileServer?.({ pool, wan, ask })),
@@ -107,12 +110,28 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
     ]),
     warnOfRemoval(raft, pool, log),
     warnOfForeign({ pool, servers, log }),
-    warnOfLeaderLoss({ raft, servers, clock, log, raftMultiplier }),
+    warnOfLeaderLoss({ raft, servers, conditions: parts.conditions, clock, log, raftMultiplier }),
     wan && gatherNeighbours({ lan: pool, wan, datacenter, clock, log }),
     bootstrapExpect > 0
-      ? bootstrapWhenComplete({ raft, pool, servers, link, clock, log }, bootstrapExpect)
+      ? bootstrapWhenComplete(
+          { raft, pool, servers, link, join: () => joinOnce(pool, config), clock, log },
+          bootstrapExpect,
+        )
       : undefined,
   ])
+}
+
+function publishYielding(agreement: RaftGroup['agreement'], pool: GossipPool): Stop {
+  return agreement.withholdings.add(() => {
+    const { [yieldsTag]: told, ...tags } = pool.self().tags
+    if (agreement.yields === (told !== undefined)) return
+    try {
+      pool.setTags(agreement.yields ? { ...tags, [yieldsTag]: '1' } : tags)
+    } catch (error) {
+      // Client agents are refused anyway.
+      if (!isFailure(error, 'gossip.tags-too-long')) throw error
+    }
+  })
 }
 
 /** Publishes the ID of our cluster in the gossip pools as soon as it is known. */
@@ -120,15 +139,13 @@ function publishCluster(state: StateReader, { lan, wan }: Pools): Stop {
   let forget = (): void => {}
   const tell = (): void => {
     const id = state.metadata('cluster-id')
-    const root = state.metadata('mesh-root')
-    if (id === undefined || root === undefined) {
+    const founded = foundedAt(state)
+    if (id === undefined || founded === undefined) {
       forget = state.watch([metadataTopic], tell)
       return
     }
     lan.setTags({ ...lan.self().tags, [clusterTag]: id })
-    // The root certificate was created when the cluster was formed.
-    const founded = String(new X509Certificate(root).validFromDate.getTime() / 1_000)
-    wan?.setTags({ ...wan.self().tags, [clusterTag]: id, [foundedTag]: founded })
+    wan?.setTags({ ...wan.self().tags, [clusterTag]: id, [foundedTag]: String(founded) })
   }
   tell()
   return () => forget()

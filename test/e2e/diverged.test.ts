@@ -7,6 +7,7 @@ import { AgentProcess, run } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { recoverySteps } from '../support/recovery-steps.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 type Three = readonly [AgentProcess, AgentProcess, AgentProcess]
@@ -111,8 +112,9 @@ test('a server from the newest backup sets its longer log aside, from which the 
   expect(readdirSync(join(folder, 'raft/snapshots'))).not.toEqual([])
 
   const copy = cluster.dataDir(20)
-  cpSync(folder, copy, { recursive: true })
-  expect(await run(['operator', 'raft', 'recover', `-data-dir=${copy}`, '-apply'])).toMatchObject({ code: 0 })
+  const words = { '/mnt/diverged/2026-12-26T18-10-04.105Z': folder, rescue: copy }
+  for (const step of recoverySteps('Diverged servers', /^cp |raft recover/, words))
+    expect(await step()).toMatchObject({ code: 0 })
   const rescue = new AgentProcess(cluster.host(20), 'rescue', ['-server', `-data-dir=${copy}`])
   onTestFinished(() => rescue.kill().then(() => {}))
   await rescue.start()

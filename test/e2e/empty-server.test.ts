@@ -1,10 +1,11 @@
 /** A server that has lost its disk does not know the registry. It never says that something does not exist. */
 import { rmSync } from 'node:fs'
-import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
-import type { AgentProcess } from '../support/agent-process.ts'
+import { afterAll, beforeAll, beforeEach, expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { AgentProcess } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { recoverySteps } from '../support/recovery-steps.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 /** The last test waits for refusals. */
@@ -72,6 +73,41 @@ test('a replaced server gives no wrong answer from its first moment', async () =
   await untilRight(second)
   await cluster.ready()
   expect(await verdictsOf(second)).toEqual(allRight)
+})
+
+const twoClustersAt = async (agent: AgentProcess): Promise<string | undefined> =>
+  (await agent.get<{ Stats: { conditions?: Record<string, string> } }>('/v1/agent/self')).Stats.conditions?.[
+    'two-clusters'
+  ]
+
+test('one that founds a second cluster gets no requests, refuses them once it knows, and joins by the manual', async () => {
+  const flags = ['-server', '-bootstrap-expect=1', `-data-dir=${second.dataDir}`]
+  const joining = new AgentProcess(second.host, second.name, [...flags, `-retry-join=${first.host}`])
+  const alone = new AgentProcess(second.host, second.name, flags)
+  onTestFinished(() => Promise.all([joining.kill(), alone.kill()]).then(() => {}))
+  await second.kill()
+  await restartEmpty(alone)
+  await eventually(
+    'it has founded a cluster',
+    async () =>
+      (await alone.get<{ Member: { Tags: { cluster?: string } } }>('/v1/agent/self')).Member.Tags.cluster,
+  )
+  await first.api.request('PUT', `/v1/agent/join/${alone.host}`)
+  await eventually('it yields', async () => (await twoClustersAt(alone))?.includes('refuses requests'))
+  await eventually('the others report it', async () => (await twoClustersAt(first))?.includes(alone.name))
+  await expect(alone.put('/v1/kv/lost')).rejects.toThrow('has founded an empty cluster')
+  expect(await verdictsOf(alone)).toEqual(['unknown', 'unknown', 'unknown'])
+  await untilRight(client)
+
+  await alone.kill()
+  for (const step of recoverySteps('Two clusters', /^mv /, { '/var/lib/proconsul': alone.dataDir }))
+    expect(await step()).toMatchObject({ code: 0 })
+  // With join addresses, even the forgotten setting does no harm.
+  await joining.start()
+  await untilRight(joining)
+  await cluster.ready()
+  expect(joining.output).not.toContain('cluster formed')
+  await joining.kill()
 })
 
 test('if only an empty server runs, it refuses, and a client agent keeps its answers of discovery', async () => {

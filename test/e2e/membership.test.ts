@@ -1,9 +1,11 @@
 /** Servers come, go, die, lose their data and move; the cluster goes on and keeps everything. */
-import { rmSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { run, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { recoverySteps, type Step } from '../support/recovery-steps.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const net = await claimNet()
@@ -53,6 +55,7 @@ async function settled(): Promise<Health> {
 }
 
 const without = (gone: AgentProcess): AgentProcess[] => present.filter((agent) => agent !== gone)
+const peersFileOf = ({ dataDir }: AgentProcess): string => join(dataDir, 'raft/peers.json')
 const hosts = (): string[] => present.map(({ host }) => host)
 
 /** By all others, one of which leads. */
@@ -159,17 +162,24 @@ test('all servers come back elsewhere, at once and one by one', async () => {
   }
 })
 
-test('one server continues alone after a permanent loss of the others, and new ones join it', async () => {
+test('one server continues alone after a permanent loss of the others, new ones join it, and a misplaced peers.json does no harm', async () => {
   onTestFailed(() => console.log(cluster.output()))
   const [survivor, ...lost] = present as [AgentProcess, ...AgentProcess[]]
-  const recover = (...more: string[]) =>
-    run(['operator', 'raft', 'recover', `-data-dir=${survivor.dataDir}`, ...more])
-  expect((await recover()).stderr).toContain('another process is using it')
+  const [check, apply] = recoverySteps('Losing the majority', /raft recover/, {
+    '/var/lib/proconsul': survivor.dataDir,
+  }) as [Step, Step]
+  expect((await check()).stderr).toContain('another process is using it')
   await Promise.all(present.map((agent) => agent.kill()))
   for (const agent of lost) rmSync(agent.dataDir, { recursive: true })
 
-  expect((await recover()).stdout).toContain('Nothing was changed')
-  expect(await recover('-apply')).toMatchObject({ code: 0 })
+  expect((await check()).stdout).toContain('Nothing was changed')
+  expect(await apply()).toMatchObject({ code: 0 })
+  const peers = readFileSync(peersFileOf(survivor))
+  const [empty] = lost as [AgentProcess]
+  mkdirSync(dirname(peersFileOf(empty)), { recursive: true })
+  writeFileSync(join(empty.dataDir, 'node-id'), readFileSync(join(survivor.dataDir, 'node-id')))
+  writeFileSync(peersFileOf(empty), peers)
+  await expect(empty.start()).rejects.toThrow('this server has no Raft data')
   await survivor.start()
   present = [survivor]
   await settled()
@@ -178,6 +188,12 @@ test('one server continues alone after a permanent loss of the others, and new o
   )
   await Promise.all(fresh.map((server) => server.start()))
   present = [survivor, ...fresh]
+  await settled()
+
+  await survivor.kill()
+  writeFileSync(peersFileOf(survivor), peers)
+  await survivor.start()
+  expect(survivor.output).toContain('removed peers.json without applying it')
   await settled()
 })
 

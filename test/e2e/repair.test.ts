@@ -77,7 +77,7 @@ describe('three servers', () => {
     await cluster.ready()
   })
 
-  test('a single server that lost its raft folder stops, instead of starting empty', async () => {
+  test('a single server that lost its raft folder stops instead of starting empty, and one with a damaged log asks before it loses writes', async () => {
     const single = new AgentProcess(cluster.host(20), 'single', [
       '-server',
       '-bootstrap-expect=1',
@@ -88,8 +88,18 @@ describe('three servers', () => {
     await single.kill()
     rmSync(join(single.dataDir, 'raft'), { recursive: true })
     await expect(single.start()).rejects.toThrow(/its files are missing; restore the data directory/)
-    rmSync(join(single.dataDir, 'raft-owner'))
+    rmSync(single.dataDir, { recursive: true })
     await single.start()
+
+    // With a damaged log, it goes on once it has the file that its message shows.
+    await eventually('it takes writes', () => write(single, 'alone', 30).then(() => true))
+    await single.kill('SIGTERM')
+    flip(newestLog(single), usedBytes(newestLog(single)) - 20_000)
+    await expect(single.start()).rejects.toThrow('accept the loss of the newest writes')
+    const [, peers = '', file = ''] = /put (\[.*\]) with .* into (\S+),/.exec(single.output) ?? []
+    writeFileSync(file, peers.replace('HOST:PORT', `${single.host}:8300`))
+    await single.start()
+    await eventually('it has the earlier writes', () => single.get('/v1/kv/alone/0'))
   })
 
   test('one that lost the end of its log elects no leader without the acknowledged writes', async () => {

@@ -10,6 +10,7 @@ import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { OpensslAuthority } from '../support/openssl.ts'
+import { recoverySection } from '../support/recovery-steps.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const net = await claimNet()
@@ -120,9 +121,10 @@ test('empty servers wait for the same intact snapshot, and DNS of a client never
     return isOver
   })
   onTestFinished(() => void (isOver = true))
+  const [setting = ''] = /bootstrap_snapshot = .*/.exec(recoverySection('Losing all servers')) ?? []
   for (const number of [1, 2]) copyFileSync(backup, fileOf(number))
   writeFileSync(fileOf(3), readFileSync(backup).subarray(0, -200))
-  await startEmpty((number) => `bootstrap_snapshot = "${fileOf(number)}"`)
+  await startEmpty((number) => setting.replace('/var/backups/consul.snap', fileOf(number)))
   await says(servers[2], `cannot use bootstrap_snapshot ${fileOf(3)}: failed to read snapshot file`)
   await says(servers[0], 'bootstrap_snapshot cannot be used on server-3')
   copyFileSync(older, fileOf(3))

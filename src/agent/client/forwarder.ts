@@ -18,10 +18,11 @@ import {
   replyOf,
   wasWithLeader,
 } from '../../ports/request.ts'
-import { needsLeader, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'
+import { forCluster, needsLeader, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'
 import type { ServerDirectory } from '../membership/server-directory.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import { TokenBucket, type Rate } from '../token-bucket.ts'
+import { ClusterChoice } from './cluster-choice.ts'
 import { findLeader } from './find-leader.ts'
 import { withTimeout } from './with-timeout.ts'
 
@@ -76,6 +77,7 @@ export class Forwarder {
   readonly #settings: ForwarderSettings
   readonly #bucket: TokenBucket
   readonly #exceeded: Meter
+  readonly #cluster = new ClusterChoice()
   #server: ServerMember | undefined
   /** The server that answered last. Only its loss is logged, not that of each server tried after it. */
   #proven: ServerMember | undefined
@@ -117,7 +119,7 @@ export class Forwarder {
   /** The last attempt. A server that is cut off uses up the whole time, while the others may have a new leader. */
   async #askLeader(request: ClassifiedRequest, search: Search): Promise<ApiReply | undefined> {
     if (request.cancellation.cancelled) return undefined
-    this.#leaderSearch ??= findLeader(this.#parts.servers.alive(), this.#parts).finally(
+    this.#leaderSearch ??= findLeader(this.#servers(), this.#parts).finally(
       () => (this.#leaderSearch = undefined),
     )
     const leader = await this.#leaderSearch
@@ -140,7 +142,10 @@ export class Forwarder {
     const askedAtMs = clock.nowMs()
     try {
       const ask = (asked: ApiRequest): Promise<ApiReply> => link.request(server.address, asked)
-      const reply = await withTimeout(ask, request, { clock, limitMs: this.#settings.answerMs })
+      const reply = await withTimeout(ask, this.#addressed(request, server), {
+        clock,
+        limitMs: this.#settings.answerMs,
+      })
       if (this.#canTryAnotherServer(request, reply)) {
         if (wasWithLeader(reply)) search.untilMs += clock.nowMs() - askedAtMs
         this.#leave(server, search, 'server without a leader')
@@ -165,6 +170,16 @@ export class Forwarder {
       if (error.reached) search.untilMs += tookMs
       return undefined
     }
+  }
+
+  #servers(): readonly ServerMember[] {
+    return this.#cluster.among(this.#parts.servers.alive())
+  }
+
+  #addressed(request: ClassifiedRequest, server: ServerMember): ClassifiedRequest {
+    const mayBeAnother =
+      server.expect === 1 && this.#servers().length > 1 && this.#parts.elsewhere(request) === undefined
+    return mayBeAnother ? forCluster(request, this.#cluster.id) : request
   }
 
   /**
@@ -206,8 +221,8 @@ export class Forwarder {
   }
 
   #choose(lost: ReadonlySet<string>): ServerMember | undefined {
-    const { clock, random, servers } = this.#parts
-    const untried = servers.alive().filter(({ id }) => !lost.has(id))
+    const { clock, random } = this.#parts
+    const untried = this.#servers().filter(({ id }) => !lost.has(id))
     const trusted = untried.filter(({ address }) => !this.#lost.has(address))
     const candidates = trusted.length > 0 ? trusted : untried
     const isUsable = candidates.some(

@@ -16,7 +16,7 @@ export function describeForeign(servers: Pick<Known, 'foreign'>): string | undef
   const [subject, them] = names.length === 1 ? ['is a server', 'it'] : ['are servers', 'them']
   return (
     `${names.join(', ')} ${subject} of Consul and cannot be in one cluster with servers of Proconsul; stop ${them}, ` +
-    'and start Proconsul there with an empty data directory'
+    'and start Proconsul there with another data directory'
   )
 }
 

@@ -30,6 +30,14 @@ const findInClouds: FindAll = async (retryJoin, failed) => {
   return findAll(retryJoin, failed)
 }
 
+/** One attempt, whose failure `keepJoining` reports. */
+export async function joinOnce(pool: GossipPool, { retryJoin }: Pick<Joining, 'retryJoin'>): Promise<void> {
+  const targets = retryJoin.some(isCloudSearch)
+    ? findInClouds(retryJoin, () => {})
+    : Promise.resolve(retryJoin)
+  await targets.then((addresses) => pool.join(addresses)).catch(() => {})
+}
+
 /** Retries until it succeeds. The returned function stops it. */
 export function keepJoining(
   { pool, isJoined, isClient = false, clock, log, giveUp, findAll: find = findInClouds }: JoinerParts,

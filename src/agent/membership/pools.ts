@@ -8,7 +8,17 @@ import { encryptionOf, type Keyrings } from '../link/credentials.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
 import type { Membership } from '../../ports/membership.ts'
 import { firstKeyTag } from './new-key.ts'
-import { refuseMember, refuseUnion, refuseWanMember, tagsOf, tlsTag, tlsTagOf } from './tags.ts'
+import type { ServerDirectory } from './server-directory.ts'
+import {
+  clusterTag,
+  refuseMember,
+  refuseUnion,
+  refuseWanMember,
+  serverOf,
+  tagsOf,
+  tlsTag,
+  tlsTagOf,
+} from './tags.ts'
 
 export interface Pools {
   /** All agents of this datacenter. */
@@ -24,6 +34,7 @@ interface Owner {
   readonly clusterId: () => string | undefined
   /** Another agent in the cluster has our name. */
   readonly nameTaken: (error: Error) => void
+  readonly servers: Pick<ServerDirectory, 'refused'>
   readonly keyrings: Keyrings
   /** See `tlsTag`. */
   readonly accepts: readonly SecurityMode[]
@@ -64,9 +75,10 @@ async function nameFlags<T>(pool: 'lan' | 'wan', opening: Promise<T>): Promise<T
 
 function openLanPool(
   { clock, random, log }: PoolParts,
-  { config, nodeId, clusterId, nameTaken, keyrings, accepts }: Owner,
+  { config, nodeId, clusterId, nameTaken, servers, keyrings, accepts }: Owner,
 ): Promise<GossipPool> {
   const { datacenter, wan, gossip, nodeName } = config
+  const cluster = clusterId()
   const giveUp = (holder: Address): void =>
     nameTaken(failure('gossip.name-taken', { name: nodeName, holder: formatAddress(holder) }))
   return startPool(
@@ -77,6 +89,8 @@ function openLanPool(
         ...tagsOf(config, nodeId),
         ...tlsTagOf(accepts),
         ...firstKeyTag(gossip.encryptKey, keyrings.lan),
+        // The first join must already tell it, or another cluster would admit this server.
+        ...(cluster !== undefined && { [clusterTag]: cluster }),
         ...(wan && { wan_join_port: String(wan.port) }),
       },
       bindHost: config.gossipHost,
@@ -85,8 +99,16 @@ function openLanPool(
       advertisePort: config.ports.gossipLan,
       snapshotFile: snapshotFile(config, 'local'),
       rejoinAfterLeave: config.rejoinAfterLeave,
-      refuse: (member) =>
-        refuseMember(member, { datacenter, clusterId: clusterId(), port: config.ports.gossipLan }),
+      refuse(member, isJoin = false) {
+        const reason = refuseMember(member, {
+          datacenter,
+          clusterId: clusterId(),
+          port: config.ports.gossipLan,
+        })
+        const server = reason !== undefined && member.tags['dc'] === datacenter && serverOf(member)
+        if (server) servers.refused.notify(server, isJoin)
+        return reason
+      },
       refuseUnion,
       timing: gossip.lanTiming,
       encryption: { ...encryptionOf(config, 'lan'), ring: keyrings.lan },

@@ -1,4 +1,5 @@
 /** The servers known from gossip: their identity, address and status. */
+import { Listeners } from '../../base/listeners.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 import { serverOf, type ServerMember } from './tags.ts'
 
@@ -8,6 +9,8 @@ const isForeign = ({ tags }: PoolMember): boolean =>
 
 /** Consul's servers are excluded: they accept neither our requests nor our log. */
 export class ServerDirectory {
+  /** Notified of each server of this datacenter that gossip does not admit. */
+  readonly refused = new Listeners<[server: ServerMember, isJoin: boolean]>()
   #foreign: readonly string[] = []
   #servers: ReadonlyMap<string, ServerMember> = new Map()
   /** Includes servers that gossip has removed, or whose name now belongs to another. */

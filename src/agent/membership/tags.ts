@@ -12,6 +12,8 @@ import { consulVersion, version } from '../../base/version.ts'
 export const clusterTag = 'cluster'
 /** Our own tag: when that cluster was formed, in seconds since 1970. */
 export const foundedTag = 'founded'
+/** Our own tag, while a server refuses requests in favour of an older cluster. */
+export const yieldsTag = 'yields'
 
 /** Our own tag: the newest format level that an agent can read. */
 export const formatTag = 'format'
@@ -121,6 +123,8 @@ export interface ServerMember {
   readonly cluster: string
   /** When that cluster was formed, in seconds since 1970; 0 if unknown, as with older releases. */
   readonly founded: number
+  /** See `yieldsTag`. */
+  readonly yields?: boolean
   readonly formatLevel: number
   /** How connections to it can be secured. Empty: not at all. */
   readonly accepts: readonly SecurityMode[]
@@ -150,7 +154,8 @@ export function serverOf({ name, host, status, tags }: PoolMember): ServerMember
   const accepts = (tags[tlsTag] || undefined)?.split(',') ?? []
   const versionLimits = limitsIn(tags[versionsTag])
   const limits = { versionLimits, capacity: parseCapacity(tags[capacityTag]), snapshot: tags[snapshotTag] }
-  return { ...known, ...own, cluster, founded, formatLevel, accepts: accepts as SecurityMode[], ...limits }
+  const origin = { cluster, founded, ...(tags[yieldsTag] !== undefined && { yields: true }) }
+  return { ...known, ...own, ...origin, formatLevel, accepts: accepts as SecurityMode[], ...limits }
 }
 
 function limitsIn(tag: string | undefined): VersionLimits | undefined {
@@ -188,7 +193,7 @@ function isOfWan({ name, tags }: PoolMember): boolean {
 
 const otherData = (cluster: string, here: string): string =>
   `stores the data of another cluster (${cluster}, this one is ${here}); ` +
-  'to move a server, start it with an empty data directory'
+  'keep the data directories of both, and see "Two clusters" in docs/recovery.md'
 
 type Members = readonly PoolMember[]
 
@@ -220,7 +225,7 @@ function refuseTwins(theirs: Members, ours: Members): string | undefined {
     if (!twin || twin.name === name || twin.host === host) continue
     return (
       `Member '${name}' has conflicting node ID '${tags['id']}' with member '${twin.name}'; ` +
-      'start one of them with an empty data directory and without -node-id'
+      'stop the copy, move its data directory aside, and start it without -node-id'
     )
   }
   return undefined

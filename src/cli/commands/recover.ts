@@ -47,7 +47,7 @@ export const recover: Command = {
     for (const { dataDir } of plan.found) await world.recovery.write(dataDir, plan.servers)
     world.print(
       '\nDone. Start the agents of these directories now. Never start a missing server with its old data:\n' +
-        'empty its data directory first, and it joins as a new server.\n',
+        'move its data directory aside first, and it joins as a new server.\n',
     )
     return 0
   },
@@ -85,7 +85,7 @@ function planRecovery(remains: readonly Remains[]): Plan {
   if (stranger) {
     throw new Refusal(
       `The server of ${stranger.dataDir} belongs to no cluster, or not to the cluster of ${found[0]?.dataDir}; ` +
-        'leave it out, and let it join later with an empty data directory',
+        'leave it out, and keep its directory until the cluster works and has your data',
     )
   }
   const isFound = ({ id }: Voter): boolean => found.some((server) => server.id === id)

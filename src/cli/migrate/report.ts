@@ -28,7 +28,7 @@ export function reportText({ address, facts, findings, next }: Report): string {
   const copied = `Will be copied:\n  ${countsText(facts.survey.content)}`
   const advice = facts.ours
     ? 'Nothing was changed. To copy everything and follow changes:'
-    : 'Nothing was changed. Start the new servers with empty data directories and without joining Consul, then:'
+    : 'Nothing was changed. Start the new servers with new data directories and without joining Consul, then:'
   return `${[title, ...sections.filter(Boolean), copied, `${advice}\n  ${next}`].join('\n\n')}\n`
 }
 

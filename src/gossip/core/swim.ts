@@ -214,7 +214,7 @@ export class Swim {
     let isAnyAdmitted = false
     const refuse = (member: PoolMember): string | undefined => {
       theirs.push(member)
-      const refusal = this.#parts.refuse(member)
+      const refusal = this.#parts.refuse(member, true)
       isAnyAdmitted ||= refusal === undefined
       return refusal
     }

@@ -115,7 +115,7 @@ class Pool implements GossipPool {
       timeoutMs: 3 * (settings.timing?.probeIntervalMs ?? lanTiming.probeIntervalMs),
     })
     this.#core = new PoolCore({
-      settings: { ...settings, refuse: (member) => this.#refuse(member) },
+      settings: { ...settings, refuse: (member, isJoin) => this.#refuse(member, isJoin) },
       address: this.#address,
       overheadBytes: this.#envelope.overheadBytes,
       drops: (message) =>
@@ -289,8 +289,8 @@ class Pool implements GossipPool {
     this.#received = undefined
   }
 
-  #refuse(member: PoolMember): string | undefined {
-    return this.#isAllowed(member.host) ? this.#settings.refuse(member) : outside
+  #refuse(member: PoolMember, isJoin?: boolean): string | undefined {
+    return this.#isAllowed(member.host) ? this.#settings.refuse(member, isJoin) : outside
   }
 
   /** All inputs of the core go through here: set the time, pass the input, carry out the effects. */

@@ -338,8 +338,8 @@ export class DiskLog implements LogStore {
     const remedy =
       stored.node === node
         ? `start it as a server of ${stored.cluster}; to rename the whole datacenter, take "snapshot save" there, start ` +
-          `all its servers with empty data directories as ${cluster}, then "snapshot restore"`
-        : 'choose the data directory of this server, or an empty one'
+          `all its servers with new data directories as ${cluster}, then "snapshot restore"`
+        : 'choose the data directory of this server, or a new one'
     throw unusable(this.#folder, reason, remedy)
   }
 }

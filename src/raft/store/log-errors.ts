@@ -9,8 +9,8 @@ export function unusable(folder: string, reason: string, remedy: string): Regist
 
 export function damaged(folder: string, reason: string): RegistryError {
   const remedy =
-    'if the other servers are healthy, delete the data directory of this server and let it join again; it then ' +
-    'receives everything from them'
+    'if the other servers have a leader without this one, move its data directory aside and let it join again; ' +
+    'otherwise keep the directory, which may be the only copy, and see "Damaged files" in docs/recovery.md'
   return withDamage(unusable(folder, reason, remedy), reason)
 }
 

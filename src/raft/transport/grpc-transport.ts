@@ -52,6 +52,7 @@ export class GrpcPeerTransport implements PeerTransport {
   #handlers: Handlers | undefined
   /** The first cluster that contacted this server while it had no data. */
   #joinedClusterId: string | undefined
+  #isClosed = false
   #lastRefused = ''
   #answer: ((question: Buffer) => Buffer) | undefined
 
@@ -91,7 +92,7 @@ export class GrpcPeerTransport implements PeerTransport {
     invariant(!this.#transfers.has(to), 'a server receives one snapshot at a time', { to })
     const transfer = new SnapshotSender({
       ...this.#targetOf(to, address),
-      metadata: this.#metadataFor(to),
+      metadata: this.#metadataFor(to, this.#clusterId()),
     })
     this.#transfers.set(to, transfer)
     try {
@@ -104,9 +105,15 @@ export class GrpcPeerTransport implements PeerTransport {
   }
 
   /** Asks the server at exactly this address. Resolves with undefined if it does not answer. */
-  async ask(to: ServerId, address: string, question: Buffer): Promise<Buffer | undefined> {
-    if (!this.#handlers) return undefined
-    const target = { ...this.#targetOf(to, address), address, metadata: this.#metadataFor(to) }
+  async ask(
+    to: ServerId,
+    address: string,
+    question: Buffer,
+    { ofAnyCluster } = { ofAnyCluster: false },
+  ): Promise<Buffer | undefined> {
+    if (this.#isClosed) return undefined
+    const metadata = this.#metadataFor(to, ofAnyCluster ? undefined : this.#clusterId())
+    const target = { ...this.#targetOf(to, address), address, metadata }
     // gRPC throws if it cannot parse the address.
     return ask(target, question).catch(() => undefined)
   }
@@ -124,6 +131,7 @@ export class GrpcPeerTransport implements PeerTransport {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true
     this.#handlers = undefined
     for (const transfer of this.#transfers.values()) transfer.cancel()
     this.#snapshots.cancel('this server is stopping')
@@ -135,7 +143,7 @@ export class GrpcPeerTransport implements PeerTransport {
 
   #senderTo(to: ServerId): PeerSender {
     return new PeerSender({
-      metadata: () => this.#metadataFor(to),
+      metadata: () => this.#metadataFor(to, this.#clusterId()),
       target: () => this.#targetOf(to, this.#addresses.get(to) as string),
       onLost: (reason) => this.#lose(to, reason),
     })
@@ -146,9 +154,8 @@ export class GrpcPeerTransport implements PeerTransport {
     return { address: addressOf(id, configured), datacenter: this.#settings.cluster, id, credentials }
   }
 
-  #metadataFor(to: ServerId): Readonly<Record<string, string>> {
+  #metadataFor(to: ServerId, clusterId: string | undefined): Readonly<Record<string, string>> {
     const { node, cluster } = this.#settings
-    const clusterId = this.#clusterId()
     return { from: node, to, cluster, ...(clusterId !== undefined && { 'cluster-id': clusterId }) }
   }
 

@@ -1,11 +1,12 @@
 /**
- * `-bootstrap-expect=N`: the first configuration is written once, when N servers have found each other and none of
- * them has ever belonged to a cluster. Only the server with the lowest ID writes it. The others have an empty log,
- * vote for it, and receive the configuration with the log.
+ * `-bootstrap-expect=N`: the first configuration is written once, when N servers have found each other and no alive server
+ * has ever belonged to a cluster. Of those that expect N, the one with the lowest ID writes it. The others have an empty
+ * log, vote for it, and receive the configuration with the log.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { compareText } from '../../base/order.ts'
+import { withTimeout } from '../../base/timeout.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import { describeMissing, describeSnapshots } from '../../agent/membership/formation.ts'
@@ -19,20 +20,31 @@ interface BootstrapParts {
   readonly pool: GossipPool
   readonly servers: ServerDirectory
   readonly link: AgentLink
+  /** Tries the join addresses once. */
+  readonly join: () => Promise<void>
   readonly clock: Clock
   readonly log: Logger
 }
 
+const existingCluster =
+  'found an existing cluster; waiting for its leader to add this server; if that cluster is lost, recover it, ' +
+  'or stop its servers and restart this one'
 const askAgainMs = 250
 /** Gossip spreads a new member within less time. */
 const settledMs = 500
+/** How long a single server waits for join addresses that do not answer. It covers one lost packet of a TCP handshake. */
+const joinMsMax = 1_500
 
 /** Watches the pool until a cluster is formed or found. The returned function stops this. */
 export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): () => void {
-  const { raft, pool, servers, clock, log } = parts
+  const { raft, pool, servers, link, clock, log } = parts
+  const isAlone = expect === 1
+  // It may be the first server of a cluster that has grown since, and have lost its data.
+  const joined = isAlone && !raft.hasState() ? withTimeout(clock, joinMsMax, parts.join()) : undefined
   let done = false
   let looking = false
-  let disagreeing = ''
+  const disagrees = disagreementCheck(expect, log)
+  let toldOf = ''
   let missing: string | undefined
   let known = { ids: '', sinceMs: 0 }
   let cancelTimer = (): void => {}
@@ -45,36 +57,30 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
 
   /** Resolves with true when there is a cluster. */
   const look = async (): Promise<boolean> => {
+    await joined
     const found = servers.alive().toSorted((a, b) => compareText(a.id, b.id))
-    const other = found.find((server) => server.expect !== 0 && server.expect !== expect)
-    if (other) {
-      const fields = { here: expect, [other.node]: other.expect }
-      if (other.node !== disagreeing)
-        log.error('servers have different values of -bootstrap-expect, so no cluster can form', fields)
-      disagreeing = other.node
-      return false
+    const member = found.find(({ cluster }) => cluster !== '')
+    if (member) {
+      if (member.cluster !== toldOf) log.info(existingCluster, { server: member.node })
+      toldOf = member.cluster
+      // After a total loss, gossip may only not have noticed yet that this server is gone.
+      return isAlone && ((await groupOf(link, member)) ?? []).length > 0
     }
+    if (!isAlone && disagrees(found)) return false
     // Clients of Consul would find two clusters in one pool.
-    if (servers.foreign().length > 0) return false
+    if (servers.foreign().length > 0 && !isAlone) return false
     const nowMissing = describeMissing(servers)
     if (nowMissing !== undefined && nowMissing !== missing) log.info(`no cluster yet: ${nowMissing}`)
     missing = nowMissing
     const ids = found.map(({ id }) => id).join()
     if (ids !== known.ids) known = { ids, sinceMs: clock.nowMs() }
-    if (found.length < expect || found[0]?.id !== raft.status().id) return false
-    if (describeSnapshots(servers) !== undefined) return false
+    const founder = found.find((server) => server.expect === expect)
+    if (found.length < expect || founder?.id !== raft.status().id) return false
+    if (done || describeSnapshots(servers) !== undefined) return false
     // If more servers are started than expected, one that we do not see yet may be about to form a cluster with
     // others.
-    if (found.length > 1 && clock.nowMs() < known.sinceMs + settledMs) return false
-    const answers = await Promise.all(found.map((server) => peersOf(parts, server)))
-    if (answers.some((peers) => peers !== undefined && peers.length > 0)) {
-      log.info('found an existing cluster; waiting for its leader to add this server')
-      return true
-    }
-    if (answers.includes(undefined) || raft.hasState()) return raft.hasState()
-    await raft.bootstrap({ servers: found.map(({ id, address }) => ({ id, address, voter: true })) })
-    log.info('cluster formed', { servers: found.map(({ node }) => node) })
-    return true
+    if (!isAlone && clock.nowMs() < known.sinceMs + settledMs) return false
+    return formCluster(parts, found, isAlone)
   }
 
   const check = (): void => {
@@ -94,17 +100,47 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
   return finish
 }
 
-/** The Raft group that a server belongs to; undefined if it does not respond. */
-async function peersOf(
+/** Returns a function that tells whether a server expects another number, and logs that once. */
+function disagreementCheck(expect: number, log: Logger): (found: readonly ServerMember[]) => boolean {
+  let told = ''
+  return (found) => {
+    const other = found.find((server) => server.expect !== 0 && server.expect !== expect)
+    if (!other) return false
+    const fields = { here: expect, [other.node]: other.expect }
+    if (other.node !== told)
+      log.error('servers have different values of -bootstrap-expect, so no cluster can form', fields)
+    told = other.node
+    return true
+  }
+}
+
+/** Resolves with true when there is a cluster. Each of the servers that were found must confirm that it has none. */
+async function formCluster(
   { raft, link, log }: BootstrapParts,
-  server: ServerMember,
-): Promise<string[] | undefined> {
-  if (server.id === raft.status().id) return []
+  found: readonly ServerMember[],
+  isAlone: boolean,
+): Promise<boolean> {
+  const isSelf = ({ id }: ServerMember): boolean => id === raft.status().id
+  const answers = await Promise.all(
+    found.map(async (server) => (isSelf(server) ? [] : groupOf(link, server))),
+  )
+  if (answers.some((peers) => peers !== undefined && peers.length > 0)) {
+    log.info(existingCluster)
+    return true
+  }
+  if (answers.includes(undefined) || raft.hasState()) return raft.hasState()
+  const founders = isAlone ? found.filter(isSelf) : found
+  await raft.bootstrap({ servers: founders.map(({ id, address }) => ({ id, address, voter: true })) })
+  log.info('cluster formed', { servers: founders.map(({ node }) => node) })
+  return true
+}
+
+/** The addresses in the Raft group of a server; undefined if it does not respond. */
+export async function groupOf(link: AgentLink, { address }: ServerMember): Promise<string[] | undefined> {
   try {
-    const { status, body } = await link.request(server.address, apiRequest('GET', '/v1/status/peers?stale'))
+    const { status, body } = await link.request(address, apiRequest('GET', '/v1/status/peers?stale'))
     return status === 200 ? (JSON.parse(body.toString()) as string[]) : undefined
-  } catch (error) {
-    log.debug('a server does not respond yet', { server: server.node, error: String(error) })
+  } catch {
     return undefined
   }
 }

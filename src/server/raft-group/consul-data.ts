@@ -36,6 +36,6 @@ export function refuseConsulData(dataDir: string, log: Logger): void {
     reason:
       `${dataDir} contains the data of a Consul server (${files}), which Proconsul cannot read; nothing in it was changed. ` +
       "To keep the keys, start Consul again, run 'consul kv export > kv.json', start Proconsul with an empty " +
-      "-data-dir, then 'proconsul kv import @kv.json'. To start without them, just use an empty -data-dir",
+      "-data-dir, then 'proconsul kv import @kv.json'. To start without them, just use another -data-dir",
   })
 }

@@ -22,6 +22,7 @@ import { convertWhenPossible } from './log-format.ts'
 import { markLog, refuseLostLog } from './log-marker.ts'
 import { measuredMachine, measuredSnapshots, measuredTransport } from './measured-parts.ts'
 import { MeasuredStore } from './raft-metrics.ts'
+import { checkRecovery } from './recovery-check.ts'
 import { finishRecovery, readPeersFile } from './recovery.ts'
 import { watchedSnapshots, type Timeline } from './timeline.ts'
 
@@ -29,7 +30,7 @@ export interface RaftNodeParts {
   readonly config: AgentConfig
   readonly nodeId: string
   readonly tools: Tools
-  readonly network: Pick<Network, 'servers' | 'credentials'>
+  readonly network: Pick<Network, 'servers' | 'credentials' | 'link'>
   readonly grpc: GrpcServer
   readonly state: StateStore
   readonly onFatal: (error: Error) => void
@@ -60,9 +61,15 @@ export async function joinRaft(
       ? new MemorySnapshotStore()
       : new FileSnapshotStore(join(folder, 'snapshots'), raftLog)
   const tools = { metrics, clock }
-  const recovered = dataDir === undefined ? undefined : readPeersFile(dataDir, nodeId)
-  const repair = { log: raftLog, snapshots, acceptsLoss: recovered !== undefined }
+  const listed = dataDir === undefined ? undefined : readPeersFile(dataDir, nodeId)
+  const repair = { log: raftLog, snapshots, acceptsLoss: listed !== undefined }
   const disk = folder === undefined ? undefined : new DiskLog(folder, identity, { repair })
+  const isRecovery =
+    listed &&
+    disk &&
+    dataDir !== undefined &&
+    (await checkRecovery({ config, dataDir, nodeId, disk, snapshots, transport, clock, log }, listed))
+  const recovered = isRecovery ? listed : undefined
   const raft = await startRaft(
     {
       store: new MeasuredStore(disk ?? new MemoryLogStore(), { ...tools, timeline }),

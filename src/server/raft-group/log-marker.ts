@@ -27,7 +27,8 @@ export function refuseLostLog(owner: Owner, isAlone: boolean): void {
   if (['CURRENT', 'metadata'].some((name) => existsSync(join(folder, name))) || !hasHadLog(owner)) return
   const reason = 'its files are missing'
   if (!isAlone) throw failure('raft.identity-lost', { folder, reason })
-  const remedy = `restore the data directory from a backup, or delete ${markerIn(owner.dataDir)} to start without data`
+  const remedy =
+    'restore the data directory from a backup, or move it aside to start as a new server without data'
   throw failure('raft.log-unusable', { folder, reason, remedy })
 }
 

@@ -19,11 +19,11 @@ import {
 } from '../../raft/index.ts'
 import { replaceFile } from '../../base/files/replace-file.ts'
 
-const fileIn = (dataDir: string): string => join(dataDir, 'raft', 'peers.json')
+export const peersFileIn = (dataDir: string): string => join(dataDir, 'raft', 'peers.json')
 
 /** Undefined if there is no such file. Throws `agent.cannot-start` if the file is invalid. */
 export function readPeersFile(dataDir: string, self: string): Configuration | undefined {
-  const file = fileIn(dataDir)
+  const file = peersFileIn(dataDir)
   if (!existsSync(file)) return undefined
   const refuse = (reason: string): Error => failure('agent.cannot-start', { reason: `${file}: ${reason}` })
   let listed: unknown
@@ -43,7 +43,7 @@ export function readPeersFile(dataDir: string, self: string): Configuration | un
   const ids = new Set(known.map(({ id }) => id))
   if (ids.size < known.length) throw refuse('a server is listed twice')
   if (!known.some(({ voter }) => voter)) throw refuse('no server is a voter')
-  if (!ids.has(self)) throw refuse(`this server (${self}) is missing; add it, or empty its data directory`)
+  if (!ids.has(self)) throw refuse(`this server (${self}) is missing; add it, or remove the file`)
   return { servers: known }
 }
 
@@ -81,7 +81,7 @@ export function finishRecovery(
     try {
       if (!isWritten) await raft.changeConfiguration(recovered)
       await raft.readBarrier(Number.POSITIVE_INFINITY)
-      await rm(fileIn(dataDir), { force: true })
+      await rm(peersFileIn(dataDir), { force: true })
       isDone = true
       forget()
       log.info('recovered from peers.json; removing the file', {
@@ -156,7 +156,7 @@ async function readLog({ dataDir, folder, id, datacenter }: LogLocation): Promis
 export async function writePeersFile(dataDir: string, servers: readonly Server[]): Promise<void> {
   const listed = servers.map(({ id, address, voter }) => ({ id, address, non_voter: !voter }))
   const text = `${JSON.stringify(listed, undefined, 2)}\n`
-  await asItsOwner(join(dataDir, 'raft'), () => replaceFile(fileIn(dataDir), text))
+  await asItsOwner(join(dataDir, 'raft'), () => replaceFile(peersFileIn(dataDir), text))
 }
 
 /**

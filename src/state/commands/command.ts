@@ -94,6 +94,7 @@ export interface SetMetadataCommand {
     | 'founded-with-vault'
     | 'client-authority'
     | 'quota-floor'
+    | 'restored'
     | 'server-secret'
     | `initial-token ${string}`
     | `initial-token-deleted ${string}`

@@ -31,7 +31,7 @@ test.each([
   [
     [waiting, consul],
     'No cluster leader: s2 is a server of Consul and cannot be in one cluster with servers of Proconsul; stop it, ' +
-      'and start Proconsul there with an empty data directory',
+      'and start Proconsul there with another data directory',
     true,
   ],
 ])('requests before the cluster has formed return the reason: %j', async (tags, text, complete) => {

@@ -33,7 +33,7 @@ test('two agents with one node id do not meet, unless one of them is the other u
   const member = (name: string, host: string, id = 'x'): PoolMember =>
     serverMember(name, 'dc1', { host, tags: { id } })
   const ours = [member('a', 'host-a', 'a'), member('b', 'host-b')]
-  const reason = /^Member 'copy' has conflicting node ID 'x' with member 'b'; start one of them with an empty/
+  const reason = /^Member 'copy' has conflicting node ID 'x' with member 'b'; stop the copy, move its data/
   expect(refuseUnion([member('copy', 'host-c')], ours)).toMatch(reason)
   expect(refuseUnion([member('renamed', 'host-b')], ours)).toBeUndefined()
   expect(refuseUnion([member('b', 'moved')], ours)).toBeUndefined()
@@ -45,7 +45,7 @@ test('two clusters do not merge into one pool, because clients would use the ser
     serverMember(name, 'dc1', { host: name, tags: { id: name, ...(cluster && { cluster }) } })
   const ours = [server('a', 'x'), server('new')]
   const reason =
-    /^Member 'b' stores the data of another cluster \(y, this one is x\); to move a server, start it with/
+    /^Member 'b' stores the data of another cluster \(y, this one is x\); keep the data directories of both/
   expect(refuseUnion([server('c'), server('b', 'y')], ours)).toMatch(reason)
   expect(refuseUnion([server('c'), server('b', 'y')], [server('new')])).toBeUndefined()
   expect(refuseUnion([server('c')], ours)).toBeUndefined()

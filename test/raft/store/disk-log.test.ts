@@ -93,7 +93,7 @@ test('a log without its files is refused', async () => {
   await log.close()
   rmSync(join(home, 'log/entries'), { recursive: true })
   await expect(storeIn('log').open()).rejects.toThrow(
-    /its files are missing; if the other servers are healthy/,
+    /its files are missing; if the other servers have a leader/,
   )
 })
 

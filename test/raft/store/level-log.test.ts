@@ -90,7 +90,7 @@ describe('an unusable folder is refused', () => {
   })
 
   test.each([
-    { node: 'server-b', cluster: 'dc1', remedy: 'choose the data directory of this server, or an empty one' },
+    { node: 'server-b', cluster: 'dc1', remedy: 'choose the data directory of this server, or a new one' },
     {
       node: 'server-a',
       cluster: 'dc2',
@@ -147,7 +147,7 @@ describe('damage is detected', () => {
     for (let at = 0; at < bytes.length; at++) {
       writeFileSync(journal, withWrongBit(bytes, at))
       expect(await refusalOf(storeIn('crashed'))).toMatch(
-        /\d+\.log is damaged at byte \d+; if the other servers are healthy/,
+        /\d+\.log is damaged at byte \d+; if the other servers have a leader/,
       )
     }
   })

@@ -62,7 +62,7 @@ describe('damage', () => {
       const outcome = await log.open().catch((error: Error) => error.message)
       if (typeof outcome === 'string') {
         refused += 1
-        expect(outcome).toMatch(/0000000001\.log.*; if the other servers are healthy/)
+        expect(outcome).toMatch(/0000000001\.log.*; if the other servers have a leader/)
       } else expect(await log.read(1, Infinity)).toEqual(entries)
       await log.close()
     }

@@ -3,11 +3,13 @@ import type { AgentLink } from '../../../src/agent/link/index.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { bootstrapWhenComplete } from '../../../src/server/raft-group/bootstrap.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import type { PoolMember } from '../../../src/gossip/index.ts'
 import type { Configuration, RaftServer, RaftStatus } from '../../../src/raft/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { FakePool, serverMember } from '../fake-pool.ts'
 
-const member = (name: string) => serverMember(name, 'dc1', { tags: { id: name, expect: '3' } })
+const member = (name: string, tags: object = { expect: '3' }) =>
+  serverMember(name, 'dc1', { tags: { id: name, ...tags } })
 
 let clock: ManualClock
 let pool: FakePool
@@ -15,10 +17,10 @@ let formed: string[][]
 let said: string[]
 let end: () => void
 
-/** Server `b` of an empty cluster sees two others. */
-beforeEach(() => {
+/** Server `b` is empty. `join` stands for its first attempt. */
+function start(expected: number, members: PoolMember[], join = async (): Promise<void> => {}): void {
   clock = new ManualClock()
-  pool = new FakePool(member('b'), member('c'), member('d'))
+  pool = new FakePool(...members)
   formed = []
   said = []
   const raft: Partial<RaftServer> = {
@@ -33,8 +35,10 @@ beforeEach(() => {
   servers.follow(pool.pool)
   const parts = { raft: raft as RaftServer, link: link as AgentLink, pool: pool.pool, servers, clock }
   const log = { ...silentLogger, info: (sentence: string) => said.push(sentence) }
-  end = bootstrapWhenComplete({ ...parts, log }, 3)
-})
+  end = bootstrapWhenComplete({ ...parts, join, log }, expected)
+}
+
+beforeEach(() => start(3, [member('b'), member('c'), member('d')]))
 afterEach(() => end())
 
 /** Time passes, and questions are answered meanwhile. */
@@ -78,4 +82,41 @@ test('servers of Consul are not counted, and no cluster forms while they are in 
   pool.tell('failed', { ...theirs, status: 'failed' })
   await wait(2_000)
   expect(formed).toEqual([['b', 'c', 'd']])
+})
+
+test('no cluster forms while a server with a cluster is alive, but one does when that has failed', async () => {
+  const survivor = member('z', { cluster: 'old' })
+  pool.tell('join', survivor)
+  await wait(2_000)
+  expect(formed).toEqual([])
+  pool.tell('failed', { ...survivor, status: 'failed' })
+  await wait(2_000)
+  expect(formed).toEqual([['b', 'c', 'd']])
+})
+
+function startAlone(join: () => Promise<void>): void {
+  end()
+  start(1, [member('b', { bootstrap: '1' })], join)
+}
+
+test('a single server founds nothing if its join addresses lead to a cluster', async () => {
+  const joined = Promise.withResolvers<void>()
+  startAlone(() => joined.promise)
+  await wait(1_000)
+  pool.tell('join', member('c', { cluster: 'old' }))
+  joined.resolve()
+  await wait(5_000)
+  expect(formed).toEqual([])
+})
+
+test('a single server waits under two seconds for join addresses that do not answer', async () => {
+  startAlone(() => new Promise(() => {}))
+  await wait(1_900)
+  expect(formed).toEqual([['b']])
+})
+
+test('a single server founds its cluster beside empty servers, whatever their IDs and settings', async () => {
+  startAlone(async () => pool.tell('join', member('a')))
+  await wait(100)
+  expect(formed).toEqual([['b']])
 })

@@ -2,10 +2,11 @@ import { expect, test } from 'vitest'
 import { warnOfLeaderLoss } from '../../../src/server/raft-group/leader-loss.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
+import type { ConditionSource } from '../../../src/ports/conditions.ts'
 import type { RaftStatus } from '../../../src/raft/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
-test('the log names the servers that are missing, once per outage', () => {
+test('the log names the servers that are missing, once per outage, and a condition lasts as long', () => {
   const clock = new ManualClock()
   const lines: string[] = []
   let alive = ['a']
@@ -13,7 +14,9 @@ test('the log names the servers that are missing, once per outage', () => {
   const servers = ['a', 'b', 'c'].map((id) => ({ id, address: `${id}:8300`, voter: true }))
   let members: typeof servers = []
   const status = { id: 'a', configuration: { servers: [] } } as unknown as RaftStatus
+  let conditions: ConditionSource = () => []
   const stop = warnOfLeaderLoss({
+    conditions: { add: (source) => void (conditions = source) },
     raft: {
       status: () => ({ ...status, configuration: { servers: members } }),
       onStatus(listener) {
@@ -44,7 +47,11 @@ test('the log names the servers that are missing, once per outage', () => {
   members = servers
   clock.advance(60_000)
   expect(lines.splice(0)).toHaveLength(1)
+  expect(conditions()).toEqual([
+    { code: 'no-leader', message: expect.stringContaining('misses consul-b, c:8300') },
+  ])
   tell('a')
+  expect(conditions()).toEqual([])
   clock.advance(60_000)
   expect(lines).toEqual([])
   expect(outage()).toEqual([expect.stringMatching(/start the missing servers.*\["consul-b","c:8300"\]/)])

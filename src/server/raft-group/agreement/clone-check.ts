@@ -8,6 +8,8 @@ import type { RaftServer } from '../../../raft/index.ts'
 import type { Peers, Report } from './peers.ts'
 
 const lookEveryMs = 2_000
+/** Gossip learns the new address of a server that has moved within less time. */
+const movedMs = 60_000
 
 interface CloneCheckParts {
   readonly raft: Pick<RaftServer, 'status'>
@@ -23,6 +25,8 @@ export class CloneCheck {
   #twin: string | undefined
   /** It starts at another address than the group knows. It has either moved or been copied. */
   #isUndecided: boolean
+  /** Since when servers with a leader have had this ID at another address. */
+  #elsewhereSinceMs: number | undefined
   #cancelTimer: () => void
   #isStopped = false
 
@@ -41,7 +45,7 @@ export class CloneCheck {
     if (this.#twin === undefined) return []
     const message =
       `the server at ${this.#twin} has the node ID of this one and its place in the cluster, so this one answers ` +
-      'nothing from its old data; stop it, or start it with an empty data directory and a name of its own'
+      'nothing from its old data; stop it, or move its data directory aside and start it with a name of its own'
     return [{ code: 'cloned', message }]
   }
 
@@ -61,11 +65,11 @@ export class CloneCheck {
     const hasLeader = (): boolean => this.#parts.raft.status().leader !== undefined
     if (!hasLeader()) this.#twin ??= await this.#findTwin()
     // The copy of a single server leads itself.
-    if (hasLeader()) this.#twin = undefined
+    if (hasLeader()) this.#twin = this.#elsewhereSinceMs = undefined
   }
 
   async #findTwin(): Promise<string | undefined> {
-    const { raft, peers, address: own } = this.#parts
+    const { raft, peers, clock, address: own } = this.#parts
     const { id: self, configuration } = raft.status()
     const known = this.#knownAddress ?? own
     if (known !== own && (await this.#twinAt(known))) return known
@@ -76,7 +80,12 @@ export class CloneCheck {
     for (const address of new Set(reports.map((report) => report?.askerAddress ?? own))) {
       if (address !== own && (await this.#twinAt(address))?.hasLeader) return address
     }
-    return undefined
+    // The twin may be out of reach.
+    const elsewhere = reports.find(
+      (report) => report?.hasLeader && (report.askerAddress ?? own) !== own,
+    )?.askerAddress
+    this.#elsewhereSinceMs = elsewhere === undefined ? undefined : (this.#elsewhereSinceMs ?? clock.nowMs())
+    return clock.nowMs() >= (this.#elsewhereSinceMs ?? Infinity) + movedMs ? elsewhere : undefined
   }
 
   async #twinAt(address: string): Promise<Report | undefined> {

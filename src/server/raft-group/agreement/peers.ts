@@ -1,7 +1,7 @@
 /** What the servers of a group tell each other about themselves, outside of Raft. */
 import { randomUUID } from 'node:crypto'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
-import type { GrpcPeerTransport, LogIndex, RaftServer, ServerId } from '../../../raft/index.ts'
+import type { GrpcPeerTransport, LogIndex, RaftServer, Server, ServerId } from '../../../raft/index.ts'
 
 /** The hash of the state after a log entry. */
 export type Sample = readonly [index: LogIndex, hash: string]
@@ -21,6 +21,9 @@ export interface Report {
   readonly samples: readonly Sample[]
   /** Its wall clock. Release 0.5.0 does not tell it. */
   readonly wallMs?: number
+  /** The ID of its cluster, which is empty without one, and when that was formed. Release 0.5.0 tells neither. */
+  readonly cluster?: string | undefined
+  readonly founded?: number | undefined
 }
 
 interface PeerParts {
@@ -28,6 +31,7 @@ interface PeerParts {
   readonly transport: Pick<GrpcPeerTransport, 'ask' | 'answerWith'>
   readonly servers: Pick<ServerDirectory, 'byId'>
   readonly samples: () => readonly Sample[]
+  readonly origin: () => Pick<Report, 'cluster' | 'founded'>
 }
 
 export class Peers {
@@ -38,28 +42,25 @@ export class Peers {
 
   constructor(parts: PeerParts) {
     this.#parts = parts
-    parts.transport.answerWith((question) => Buffer.from(JSON.stringify(this.#answer(parse(question)))))
+    parts.transport.answerWith((question) => encode(this.#answer(parse(question))))
   }
 
   /** Undefined if no server with this ID answers at the address. */
-  async ask(id: ServerId, address: string, sample?: Sample): Promise<Report | undefined> {
+  ask(id: ServerId, address: string, sample?: Sample): Promise<Report | undefined> {
     const { raft, transport } = this.#parts
-    const question: Question = { from: raft.status().id, sample }
-    const { process, hasLeader, askerAddress, samples, wallMs } = parse<Report>(
-      await transport.ask(id, address, Buffer.from(JSON.stringify(question))),
-    )
-    if (typeof process !== 'string' || !Array.isArray(samples) || !samples.every(isSample)) return undefined
-    return {
-      process,
-      hasLeader: hasLeader === true,
-      samples,
-      ...(typeof askerAddress === 'string' && { askerAddress }),
-      ...(typeof wallMs === 'number' && { wallMs }),
-    }
+    return transport.ask(id, address, encode({ from: raft.status().id, sample })).then(reportIn)
+  }
+
+  /** Like `ask`, for a server of another cluster. */
+  askStranger(id: ServerId, address: string): Promise<Report | undefined> {
+    const { raft, transport } = this.#parts
+    return transport
+      .ask(id, address, encode({ from: raft.status().id }), { ofAnyCluster: true })
+      .then(reportIn)
   }
 
   #answer({ from, sample }: Partial<Question>): Report {
-    const { raft, servers, samples } = this.#parts
+    const { raft, servers, samples, origin } = this.#parts
     if (isSample(sample)) this.onSample(sample)
     return {
       process: this.process,
@@ -67,7 +68,33 @@ export class Peers {
       askerAddress: servers.byId(String(from))?.address,
       samples: sample ? samples() : [],
       wallMs: Date.now(),
+      ...origin(),
     }
+  }
+}
+
+/** Like `Peers.ask`, before Raft has started. */
+export function askPeer(
+  transport: Pick<GrpcPeerTransport, 'ask'>,
+  from: ServerId,
+  to: Server,
+): Promise<Report | undefined> {
+  return transport.ask(to.id, to.address, encode({ from })).then(reportIn)
+}
+
+const encode = (message: Question | Report): Buffer => Buffer.from(JSON.stringify(message))
+
+function reportIn(answer: Buffer | undefined): Report | undefined {
+  const { process, hasLeader, askerAddress, samples, wallMs, cluster, founded } = parse<Report>(answer)
+  if (typeof process !== 'string' || !Array.isArray(samples) || !samples.every(isSample)) return undefined
+  return {
+    process,
+    hasLeader: hasLeader === true,
+    samples,
+    ...(typeof askerAddress === 'string' && { askerAddress }),
+    ...(typeof wallMs === 'number' && { wallMs }),
+    ...(typeof cluster === 'string' && { cluster }),
+    ...(typeof founded === 'number' && { founded }),
   }
 }
 
