@@ -25,21 +25,6 @@ const onSameHost = true
 const isForDns = ({ purpose }: { purpose: string }): boolean => purpose === 'dns'
 
 export const expectedFailures: Readonly<Record<string, Fault & { readonly issue: number }>> = {
-  'empty-servers-take-peers-json': {
-    issue: 63,
-    fault: 'Servers without a log accept peers.json, and found a new cluster.',
-    matches: (failure) =>
-      failure.breaks(bySecondCluster) &&
-      failure.follows('recover-with-peers', { where: ({ isForAll }) => isForAll }),
-  },
-  'emptied-first-server': {
-    issue: 63,
-    fault: 'An emptied server with bootstrap_expect = 1 founds a second cluster.',
-    matches: (failure) =>
-      failure.settings.firstServerBootstraps &&
-      failure.breaks(bySecondCluster) &&
-      failure.follows('empty-server', { text: /^s1 / }),
-  },
   'reinstalled-host': {
     issue: 64,
     fault: 'When a failed node returns, its earlier results count again before its agent has confirmed them.',
@@ -86,6 +71,19 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
 
 /** These are fixed. They only count in runs with agents of the last release, and go when that changes. */
 const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
+  'empty-servers-take-peers-json': {
+    fault: 'Servers without a log accept peers.json, and found a new cluster.',
+    matches: (failure) =>
+      failure.breaks(bySecondCluster) &&
+      failure.follows('recover-with-peers', { where: ({ isForAll }) => isForAll }),
+  },
+  'emptied-first-server': {
+    fault: 'An emptied server with bootstrap_expect = 1 founds a second cluster.',
+    matches: (failure) =>
+      failure.settings.firstServerBootstraps &&
+      failure.breaks(bySecondCluster) &&
+      failure.follows('empty-server', { text: /^s1 / }),
+  },
   'slow-resolver': {
     fault: 'The lookups of checks wait for each other, so healthy instances turn critical.',
     matches: (failure) =>

@@ -5,6 +5,7 @@ import type { Host } from './cluster/host.ts'
 import { setUp } from './cluster/set-up.ts'
 import { Tokens } from './cluster/tokens.ts'
 import type { World } from './host/world.ts'
+import { reconnectMs } from './operations/operation.ts'
 import { operations, perform } from './operations/operations.ts'
 import type { Plan, Step } from './plan.ts'
 import type { Settings } from './settings.ts'
@@ -73,6 +74,9 @@ export class Run {
   readonly #ended = Promise.withResolvers<void>()
   #violation: Report['violation']
   #startMs = 0
+  #runningFaults = 0
+  #isExclusive = false
+  #isAbandoned = false
 
   constructor(world: World, { seed, settings, steps }: Plan, keepsLog: boolean) {
     this.world = world
@@ -105,6 +109,7 @@ export class Run {
   }
 
   fail(promise: PromiseName, text: string, hosts: readonly Host[] = []): void {
+    if (this.#isAbandoned) return
     this.#violation ??= { promise, ...this.#lineOf(text, hosts) }
     this.#ended.resolve()
   }
@@ -119,6 +124,35 @@ export class Run {
     this.#log?.push(`${(this.#elapsedMs / 1_000).toFixed(3).padStart(8)} ${host.name}  ${line.trimEnd()}`)
     if (/(^|\\n) {4}at /.test(line))
       this.fail('no-crash', `${host.name} logs a stack trace: ${line.slice(0, 600)}`)
+    if (line.includes('cluster formed') && host.datacenter === 'east' && !this.cluster.expectsFounding)
+      this.#onSecondCluster(host)
+  }
+
+  /**
+   * For a fault whose outcome the manual only promises while nothing else happens. Other faults that come meanwhile are left
+   * out. Resolves with false, without doing the work, if one is under way.
+   */
+  async exclusively(work: () => Promise<void>): Promise<boolean> {
+    if (this.#runningFaults > 1 || !this.disruptions.isEverythingCalm(0)) return false
+    this.#isExclusive = true
+    await work()
+    this.#isExclusive = false
+    return true
+  }
+
+  /** Whether no other fault is under way, or has just ended. */
+  isOnlyFault(): boolean {
+    const isRecent = ({ step, untilMs = Infinity }: Action): boolean =>
+      operations[step.type].isFault && untilMs > this.#elapsedMs - reconnectMs
+    return this.#actions.filter(isRecent).length < 2
+  }
+
+  /** An empty server that reaches no other cannot know of the cluster. Nothing is promised from then on. */
+  #onSecondCluster(host: Host): void {
+    if (this.isOnlyFault()) return
+    this.tell(`${host.name} may have reached no other server, and founds a cluster; the run ends`, host)
+    this.#isAbandoned = true
+    this.#ended.resolve()
   }
 
   hasHappened(type: Step['type']): boolean {
@@ -151,6 +185,7 @@ export class Run {
   async #live(): Promise<void> {
     await setUp(this)
     this.#startMs = this.world.nowMs
+    this.cluster.expectsFounding = false
     watchConditions(this)
     watchClocks(this)
     await Promise.all(this.#steps.map((step) => this.#take(step)))
@@ -169,7 +204,10 @@ export class Run {
 
   async #take(step: Step): Promise<void> {
     await this.world.sleep(step.atMs - this.#elapsedMs)
-    if (operations[step.type].isFault) await this.keys.startWrites()
+    const { isFault } = operations[step.type]
+    if (isFault) await this.keys.startWrites()
+    if (isFault && this.#isExclusive) return
+    if (isFault) this.#runningFaults++
     let action: Action | undefined
     const deadline = setTimeout(async () => {
       this.fail('converges', `the step ${step.type} does not end: ${await differenceIn(this)}`)
@@ -179,6 +217,7 @@ export class Run {
       this.tell(text, ...hosts)
     })
     clearTimeout(deadline)
+    if (isFault) this.#runningFaults--
     if (action) action.untilMs = this.#elapsedMs
   }
 

@@ -28,6 +28,8 @@ export class Cluster {
   transferredMs = Number.NEGATIVE_INFINITY
   /** The operator is changing the set of servers, or their state. */
   isChanging = false
+  /** The operator knows that empty servers may found a cluster now. */
+  expectsFounding = true
   /** Called after a host was added. */
   readonly onNewHost = new Set<() => void>()
   readonly #run: Run

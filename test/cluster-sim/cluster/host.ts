@@ -17,6 +17,7 @@ export const [dataDir, peersFile, backupFile] = ['/data', '/data/raft/peers.json
 export const nodeIdFile = '/data/node-id'
 const configFile = '/etc/agent.json'
 const restartMs = 3_000
+const outputLinesMax = 200
 
 export class Host {
   name: string
@@ -35,6 +36,8 @@ export class Host {
   runningSinceMs = Infinity
   /** Since when the present process serves. On a slow disk, its start takes long. */
   readySinceMs = Infinity
+  /** The last lines of its log, also from earlier processes. */
+  readonly output: string[] = []
   readonly #run: Run
   readonly #connections = new Agent({ keepAlive: true })
   #process: AgentProcess | undefined
@@ -58,6 +61,7 @@ export class Host {
     this.#writeConfig()
     const process = this.machine.startAgent([`-config-file=${configFile}`], this.release, (line) => {
       if (line.includes('agent running!')) this.readySinceMs = this.#run.world.nowMs
+      if (this.output.push(line) > outputLinesMax) this.output.shift()
       this.#run.log(this, line)
     })
     this.#process = process

@@ -5,6 +5,7 @@ import { hostOperations } from './hosts.ts'
 import { machineOperations } from './machines.ts'
 import { networkOperations } from './network.ts'
 import type { Operation, Tell } from './operation.ts'
+import { rebuildOperations } from './rebuild.ts'
 import { recoveryOperations } from './recovery.ts'
 import { serverOperations } from './servers.ts'
 import { serviceOperations } from './services.ts'
@@ -15,6 +16,7 @@ export const operations = {
   ...machineOperations,
   ...networkOperations,
   ...serverOperations,
+  ...rebuildOperations,
   ...recoveryOperations,
   ...tokenOperations,
   ...datacenterOperations,

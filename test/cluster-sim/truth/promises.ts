@@ -22,6 +22,7 @@ export const promises = {
   'true-message': 'No alarm comes without a failure, and no recovery during an outage.',
   'has-condition': 'An agent that cannot do its job has a condition, and the leader knows it.',
   'true-time': 'Only a wrong clock counts as one. Its server hands over, and ends no timed record early.',
+  'next-step': 'After a mistake in a recovery, an agent that refuses to work names the next step.',
   converges: 'After healing, members, voters, nodes and readers agree, and no condition remains.',
 }
 
