@@ -5,7 +5,7 @@ import { roundTripMs } from '../../base/coordinate.ts'
 import type { StateReader } from '../../state/reader.ts'
 import type { EncodedAnswer, Question } from './answers.ts'
 import type { Call } from '../call.ts'
-import { forEachInSteps } from '../../base/steps.ts'
+import { fewAtATime, forEachInSteps, isShort } from '../../base/steps.ts'
 
 const agentItself = /(^|&)near=_agent(?=&|$)/
 
@@ -28,6 +28,9 @@ export function nearOf({ query, request, rights }: Call): string | undefined {
   return near !== undefined && rights.allows('node', 'read', near) ? near : undefined
 }
 
+/** Sorting takes memory for each row. */
+const inTurn = fewAtATime()
+
 /** Sorted for each request, because coordinates change all the time and no query waits for that. */
 export async function answerNear<T>(
   state: Pick<StateReader, 'coordinateOf'>,
@@ -41,9 +44,9 @@ export async function answerNear<T>(
     return { index, body: await encode(value), isPartial }
   }
   const distance = distanceFrom(near, state)
-  const rows = await nearestFirst(value as readonly unknown[], (row) =>
-    distance((nodeOf as (row: unknown) => string)(row)),
-  )
+  const sort = (): Promise<readonly unknown[]> =>
+    nearestFirst(value as readonly unknown[], (row) => distance((nodeOf as (row: unknown) => string)(row)))
+  const rows = await (isShort(value.length) ? sort() : inTurn(viewer?.id ?? '', sort))
   return { index, body: await encode(rows as T), isPartial }
 }
 
