@@ -12,6 +12,18 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: `this.#locks.set(lockSlot(record.key, record.session), record.key)`,
     effect: 'A lock that a server loaded from a snapshot or a backup stays held after its session has ended.',
   },
+  'wrong-clock-trusted': {
+    file: 'src/server/registry.ts',
+    find: `return this.#parts.group.clocks.isTrusted`,
+    replace: `return true`,
+    effect: 'A leader whose clock jumps ahead deletes tokens and silences before it hands over.',
+  },
+  'wrong-clock-keeps-leading': {
+    file: 'src/server/quota/handover.ts',
+    find: `return clocks.isWrong(id) ?`,
+    replace: `return false ?`,
+    effect: 'A leader with a wrong clock goes on dating tokens and certificates.',
+  },
   'restore-announced-once': {
     file: 'src/server/leader/leader.ts',
     find: `return onChange(state, [metadataTopic], () => announceLeader(pool))`,

@@ -1,7 +1,7 @@
 /** What happens to the clock, the disk and the resolver of a machine. */
 import type { Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
-import { followLeaf, judgeWrongClock, writeTimedRecords } from '../users/clocks.ts'
+import { followLeaf, judgeWrongClock, triggerExpiry, writeTimedRecords } from '../users/clocks.ts'
 import { drawClient, drawDuration, drawHostFault, fault, seconds, startMs, sustain } from './operation.ts'
 
 /** The condition outlasts the last slow write by up to 100 s, of which the observation covers the rest. */
@@ -24,6 +24,7 @@ export const machineOperations = {
         run.world.nowMs,
       ]
       jump(1)
+      triggerExpiry(agent)
       // Only an error beyond the life of a leaf makes each new one useless.
       const reader = agent.isServer && hours < 0 ? await run.cluster.find('a') : agent
       if (reader && Math.abs(hours) > 72) void followLeaf(run, reader, forMs)

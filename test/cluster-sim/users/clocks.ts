@@ -52,20 +52,25 @@ export async function writeTimedRecords(run: Run, host: Host): Promise<() => Pro
   const [secret, beganMs] = [run.tokens.newSecret(), world.nowMs]
   const [service, accessor] = [`timed-${secret.slice(-4)}`, accessorOf(secret)]
   const write = async (line: string, body: object): Promise<boolean> =>
-    host.isServer && (await host.ask(line, { body, timeoutMs: 1_000 })).status === 200
+    cluster.servers.includes(host) && (await host.ask(line, { body, timeoutMs: 1_000 })).status === 200
   const hasSilence = await write('PUT /v1/health/silence', { Service: service, Reason: 'timed', TTL: '50m' })
-  const token = { SecretID: secret, AccessorID: accessor, ExpirationTTL: '50m', Local: true }
+  const token = { SecretID: secret, AccessorID: accessor, ExpirationTTL: '50m' }
   const hasToken = settings.hasAccessControl && (await write('PUT /v1/acl/token', token))
   return async () => {
     const silences = hasSilence
       ? await host.get<unknown[]>(`/v1/health/silences?service=${service}`)
       : undefined
     const tokens = hasToken ? await host.get<{ AccessorID: string }[]>('/v1/acl/tokens') : undefined
-    if (!isOutvoted(run, host, beganMs - handoverPauseMs) || !cluster.group.has(host)) return
+    if (!isOutvoted(run, host, beganMs - handoverPauseMs)) return
     if (silences?.length === 0) run.fail('true-time', 'a silence of 50 minutes has ended', [host])
     if (tokens?.every(({ AccessorID }) => AccessorID !== accessor))
       run.fail('true-time', 'a token of 50 minutes was deleted', [host])
   }
+}
+
+/** Each new silence makes the leader look for those that have ended, before it can hand over. */
+export function triggerExpiry(host: Host): void {
+  void host.ask('PUT /v1/health/silence', { body: { Service: 'timed', Reason: 'brief', TTL: '1s' } })
 }
 
 /** Waits for new leaves, as a proxy does. With a wrong clock, the agent must back off. */
