@@ -3,6 +3,8 @@ import { connect, createServer, type Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { afterEach, expect, test, vi } from 'vitest'
 import { failure } from '../../../src/base/failure.ts'
+import type { Audit } from '../../../src/api/http/audit.ts'
+import { unreadAnswers } from '../../../src/api/http/unread-answers.ts'
 import { headBuffers } from '../../../src/api/http/arriving-heads.ts'
 import { heldRequests } from '../../../src/base/system/held-requests.ts'
 import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../../src/ports/request.ts'
@@ -24,7 +26,7 @@ interface Served {
 
 async function serve(
   handler: ApiHandler,
-  more: { ui?: Map<string, { type: string; body: Buffer }> } = {},
+  more: { ui?: Map<string, { type: string; body: Buffer }>; audit?: Audit } = {},
 ): Promise<Served> {
   const listener = await startListener({ routes, handler, ...more }, { host, port: 0, bodyBytesMax: 10_000 })
   endings.push(() => listener.stop())
@@ -450,6 +452,16 @@ test('after a file was refused halfway, the connection takes the next request', 
   socket.write(file)
   socket.write('GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n')
   expect(await readUntil(socket, 'second')).toContain('507')
+})
+
+test('the audit log has the status of a large answer that is refused', async () => {
+  const statuses: number[] = []
+  const audit: Audit = () => (status) => void statuses.push(status)
+  const { listener } = await serve(() => Promise.resolve(reply('x'.repeat(2_000_000))), { audit })
+  vi.spyOn(unreadAnswers, 'hold').mockReturnValueOnce(failure('api.busy', { reason: 'unread' }))
+  const socket = await dial(listener)
+  socket.write('GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n')
+  expect([await readUntil(socket, 'unread'), statuses]).toEqual([expect.stringContaining(' 429 '), [429]])
 })
 
 test('a connection with one long header is closed when the buffers for heads are full, but none with a long body', async () => {
