@@ -3,6 +3,7 @@
  *
  *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
  *     node scripts/run.mjs bench/footprint.ts /tmp/proconsul [--settle=60] [--seconds=60]
+ *     node scripts/run.mjs bench/footprint.ts --release=0.5.0      beside that release; both run from their bundles
  *
  * Uses CPU time instead of elapsed time, because the machine may be busy.
  */
@@ -14,6 +15,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiClient } from '../src/api/client/client.ts'
 import { eventually } from '../test/support/eventually.ts'
+import { chosenRelease, ourBundle } from './bundles.ts'
 import { BenchCluster } from './clusters.ts'
 import { median } from './median.ts'
 import { memoryOf } from './memory.ts'
@@ -24,7 +26,9 @@ import { ours, products, titleOf, type Product } from './products.ts'
 const seconds = option('seconds', 60)
 /** The first minute still includes work of the start, such as compiling. */
 const settleSeconds = option('settle', 60)
-const measured = process.argv.slice(2).find((argument) => !argument.startsWith('--')) ?? ours
+const release = chosenRelease()
+const given = process.argv.slice(2).find((argument) => !argument.startsWith('--'))
+const measured = given ?? (Object.keys(release).length > 0 ? ourBundle() : ours)
 const rounds = 3
 
 /** Returns the cells of its row. */
@@ -86,7 +90,7 @@ async function measure(product: Product, net: number): Promise<readonly string[]
   }
 }
 
-const compared = products(measured).filter(({ name }) => name !== 'etcd')
+const compared = products(measured, release).filter(({ name }) => name !== 'etcd')
 const rows = await Promise.all(compared.map((product, at) => measure(product, 51 + 2 * at)))
 console.log(
   '| | Start of a client agent | Its memory | Of that unshared | Its share of a core | That of three servers |',

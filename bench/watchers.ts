@@ -4,11 +4,13 @@
  *
  *     node scripts/run.mjs bench/watchers.ts                   beside Consul, if it is found as for `npm run bench`
  *     node scripts/run.mjs bench/watchers.ts --watchers=4000 --rounds=5 --seconds=60
+ *     node scripts/run.mjs bench/watchers.ts --release=0.5.0       also beside that release; both run from their bundles
  *     node scripts/run.mjs bench/watchers.ts --identities=1000     ours with access control, and as many service identities
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import type { ApiClient } from '../src/api/client/client.ts'
+import { chosenRelease, ourBundle } from './bundles.ts'
 import { BenchCluster } from './clusters.ts'
 import { products, titleOf, withAndWithoutAccessControl } from './products.ts'
 import { indexOf, register, wakeUps } from './wake-ups.ts'
@@ -19,6 +21,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '60' },
     identities: { type: 'string', default: '0' },
+    release: { type: 'string' },
   },
 })
 const watchers = Number(values.watchers)
@@ -73,7 +76,8 @@ const titles = [
   'Woken, missing service',
 ]
 console.log(`| ${watchers} queries | ${titles.join(' | ')} |\n|${' --- |'.repeat(titles.length + 1)}`)
-const compared = identities > 0 ? withAndWithoutAccessControl() : products()
+const beside = () => (values.release ? products(ourBundle(), chosenRelease()) : products())
+const compared = identities > 0 ? withAndWithoutAccessControl() : beside()
 for (const [at, product] of compared.entries()) {
   if (product.name === 'etcd') continue
   const cluster = new BenchCluster(product, 46 + at)
