@@ -158,7 +158,7 @@ export const conditionTable = {
   ),
   'gossip-lacks-voters': action(
     'The leader reaches a majority of the voters with Raft, but not with gossip. It keeps trying to join them, hands over once, and marks no node as failed meanwhile',
-    'Check the gossip port (8301, UDP and TCP) and the gossip key, or run `proconsul join` there',
+    '[Check the gossip port and key](recovery.md#gossip-lacks-a-server)',
   ),
   cloned: action(
     "A copy of a server's machine runs beside the original. The one that the leader does not serve answers nothing from its old data",
