@@ -1,8 +1,5 @@
 /** The server part of an agent, as the parts that every agent has see it. */
 
-/** A server that was told to stop goes on voting for at most this long, while the leader changes the group. */
-export const handoverMsMax = 15_000
-
 /** The gossip pool of the datacenter. */
 export interface Tagged {
   self(): { readonly tags: Readonly<Record<string, string>> }
