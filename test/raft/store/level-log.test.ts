@@ -94,7 +94,7 @@ describe('an unusable folder is refused', () => {
     {
       node: 'server-a',
       cluster: 'dc2',
-      remedy: /"snapshot save".* empty .* as dc2, then "snapshot restore"/,
+      remedy: /"snapshot save".* new .* as dc2, then "snapshot restore"/,
     },
   ])('when it belongs to another server: $node of $cluster', async ({ remedy, ...other }) => {
     const owner = storeIn('log')
