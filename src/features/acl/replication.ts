@@ -22,6 +22,8 @@ type Copied = AccessRecord<Kind>
 /** Response of the primary datacenter. */
 interface Page {
   readonly index: number
+  /** The ID of its cluster. Release 0.5.0 does not tell it. */
+  readonly cluster?: string
   /** All records are included, so others must be deleted. */
   readonly isWhole: boolean
   readonly records: readonly Copied[]
@@ -50,6 +52,8 @@ export class Replicator {
   readonly #indexes: Record<Kind, number> = { policies: 0, roles: 0, tokens: 0 }
   /** For each kind, `#basisOf` at that time. */
   readonly #bases: Partial<Record<Kind, string>> = {}
+  /** For each kind, the cluster that its index belongs to. */
+  readonly #clusters: Partial<Record<Kind, string | undefined>> = {}
   #isRunning = false
   #outcome: Pick<Replication, 'succeededAtMs' | 'failedAtMs' | 'error'> = {
     succeededAtMs: undefined,
@@ -135,16 +139,22 @@ export class Replicator {
   }
 
   /** Copies all pages, and returns the index of the first: the next round includes what changed since then. */
-  async #copy(kind: Kind, first: Page, cancellation: Cancellation): Promise<number> {
+  async #copy(kind: Kind, answer: Page, cancellation: Cancellation): Promise<number> {
+    const ask = async (query: string): Promise<Page> => {
+      const headers = { 'x-consul-token': this.#parts.tokens.get('replication') }
+      const request = { ...apiRequest('GET', `${recordsPath}${kind}?${query}`), headers, cancellation }
+      return pageOf(await this.#askPrimary(request))
+    }
+    // A primary datacenter that has started from a backup uses the same indexes for other changes.
+    const first = answer.isWhole || answer.cluster === this.#clusters[kind] ? answer : await ask('since=0')
     const records = new Map(first.records.map((record) => [idOf(record), record]))
     for (let { next } = first; next !== undefined;) {
-      const headers = { 'x-consul-token': this.#parts.tokens.get('replication') }
-      const request = { ...apiRequest('GET', `${recordsPath}${kind}?after=${next}`), headers, cancellation }
-      const page = pageOf(await this.#askPrimary(request))
+      const page = await ask(`after=${next}`)
       for (const record of page.records) records.set(idOf(record), record)
       next = page.next
     }
     await this.#write(kind, records, first)
+    this.#clusters[kind] = first.cluster
     return first.index
   }
 

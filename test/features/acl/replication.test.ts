@@ -17,9 +17,9 @@ let clock: ManualClock
 let secret: string
 let end: (() => void) | undefined
 
-beforeEach(() => {
+function newPrimary(): RegistryWorld {
   const { access } = tokens({ copier: 'acl = "write"', reader: 'acl = "read"' })
-  primary = registryWorld({}, access, {
+  return registryWorld({}, access, {
     primaryDatacenter: 'dc1',
     replicatesTokens: false,
     nodeName: 'n1',
@@ -27,6 +27,10 @@ beforeEach(() => {
     downPolicy: 'extend-cache',
     resetFile: { read: async () => undefined, remove: async () => {} },
   })
+}
+
+beforeEach(() => {
+  primary = newPrimary()
   here = new LocalRegistry()
   here.others.set('primary', (request) => primary.api(request))
   here.apply({ type: 'raise-format-level', level: 2 })
@@ -160,6 +164,20 @@ test('after a restore here, deleted tokens do not stay', async () => {
     primary.clock.advance(10_000)
     return idsOf('tokens').length === 0
   })
+})
+
+test('after the primary has started from a backup, records below the last index are copied too', async () => {
+  lead()
+  await copied('tokens', 'token-1')
+  const lost = primary
+  primary = newPrimary()
+  primary.registry.apply({ type: 'set-metadata', key: 'cluster-id', value: 'rebuilt' })
+  const token = (accessorId: string) => aToken({ accessorId, secretId: `secret of ${accessorId}` })
+  changePrimary({ tokens: [token('early')] })
+  for (let count = 0; count < 10; count++) changePrimary({ tokens: [token('late')] })
+  // Ends the query that still waits there.
+  lost.registry.apply({ type: 'change-access', set: { tokens: [token('one')] }, remove: {} })
+  await copied('tokens', 'early', 'late')
 })
 
 test('tokens are copied only if that is configured', async () => {

@@ -96,7 +96,7 @@ test('the list of changes needs no permission while it is empty, so it names no 
   const { index } = registry.apply(putEntry('service-defaults', 'secret'))
   registry.apply(deleteEntry('service-defaults', 'secret'))
   const { json } = await ask(api, `GET /v1/internal/config-changes?since=${index}`)
-  expect(json).toEqual({ isWhole: true, entries: [], removed: [] })
+  expect(json).toEqual({ isWhole: true, entries: [], removed: [], cluster: 'td' })
 })
 
 test.each([

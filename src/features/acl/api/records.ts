@@ -38,7 +38,8 @@ export function readAclRecords(context: RegistryContext, call: Call): Promise<Ap
       const isKnown = since > 0 && since <= query.run().index
       const removed = isKnown ? access.removedAfter(kind, since) : undefined
       const page = pageOf(all, after || (removed ? since : 0))
-      return Buffer.from(JSON.stringify({ isWhole: removed === undefined, removed: removed ?? [], ...page }))
+      const head = { cluster: context.registry.state.metadata('cluster-id'), isWhole: removed === undefined }
+      return Buffer.from(JSON.stringify({ ...head, removed: removed ?? [], ...page }))
     },
   })
 }

@@ -40,6 +40,8 @@ const neverWritten =
   'it has never had an entry, so it may have lost its data; restore it, or write any entry there to replace the copies'
 
 interface Page {
+  /** The ID of the cluster that the index belongs to. Release 0.5.0 does not tell it. */
+  readonly cluster?: string
   /** The pages have all entries, so others must be deleted. */
   readonly isWhole: boolean
   readonly entries: readonly Readonly<Record<string, unknown>>[]
@@ -79,8 +81,10 @@ export function readChanges(context: RegistryContext, call: Call): Promise<ApiRe
       const page = { isWhole: !removed, entries: entries.map(entryJson), removed: removed ?? [] }
       // A table that was never written has the index of any name that never existed, which grows with reaping.
       const isBlank = all.length === 0 && query.run().index === table.get('').run().index
+      const cluster = context.registry.state.metadata('cluster-id')
       return encodeJson({
         ...page,
+        ...(cluster && { cluster }),
         ...(isBlank && { isBlank }),
         ...(last && { next: keyOf(last) }),
       } satisfies Page)
@@ -122,6 +126,7 @@ export function replicateEntries(parts: ReplicationParts, primary: string): Stop
   let asked = copied
   /** What cannot be copied yet. Only a round with all entries brings it again. */
   let lacking = ''
+  let cluster: string | undefined
   const since = (): number => (copied.restores === registry.state.restores ? copied.index : 0)
   const target = (): string => {
     asked = { index: lacking === '' ? since() : 0, restores: registry.state.restores }
@@ -135,7 +140,9 @@ export function replicateEntries(parts: ReplicationParts, primary: string): Stop
     return pageOf(await handler({ ...request, headers: { [tokenHeader]: token() }, cancellation }))
   }
   const copy = async (reply: ApiReply): Promise<void> => {
-    const first = pageOf(reply)
+    const answer = pageOf(reply)
+    // A primary datacenter that has started from a backup uses the same indexes for other changes.
+    const first = answer.isWhole || answer.cluster === cluster ? answer : await askAfter('', true)
     const index = indexIn(reply)
     // Deleting the copies would drop every deny while somebody still looks for the backup.
     if (first.isBlank && registry.state.table(entryTable).rows().size > 0) throw new Error(neverWritten)
@@ -146,6 +153,7 @@ export function replicateEntries(parts: ReplicationParts, primary: string): Stop
     if (left !== '' && left !== lacking)
       tools.log.warn('some config entries are not copied from the primary datacenter', { reason: left })
     lacking = left
+    cluster = first.cluster
     // The next round includes what changed since the first page.
     copied = { ...asked, index }
   }
