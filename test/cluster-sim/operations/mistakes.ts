@@ -13,14 +13,16 @@ export async function repair(run: Run, emptied: readonly Host[]): Promise<boolea
   return hasLeader
 }
 
+export const isAllCurrent = (run: Run): boolean =>
+  run.cluster.hosts.every(({ release }) => release === 'current')
+
 /** Recovers with the mistake if all agents have this release and nothing else is wrong, and otherwise without it. */
 export async function withMistake<Mistake extends string>(
   run: Run,
   mistake: Mistake | undefined,
   recover: (mistake?: Mistake) => Promise<void>,
 ): Promise<void> {
-  const isCurrent = run.cluster.hosts.every(({ release }) => release === 'current')
-  if (!(mistake && isCurrent && (await run.exclusively(() => recover(mistake))))) await recover()
+  if (!(mistake && isAllCurrent(run) && (await run.exclusively(() => recover(mistake))))) await recover()
 }
 
 /** The operator reads the log from now on. */
@@ -28,8 +30,11 @@ export function startReading(hosts: readonly Host[]): void {
   for (const host of hosts) host.output.length = 0
 }
 
+/** In the log, or in a condition. Other faults may delay it. */
 export async function expectAdvice(run: Run, host: Host, advice: RegExp): Promise<void> {
-  if (await run.until(patienceMs, () => host.output.some((line) => advice.test(line)))) return
+  const isGiven = async (): Promise<boolean> =>
+    [...host.output, ...Object.values((await host.conditions()) ?? {})].some((line) => advice.test(line))
+  if ((await run.until(patienceMs, isGiven)) || !run.isOnlyFault()) return
   run.fail(
     'next-step',
     `the log of ${host.name} lacks ${String(advice)}; it ends with ${host.output.at(-1)}`,

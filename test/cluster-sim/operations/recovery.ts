@@ -2,7 +2,15 @@
 import { dataDir, nodeIdFile, peersFile, type Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 import { restart } from './hosts.ts'
-import { expectAdvice, patienceMs, repair, startReading, stopAndEmpty, withMistake } from './mistakes.ts'
+import {
+  expectAdvice,
+  isAllCurrent,
+  patienceMs,
+  repair,
+  startReading,
+  stopAndEmpty,
+  withMistake,
+} from './mistakes.ts'
 import { control, drawDuration, drawServer, fault, listOf, reconnectMs, seconds } from './operation.ts'
 import { change } from './servers.ts'
 
@@ -33,7 +41,7 @@ export const recoveryOperations = {
     }),
     perform: (run, { forMs, isForAll, losesFirst, mistake: drawn }, tell) =>
       change(run, () =>
-        control(losesFirst ? run.cluster.servers.toReversed() : run.cluster.servers, (survivor, ...lost) =>
+        control(survivorFirst(run, losesFirst), (survivor, ...lost) =>
           withMistake(run, isForAll ? undefined : drawn, async (mistake) => {
             const id = await nodeIdOf(survivor)
             if (!id || lost.length < 2 || !run.disruptions.isCalm(survivor, 5_000)) return
@@ -112,12 +120,20 @@ export const recoveryOperations = {
           withMistake(run, 'second-cluster', async (mistake) => {
             if (!mistake || run.cluster.servers.length !== 3 || server.config['bootstrap_expect'] !== 1)
               return
+            // From a backup, it would be a rebuild, and only an operator could choose between the clusters.
+            if (server.config['bootstrap_snapshot']) return
             tell(`${server.name} loses its data, and starts after ${seconds(forMs)} without join addresses`)
             await whileReplaced(run, server, () => foundSecondCluster(run, server, forMs, unnoticedMs))
           }),
         ),
       ),
   }),
+}
+
+/** The survivor must be among the join addresses, which have three servers. With 0.5.0, an emptied first server founds a cluster. */
+function survivorFirst(run: Run, losesFirst = false): Host[] {
+  const { servers } = run.cluster
+  return losesFirst && servers.length === 3 && isAllCurrent(run) ? servers.toReversed() : servers
 }
 
 const nodeIdOf = async (host: Host): Promise<string | undefined> =>
@@ -193,9 +209,12 @@ async function foundSecondCluster(run: Run, server: Host, forMs: number, unnotic
     server.machine.disk.remove(dataDir)
     Object.assign(server.config, mistaken)
   })
-  await run.world.sleep(2_000 + unnoticedMs)
+  await run.world.sleep(2_000)
+  // The others may have reached it first.
+  const hasFounded = server.output.some((line) => line.includes('cluster formed'))
+  await run.world.sleep(unnoticedMs)
   await run.cluster.servers[1]?.ask(`PUT /v1/agent/join/${server.address}`)
-  await expectAdvice(run, server, /refuses requests; stop it, remove bootstrap_expect = 1/)
+  if (hasFounded) await expectAdvice(run, server, /refuses requests; stop it, remove bootstrap_expect = 1/)
   await run.world.sleep(unnoticedMs / 2)
   await stopAndEmpty([server])
   for (const setting of [...Object.keys(mistaken), 'bootstrap_expect']) delete server.config[setting]
