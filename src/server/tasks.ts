@@ -1,10 +1,9 @@
 /** What a server does in the background once its gossip pools are open. */
-import { isFailure } from '../base/failure.ts'
 import { stopAll, type Stop } from '../base/stop.ts'
 import { joinOnce } from '../agent/membership/joiner.ts'
 import { outdatedHealth } from '../agent/membership/outdated-health.ts'
 import type { Pools } from '../agent/membership/pools.ts'
-import { clusterTag, foundedTag, yieldsTag } from '../agent/membership/tags.ts'
+import { clusterTag, foundedTag, setTagsIfRoom, yieldsTag } from '../agent/membership/tags.ts'
 import type { Network } from '../agent/network.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { GossipPool } from '../gossip/index.ts'
@@ -125,12 +124,8 @@ function publishYielding(agreement: RaftGroup['agreement'], pool: GossipPool): S
   return agreement.withholdings.add(() => {
     const { [yieldsTag]: told, ...tags } = pool.self().tags
     if (agreement.yields === (told !== undefined)) return
-    try {
-      pool.setTags(agreement.yields ? { ...tags, [yieldsTag]: '1' } : tags)
-    } catch (error) {
-      // Client agents are refused anyway.
-      if (!isFailure(error, 'gossip.tags-too-long')) throw error
-    }
+    // Client agents are refused anyway.
+    setTagsIfRoom(pool, agreement.yields ? { ...tags, [yieldsTag]: '1' } : tags)
   })
 }
 

@@ -4,11 +4,10 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../base/clock.ts'
-import { isFailure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import { compareText } from '../../base/order.ts'
 import type { GossipPool } from '../../gossip/index.ts'
-import type { ServerMember } from './tags.ts'
+import { setTagsIfRoom, type ServerMember } from './tags.ts'
 
 export interface Cluster {
   readonly id: string
@@ -107,15 +106,8 @@ export class Namesakes {
     const { pool, log } = this.#parts
     const { tags } = pool.self()
     const told = withChoices(tags, choices)
-    if (isDeepStrictEqual(told, tags)) return
-    try {
-      pool.setTags(told)
-    } catch (error) {
-      if (!isFailure(error, 'gossip.tags-too-long')) throw error
-      log.debug('too many datacenters share a name to publish which clusters are used', {
-        asked: [...choices],
-      })
-    }
+    if (isDeepStrictEqual(told, tags) || setTagsIfRoom(pool, told)) return
+    log.debug('too many datacenters share a name to publish which clusters are used', { asked: [...choices] })
   }
 
   #warn(datacenter: string): void {

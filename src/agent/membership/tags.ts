@@ -1,8 +1,9 @@
 /** How an agent describes itself in the gossip pool with Consul's tags, and how other agents read them. */
 import { formatAddress } from '../../base/net/address.ts'
 import { formatDurationMs } from '../../base/duration.ts'
+import { isFailure } from '../../base/failure.ts'
 import { firstLevel } from '../../base/format-level.ts'
-import type { PoolMember, PoolStatus } from '../../gossip/index.ts'
+import type { GossipPool, PoolMember, PoolStatus } from '../../gossip/index.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
 import type { VersionLimits } from '../../state/index.ts'
 import type { AgentConfig } from '../../config/config.ts'
@@ -77,6 +78,20 @@ export const noDigest = { reading: 'reading', unusable: 'unusable' } as const
 
 /** Another one: a server is about to stop. `leaves` asks the leader to remove it from the Raft group. */
 export const stoppingTag = 'stopping'
+
+/** For tags that must not fail their caller. False if there is no room, and the old tags stay. */
+export function setTagsIfRoom(
+  pool: Pick<GossipPool, 'setTags'>,
+  tags: Readonly<Record<string, string>>,
+): boolean {
+  try {
+    pool.setTags(tags)
+    return true
+  } catch (error) {
+    if (!isFailure(error, 'gossip.tags-too-long')) throw error
+    return false
+  }
+}
 
 export function tagsOf(config: AgentConfig, nodeId: string): Record<string, string> {
   const forgetAfterMs = config.gossip.ownReconnectTimeoutMs

@@ -46,7 +46,9 @@ export function handoverTask(parts: HandoverParts): () => Stop {
     const reason = own && reasonAgainst(own)
     if (!reason) return undefined
     const healthy = operator.health().servers.filter((server) => server.voter && server.healthy)
-    const fit = healthy.flatMap(({ id }) => servers.byId(id) ?? []).filter((each) => !reasonAgainst(each))
+    const fit = healthy
+      .flatMap(({ id }) => servers.byId(id) ?? [])
+      .filter((each) => !each.stopping && !reasonAgainst(each))
     const to = successorOf(own.capacity, fit)
     return to && { reason, to }
   }

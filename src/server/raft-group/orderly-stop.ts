@@ -1,14 +1,14 @@
 /** A server that stops on a signal tells the leader, and goes on voting while that changes the group. */
 import type { AgentLink } from '../../agent/link/index.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
-import { stoppingTag, type ServerMember } from '../../agent/membership/tags.ts'
+import { setTagsIfRoom, stoppingTag, type ServerMember } from '../../agent/membership/tags.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { handoverMsMax } from '../../base/rules/handover.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { Tagged } from '../../ports/own-server.ts'
 import { apiRequest } from '../../ports/request.ts'
-import type { RaftServer } from '../../raft/index.ts'
+import type { RaftServer, Server } from '../../raft/index.ts'
 import type { Autopilot } from './autopilot.ts'
 import { resign } from './departure.ts'
 import { canSpareByIds } from './raft-members.ts'
@@ -38,21 +38,26 @@ const purposes: Readonly<Record<Awaited, string>> = {
 /** Resolves with true if this server may leave the gossip pool, because it has no vote that others need. */
 export async function prepareStop(parts: StopParts, pool: Tagged, leaves: boolean): Promise<boolean> {
   const { raft, servers } = parts
-  const { id: self, leader = '', configuration } = raft.status()
-  const isNeeded = (): boolean => {
-    const voters = raft.status().configuration.servers.filter(({ voter }) => voter)
-    return voters.length > 1 && voters.some(({ id }) => id === self)
-  }
-  // A leader of 0.5.0 ignores the tag.
-  if (servers.byId(leader)?.release?.startsWith('0.5.'))
-    return !isNeeded() || canSpareByIds(self, configuration, (id) => servers.byId(id)?.status === 'alive')
+  const { id: self } = raft.status()
+  const voters = (): readonly Server[] => raft.status().configuration.servers.filter(({ voter }) => voter)
   const others = servers.alive().filter(({ id }) => id !== self)
-  const isEven = configuration.servers.filter(({ voter }) => voter).length % 2 === 0
-  if (isEven || awaited(parts, leaves, others)) {
-    pool.setTags({ ...pool.self().tags, [stoppingTag]: leaves ? 'leaves' : 'stays' })
+  // Gossip may not have noticed a failure yet, after which an even number waits for `cleanup`.
+  if (voters().length % 2 === 0 || awaited(parts, leaves, others)) {
+    setTagsIfRoom(pool, { ...pool.self().tags, [stoppingTag]: leaves ? 'leaves' : 'stays' })
     await voteWhileUseful(parts, leaves)
   }
-  return !isNeeded()
+  return voters().length <= 1 || !voters().some(({ id }) => id === self) || mayLeaveUnasked(parts)
+}
+
+/** A leader of 0.5.0 ignores the tag. It may take over at any time, also from this server. */
+function hasOldLeader({ raft, servers }: StopParts): boolean {
+  return servers.byId(raft.status().leader ?? '')?.release?.startsWith('0.5.') ?? false
+}
+
+function mayLeaveUnasked(parts: StopParts): boolean {
+  const { id: self, configuration } = parts.raft.status()
+  const isAlive = (id: string): boolean => parts.servers.byId(id)?.status === 'alive'
+  return hasOldLeader(parts) && canSpareByIds(self, configuration, isAlive)
 }
 
 async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void> {
@@ -73,14 +78,12 @@ async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void>
   }
 }
 
-function awaited(
-  { raft, autopilot }: StopParts,
-  leaves: boolean,
-  others: readonly ServerMember[],
-): Awaited | undefined {
-  const { id: self, configuration } = raft.status()
-  const { cleanupDeadServers } = autopilot.settings
-  return awaitedBeforeStop({ self, leaves, configuration, others, cleanupDeadServers })
+function awaited(parts: StopParts, leaves: boolean, others: readonly ServerMember[]): Awaited | undefined {
+  if (leaves && mayLeaveUnasked(parts)) return undefined
+  const { id: self, configuration } = parts.raft.status()
+  const { cleanupDeadServers } = parts.autopilot.settings
+  const asksToLeave = leaves && !hasOldLeader(parts)
+  return awaitedBeforeStop({ self, leaves: asksToLeave, configuration, others, cleanupDeadServers })
 }
 
 /** Gossip takes seconds to notice that a server has stopped, and a rollout may be faster. */

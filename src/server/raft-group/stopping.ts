@@ -28,7 +28,9 @@ export function awaitedBeforeStop(view: StoppingView): Awaited | undefined {
   const isAmong = (servers: readonly ServerMember[]) => (id: ServerId) =>
     servers.some((each) => each.id === id)
   if (!votes(self) || staying.length === 0) return undefined
-  if (view.leaves && toleratesFailureWithout(self, configuration, isAmong(others))) return 'removal'
+  // If all voters stop, the leader removes none, and they would only pass the leadership around.
+  const mayLeave = view.leaves && staying.some(({ id }) => votes(id))
+  if (mayLeave && toleratesFailureWithout(self, configuration, isAmong(others))) return 'removal'
   if (staying.some(({ id, capacity }) => !votes(id) && !lacksSpace(capacity))) return 'successor'
   const voters = configuration.servers.filter(({ voter }) => voter).map(({ id }) => id)
   const hasFailed = voters.some((id) => id !== self && !isAmong(others)(id))

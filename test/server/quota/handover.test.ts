@@ -5,12 +5,13 @@ import type { GroupHealth } from '../../../src/ports/operator.ts'
 import { handoverTask } from '../../../src/server/quota/handover.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
-test('a leader without space asks only healthy voters, and pauses between attempts, also in a later term', () => {
+test('a leader without space asks only healthy voters that stay, and pauses between attempts, also in a later term', () => {
   const clock = new ManualClock()
   const asked: unknown[] = []
   const servers = [
     { id: 'learner', voter: false, healthy: true },
     { id: 'lagging', voter: true, healthy: false },
+    { id: 'stopping', voter: true, healthy: true },
     { id: 'fit', voter: true, healthy: true },
   ]
   const capacityOf = (id: string): Capacity => ({ bytes: 1e9, source: 'memory', isDiskFull: id === 'self' })
@@ -20,7 +21,10 @@ test('a leader without space asks only healthy voters, and pauses between attemp
       health: () => ({ servers }) as unknown as GroupHealth,
       transferLeadership: async (to) => void asked.push(to),
     },
-    servers: { byId: (id) => ({ id, capacity: capacityOf(id) }) as ServerMember },
+    servers: {
+      byId: (id) =>
+        ({ id, capacity: capacityOf(id), stopping: id === 'stopping' ? 'stays' : undefined }) as ServerMember,
+    },
     clocks: { isWrong: () => false },
     gossip: { takeHandover: () => false },
     clock,

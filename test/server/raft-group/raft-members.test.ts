@@ -308,6 +308,7 @@ describe('servers that stop', () => {
     ['abcde', 'de', false, undefined],
     ['abcdef', 'BCdef', true, 'removal'],
     ['abcde', 'BCDE', true, undefined],
+    ['abcde', 'BCDEfgh', true, 'successor'],
     ['bcd', 'bcd', true, undefined],
   ])('a server of %s, beside %s, leaving: %s, waits for %s', (group, running, isLeaving, expected) => {
     const others = running.split('').map((id) => (id < 'a' ? leaves(id.toLowerCase()) : member(id)))
