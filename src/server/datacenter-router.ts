@@ -6,7 +6,13 @@ import { failure } from '../base/failure.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
 import { LinkLost, type AgentLink } from '../agent/link/index.ts'
 import { type ApiReply, hadNoEffect, isLagging, replyOf } from '../ports/request.ts'
-import { forCluster, routedHeader, type ClassifiedHandler, type ClassifiedRequest } from '../ports/route.ts'
+import {
+  clusterHeader,
+  forCluster,
+  routedHeader,
+  type ClassifiedHandler,
+  type ClassifiedRequest,
+} from '../ports/route.ts'
 import type { Cluster } from '../agent/membership/namesakes.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
 import type { Reachability } from './reachability.ts'
@@ -40,7 +46,9 @@ export class DatacenterRouter {
     const isRouted = request.headers[routedHeader] !== undefined
     const clusters = isRouted ? undefined : datacenters.clusters(datacenter)
     if (!clusters) return replyOf(failure('dc.unknown'))
-    const routed = { ...request, headers: { ...request.headers, [routedHeader]: '1' } }
+    // The sender expected the cluster of this datacenter.
+    const { [clusterHeader]: _, ...headers } = request.headers
+    const routed = { ...request, headers: { ...headers, [routedHeader]: '1' } }
     for (const { id, servers } of clusters) {
       const reply = await this.#ask(servers, routed, datacenter)
       if (!reply) continue

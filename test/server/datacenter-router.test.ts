@@ -19,6 +19,7 @@ let leaderless: string | undefined
 /** A server that has a leader, but an old state. */
 let lagging: string | undefined
 let asked: string[]
+let lastHeaders: ApiRequest['headers']
 /** Servers of another cluster that has the same name. */
 let namesakes: string[]
 let noted: string[]
@@ -27,11 +28,11 @@ let router: DatacenterRouter
 let handler: ReturnType<DatacenterRouter['around']>
 
 /** Answers as the tests say; `take` learns who was asked. */
-function fakeLink(take: (address: string) => void): AgentLink {
+function fakeLink(take: (address: string, headers: ApiRequest['headers']) => void): AgentLink {
   const waiting = new Map<string, Set<() => void>>()
   return {
-    async request(address: string, { cancellation }: ApiRequest) {
-      take(address)
+    async request(address: string, { cancellation, headers }: ApiRequest) {
+      take(address, headers)
       if (silent.has(address)) {
         const hungUp = Promise.withResolvers<ApiReply>()
         const end = (): void => hungUp.reject(new LinkLost(address, { unsent: false }))
@@ -58,7 +59,10 @@ beforeEach(() => {
   noted = []
   clock = new ManualClock()
   const servers = (...addresses: string[]) => addresses.map((address) => ({ address }))
-  const link = fakeLink((address) => asked.push(address))
+  const link = fakeLink((address, headers) => {
+    asked.push(address)
+    lastHeaders = headers
+  })
   router = new DatacenterRouter({
     datacenters: {
       clusters: (name: string) =>
@@ -99,6 +103,11 @@ test('the nearest server in the other datacenter is used', async () => {
 test('a request is routed between datacenters once', async () => {
   expect(await ask('GET /a?dc2', { 'x-proconsul-routed': '1' })).toBe('No path to datacenter')
   expect(asked).toEqual([])
+})
+
+test('another datacenter is not expected to be the cluster of this one', async () => {
+  await ask('GET /a?dc2', { 'x-proconsul-cluster': 'ours', 'x-consul-token': 'secret' })
+  expect(lastHeaders).toEqual({ 'x-proconsul-routed': '1', 'x-consul-token': 'secret' })
 })
 
 test('a lost server is replaced by the next one, and tried last for a while', async () => {
