@@ -44,6 +44,7 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
   let done = false
   let looking = false
   const disagrees = disagreementCheck(expect, log)
+  const silent = new Set<string>()
   let toldOf = ''
   let missing: string | undefined
   let known = { ids: '', sinceMs: 0 }
@@ -80,7 +81,7 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
     // If more servers are started than expected, one that we do not see yet may be about to form a cluster with
     // others.
     if (!isAlone && clock.nowMs() < known.sinceMs + settledMs) return false
-    return formCluster(parts, found, isAlone)
+    return formCluster(parts, found, { isAlone, silent })
   }
 
   const check = (): void => {
@@ -114,11 +115,14 @@ function disagreementCheck(expect: number, log: Logger): (found: readonly Server
   }
 }
 
-/** Resolves with true when there is a cluster. Each of the servers that were found must confirm that it has none. */
+/**
+ * Resolves with true when there is a cluster. Each of the servers that were found must confirm that it has none.
+ * `silent`: the names of those that the log has named for not answering.
+ */
 async function formCluster(
   { raft, link, log }: BootstrapParts,
   found: readonly ServerMember[],
-  isAlone: boolean,
+  { isAlone, silent }: { readonly isAlone: boolean; readonly silent: Set<string> },
 ): Promise<boolean> {
   const isSelf = ({ id }: ServerMember): boolean => id === raft.status().id
   const answers = await Promise.all(
@@ -127,6 +131,11 @@ async function formCluster(
   if (answers.some((peers) => peers !== undefined && peers.length > 0)) {
     log.info(existingCluster)
     return true
+  }
+  for (const [at, { node, address }] of found.entries()) {
+    if (answers[at] !== undefined || silent.has(node)) continue
+    silent.add(node)
+    log.info(`no cluster yet: ${node} does not answer at ${address}; if that lasts, check this port and TLS`)
   }
   if (answers.includes(undefined) || raft.hasState()) return raft.hasState()
   const founders = isAlone ? found.filter(isSelf) : found

@@ -15,6 +15,7 @@ let clock: ManualClock
 let pool: FakePool
 let formed: string[][]
 let said: string[]
+let status: number
 let end: () => void
 
 /** Server `b` is empty. `join` stands for its first attempt. */
@@ -23,13 +24,14 @@ function start(expected: number, members: PoolMember[], join = async (): Promise
   pool = new FakePool(...members)
   formed = []
   said = []
+  status = 200
   const raft: Partial<RaftServer> = {
     status: () => ({ id: 'b' }) as RaftStatus,
     hasState: () => formed.length > 0,
     bootstrap: async ({ servers }: Configuration) => formed.push(servers.map(({ id }) => id)) > 0,
   }
   const link: Partial<AgentLink> = {
-    request: async () => ({ status: 200, headers: {}, body: Buffer.from('[]') }),
+    request: async () => ({ status, headers: {}, body: Buffer.from('[]') }),
   }
   const servers = new ServerDirectory()
   servers.follow(pool.pool)
@@ -57,6 +59,17 @@ test('an additional server that appears at the last moment cannot form a second 
   pool.tell('join', member('a'))
   await wait(2_000)
   expect(formed).toEqual([])
+})
+
+test('a server that waits for the answer of another names it once', async () => {
+  end()
+  start(1, [member('b', { bootstrap: '1' }), member('c', {})])
+  status = 500
+  await wait(2_000)
+  expect([formed, said]).toEqual([[], [expect.stringContaining('no cluster yet: c does not answer at')]])
+  status = 200
+  await wait(1_000)
+  expect(formed).toEqual([['b']])
 })
 
 test('a waiting server logs which servers it has found, after every change', async () => {
