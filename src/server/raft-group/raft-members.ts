@@ -97,19 +97,25 @@ class Group {
   /**
    * A vote that does not increase the majority is harmless, so the third server of a group of two gets its vote as
    * soon as its log is up to date. The fourth of three must first be stable, unless a voter is about to stop.
+   * A server that is short of space gets a vote only if the majority would otherwise be lost then.
    */
   promote(): GroupChange | undefined {
     const { health, settings, nowMs } = this.#view
     const grows = majorityOf(this.#voters.length + 1) > majorityOf(this.#voters.length)
     const isUrgent = this.#voters.some(({ id }) => this.#stoppingOf(id) !== undefined)
     const provenMs = grows && !isUrgent ? settings.serverStabilizationMs : 0
+    const stays = (id: ServerId): boolean => this.#responds(id) && !this.#stoppingOf(id)
+    const isLastResort = isUrgent && !canWork(this.#view.configuration, stays)
     const ready = this.#servers.find(({ id, voter, address }) => {
       const judged = health.get(id)
-      const isStable = judged?.healthy && nowMs - judged.sinceMs >= provenMs
-      return !voter && isStable && !this.#stoppingOf(id) && !this.#hasPredecessor(id, address)
+      const isFit = judged?.healthy ? nowMs - judged.sinceMs >= provenMs : isLastResort && judged?.isOnlyShort
+      return !voter && isFit && !this.#stoppingOf(id) && !this.#hasPredecessor(id, address)
     })
     return ready && this.#replace({ ...ready, voter: true }, 'becomes a voter')
   }
+
+  readonly #responds = (id: ServerId): boolean =>
+    this.#known.get(id)?.status === 'alive' && !this.#isSilent(id)
 
   #stoppingOf(id: ServerId): string | undefined {
     const member = this.#known.get(id)
@@ -119,8 +125,7 @@ class Group {
   /** Servers that wait for their turn still vote, so they count. If all of them stop, the group stays as it is. */
   #mayLeave(id: ServerId): boolean {
     const { configuration } = this.#view
-    const responds = (other: ServerId): boolean =>
-      this.#known.get(other)?.status === 'alive' && !this.#isSilent(other)
+    const responds = this.#responds
     const isShutdown = this.#voters.every((voter) => !responds(voter.id) || this.#stoppingOf(voter.id))
     return (
       this.#stoppingOf(id) === 'leaves' && !isShutdown && toleratesFailureWithout(id, configuration, responds)

@@ -6,6 +6,8 @@ import { lacksSpace, type ServerMember } from '../../agent/membership/tags.ts'
 export interface ServerHealth extends Replica {
   readonly id: ServerId
   readonly healthy: boolean
+  /** It keeps up, and could vote. Only the state is near what it can hold. */
+  readonly isOnlyShort?: boolean
   /** When `healthy` last changed. */
   readonly sinceMs: number
 }
@@ -32,9 +34,11 @@ export function judge(
     configuration.servers.map(({ id }) => {
       const replica = replicas.get(id) ?? unheard
       const member = view.member(id)
-      const healthy = member?.status === 'alive' && !lacksSpace(member.capacity) && keepsUp(replica, view)
+      const works = member?.status === 'alive' && !member.capacity?.isDiskFull && keepsUp(replica, view)
+      const healthy = works && !lacksSpace(member.capacity)
       const old = before.get(id)
-      return [id, { ...replica, id, healthy, sinceMs: old?.healthy === healthy ? old.sinceMs : nowMs }]
+      const sinceMs = old?.healthy === healthy ? old.sinceMs : nowMs
+      return [id, { ...replica, id, healthy, sinceMs, ...(works && !healthy && { isOnlyShort: true }) }]
     }),
   )
 }

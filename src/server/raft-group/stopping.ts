@@ -1,7 +1,7 @@
 /** Whether a server that was told to stop should first go on voting, while the leader changes the group. Pure. */
 import { lacksSpace, type ServerMember } from '../../agent/membership/tags.ts'
 import type { Configuration, ServerId } from '../../raft/index.ts'
-import { toleratesFailureWithout } from './raft-members.ts'
+import { canDoWithout, toleratesFailureWithout } from './raft-members.ts'
 
 export interface StoppingView {
   readonly self: ServerId
@@ -31,7 +31,10 @@ export function awaitedBeforeStop(view: StoppingView): Awaited | undefined {
   // If all voters stop, the leader removes none, and they would only pass the leadership around.
   const mayLeave = view.leaves && staying.some(({ id }) => votes(id))
   if (mayLeave && toleratesFailureWithout(self, configuration, isAmong(others))) return 'removal'
-  if (staying.some(({ id, capacity }) => !votes(id) && !lacksSpace(capacity))) return 'successor'
+  const isNeeded = !canDoWithout(self, configuration, isAmong(staying))
+  const maySucceed = ({ id, capacity }: ServerMember): boolean =>
+    !votes(id) && (isNeeded ? !capacity?.isDiskFull : !lacksSpace(capacity))
+  if (staying.some(maySucceed)) return 'successor'
   const voters = configuration.servers.filter(({ voter }) => voter).map(({ id }) => id)
   const hasFailed = voters.some((id) => id !== self && !isAmong(others)(id))
   const isOneShort = 2 * voters.filter(isAmong(staying)).length === voters.length

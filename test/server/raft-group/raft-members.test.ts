@@ -7,7 +7,7 @@ import {
   nextChange,
   type GroupView,
 } from '../../../src/server/raft-group/raft-members.ts'
-import { majorityOf, type ServerHealth } from '../../../src/server/raft-group/server-health.ts'
+import { judge, majorityOf, type ServerHealth } from '../../../src/server/raft-group/server-health.ts'
 import { awaitedBeforeStop } from '../../../src/server/raft-group/stopping.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import type { Server } from '../../../src/raft/index.ts'
@@ -280,6 +280,31 @@ describe('servers that stop', () => {
     const scene = { sinceMs: { d: 0 } }
     expect(settled([...three, nonVoter('d')], members('abcd', ''), scene)).toBe('abc')
     expect(settled([...three, nonVoter('d')], members('abcd', 'b'), scene)).toBe('acd')
+  })
+
+  test('a successor that is short of space gets its vote only to keep the majority', () => {
+    const short = member('d', { capacity: { bytes: 1, source: 'memory', isDiskFull: false, isShort: true } })
+    const group = [...three, nonVoter('d')]
+    const outcomeBeside = (c: ServerMember) => {
+      const servers = [member('a'), leaves('b'), c, short]
+      const configuration = { servers: group }
+      const replica = { silentMs: 0, lastIndex: 9, lastTerm: 1 }
+      const view = {
+        configuration,
+        replicas: new Map(group.map(({ id }) => [id, replica])),
+        member: (id: string) => servers.find((each) => each.id === id),
+        leader: { commit: 9, lastTerm: 1 },
+        settings: { lastContactThresholdMs: 200, maxTrailingLogs: 250 },
+        nowMs,
+      }
+      const others = servers.filter(({ id, status }) => id !== 'b' && status === 'alive')
+      return [
+        next(group, servers, { health: judge(view, new Map()) } as Scene)?.at(-1),
+        awaitedBeforeStop({ self: 'b', leaves: true, configuration, others, cleanupDeadServers: true }),
+      ]
+    }
+    expect(outcomeBeside(member('c'))).toEqual([undefined, undefined])
+    expect(outcomeBeside(failed('c'))).toEqual([voter('d'), 'successor'])
   })
 
   test('a successor at the same address gets its vote after its predecessor is removed', () => {
