@@ -54,12 +54,14 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
   },
   'old-open-row': {
     issue: 64,
-    fault: 'The open row of a dead host hides that its service is back, and its next outage.',
+    fault: 'The open row of a dead host or instance hides that its service is back, and its next outage.',
     matches: (failure) =>
       failure.breaks(
         ['recovery-announced', 'outage-announced'],
         /(is back|no healthy instance), .*"\[CRITICAL\] east: (node|\d nodes)/,
-      ),
+      ) ||
+      (failure.breaks('recovery-announced', /is back, .* is down, /) &&
+        failure.followsLine({ text: /crashes for good$/ })),
   },
   'failure-without-leader': {
     issue: 64,
