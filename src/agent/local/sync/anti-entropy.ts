@@ -138,7 +138,11 @@ export class AntiEntropy implements CatalogSync {
     const { catalog, files, log, onEarlierResult, onTagsOverridden } = this.#parts
     switch (effect.kind) {
       case 'read':
-        return void catalog.read().then((result) => this.#step({ kind: 'read-done', result }))
+        return void catalog.read().then((result) => {
+          this.#step({ kind: 'read-done', result })
+          // The writes only wait for the effects of the read. A turn later, the leader may have created the node without its addresses.
+          this.#step({ kind: 'timer' })
+        })
       case 'write':
         return void catalog
           .write(effect.sent)
