@@ -84,14 +84,20 @@ test('one that founds a second cluster gets no requests, refuses them once it kn
   const flags = ['-server', '-bootstrap-expect=1', `-data-dir=${second.dataDir}`]
   const joining = new AgentProcess(second.host, second.name, [...flags, `-retry-join=${first.host}`])
   const alone = new AgentProcess(second.host, second.name, flags)
-  onTestFinished(() => Promise.all([joining.kill(), alone.kill()]).then(() => {}))
+  // At its old address, the others might reach it first, and then it would join them.
+  const founder = new AgentProcess(cluster.host(20), second.name, flags)
+  onTestFinished(() => Promise.all([joining, alone, founder].map((each) => each.kill())).then(() => {}))
   await second.kill()
-  await restartEmpty(alone)
-  await eventually(
-    'it has founded a cluster',
-    async () =>
-      (await alone.get<{ Member: { Tags: { cluster?: string } } }>('/v1/agent/self')).Member.Tags.cluster,
-  )
+  rmSync(second.dataDir, { recursive: true })
+  for (const agent of [founder, alone]) {
+    await founder.kill()
+    await agent.start()
+    await eventually(
+      'it has founded a cluster',
+      async () =>
+        (await agent.get<{ Member: { Tags: { cluster?: string } } }>('/v1/agent/self')).Member.Tags.cluster,
+    )
+  }
   await first.api.request('PUT', `/v1/agent/join/${alone.host}`)
   await eventually('it yields', async () => (await twoClustersAt(alone))?.includes('refuses requests'))
   await eventually('the others report it', async () => (await twoClustersAt(first))?.includes(alone.name))
