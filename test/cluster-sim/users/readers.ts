@@ -81,7 +81,9 @@ class Readers {
     const addresses = reply.answers.map(({ data }) => data)
     const label = `DNS for ${question.target}${reply.code === nameError ? ' (NXDOMAIN)' : ''}`
     if (this.#mayBeOwnOnly(question, addresses)) return
-    this.#judge(label, question, addresses, this.#promisedMs(question, askedMs), 'stale')
+    const oldestMs = this.#promisedMs(question, askedMs)
+    this.#judge(label, question, addresses, oldestMs, 'stale')
+    this.#lastAnswerMs.set(question.target, oldestMs)
   }
 
   /** Without servers, an agent answers a name that its cache lacks with its own instances. */
@@ -113,6 +115,9 @@ class Readers {
       : Math.max(askedMs - claimedAgeMs - slackMs, this.#promisedMs(question, askedMs))
     const age = isDefault ? '' : `, with a claimed age of ${claimedAgeMs} ms,`
     this.#judge(label + age, question, jsonOf(reply), oldestMs, isDefault ? 'default' : 'stale')
+    // Other modes may bypass the last answer that the agent keeps.
+    if (mode.query.includes('cached') || !this.#lastAnswerMs.has(question.target))
+      this.#lastAnswerMs.set(question.target, isDefault ? oldestMs - failoverMs : oldestMs)
     return reply
   }
 
@@ -165,8 +170,6 @@ class Readers {
     const claims = question.claims(this.#run, answer as never)
     const violation = verdictOn(this.#run, { host: this.#host, claims, oldestMs, kind })
     this.#run.answers++
-    if (kind !== 'waiting')
-      this.#lastAnswerMs.set(question.target, kind === 'default' ? oldestMs - failoverMs : oldestMs)
     if (violation)
       this.#run.fail(violation.promise, `at ${this.#host.name}, ${label} ${violation.text}`, violation.hosts)
   }
