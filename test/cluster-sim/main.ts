@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util'
 import { expectedFailureOf } from './expected-failures.ts'
 import { buildBundles } from './host/bundle.ts'
 import { mutations } from './mutations.ts'
+import { operations } from './operations/operations.ts'
 import type { Plan } from './plan.ts'
 import type { Outcome } from './search/attempt.ts'
 import { loadPlan, savePlan } from './search/plan-file.ts'
@@ -22,6 +23,7 @@ Search:  npm run simulate -- --minutes=10
   --runs=N         stop after so many runs
   --workers=N      processes; by default one for each processor
   --keep-going     print the story of every unexpected failure, and shrink none
+  --with=A,B       only seeds that have one of these operations
   --pairs          list the pairs of operations that have not met
 
 Replay:  npm run simulate -- --seed=N
@@ -42,6 +44,7 @@ const options = {
   runs: text,
   workers: text,
   'keep-going': flag,
+  with: text,
   pairs: flag,
   seed: text,
   keep: text,
@@ -127,6 +130,7 @@ const bounds = {
   runs: numberOf('runs', Infinity),
   minutes: numberOf('minutes', values.runs ? Infinity : 2),
   keepsGoing: values['keep-going'],
+  operations: values.with?.split(',').map((name) => oneOf('with', name, operations)),
 }
 const workers = Array.from({ length: numberOf('workers', availableParallelism()) }, () => new Worker())
 const [worker] = workers as [Worker]

@@ -1,7 +1,7 @@
 /** Runs one seed after another on some workers. */
 import { expectedFailureOf } from '../expected-failures.ts'
 import type { Bundles } from '../host/world.ts'
-import { planOf } from '../plan.ts'
+import { planOf, type Plan } from '../plan.ts'
 import type { Outcome } from './attempt.ts'
 import { Coverage } from './coverage.ts'
 import type { Worker } from './workers.ts'
@@ -12,6 +12,8 @@ export interface Bounds {
   readonly minutes: number
   /** It goes on after an unexpected failure. */
   readonly keepsGoing: boolean
+  /** Seeds without any of these operations are skipped. */
+  readonly operations?: readonly string[] | undefined
 }
 
 export interface Sighting {
@@ -31,10 +33,12 @@ export class Search {
   readonly #bundles: Bundles
   readonly #bounds: Bounds
   #begun = 0
+  #nextSeed: number
 
   constructor(bundles: Bundles, bounds: Bounds) {
     this.#bundles = bundles
     this.#bounds = bounds
+    this.#nextSeed = bounds.firstSeed
   }
 
   get elapsedMs(): number {
@@ -42,7 +46,7 @@ export class Search {
   }
 
   async run(workers: readonly Worker[], onUnexpected: (outcome: Outcome) => void): Promise<void> {
-    const { firstSeed, runs, minutes, keepsGoing } = this.#bounds
+    const { runs, minutes, keepsGoing } = this.#bounds
     const work = async (worker: Worker): Promise<void> => {
       while (
         this.#begun < runs &&
@@ -50,7 +54,7 @@ export class Search {
         (keepsGoing || this.unexpected.length === 0)
       ) {
         const outcome = await worker.attempt({
-          plan: planOf(firstSeed + this.#begun++),
+          plan: this.#nextPlan(),
           bundles: this.#bundles,
         })
         if (!this.#count(outcome)) continue
@@ -59,6 +63,15 @@ export class Search {
       }
     }
     await Promise.all(workers.map(work))
+  }
+
+  #nextPlan(): Plan {
+    const { operations } = this.#bounds
+    this.#begun++
+    for (;;) {
+      const plan = planOf(this.#nextSeed++)
+      if (!operations || plan.steps.some(({ type }) => operations.includes(type))) return plan
+    }
   }
 
   summary(): string {
