@@ -1,4 +1,5 @@
 /** How this agent reaches the others: its credentials, its link, and the gossip pools that say where they are. */
+import { join } from 'node:path'
 import type { Shutdown } from '../base/shutdown.ts'
 import { stopAll, type Stop } from '../base/stop.ts'
 import type { AgentConfig } from '../config/config.ts'
@@ -84,7 +85,8 @@ export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promis
   measureMembers(metrics, lan)
   servers.follow(lan)
   leaveFailedServers({ pool: lan, link, datacenter: config.datacenter })
-  if (wan) datacenters.follow({ pool: wan, clock, log: log.child({ area: 'wan' }) })
+  const file = config.dataDir && join(config.dataDir, 'serf', 'datacenters')
+  if (wan) datacenters.follow({ pool: wan, file, clock, log: log.child({ area: 'wan' }) })
   credentials.follow(knownAgents({ servers, datacenters }))
   credentials.onChange(() => announceAcceptedModes(pools, credentials.accepts))
   shutdown.push(requestCertificates(parts))

@@ -4,6 +4,7 @@ import { roundTripMs } from '../../base/coordinate.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { NodeCoordinate } from '../../state/records.ts'
+import { KnownDatacenters } from './known-datacenters.ts'
 import { Namesakes, type Cluster } from './namesakes.ts'
 import { serverOf, type ServerMember } from './tags.ts'
 
@@ -11,6 +12,8 @@ interface DirectoryParts {
   readonly pool: GossipPool
   readonly clock: Clock
   readonly log: Logger
+  /** Keeps the names of the other datacenters through a restart. */
+  readonly file?: string | undefined
 }
 
 export class DatacenterDirectory {
@@ -18,6 +21,7 @@ export class DatacenterDirectory {
   readonly here: string
   #pool: GossipPool | undefined
   #namesakes: Namesakes | undefined
+  #known: KnownDatacenters | undefined
   #servers: ReadonlyMap<string, readonly ServerMember[]> = new Map()
 
   constructor(here: string) {
@@ -28,6 +32,7 @@ export class DatacenterDirectory {
   follow(parts: DirectoryParts): void {
     const { pool } = parts
     const namesakes = new Namesakes(this.here, parts)
+    const known = (this.#known = new KnownDatacenters(parts))
     const read = (): void => {
       const members = pool.members().filter(({ status }) => status !== 'left')
       const byDatacenter = Map.groupBy(members, ({ tags }) => tags['dc'] ?? '')
@@ -35,6 +40,11 @@ export class DatacenterDirectory {
         [...byDatacenter].map(([name, found]) => [name, found.flatMap((member) => serverOf(member) ?? [])]),
       )
       namesakes.update(this.#servers)
+      const others = [...byDatacenter.keys()].filter((name) => name !== this.here)
+      known.update(
+        others,
+        pool.members().flatMap(({ tags }) => tags['dc'] ?? []),
+      )
     }
     this.#pool = pool
     this.#namesakes = namesakes
@@ -47,7 +57,7 @@ export class DatacenterDirectory {
    * have the same datacenter name. Undefined if the datacenter does not exist.
    */
   clusters(datacenter: string): readonly Cluster[] | undefined {
-    if (!this.#servers.has(datacenter)) return undefined
+    if (!this.#servers.has(datacenter)) return this.#known?.isMissing(datacenter) ? [] : undefined
     return this.#namesakes?.inOrder(datacenter).map(({ id, servers }) => ({
       id,
       servers: this.#nearestFirst(servers.filter(({ status }) => status === 'alive')),
