@@ -219,9 +219,7 @@ export class Serf implements SwimListener {
       const missed = this.#members.get(node)?.status === 'failed' ? 1 : 0
       if (left.has(node)) this.#members.applyLeave({ node, lTime: lTime + missed, prune: false })
       // They know a newer intent about us: a forced leave that we missed.
-      // While joining, we announce ourselves anyway.
-      else if (this.#members.applyJoin({ node, lTime }) && node === this.swim.self.name && !joining)
-        this.announceJoin()
+      else if (this.#members.applyJoin({ node, lTime }) && node === this.swim.self.name) this.announceJoin()
     }
     this.events.merge(state.events)
   }

@@ -168,6 +168,18 @@ test('a live member also overrules a forced leave that it missed, or its next fa
   expect(network.opinions(third.name)).toEqual(['alive'])
 })
 
+test('a member that reconnects overrules a forced leave that it missed', () => {
+  const network = new Network(6)
+  const [first, second] = network.grow(2) as [Host, Host]
+  network.run(5_000)
+  network.cut(first, second)
+  first.core.serf.forceLeave({ name: second.name, prune: false }, () => {})
+  expect(statusOf(first, second.name)).toBe('leaving')
+  network.reconnect(second, first)
+  network.run(500)
+  expect(statusOf(first, second.name)).toBe('alive')
+})
+
 test('a member that left may return with its name, also at its old address', () => {
   const network = new Network(7)
   const hosts = network.grow(4)

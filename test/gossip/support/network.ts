@@ -127,6 +127,11 @@ export class Network {
     return refusal
   }
 
+  /** What a member does by itself with one that it considers failed: the exchange of a join, and nothing after it. */
+  reconnect(host: Host, to: Host): void {
+    this.#exchange(host, to, true)
+  }
+
   /** Advances the time by up to `limitMs`, until `reached` returns true. Returns the elapsed time. */
   run(limitMs: number, reached: () => boolean = () => false): number {
     const startMs = this.nowMs
