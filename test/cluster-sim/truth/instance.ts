@@ -80,6 +80,9 @@ export class Instance {
   }
 
   change(change: Partial<Reality>): void {
+    // Maintenance may have hidden a check that still passes.
+    if (this.#reality.isInMaintenance && change.isInMaintenance === false && !this.#isKnownAtAgent(0))
+      this.#beliefs.add('healthy')
     this.#reality = { ...this.#reality, ...change }
     this.#changedMs = this.#run.world.nowMs
     this.update()
