@@ -148,12 +148,9 @@ class Group {
     )
   }
 
-  /** A silent voter has this address too. It is removed as soon as gossip has it as failed. */
+  /** A voter has this address too. Either it moves, or it is removed as soon as it is silent and gossip has it as failed. */
   #hasPredecessor(id: ServerId, address: string): boolean {
-    return this.#voters.some(
-      (voter) =>
-        voter.id !== id && voter.address === address && this.#isSilent(voter.id) && this.#canSpare(voter),
-    )
+    return this.#voters.some((voter) => voter.id !== id && voter.address === address && this.#canSpare(voter))
   }
 
   #isSilent(id: ServerId): boolean {

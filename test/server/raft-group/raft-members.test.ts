@@ -319,6 +319,8 @@ describe('servers that stop', () => {
     expect(settled(group, [...members('abc', ''), failed('d'), successor], { sinceMs: { d: 5_000 } })).toBe(
       'abce',
     )
+    const justElected = { sinceMs: { d: 500 } }
+    expect(next(group, [...members('abc', ''), failed('d'), successor], justElected)).toBeUndefined()
   })
 
   /** What `a` waits for. `running`: the others; capitals are stopping too. */
