@@ -352,8 +352,10 @@ class Driver implements RaftServer {
 
   #takeEffects(): void {
     const round = this.#barriers.takeRound()
-    if (round !== undefined) this.#age.readBegan(this.#parts.clock.nowMs())
-    if (round !== undefined) this.#core.readIndex(round)
+    if (round !== undefined) {
+      this.#age.readBegan(this.#parts.clock.nowMs())
+      this.#core.readIndex(round)
+    }
     this.#execute(this.#core.takeEffects())
     const isIdle =
       this.#barriers.isEmpty &&

@@ -3,6 +3,8 @@ import type { ServerDirectory } from '../../agent/membership/server-directory.ts
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import { formatDurationMs } from '../../base/duration.ts'
+import { poll } from '../../base/poll.ts'
+import type { Stop } from '../../base/stop.ts'
 import type { RaftServer, Server, ServerId } from '../../raft/index.ts'
 import { majorityOf } from './server-health.ts'
 
@@ -34,16 +36,15 @@ interface Comparison {
 }
 
 export class ClockCheck {
+  readonly stop: Stop
   readonly #parts: ClockCheckParts
   #last: Comparison | undefined
   #attempts = 0
   #dueMs = 0
-  #cancelTimer: () => void
-  #isStopped = false
 
   constructor(parts: ClockCheckParts) {
     this.#parts = parts
-    this.#cancelTimer = parts.clock.after(lookEveryMs, this.#look)
+    this.stop = poll(parts.clock, lookEveryMs, () => this.#compareIfDue())
   }
 
   /** False while the clock is wrong, and from a start or a jump until it has been compared. */
@@ -73,16 +74,6 @@ export class ClockCheck {
     const message = `the clock of this server is ${distances.toSorted().join(', and ')}; ${outcome}`
     return [{ code: 'clock-differs', message }]
   }
-
-  stop(): void {
-    this.#isStopped = true
-    this.#cancelTimer()
-  }
-
-  readonly #look = (): void =>
-    void this.#compareIfDue().then(() => {
-      if (!this.#isStopped) this.#cancelTimer = this.#parts.clock.after(lookEveryMs, this.#look)
-    })
 
   async #compareIfDue(): Promise<void> {
     const { raft, clock } = this.#parts

@@ -109,7 +109,7 @@ class Group {
     const ready = this.#servers.find(({ id, voter, address }) => {
       const judged = health.get(id)
       const isFit = judged?.healthy ? nowMs - judged.sinceMs >= provenMs : isLastResort && judged?.isOnlyShort
-      return !voter && isFit && !this.#stoppingOf(id) && !this.#hasPredecessor(id, address)
+      return !voter && isFit && !this.#stoppingOf(id) && !this.#hasPredecessor(address)
     })
     return ready && this.#replace({ ...ready, voter: true }, 'becomes a voter')
   }
@@ -149,8 +149,8 @@ class Group {
   }
 
   /** A voter has this address too. Either it moves, or it is removed as soon as it is silent and gossip has it as failed. */
-  #hasPredecessor(id: ServerId, address: string): boolean {
-    return this.#voters.some((voter) => voter.id !== id && voter.address === address && this.#canSpare(voter))
+  #hasPredecessor(address: string): boolean {
+    return this.#voters.some((voter) => voter.address === address && this.#canSpare(voter))
   }
 
   #isSilent(id: ServerId): boolean {

@@ -4,6 +4,8 @@
  */
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
+import { poll } from '../../../base/poll.ts'
+import type { Stop } from '../../../base/stop.ts'
 import type { RaftServer } from '../../../raft/index.ts'
 import type { Peers, Report } from './peers.ts'
 
@@ -20,6 +22,7 @@ interface CloneCheckParts {
 }
 
 export class CloneCheck {
+  readonly stop: Stop
   readonly #parts: CloneCheckParts
   /** The address of the server that has the place of this one. */
   #twin: string | undefined
@@ -27,13 +30,11 @@ export class CloneCheck {
   #isUndecided: boolean
   /** Since when servers with a leader have had this ID at another address. */
   #elsewhereSinceMs: number | undefined
-  #cancelTimer: () => void
-  #isStopped = false
 
   constructor(parts: CloneCheckParts) {
     this.#parts = parts
     this.#isUndecided = (this.#knownAddress ?? parts.address) !== parts.address
-    this.#cancelTimer = parts.clock.after(this.#isUndecided ? 0 : lookEveryMs, this.#look)
+    this.stop = poll(parts.clock, lookEveryMs, () => this.#decide(), this.#isUndecided ? 0 : lookEveryMs)
   }
 
   /** True while the state of this server must answer nothing. */
@@ -49,23 +50,13 @@ export class CloneCheck {
     return [{ code: 'cloned', message }]
   }
 
-  stop(): void {
-    this.#isStopped = true
-    this.#cancelTimer()
-  }
-
-  readonly #look = (): void =>
-    void this.#decide().then(() => {
-      this.#isUndecided = false
-      if (!this.#isStopped) this.#cancelTimer = this.#parts.clock.after(lookEveryMs, this.#look)
-    })
-
   /** If the twin stops, the data here is no newer for that. So only a leader ends the condition. */
   async #decide(): Promise<void> {
     const hasLeader = (): boolean => this.#parts.raft.status().leader !== undefined
     if (!hasLeader()) this.#twin ??= await this.#findTwin()
     // The copy of a single server leads itself.
     if (hasLeader()) this.#twin = this.#elsewhereSinceMs = undefined
+    this.#isUndecided = false
   }
 
   async #findTwin(): Promise<string | undefined> {

@@ -2,6 +2,8 @@
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
+import { poll } from '../../../base/poll.ts'
+import type { Stop } from '../../../base/stop.ts'
 import type { RaftServer, ServerId } from '../../../raft/index.ts'
 import type { Peers, Sample } from './peers.ts'
 import { verdictOn, type Verdict } from './verdict.ts'
@@ -27,17 +29,17 @@ export interface StateCheckParts {
 
 export class StateCheck {
   readonly #parts: StateCheckParts
+  readonly #stopPolling: Stop
   #verdict: Verdict | undefined
   /** The hash that all servers had at the last comparison. While it stays, there is nothing to ask. */
   #sharedHash: string | undefined
   #dueMs = 0
   #retryMs = retryMsMin
-  #cancelTimer: () => void
   #isStopped = false
 
   constructor(parts: StateCheckParts) {
     this.#parts = parts
-    this.#cancelTimer = parts.clock.after(lookEveryMs, this.#look)
+    this.#stopPolling = poll(parts.clock, lookEveryMs, () => this.#compareIfDue())
     parts.peers.onSample = ([index, hash]) => {
       const own = parts.samples().find((sample) => sample[0] === index)
       if (!own || (own[1] !== hash) === (this.#verdict?.is === 'disputed')) return
@@ -63,13 +65,8 @@ export class StateCheck {
 
   stop(): void {
     this.#isStopped = true
-    this.#cancelTimer()
+    this.#stopPolling()
   }
-
-  readonly #look = (): void =>
-    void this.#compareIfDue().then(() => {
-      if (!this.#isStopped) this.#cancelTimer = this.#parts.clock.after(lookEveryMs, this.#look)
-    })
 
   async #compareIfDue(): Promise<void> {
     const { raft, clock, samples } = this.#parts
