@@ -1,5 +1,6 @@
 /** Starts what an agent does for its own host: services and checks, its coordinate, and events. */
 import type { Shutdown } from '../base/shutdown.ts'
+import { currentBoot } from '../base/system/boot.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { GossipPool } from '../gossip/index.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
@@ -7,7 +8,9 @@ import type { EventFeed } from '../ports/events.ts'
 import type { OwnServer } from '../ports/own-server.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
-import { openLocalAgent, type LocalServices } from './local/local-services.ts'
+import type { LocalServices } from './local/local-services.ts'
+import { openLocalAgent } from './local/open.ts'
+import { onConfirmationRequest } from './membership/confirmation.ts'
 import { reportCoordinate } from './membership/coordinate-reports.ts'
 import { onSyncRequest } from './membership/sync-requests.ts'
 import { taggedAddressesOf } from './membership/tagged-addresses.ts'
@@ -43,6 +46,7 @@ export async function startHost(parts: HostParts, shutdown: Shutdown): Promise<H
   shutdown.push(() => local.stop())
   // The first listeners receive all events since the pool was opened, if they are added in one turn of the event loop.
   syncWithNewServers(local, parts)
+  onConfirmationRequest(pool, () => local.witness.confirm())
   const events = receiveEvents(local, parts)
   if (config.coordinates) shutdown.push(reportCoordinate({ pool, catalog, clock, random, log }))
   return { local, events }
@@ -54,7 +58,7 @@ function openLocal(parts: HostParts): Promise<LocalServices> {
   const fileToken = (): string => tokens?.get('config_file_service_registration') ?? ''
   const ownTls = parts.certificates.forChecks
   return openLocalAgent(
-    { ...parts.tools, wallNowMs: Date.now, catalog, clusterSize, ownTls, fileToken },
+    { ...parts.tools, wallNowMs: Date.now, boot: currentBoot(), catalog, clusterSize, ownTls, fileToken },
     { ...config, nodeId, address: config.advertiseHost, taggedAddresses: taggedAddressesOf(config) },
   )
 }

@@ -32,6 +32,10 @@ export const conditionTable = {
     'The catalog refuses the token of the agent, or of one of its services. What no valid token may write keeps its last health, and gets no notification',
     'Give the agent a new token, or register the service with one',
   ),
+  'registration-refused': action(
+    'The catalog refuses the token of a service that it does not have yet, so nobody finds that instance',
+    'Register the service with a token that has `service:write`',
+  ),
   'health-outdated': action(
     'For 30 s, the catalog has refused a token of a client agent, or only gossip has connected it with the servers. Its node keeps its last health and its traffic',
     'Read the log of that agent. Give it a token, or check its certificate and its way to the server port (8300)',

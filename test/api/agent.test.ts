@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { openLocalAgent, type LocalServices } from '../../src/agent/local/local-services.ts'
+import type { LocalServices } from '../../src/agent/local/local-services.ts'
+import { openLocalAgent } from '../../src/agent/local/open.ts'
 import type { Member, Membership } from '../../src/ports/membership.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import type { ClassifiedHandler } from '../../src/ports/route.ts'

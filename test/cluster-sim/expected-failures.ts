@@ -25,33 +25,6 @@ const onSameHost = true
 const isForDns = ({ purpose }: { purpose: string }): boolean => purpose === 'dns'
 
 export const expectedFailures: Readonly<Record<string, Fault & { readonly issue: number }>> = {
-  'reinstalled-host': {
-    issue: 64,
-    fault: 'When a failed node returns, its earlier results count again before its agent has confirmed them.',
-    matches: (failure) =>
-      failure.breaks(['withheld', 'true-message']) &&
-      failure.follows('reinstall', { withinMs: 10_000, onSameHost }) &&
-      failure.followsLine({ text: /^back: /, withinMs: 45_000, onSameHost }),
-  },
-  'narrow-token-lost-data': {
-    issue: 64,
-    fault:
-      'An agent that has lost its data, and whose token may not read services, cannot remove those of its earlier process.',
-    matches: (failure) =>
-      failure.settings.hasAccessControl &&
-      failure.settings.hasNarrowAgentTokens &&
-      ((failure.breaks('unlisted') && failure.follows('reinstall', { onSameHost })) ||
-        (failure.breaks('unlisted', /\) on s\d/) &&
-          failure.followsLine({ text: / loses? (its|their) data/ }))),
-  },
-  'saved-results': {
-    issue: 64,
-    fault:
-      'An agent that returns after its node has failed offers instances by the results that it had saved.',
-    matches: (failure) =>
-      failure.breaks(['withheld', 'true-message']) &&
-      failure.followsLine({ text: /^back: /, withinMs: 15_000, onSameHost }),
-  },
   'old-open-row': {
     issue: 64,
     fault: 'The open row of a dead host or instance hides that its service is back, and its next outage.',
@@ -63,16 +36,39 @@ export const expectedFailures: Readonly<Record<string, Fault & { readonly issue:
       (failure.breaks('recovery-announced', /is back, .* is down, /) &&
         failure.followsLine({ text: /crashes for good$/ })),
   },
-  'failure-without-leader': {
-    issue: 64,
-    fault: 'An instance that fails and is deregistered without a leader counts as having ended in order.',
-    matches: (failure) =>
-      failure.breaks('outage-announced') && failure.followsLine({ text: /has failed and ended/, onSameHost }),
-  },
 }
 
 /** These are fixed. They only count in runs with agents of the last release, and go when that changes. */
 const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
+  'reinstalled-host': {
+    fault: 'When a failed node returns, its earlier results count again before its agent has confirmed them.',
+    matches: (failure) =>
+      failure.breaks(['withheld', 'true-message']) &&
+      failure.follows('reinstall', { withinMs: 10_000, onSameHost }) &&
+      failure.followsLine({ text: /^back: /, withinMs: 45_000, onSameHost }),
+  },
+  'narrow-token-lost-data': {
+    fault:
+      'An agent that has lost its data, and whose token may not read services, cannot remove those of its earlier process.',
+    matches: (failure) =>
+      failure.settings.hasAccessControl &&
+      failure.settings.hasNarrowAgentTokens &&
+      ((failure.breaks('unlisted') && failure.follows('reinstall', { onSameHost })) ||
+        (failure.breaks('unlisted', /\) on s\d/) &&
+          failure.followsLine({ text: / loses? (its|their) data/ }))),
+  },
+  'saved-results': {
+    fault:
+      'An agent that returns after its node has failed offers instances by the results that it had saved.',
+    matches: (failure) =>
+      failure.breaks(['withheld', 'true-message']) &&
+      failure.followsLine({ text: /^back: /, withinMs: 15_000, onSameHost }),
+  },
+  'failure-without-leader': {
+    fault: 'An instance that fails and is deregistered without a leader counts as having ended in order.',
+    matches: (failure) =>
+      failure.breaks('outage-announced') && failure.followsLine({ text: /has failed and ended/, onSameHost }),
+  },
   'empty-servers-take-peers-json': {
     fault: 'Servers without a log accept peers.json, and found a new cluster.',
     matches: (failure) =>

@@ -24,6 +24,8 @@ export class FakePool {
   readonly places = new Map<string, number>()
   /** The members that answer no query. */
   readonly silent = new Set<string>()
+  /** By member. The others answer with an empty payload. */
+  readonly answers = new Map<string, Buffer>()
   refusal: Error | undefined
   readonly #self: string | undefined
   readonly #listeners = new Set<(event: MemberEvent) => void>()
@@ -52,7 +54,8 @@ export class FakePool {
       query: async ({ nodes = [] }, listener) => {
         this.orders.push(`ask ${nodes.join(' ')}`)
         for (const from of nodes)
-          if (!this.silent.has(from)) listener.onAnswer({ from, payload: Buffer.alloc(0) })
+          if (!this.silent.has(from))
+            listener.onAnswer({ from, payload: this.answers.get(from) ?? Buffer.alloc(0) })
       },
       onEvent: (listener) => {
         this.#listeners.add(listener)

@@ -1,4 +1,4 @@
-import { openLocalAgent } from '../../src/agent/local/local-services.ts'
+import { openLocalAgent } from '../../src/agent/local/open.ts'
 import type { AclSettings } from '../../src/ports/acl.ts'
 import type { ReceivedEvent } from '../../src/ports/events.ts'
 import type { LocalAgent } from '../../src/ports/local-services.ts'

@@ -34,7 +34,7 @@ import {
   type Memory,
   nothingRegistered,
   type Registered,
-  RegistrationFiles,
+  type RegistrationFiles,
   checkRecord,
   serviceRecord,
 } from './files/registration-files.ts'
@@ -44,22 +44,9 @@ import { type Kind, RegistrationTokens } from './registration-tokens.ts'
 import { ServiceTable } from './service-table.ts'
 import { sidecarOf, withSidecar } from './sidecars.ts'
 import { type LocalAgentParts, type LocalAgentSettings, type LocalAgentTerms, nodeOf } from './settings.ts'
+import { Witness } from './witness.ts'
 
 export type { LocalAgentParts, LocalAgentSettings }
-
-/**
- * Reads the registrations from before a restart. No checks run until `start`. Rejects with `agent.cannot-start` if
- * the configuration contains invalid definitions.
- */
-export async function openLocalAgent(
-  parts: LocalAgentParts,
-  settings: LocalAgentSettings,
-): Promise<LocalServices> {
-  const log = parts.log.child({ area: 'local' })
-  const files = settings.dataDir === undefined ? undefined : new RegistrationFiles(settings.dataDir, log)
-  const registered = await files?.load()
-  return new LocalServices({ ...parts, log }, settings, { files, registered })
-}
 
 /**
  * Changes apply to memory first. Files and the catalog follow: each write contains what is in memory at that moment,
@@ -75,6 +62,7 @@ export class LocalServices implements LocalAgent {
   readonly #saver: RegistrationSaver
   readonly #entropy: AntiEntropy
   readonly catalogSync: CatalogSync
+  readonly witness: Witness
   readonly #tokens: RegistrationTokens
   readonly #sidecarPorts: LocalAgentSettings['sidecarPorts']
   readonly table = new ServiceTable(() => this.#changed())
@@ -91,7 +79,7 @@ export class LocalServices implements LocalAgent {
     this.#settings = settings.checks
     this.#sidecarPorts = settings.sidecarPorts
     this.#files = files
-    this.#states = new SavedStates(files?.states, parts.wallNowMs)
+    this.#states = new SavedStates(files?.states, parts)
     const { clock, random, log, catalog, clusterSize, fileToken = () => '' } = parts
     const isDefined = (kind: 'service' | 'check', id: string): boolean => this.#defined[`${kind}s`].has(id)
     this.#tokens = new RegistrationTokens({ isDefined, ofFiles: fileToken }, registered?.tokens)
@@ -108,9 +96,12 @@ export class LocalServices implements LocalAgent {
       catalog: new NodeCatalog({ clock, catalog, node: this.#node, datacenter: settings.datacenter }),
       local: () => ({ node: this.#node, services: this.#services, checks: this.#checks }),
       heldBack: this.table.incomplete,
-      onEarlierResult: (check) => this.#live.get(check.id)?.inherit(check),
+      confirmed: () => this.witness.healthy(),
+      hasLostData: files?.wereAbsent ?? false,
+      onEarlierResult: (check) => this.#states.mayInherit && this.#live.get(check.id)?.inherit(check),
       onTagsOverridden: (id, tags) => this.table.setTags(id, tags),
     })
+    this.witness = new Witness({ clock, live: this.#live, sync: this.#entropy })
     const tokenOf = (id: string): string => this.#tokens.forCheck(this.#checks.get(id))
     this.#aliases = new Aliases({ ...parts, local: this, nodeName: settings.nodeName, tokenOf })
     this.#restore(registered ?? nothingRegistered, settings.definitions)
@@ -258,7 +249,8 @@ export class LocalServices implements LocalAgent {
     return true
   }
 
-  async #removeService(id: string, ending?: Ending): Promise<void> {
+  async #removeService(id: string, given?: Ending): Promise<void> {
+    const ending = this.witness.endingOf(id, given)
     if (!this.table.delete(id)) return
     this.#entropy.removed({ kind: 'service', id, ending })
     this.#tokens.set('service', id, '')
@@ -304,7 +296,7 @@ export class LocalServices implements LocalAgent {
     const live = this.#live.get(id)
     if (!live) return 'unknown'
     if (live.held.action?.kind !== 'ttl') return 'not-ttl'
-    live.renew()
+    live.noteReport()
     const isNews = this.#note(id, status, cutOutput(output, outputLimit(this.#settings, live.held)))
     this.#saveState(id)
     return isNews ? 'updated' : 'renewed'
@@ -484,11 +476,13 @@ export class LocalServices implements LocalAgent {
     const overruled = services.map(({ id }) => id).filter((id) => defined.services.has(id))
     const dropped = checks.map(({ data }) => data.id).filter((id) => !this.#isRegistered(id))
     this.#inBackground(this.#save({ services: overruled, dropped }))
-    for (const { id } of states) if (!this.#checks.has(id)) this.#saveState(id)
+    for (const each of states)
+      if (!this.#checks.has(each.id) || !this.#states.isOfThisBoot(each)) this.#saveState(each.id)
   }
 
-  #revive(held: HeldCheck, state: CheckState | undefined): void {
+  #revive(held: HeldCheck, saved: CheckState | undefined): void {
     const { id } = held.data
+    const state = this.#states.afterBoot(held, saved)
     const live = this.#liveCheck(held)
     this.#live.set(id, live)
     live.resume(state?.status)

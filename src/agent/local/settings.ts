@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
+import type { Boot } from '../../base/system/boot.ts'
 import type { FollowMonitor } from '../../ports/follow-monitor.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import type { ChecksConfig } from '../../config/checks.ts'
@@ -17,6 +18,8 @@ export interface LocalAgentParts {
   readonly followMonitor?: FollowMonitor | undefined
   /** Milliseconds since 1970, for deadlines that outlive the process. */
   readonly wallNowMs: () => number
+  /** Results of probes do not outlive it. */
+  readonly boot?: Boot
   /** Handles catalog requests, here or on another agent. */
   readonly catalog: ApiHandler
   /** Number of members in the gossip pool. The more there are, the less often each compares everything. */

@@ -1,14 +1,13 @@
 /**
- * The leader asks single agents over gossip to compare their node with the catalog. That costs nothing while nothing happens,
+ * The leader asks single agents over gossip, such as to compare their node with the catalog. That costs nothing while nothing happens,
  * and needs neither a token nor a connection to the leader.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
-import type { GossipPool, PoolMember } from '../../gossip/index.ts'
-import { releaseTag } from './tags.ts'
+import type { GossipPool, QueryListener } from '../../gossip/index.ts'
 
-const name = 'proconsul:sync'
+export const syncQuery = 'proconsul:sync'
 const payload = Buffer.alloc(0)
 /** Every query passes through all agents. With one in this time, a mass of changes causes no mass of reads either. */
 const everyMs = 1_000
@@ -18,31 +17,38 @@ const namesBytesMax = 600
 const attemptsMax = 3
 
 export function onSyncRequest(pool: Pick<GossipPool, 'onQuery'>, run: () => void): Stop {
-  return pool.onQuery(name, () => {
+  return pool.onQuery(syncQuery, () => {
     run()
     return payload
   })
 }
 
-interface Parts {
+export interface QueryParts {
   readonly pool: Pick<GossipPool, 'query'>
   readonly clock: Clock
   readonly log: Logger
 }
 
-export class SyncRequests {
-  readonly #parts: Parts
+/** Without a payload, the agent has answered none of the attempts. */
+type OnEnd = (node: string, payload: Buffer | undefined) => void
+
+export class AgentQueries {
+  readonly #parts: QueryParts
+  readonly #name: string
+  readonly #onEnd: OnEnd
   /** The attempts that are left, by name. It has at most one entry for each member. */
   readonly #waiting = new Map<string, number>()
   #cancelPause: Stop | undefined
   #isStopped = false
 
-  constructor(parts: Parts) {
+  constructor(parts: QueryParts, name: string, onEnd: OnEnd = () => {}) {
     this.#parts = parts
+    this.#name = name
+    this.#onEnd = onEnd
   }
 
-  add(member: PoolMember): void {
-    if (member.status === 'alive' && member.tags[releaseTag]) this.#enqueue(member.name, attemptsMax)
+  add(node: string): void {
+    this.#enqueue(node, attemptsMax)
   }
 
   stop(): void {
@@ -51,7 +57,9 @@ export class SyncRequests {
   }
 
   #enqueue(node: string, attempts: number): void {
-    if (this.#isStopped || attempts <= (this.#waiting.get(node) ?? 0)) return
+    if (this.#isStopped) return
+    if (attempts === 0 && !this.#waiting.has(node)) return this.#onEnd(node, undefined)
+    if (attempts <= (this.#waiting.get(node) ?? 0)) return
     this.#waiting.set(node, attempts)
     if (!this.#cancelPause) this.#send()
   }
@@ -61,13 +69,15 @@ export class SyncRequests {
     const asked = this.#takeSome()
     this.#cancelPause = asked.size > 0 ? clock.after(everyMs, () => this.#send()) : undefined
     if (asked.size === 0) return
-    pool
-      .query({ name, payload, nodes: [...asked.keys()] }, { onAnswer: ({ from }) => asked.delete(from) })
-      .then(
-        () => asked.forEach((attempts, node) => this.#enqueue(node, attempts - 1)),
-        (error: unknown) =>
-          log.warn('could not ask agents to compare their node with the catalog', { error }),
+    const onAnswer: QueryListener['onAnswer'] = (answer) => {
+      if (asked.delete(answer.from) && !this.#isStopped) this.#onEnd(answer.from, answer.payload)
+    }
+    void pool
+      .query({ name: this.#name, payload, nodes: [...asked.keys()] }, { onAnswer })
+      .catch((error: unknown) =>
+        log.warn('could not ask agents about their node', { query: this.#name, error }),
       )
+      .then(() => asked.forEach((attempts, node) => this.#enqueue(node, attempts - 1)))
   }
 
   #takeSome(): Map<string, number> {

@@ -8,13 +8,15 @@ import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { RaftServer } from '../../raft/index.ts'
-import type { CommandResult } from '../../state/index.ts'
-import { SyncRequests } from '../../agent/membership/sync-requests.ts'
-import { serverOf } from '../../agent/membership/tags.ts'
+import { levelOf } from '../../state/commands/core-commands.ts'
+import type { Command, CommandResult } from '../../state/index.ts'
+import { AgentQueries, syncQuery } from '../../agent/membership/sync-requests.ts'
+import { releaseTag, serverOf } from '../../agent/membership/tags.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
 import { absentCommand, catalogCommand, releaseName, serfHealth } from './catalog-member.ts'
 import { isFounded } from './founding.ts'
 import { fullPassMs, type Job, type Pass } from './passes.ts'
+import { ReturningNodes } from './returning-nodes.ts'
 
 interface ReconcilerParts {
   readonly raft: Pick<RaftServer, 'status'>
@@ -32,6 +34,8 @@ interface ReconcilerParts {
 }
 
 const postponeMs = 2_000
+/** The history takes a removal without a cause for a loss during a minute after the return of its node. */
+const returnedMs = 70_000
 
 /** Serves one term of a leader. It tells each agent whose node it has brought back, or whose entries others have changed. */
 export class CatalogReconciler implements Job {
@@ -55,12 +59,18 @@ export class CatalogReconciler implements Job {
   readonly #postponed = new Set<string>()
   #cancelRetry: Stop | undefined
   #wake = (): void => {}
-  readonly #syncRequests: SyncRequests
+  readonly #syncRequests: AgentQueries
+  readonly #returning: ReturningNodes
 
   constructor(parts: ReconcilerParts) {
     this.#parts = parts
     this.#informedSinceMs = parts.clock.nowMs()
-    this.#syncRequests = new SyncRequests(parts)
+    this.#syncRequests = new AgentQueries(parts, syncQuery)
+    const onDue = (name: string): void => {
+      this.#pending.add(name)
+      this.#wake()
+    }
+    this.#returning = new ReturningNodes({ ...parts, state: () => parts.registry.state, onDue })
   }
 
   start(wake: () => void): Stop {
@@ -68,12 +78,17 @@ export class CatalogReconciler implements Job {
     const unwatch = this.#parts.registry.foreignChanges.add((node) => {
       const member = this.#members.get(node.toLowerCase())
       if (!member) return
-      this.#syncRequests.add(member)
+      this.#requestSync(member)
       // The change may also have removed what the leader maintains.
       this.#pending.add(member.name)
       wake()
     })
-    return stopAll([unwatch, () => this.#syncRequests.stop(), () => this.#cancelRetry?.()])
+    return stopAll([
+      unwatch,
+      () => this.#syncRequests.stop(),
+      () => this.#returning.stop(),
+      () => this.#cancelRetry?.(),
+    ])
   }
 
   onMember({ kind, member }: MemberEvent): boolean {
@@ -130,6 +145,9 @@ export class CatalogReconciler implements Job {
     if (member && this.#isGivenUp(member)) return pool.forceLeave(name, false)
     const release = member && releaseName(registry.state, member)
     if (release) await registry.write(release)
+    const isAlive = member?.status === 'alive' || member?.status === 'leaving'
+    if (isAlive && !(await this.#confirm(member))) return
+    const hasJustReturned = !isAlive && this.#returning.forget(member?.name ?? name) < returnedMs
     const isReaped = this.#reaped.delete(name)
     if (!member && !isReaped && (pass.isStarting() || this.#isExpected(name))) return
     const gone = isReaped || clock.nowMs() >= this.#informedSinceMs + fullPassMs
@@ -137,16 +155,40 @@ export class CatalogReconciler implements Job {
       ? catalogCommand(registry.state, member)
       : absentCommand(registry.state, name, gone)
     if (!command) return
-    const { result } = await registry.write(command).catch(quotaAsRefusal)
+    const { result } = await registry
+      .write(hasJustReturned ? this.#inOrder(command) : command)
+      .catch(quotaAsRefusal)
     if ('refused' in result)
       log.warn('the catalog rejected a member', { member: name, reason: result.refused })
     else {
       // After a restore, gossip may not know a node yet. It becomes critical, and is removed only later.
       const status = member?.status ?? (gone ? 'reaped' : 'absent')
       log.info('updated a member in the catalog', { member: name, status })
-      if (member) this.#syncRequests.add(member)
+      if (member) this.#requestSync(member)
       if (twin) this.#displaced.add(twin.name)
     }
+  }
+
+  /** False if the node must stay failed until its agent has answered. */
+  async #confirm(member: PoolMember): Promise<boolean> {
+    const { registry } = this.#parts
+    const holder = registry.state.catalog.nodeRecord(member.name)
+    if (holder?.id && holder.id !== member.tags['id']) this.#returning.noteReplaced(member.name)
+    const commands = this.#returning.review(member)
+    if (!commands?.length) return commands !== undefined
+    await Promise.all(commands.map((command) => registry.write(command).catch(quotaAsRefusal)))
+    this.#requestSync(member)
+    return true
+  }
+
+  #inOrder(command: Command): Command {
+    const hasCauses = this.#parts.registry.state.formatLevel >= levelOf('deregister-with-cause')
+    if (command.type !== 'deregister' || !hasCauses) return command
+    return { ...command, type: 'deregister-with-cause', ending: { cause: 'stopped', output: '' } }
+  }
+
+  #requestSync({ name, status, tags }: PoolMember): void {
+    if (status === 'alive' && tags[releaseTag]) this.#syncRequests.add(name)
   }
 
   #postpone(name: string): void {

@@ -1,8 +1,5 @@
-import {
-  type LocalAgentParts,
-  type LocalServices,
-  openLocalAgent,
-} from '../../../src/agent/local/local-services.ts'
+import type { LocalAgentParts, LocalServices } from '../../../src/agent/local/local-services.ts'
+import { openLocalAgent } from '../../../src/agent/local/open.ts'
 import type { ChecksConfig } from '../../../src/config/checks.ts'
 import type { Definitions } from '../../../src/config/definitions.ts'
 import type { CheckAction, CheckDefinition } from '../../../src/ports/local-services.ts'

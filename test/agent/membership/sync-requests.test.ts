@@ -1,15 +1,19 @@
 import { expect, test } from 'vitest'
-import { SyncRequests } from '../../../src/agent/membership/sync-requests.ts'
+import { AgentQueries, syncQuery } from '../../../src/agent/membership/sync-requests.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { FakePool, serverMember } from '../../server/fake-pool.ts'
+import { FakePool } from '../../server/fake-pool.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
 function world() {
   const [pool, clock] = [new FakePool(), new ManualClock()]
-  const requests = new SyncRequests({ pool: pool.pool, clock, log: silentLogger })
-  const add = (name: string): void =>
-    requests.add(serverMember(name, 'dc1', { tags: { proconsul: '0.6.0' } }))
-  return { pool, clock, requests, add }
+  const ends: string[] = []
+  const requests = new AgentQueries(
+    { pool: pool.pool, clock, log: silentLogger },
+    syncQuery,
+    (node, payload) => ends.push(`${node} ${payload ? 'answers' : 'is silent'}`),
+  )
+  const add = (name: string): void => requests.add(name)
+  return { pool, clock, ends, add }
 }
 
 test('thousands of agents are asked with one small query a second', async () => {
@@ -22,11 +26,11 @@ test('thousands of agents are asked with one small query a second', async () => 
   expect(Math.max(...pool.orders.map(({ length }) => length))).toBeLessThan(600)
 })
 
-test('an agent that does not answer is asked three times, and one of Consul never', async () => {
-  const { pool, clock, requests, add } = world()
+test('an agent that does not answer is asked three times', async () => {
+  const { pool, clock, ends, add } = world()
   pool.silent.add('old')
-  requests.add(serverMember('consul', 'dc1'))
   for (const name of ['new', 'old']) add(name)
   await clock.advanceUntil(() => clock.pending === 0, 1_000)
   expect(pool.orders).toEqual(['ask new', 'ask old', 'ask old', 'ask old'])
+  expect(ends).toEqual(['new answers', 'old is silent'])
 })

@@ -1,5 +1,5 @@
 /** One server with cluster services, which leads, without sockets. Its address is 10.1.0.1. */
-import { openLocalAgent } from '../../../src/agent/local/local-services.ts'
+import { openLocalAgent } from '../../../src/agent/local/open.ts'
 import type { AgentContext } from '../../../src/api/agent-context.ts'
 import { dispatcher } from '../../../src/api/dispatch.ts'
 import type { RegistryContext } from '../../../src/api/reading/registry-context.ts'

@@ -24,6 +24,9 @@ export interface LiveCheckParts {
 /** Maximum delay before the first run of a new check, however long its interval is. */
 const firstRunMsMax = 10_000
 
+/** A longer TTL is no heartbeat, and its next report may be hours away. */
+const heartbeatMsMax = 300_000
+
 const nothing = (): void => {}
 
 /**
@@ -39,6 +42,8 @@ export class LiveCheck {
   #lacksResult = false
   /** For aliases. */
   #hasReported = false
+  /** Its status is from before the start of the agent. */
+  #isResumed = false
   #cancelNext = nothing
   #abortRun = nothing
   #cancelGivingUp: (() => void) | undefined
@@ -53,11 +58,17 @@ export class LiveCheck {
     this.#results = new ResultCounter(held)
   }
 
+  /** Whether its status comes from this process. */
+  get isConfirmed(): boolean {
+    const { action } = this.held
+    return !this.#isResumed || this.#hasReported || (action?.kind === 'ttl' && action.ttlMs > heartbeatMsMax)
+  }
+
   /** `ttlLeftMs`: what remained of the application's TTL before a restart. */
   start(status: CheckStatus, ttlLeftMs?: number): void {
     const { action } = this.held
     const { watch, onResult, random } = this.#parts
-    if (action?.kind === 'ttl') this.renew(ttlLeftMs)
+    if (action?.kind === 'ttl') this.#renew(ttlLeftMs)
     else if (watch) {
       this.#abortRun = watch((result) => {
         this.#hasReported = true
@@ -102,7 +113,12 @@ export class LiveCheck {
   }
 
   /** The application reported: restarts its TTL. Does nothing for checks that run by themselves. */
-  renew(leftMs?: number): void {
+  noteReport(): void {
+    this.#isResumed = false
+    this.#renew()
+  }
+
+  #renew(leftMs?: number): void {
     const { action } = this.held
     if (action?.kind !== 'ttl') return
     const { clock, onExpired } = this.#parts
@@ -114,7 +130,7 @@ export class LiveCheck {
 
   /** An equal registration is a sign of life: it restarts the TTL, and the time until a critical service is deregistered. */
   restartTimers(): void {
-    this.renew()
+    if (this.held.action?.kind === 'ttl') this.noteReport()
     if (!this.#cancelGivingUp) return
     this.#cancelGivingUp()
     this.#cancelGivingUp = undefined
@@ -135,6 +151,7 @@ export class LiveCheck {
   /** The check had this status before the agent restarted; undefined if none was saved. */
   resume(status: CheckStatus | undefined): void {
     this.#lacksResult = status === undefined
+    this.#isResumed = true
     if (status !== undefined && status !== 'critical') this.#results.forgetFailures()
   }
 
@@ -201,6 +218,7 @@ export class LiveCheck {
       this.#runAfter(delayMs, { pauseMs: action.intervalMs })
       const news = result.isInconclusive ? undefined : this.#results.weigh(result)
       if (!result.isInconclusive) this.#lacksResult = false
+      if (news || result.status === 'passing') this.#isResumed = false
       if (news) onResult(news)
       requested?.resolve(result)
     })

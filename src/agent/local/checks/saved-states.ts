@@ -1,6 +1,7 @@
 /** Carries the results of checks, and the time that their TTLs have left, over a restart of the agent. */
 import type { CheckData } from '../../../state/records.ts'
 import type { CheckState, StateJournal } from '../files/state-journal.ts'
+import type { LocalAgentParts } from '../settings.ts'
 import { expiredOutput } from './check-output.ts'
 import type { HeldCheck } from './held-check.ts'
 import type { LiveCheck } from './live-check.ts'
@@ -12,10 +13,27 @@ export class SavedStates {
   readonly ttlLeftMs = new Map<string, number>()
   readonly #journal: StateJournal | undefined
   readonly #wallNowMs: () => number
+  readonly #boot: LocalAgentParts['boot']
 
-  constructor(journal: StateJournal | undefined, wallNowMs: () => number) {
+  constructor(journal: StateJournal | undefined, parts: Pick<LocalAgentParts, 'wallNowMs' | 'boot'>) {
     this.#journal = journal
-    this.#wallNowMs = wallNowMs
+    this.#wallNowMs = parts.wallNowMs
+    this.#boot = parts.boot
+  }
+
+  /** Whether a check without a saved result may take the one in the catalog. Soon after a boot, that is from before it. */
+  get mayInherit(): boolean {
+    return !this.#boot?.isRecent
+  }
+
+  isOfThisBoot({ bootId }: CheckState): boolean {
+    return bootId === this.#boot?.id
+  }
+
+  /** A reboot has ended the programs that were probed, so their checks start again. Release 0.5.0 saved no boot. */
+  afterBoot({ action }: HeldCheck, state: CheckState | undefined): CheckState | undefined {
+    if (!state?.bootId || state.status === 'critical' || action?.kind === 'ttl') return state
+    return this.#boot?.isLaterThan(state.bootId) ? { ...state, status: 'critical', output: '' } : state
   }
 
   /** Without `data`, the state is removed. */
@@ -23,7 +41,8 @@ export class SavedStates {
     if (!this.#journal) return
     const leftMs = live?.ttlLeftMs(this.restartMs) ?? this.ttlLeftMs.get(id)
     const ttlEndsAtMs = leftMs === undefined ? undefined : this.#wallNowMs() + leftMs
-    this.#journal.write(id, data && { id, status: data.status, output: data.output, ttlEndsAtMs })
+    const bootId = this.#boot?.id
+    this.#journal.write(id, data && { id, status: data.status, output: data.output, ttlEndsAtMs, bootId })
   }
 
   /** The check with its saved result. It is critical if its TTL ended in the meantime. */

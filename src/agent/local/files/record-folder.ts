@@ -14,6 +14,8 @@ const unknown =
  * changes in a row cost one write and the last one wins.
  */
 export class RecordFolder {
+  /** `load` had to create it. */
+  wasAbsent = false
   readonly #path: string
   readonly #log: Logger
   /** By ID: the write in progress, and the one waiting behind it. */
@@ -37,7 +39,7 @@ export class RecordFolder {
    * wrote them.
    */
   async load<T>(decode: (json: unknown) => T | undefined): Promise<T[]> {
-    await mkdir(this.#path, { recursive: true, mode: 0o700 })
+    this.wasAbsent = (await mkdir(this.#path, { recursive: true, mode: 0o700 })) !== undefined
     const records: T[] = []
     for (const name of (await readdir(this.#path)).toSorted()) {
       if (!name.endsWith('.json')) continue

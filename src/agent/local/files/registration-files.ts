@@ -39,6 +39,8 @@ export class RegistrationFiles {
   readonly checks: RecordFolder
   readonly states: StateJournal
   readonly removals: RemovalFiles
+  /** No agent has run with this data directory before. Known after `load`. */
+  wereAbsent = false
   readonly #endingsFolder: RecordFolder
   readonly #consul: ConsulFiles
 
@@ -56,6 +58,7 @@ export class RegistrationFiles {
     await this.removals.load()
     const own = await this.#read()
     const consuls = await this.#consul.load()
+    this.wereAbsent = this.services.wasAbsent && !consuls
     if (!consuls) return own
     const tokenOf = (kind: Kind, id: string): string => consuls.tokens.get(keyOf(kind, id)) ?? ''
     const saves = [

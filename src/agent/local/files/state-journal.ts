@@ -13,6 +13,8 @@ export interface CheckState {
   readonly output: string
   /** Wall-clock time until which the status of a TTL check stays valid. */
   readonly ttlEndsAtMs: number | undefined
+  /** The boot of the host in which it was saved. */
+  readonly bootId?: string | undefined
 }
 
 /** The file is rewritten after growing by this much, and by a multiple of its minimum size. */
@@ -154,13 +156,14 @@ function readLine(line: string): CheckState | string | undefined {
   } catch {
     return undefined // Counted and reported by the caller.
   }
-  const { id, status, output, ttlEndsAtMs } = membersOf(json)
+  const { id, status, output, ttlEndsAtMs, bootId } = membersOf(json)
   if (!text(id) || status === undefined) return text(id) || undefined
   return {
     id: text(id),
     status: readStatus(status),
     output: text(output),
     ttlEndsAtMs: typeof ttlEndsAtMs === 'number' ? ttlEndsAtMs : undefined,
+    bootId: text(bootId) || undefined,
   }
 }
 

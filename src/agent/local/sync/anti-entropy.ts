@@ -70,6 +70,11 @@ export class AntiEntropy implements CatalogSync {
     return this.#machine.known
   }
 
+  /** For how long the catalog has answered this process. Negative before it has. */
+  knownForMs(): number {
+    return this.#parts.clock.nowMs() - this.#machine.knownSinceMs
+  }
+
   isUnanswered(): boolean {
     return this.#machine.isUnanswered
   }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { openLocalAgent } from '../../../../src/agent/local/local-services.ts'
+import { openLocalAgent } from '../../../../src/agent/local/open.ts'
 import { codeHeader } from '../../../../src/base/error-code.ts'
 import { type Logger, silentLogger } from '../../../../src/base/logger.ts'
 import { seededRandom } from '../../../../src/base/random.ts'

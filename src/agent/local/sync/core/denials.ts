@@ -1,4 +1,5 @@
 /** Changes that the catalog rejects because their token lacks a permission, or because its quota is exceeded. */
+import type { Condition } from '../../../../base/condition.ts'
 import { isOwnMaintenance } from '../../../../base/rules/check-ids.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
 import { namesOf } from './foreign-changes.ts'
@@ -33,6 +34,10 @@ export function resultsIn(change: CatalogChange, known: NodeContents): SentChang
 
 interface Denial extends Refusal {
   readonly token: string
+  /** The catalog certainly lacks the service, so it shows no wrong health for it. */
+  readonly isUnlisted: boolean
+  /** The token did not exist at the first attempt. */
+  readonly mayBeLate: boolean
 }
 
 const isOverQuota = (refusal: Refusal | undefined): boolean => refusal?.code === 'over-quota'
@@ -51,15 +56,24 @@ export class Denials {
     return new Map(Array.from(this.#denied, ([name, { reason }]) => [name, reason]))
   }
 
-  /** Describes the services and checks whose tokens are refused, if there are any. */
-  ofHealth(effect: string): string | undefined {
+  /** For the services and checks whose tokens are refused. */
+  conditions(effect: string): Condition[] {
     const all = [...this.#denied].filter(
-      ([name, refusal]) => isDenial(refusal) && /^(?:service|check) /.test(name),
+      ([name, denial]) => isDenial(denial) && !denial.mayBeLate && /^(?:service|check) /.test(name),
     )
-    if (!all[0]) return undefined
-    const [name, { reason }] = all[0]
-    const more = all.length > 1 ? ` and ${all.length - 1} more` : ''
-    return `the catalog refuses ${name}${more} (${reason}), ${effect}; the log of this agent names the token that it needs`
+    return Array.from(
+      Map.groupBy(all, ([, { isUnlisted }]) => isUnlisted),
+      ([isUnlisted, some]) => {
+        const [name, { reason, token }] = some[0] as [string, Denial]
+        const more = some.length > 1 ? ` and ${some.length - 1} more` : ''
+        const remedy =
+          isUnlisted && token !== ''
+            ? 'register it with a valid token'
+            : "register it with a valid token, or give this agent one with 'proconsul acl set-agent-token agent TOKEN'"
+        const message = `the catalog refuses ${name}${more} (${reason}), ${isUnlisted ? 'so nobody finds it' : effect}; ${remedy}`
+        return { code: isUnlisted ? 'registration-refused' : 'catalog-refuses', message }
+      },
+    )
   }
 
   /** Whether the quota has refused something. */
@@ -78,8 +92,9 @@ export class Denials {
     })
   }
 
-  /** `refusal`: undefined if the catalog accepted the change. */
-  note({ change, token }: SentChange, refusal: Refusal | undefined): void {
+  /** `refusal`: undefined if the catalog accepted the change. Returns true if the token may only be late. */
+  note({ change, token }: SentChange, refusal: Refusal | undefined, isUnlisted = false): boolean {
+    let mayBeLate = false
     const remedy = isOverQuota(refusal) ? 'this agent sends it again later' : remedyFor(change)
     for (const name of namesOf(change)) {
       const before = this.#denied.get(name)
@@ -91,8 +106,10 @@ export class Denials {
       const isKnown = isOverQuota(refusal) ? isOverQuota(before) : before?.reason === refusal.reason
       if (!isKnown)
         this.#log.warn(`the catalog refuses this change; ${remedy}`, { change: name, reason: refusal.reason })
-      this.#denied.set(name, { ...refusal, token })
+      mayBeLate = isUnlisted && refusal.code === 'bad-token' && !before
+      this.#denied.set(name, { ...refusal, token, isUnlisted, mayBeLate })
     }
+    return mayBeLate
   }
 
   /** Forgets entries that are up to date again. */

@@ -1,6 +1,7 @@
 import type { Condition } from '../../../../base/condition.ts'
 import type { Fields } from '../../../../base/logger.ts'
 import { shuffle } from '../../../../base/random.ts'
+import { unconfirmedPrefix } from '../../../../base/rules/check-ids.ts'
 import { type CatalogChange, compare, type NodeContents, same, withoutServices } from './compare.ts'
 import { Denials, withTokens } from './denials.ts'
 import { reportForeign } from './foreign-changes.ts'
@@ -24,6 +25,10 @@ import { type Write, WriteBatch } from './writes.ts'
 const quietFailures = 4
 /** Removals that follow each other share the read that tells their index. */
 const indexReadMs = 1_000
+
+/** A token that does not exist may be about to be created. */
+const lateTokenReadMs = 3_000
+const wiped = { cause: 'failing', output: 'its agent came back without its data directory' } as const
 
 /** A pass goes through these in order. One without a read begins with `writing`. */
 type Phase =
@@ -56,6 +61,7 @@ export class SyncMachine {
   #known: KnownContents | undefined
   /** What `#known` may lack: nothing, what the token may not see, or what a request without an answer has done. */
   #gaps: 'none' | 'hidden' | 'unanswered' = 'unanswered'
+  #knownSinceMs = Infinity
   #version = 0
   /** The version at which the last pass began. */
   #passVersion = 0
@@ -92,6 +98,11 @@ export class SyncMachine {
     return this.#known
   }
 
+  /** When the catalog first answered this process. */
+  get knownSinceMs(): number {
+    return this.#knownSinceMs
+  }
+
   get isUnanswered(): boolean {
     return this.#schedule.unanswered > 0
   }
@@ -107,10 +118,9 @@ export class SyncMachine {
   conditions(): readonly Condition[] {
     const effect = 'so it may show a wrong health for this node'
     const { isDenialLasting, readDenial } = this.#schedule
-    const message = isDenialLasting
-      ? `the catalog refuses the token of this agent (${readDenial?.reason}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`
-      : this.#denials.ofHealth(effect)
-    return message === undefined ? [] : [{ code: 'catalog-refuses', message }]
+    if (!isDenialLasting) return this.#denials.conditions(effect)
+    const message = `the catalog refuses the token of this agent (${readDenial?.reason}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`
+    return [{ code: 'catalog-refuses', message }]
   }
 
   get #nextPassAtMs(): number {
@@ -137,6 +147,7 @@ export class SyncMachine {
         return this.#removals.add(event.removal, this.#nowMs)
       case 'sync-soon':
         this.#removals.repeatLatest(this.#nowMs)
+        if (this.#schedule.readDenial) this.#forgetEntries()
         return this.#schedule.readSoon(this.#nowMs)
       case 'sync-now':
         this.#version += 1
@@ -156,6 +167,13 @@ export class SyncMachine {
     }
   }
 
+  /** No read will show what the catalog has lost, so everything is sent again. */
+  #forgetEntries(): void {
+    this.#known?.services.clear()
+    this.#known?.checks.clear()
+    this.#gaps = 'hidden'
+  }
+
   #beginPass(): void {
     this.#passVersion = this.#version
     const isDue = this.#schedule.takeRead(this.#nowMs)
@@ -173,19 +191,23 @@ export class SyncMachine {
       if (!goesOn) return this.#endPass({ isAnswered: false, refusal: result })
       this.#known ??= { node: undefined, services: new Map(), checks: new Map() }
     } else {
-      if (!before) this.#inheritResults(result.contents)
+      if (!before) this.#takeOver(result.contents)
       this.#adoptTags(result.contents)
       this.#removals.noteReading(result, this.#nowMs)
       this.#known = result.contents
       this.#gaps = result.isPartial ? 'hidden' : 'none'
     }
+    this.#knownSinceMs = Math.min(this.#knownSinceMs, this.#nowMs)
     this.#phase = { is: 'read', before }
   }
 
   /** With another node ID, the results are those of another host that had this name. */
-  #inheritResults(found: NodeContents): void {
-    const { node, checks } = this.#inputs.local()
+  #takeOver(found: NodeContents): void {
+    const { node, services, checks } = this.#inputs.local()
     if (found.node?.id !== node?.id) return
+    // With a fixed node ID, the node may never have failed, and these would seem to end in order.
+    for (const id of this.#inputs.hasLostData ? found.services.keys() : [])
+      if (!services.has(id)) this.#removals.add({ kind: 'service', id, ending: wiped }, this.#nowMs)
     for (const check of found.checks.values()) {
       if (checks.get(check.id)?.serviceId === check.serviceId) this.#emit({ kind: 'inherit-result', check })
     }
@@ -223,16 +245,22 @@ export class SyncMachine {
   }
 
   #differences(local: NodeContents, known: NodeContents): readonly CatalogChange[] {
-    const { heldBack } = this.#inputs
+    const { heldBack, confirmed } = this.#inputs
     const all = compare(local, known, this.#schedule.takeOutputs(this.#nowMs), this.#urgentOutputs)
     this.#urgentOutputs.clear()
-    return heldBack?.size ? withoutServices(all, heldBack, known) : all
+    let healthy: ReadonlySet<string> | undefined
+    const due = all.filter((change) => {
+      if (change.kind !== 'deregister-check' || !change.id.startsWith(unconfirmedPrefix)) return true
+      return (healthy ??= confirmed?.())?.has(change.id.slice(unconfirmedPrefix.length)) ?? true
+    })
+    return heldBack?.size ? withoutServices(due, heldBack, known) : due
   }
 
   /** Whether a difference after a read has another cause than a change by somebody else. */
   #isExplained(change: CatalogChange, known: NodeContents): boolean {
     const isPartial = this.#gaps === 'hidden'
     if (change.kind === 'register-node') return isPartial && !known.node
+    if (change.kind === 'deregister-check') return change.id.startsWith(unconfirmedPrefix)
     if (change.kind !== 'register') return false
     const id = change.service?.id
     if (id === undefined) return isPartial && !known.node
@@ -241,7 +269,8 @@ export class SyncMachine {
 
   #onDecided({ wanted, sent, reducedFor }: Write, refusal: Refusal | undefined): void {
     const { change } = wanted
-    this.#denials.note(wanted, refusal)
+    const isUnlisted = this.#gaps === 'none' && isNewService(change, this.#known)
+    if (this.#denials.note(wanted, refusal, isUnlisted)) this.#schedule.readBy(this.#nowMs + lateTokenReadMs)
     if (refusal) return
     if (this.#removals.confirm(sent)) this.#schedule.readBy(this.#nowMs + indexReadMs)
     if (change.kind === 'deregister-service') {
@@ -286,3 +315,6 @@ export class SyncMachine {
     return (message, fields) => this.#emit({ kind: 'log', level, message, fields })
   }
 }
+
+const isNewService = (change: CatalogChange, known: NodeContents | undefined): boolean =>
+  change.kind === 'register' && change.service !== undefined && !known?.services.has(change.service.id)

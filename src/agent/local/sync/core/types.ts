@@ -18,6 +18,10 @@ export interface SyncInputs {
   readonly local: () => NodeContents
   /** The IDs of services that must not be sent as they are now. */
   readonly heldBack?: Pick<ReadonlySet<string>, 'has' | 'size'>
+  /** The IDs of services that are healthy by the results of this process. The others keep the leader's mark. */
+  readonly confirmed?: () => ReadonlySet<string>
+  /** The agent has started with an empty data directory. */
+  readonly hasLostData?: boolean
 }
 
 export interface ChangeTokens {

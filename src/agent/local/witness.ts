@@ -1,0 +1,85 @@
+/** What only this process knows about its instances: which are healthy by its own results, and how they have ended. */
+import type { Clock } from '../../base/clock.ts'
+import { isMaintenanceId } from '../../base/rules/check-ids.ts'
+import { type Ending, endingOutputLengthMax } from '../../base/rules/ending.ts'
+import { ownerOf } from '../../state/container-marks.ts'
+import type { CheckData, ServiceData } from '../../state/records.ts'
+import type { Confirmation } from '../membership/confirmation.ts'
+import type { LiveCheck } from './checks/live-check.ts'
+import type { AntiEntropy } from './sync/anti-entropy.ts'
+
+interface Parts {
+  readonly clock: Clock
+  readonly live: ReadonlyMap<string, LiveCheck>
+  readonly sync: Pick<AntiEntropy, 'registrations' | 'published' | 'isUnanswered' | 'knownForMs'>
+}
+
+/** The leader repeats its question after about 3 s. */
+const probeMsMax = 1_000
+/** Others wait for their turn, because thousands of probes at once would fail each other. */
+const probesMax = 256
+/** A leader has asked by then if the node had failed before this process. */
+const newMs = 30_000
+/** The history takes a removal without a cause for a loss during a minute after the return of its node. */
+const returnedMs = 70_000
+
+export class Witness {
+  readonly #parts: Parts
+  #askedAtMs = -Infinity
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  /** First runs the probes that have no result yet, so that a healthy instance returns together with its node. */
+  async confirm(): Promise<Confirmation<ReadonlySet<string>>> {
+    const { clock, live, sync } = this.#parts
+    this.#askedAtMs = clock.nowMs()
+    const due = [...live.values()].filter((check) => !check.isConfirmed).slice(0, probesMax)
+    const { promise, resolve } = Promise.withResolvers<unknown>()
+    const cancel = clock.after(probeMsMax, () => resolve(undefined))
+    await Promise.race([promise, Promise.all(due.map((check) => check.runNow()))])
+    cancel()
+    const registered = new Set(sync.registrations().services.keys())
+    return { isNew: sync.knownForMs() < newMs, registered, healthy: this.healthy() }
+  }
+
+  healthy(): ReadonlySet<string> {
+    const { services, checks } = this.#parts.sync.registrations()
+    const healthy = new Set(services.keys())
+    for (const { id, serviceId, status } of checks.values()) {
+      if (status !== 'critical' && this.#parts.live.get(id)?.isConfirmed) continue
+      if (serviceId === '') return new Set()
+      healthy.delete(serviceId)
+    }
+    return healthy
+  }
+
+  /** Call before the removal. The servers judge an end by what they have, so this only adds what they cannot know. */
+  endingOf(id: string, given: Ending | undefined): Ending | undefined {
+    const { clock, sync } = this.#parts
+    const { services, checks } = sync.registrations()
+    const service = services.get(id)
+    // A probe may notice that a container stops before its agent does.
+    if (!service || (given && (given.cause !== 'stopped' || !sync.isUnanswered()))) return given
+    const own = [...checks.values()].filter(({ serviceId }) => serviceId === id || serviceId === '')
+    const isMaintained = own.some((check) => isMaintenanceId(check.id))
+    const failed = isMaintained ? undefined : own.find((check) => this.#hasFailedUnseen(check, service))
+    if (failed) return { cause: 'failing', output: failed.output.slice(0, endingOutputLengthMax) }
+    const hasReturned = clock.nowMs() < this.#askedAtMs + returnedMs
+    return given ?? (hasReturned ? { cause: 'stopped', output: '' } : undefined)
+  }
+
+  /** A check that is still starting has not failed. Containers, proxies and aliases have results while they start. */
+  #hasFailedUnseen({ id, status, output, type }: CheckData, service: ServiceData): boolean {
+    if (status !== 'critical') return false
+    const published = this.#parts.sync.published()?.checks.get(id)
+    if (published && published.status !== 'critical') return output !== '' || this.#hasResult(id)
+    const startsLate = service.kind !== '' || ownerOf(service) !== undefined || type === 'alias'
+    return output !== '' && !published?.output && !startsLate
+  }
+
+  #hasResult(checkId: string): boolean {
+    return this.#parts.live.get(checkId)?.isConfirmed ?? false
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * What an agent tells the leader about its instances when its node returns from a failure. It travels over gossip, like
+ * the failure, so it needs no token. A Bloom filter keeps it within one packet: a false positive confirms an instance.
+ */
+import { createHash } from 'node:crypto'
+import type { Stop } from '../../base/stop.ts'
+import type { GossipPool } from '../../gossip/index.ts'
+
+export const confirmationQuery = 'proconsul:confirm'
+
+type Ids = Pick<ReadonlySet<string>, 'has'>
+
+export interface Confirmation<List extends Ids = Ids> {
+  /** The process has begun to use the catalog only recently, so what it lacks there was left by an earlier one. */
+  readonly isNew: boolean
+  readonly registered: List
+  /** Those that are healthy by the results of this process. */
+  readonly healthy: List
+}
+
+/** With 100 instances, one in 10,000 others is a false positive. */
+const bytesMax = 900
+const hashes = 4
+
+export function onConfirmationRequest(
+  pool: Pick<GossipPool, 'onQuery'>,
+  confirm: () => Promise<Confirmation<ReadonlySet<string>>>,
+): Stop {
+  return pool.onQuery(confirmationQuery, async ({ answerBytesMax }) =>
+    encodeConfirmation(await confirm(), Math.min(bytesMax, answerBytesMax)),
+  )
+}
+
+export function encodeConfirmation(
+  confirmation: Confirmation<ReadonlySet<string>>,
+  bytes = bytesMax,
+): Buffer {
+  const payload = Buffer.alloc(bytes)
+  payload[0] = Number(confirmation.isNew)
+  for (const list of ['registered', 'healthy'] as const)
+    for (const id of confirmation[list])
+      for (const [at, mask] of bitsOf(list, id, bytes)) payload.writeUInt8(payload.readUInt8(at) | mask, at)
+  return payload
+}
+
+/** Undefined if it is too short to be one. */
+export function decodeConfirmation(payload: Buffer): Confirmation | undefined {
+  if (payload.length < 2) return undefined
+  const idsOf = (list: string): Ids => ({
+    has: (id) => bitsOf(list, id, payload.length).every(([at, mask]) => payload.readUInt8(at) & mask),
+  })
+  return { isNew: payload[0] === 1, registered: idsOf('registered'), healthy: idsOf('healthy') }
+}
+
+function bitsOf(list: string, id: string, bytes: number): (readonly [at: number, mask: number])[] {
+  const digest = createHash('sha256').update(`${list} ${id}`).digest()
+  return Array.from({ length: hashes }, (_, number) => {
+    const bit = digest.readUInt32BE(4 * number) % (8 * (bytes - 1))
+    return [1 + (bit >> 3), 1 << (bit & 7)]
+  })
+}

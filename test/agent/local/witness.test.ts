@@ -1,0 +1,193 @@
+/** What an agent confirms after a restart, and which cause it gives for a removal. */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { createServer, type AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { bootOf, type Boot } from '../../../src/base/system/boot.ts'
+import type { CheckAction } from '../../../src/ports/local-services.ts'
+import { aDefinition, aService, aWorld, ttl, type World } from './builders.ts'
+import { MemoryCatalog } from './memory-catalog.ts'
+
+let dataDir: string
+beforeEach(async () => {
+  dataDir = await mkdtemp(join(tmpdir(), 'proconsul-local-'))
+})
+afterEach(() => rm(dataDir, { recursive: true, force: true }))
+
+const boot = (kernelId: string, uptimeSeconds = 30): Boot => bootOf({ kernelId, uptimeSeconds, wallNowMs: 0 })
+
+async function aProbe(): Promise<CheckAction> {
+  const server = createServer((socket) => socket.end())
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close())
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  return { kind: 'tcp', address, intervalMs: 60_000, timeoutMs: 30_000, tls: undefined }
+}
+
+/** Runs an agent with a passing `web` and with `db`, which has no checks. */
+async function running(action: CheckAction, changes: Parameters<typeof aWorld>[1] = {}): Promise<World> {
+  const world = await aWorld(dataDir, changes)
+  await world.agent.registerService(aService('web'), [aDefinition(action, { status: 'passing' })], false)
+  await world.agent.registerService(aService('db'), [], false)
+  world.agent.start()
+  await world.agent.settled()
+  return world
+}
+
+async function restarted(before: World, changes: Parameters<typeof aWorld>[1] = {}, folder = dataDir) {
+  await before.agent.stop()
+  const world = await aWorld(folder, { memory: before.catalog, ...changes })
+  world.agent.start()
+  await world.agent.settled()
+  return world
+}
+
+const statusIn = ({ checks }: MemoryCatalog): unknown => checks.get('service:web')?.['Status']
+
+test('a saved result of a probe is confirmed by running it at once', async () => {
+  const { agent, clock } = await restarted(await running(await aProbe()))
+  expect([...agent.witness.healthy()]).toEqual(['db'])
+  const confirmation = agent.witness.confirm()
+  clock.advance(0)
+  expect(await confirmation).toMatchObject({ isNew: true, healthy: new Set(['db', 'web']) })
+  await agent.stop()
+})
+
+test.each([
+  ['a heartbeat is confirmed by the next one', 30_000, false],
+  ['a TTL of hours counts until it ends', 7_200_000, true],
+])('the saved result of %s', async (_, ttlMs, isConfirmed) => {
+  const { agent } = await restarted(await running(ttl(ttlMs)))
+  expect(agent.witness.healthy().has('web')).toBe(isConfirmed)
+  agent.updateCheck('service:web', 'passing', '')
+  expect(agent.witness.healthy().has('web')).toBe(true)
+  await agent.stop()
+})
+
+test("the agent leaves the leader's mark alone until it has a result", async () => {
+  const before = await running(ttl(30_000))
+  const mark = { CheckID: '_unconfirmed:web', ServiceID: 'web', Status: 'critical' }
+  before.catalog.checks.set(mark.CheckID, mark)
+  const { agent, catalog } = await restarted(before)
+  expect(catalog.checks.has(mark.CheckID)).toBe(true)
+  agent.updateCheck('service:web', 'passing', '')
+  await agent.syncAll()
+  expect(catalog.checks.has(mark.CheckID)).toBe(false)
+  await agent.stop()
+})
+
+test.each([
+  ['outlives a restart', boot('one'), boot('one'), 'passing'],
+  ['outlives the upgrade from a release that saved no boot', undefined, boot('one'), 'passing'],
+  ['does not outlive a reboot', boot('one'), boot('two', 9_000), 'critical'],
+])('the result of a probe %s', async (_, first, second, status) => {
+  const before = await running(await aProbe(), first && { boot: first })
+  const { agent, catalog } = await restarted(before, { boot: second })
+  expect(statusIn(catalog)).toBe(status)
+  await agent.stop()
+})
+
+test('a result from before the upgrade does not outlive the next reboot', async () => {
+  const upgraded = await restarted(await running(await aProbe()), { boot: boot('one') })
+  const { agent, catalog } = await restarted(upgraded, { boot: boot('two') })
+  expect(statusIn(catalog)).toBe('critical')
+  await agent.stop()
+})
+
+test.each([
+  [9_000, 'passing'],
+  [30, 'critical'],
+])(
+  'without saved results, %i s after a boot, a probe that passes in the catalog is %s',
+  async (uptime, status) => {
+    const action = await aProbe()
+    const { agent: earlier, catalog } = await running(action)
+    await earlier.stop()
+    const services = [{ service: aService('web'), checks: [aDefinition(action)] }]
+    const next = await aWorld(undefined, {
+      memory: catalog,
+      boot: boot('one', uptime),
+      definitions: { services, checks: [] },
+    })
+    next.agent.start()
+    await next.agent.settled()
+    expect(statusIn(catalog)).toBe(status)
+    await next.agent.stop()
+  },
+)
+
+test('without an ID from the kernel, a boot is known by its time, but only at first', () => {
+  const at = (uptimeSeconds: number, seconds: number): Boot =>
+    bootOf({ kernelId: undefined, uptimeSeconds, wallNowMs: seconds * 1_000 })
+  const { id } = at(50, 1_050)
+  expect([at(90, 1_092), at(20, 5_000), at(9_000, 20_000)].map((each) => each.isLaterThan(id))).toEqual([
+    false,
+    true,
+    false,
+  ])
+})
+
+/** The query with which the catalog hears of the removal of `web`, after an outage in which this happens. */
+async function causeAfter(happen: (world: World) => unknown): Promise<string | undefined> {
+  const world = await running(ttl(600_000))
+  const { agent, catalog, clock } = world
+  catalog.refusal = 'No cluster leader'
+  await happen(world)
+  const removal = agent.deregisterService('web')
+  await clock.advanceUntil(() => agent.catalogSync.isUnanswered(), 100)
+  catalog.refusal = undefined
+  await clock.advanceUntil(() => !catalog.services.has('web'), 100)
+  await agent.stop()
+  await removal
+  return catalog.causes[0]
+}
+
+test('a failure that the catalog has missed is the cause of the removal', async () => {
+  const cause = await causeAfter(({ agent }) => agent.updateCheck('service:web', 'critical', 'no disk'))
+  expect(cause).toBe('cause=failing&output=no disk')
+})
+
+test('a healthy or maintained instance needs no cause', async () => {
+  expect(await causeAfter(() => {})).toBe('')
+  let maintenance: Promise<boolean> | undefined
+  const maintain = ({ agent }: World): void => {
+    agent.updateCheck('service:web', 'critical', 'no disk')
+    maintenance = agent.setMaintenance('web', 'retired')
+  }
+  expect(await causeAfter(maintain)).toBe('')
+  expect(await maintenance).toBe(true)
+})
+
+test('an instance that is still starting needs no cause', async () => {
+  const { agent, catalog } = await running(ttl(600_000))
+  await agent.registerService(aService('new'), [aDefinition(ttl(600_000))], false)
+  await agent.deregisterService('new')
+  expect(catalog.causes).toEqual([''])
+  await agent.stop()
+})
+
+test('soon after the return of its node, the agent says that a removal is orderly', async () => {
+  expect(await causeAfter(({ agent }) => agent.witness.confirm())).toBe('cause=stopped&output=')
+})
+
+test('what an agent with a fixed ID has lost with its data directory has not ended in order', async () => {
+  const { agent, catalog } = await restarted(await running(ttl(600_000)), {}, join(dataDir, 'new'))
+  expect(catalog.causes).toEqual(
+    Array(2).fill('cause=failing&output=its agent came back without its data directory'),
+  )
+  await agent.stop()
+})
+
+test('an agent without a token of its own sends its services again when the leader asks', async () => {
+  const catalog = Object.assign(new MemoryCatalog(), { node: { Node: 'web-1' }, isAgentTokenGone: true })
+  const { agent, clock } = await aWorld(undefined, { memory: catalog })
+  await agent.registerService(aService('web'), [], false, 'own')
+  agent.start()
+  await clock.advanceUntil(() => catalog.services.has('web'))
+  expect((await agent.witness.confirm()).healthy).toEqual(new Set(['web']))
+  catalog.services.clear()
+  agent.syncSoon()
+  await clock.advanceUntil(() => catalog.services.has('web'))
+  await agent.stop()
+})
