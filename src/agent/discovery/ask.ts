@@ -6,7 +6,7 @@ import type { Proxy } from '../../base/net/proxy.ts'
 export interface CloudRequest {
   readonly url: string
   readonly method?: string
-  readonly headers?: Readonly<Record<string, string>>
+  readonly headers?: Readonly<Record<string, string | readonly string[]>>
   readonly body?: string
   readonly tls?: ClientTls
   readonly proxy?: Proxy

@@ -11,6 +11,8 @@ import { readPodAccount } from './pod-account.ts'
 
 interface Cluster extends Pick<CloudRequest, 'headers' | 'tls' | 'proxy'> {
   readonly server: string
+  /** Of the credentials, if a plugin has said so. */
+  readonly expiresInMs?: number | undefined
 }
 
 interface Kubeconfig {
@@ -110,10 +112,11 @@ async function fromFiles(sources: readonly Source[], world: CloudWorld): Promise
   for (const entry of [cluster, user]) if (entry) requireSecrets(entry)
   const ca = await contentOf(cluster, 'certificate-authority')
   const known = { ...cluster.fields, 'certificate-authority-data': ca?.toString('base64') }
-  const { token, cert, key } = user ? await loginOf(user, known, world) : {}
+  const { token, cert, key, expiresInMs } = user ? await loginOf(user, known, world) : {}
   return {
     server: server.replace(/\/$/, ''),
-    headers: token ? { Authorization: `Bearer ${token}` } : {},
+    expiresInMs,
+    headers: { ...(token && { Authorization: `Bearer ${token}` }), ...impersonationOf(user?.fields ?? {}) },
     ...(isFilled(proxy) && { proxy: proxyAt(proxy, `proxy-url of ${cluster.file}`) }),
     tls: {
       ...trusting(ca),
@@ -125,6 +128,27 @@ async function fromFiles(sources: readonly Source[], world: CloudWorld): Promise
 }
 
 const isFilled = (value: unknown): value is string => typeof value === 'string' && value !== ''
+
+/** `as` usually narrows the rights of an administrator's credentials. */
+function impersonationOf(user: Fields): CloudRequest['headers'] {
+  const extra = Object.entries(user['as-user-extra'] ?? {})
+  const all = [
+    ['User', user['as']],
+    ['Uid', user['as-uid']],
+    ['Group', user['as-groups']],
+    ...extra.map(([key, values]) => [`Extra-${encodeURIComponent(key)}`, values]),
+  ]
+  return Object.fromEntries(
+    all.flatMap(([name, given]) => {
+      // Node.js sends each character of a header as one byte.
+      const values = [given ?? []]
+        .flat()
+        .map((each) => Buffer.from(String(each)).toString('latin1'))
+        .filter(isFilled)
+      return values.length > 0 ? [[`Impersonate-${name}`, values]] : []
+    }),
+  )
+}
 
 function requireSecrets({ file, fields }: Entry): void {
   const name = Object.keys(fields).find(
@@ -145,6 +169,7 @@ interface Login {
   readonly token?: string | undefined
   readonly cert?: string | Buffer | undefined
   readonly key?: string | Buffer | undefined
+  readonly expiresInMs?: number | undefined
 }
 
 async function loginOf(user: Entry, cluster: Fields, world: CloudWorld): Promise<Login> {
@@ -177,6 +202,7 @@ interface ExecCredential {
     readonly token?: string
     readonly clientCertificateData?: string
     readonly clientKeyData?: string
+    readonly expirationTimestamp?: string
   }
 }
 
@@ -195,8 +221,9 @@ async function fromPlugin({ file, fields }: Entry, cluster: Fields, world: Cloud
       KUBERNETES_EXEC_INFO: JSON.stringify({ apiVersion, kind: 'ExecCredential', spec }),
     },
   })
-  const { token, clientCertificateData: cert, clientKeyData: key } = status ?? {}
-  if (token || (cert && key)) return { token, cert, key }
+  const { token, clientCertificateData: cert, clientKeyData: key, expirationTimestamp = '' } = status ?? {}
+  const expiresInMs = Date.parse(expirationTimestamp) - Date.now() || undefined
+  if (token || (cert && key)) return { token, cert, key, expiresInMs }
   throw new Error(`the credential plugin ${command} returned neither a token nor a certificate`)
 }
 

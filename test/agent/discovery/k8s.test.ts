@@ -111,6 +111,20 @@ test('a credential plugin supplies the token', async () => {
   expect(cloud.asked[0]?.headers.authorization).toBe('Bearer of-plugin')
 })
 
+test('a user acts as the one that it names', async () => {
+  const cloud = await MockCloud.start(host, () => ({ items: [pod('10.0.0.1')] }))
+  const user = '{ token: t, as: reader, as-uid: "", as-groups: [a, b], as-user-extra: { x.io/team: [shop] } }'
+  await cloud.find(`provider=k8s kubeconfig=${cloud.write('config', kubeconfig(cloud.origin, user))}`)
+  const sent = Object.entries(cloud.asked[0]?.headers ?? {}).filter(([name]) =>
+    name.startsWith('impersonate'),
+  )
+  expect(Object.fromEntries(sent)).toEqual({
+    'impersonate-user': 'reader',
+    'impersonate-group': 'a, b',
+    'impersonate-extra-x.io%2fteam': 'shop',
+  })
+})
+
 test('a token comes before a credential plugin, as for kubectl', async () => {
   const cloud = await MockCloud.start(host, () => ({ items: [pod('10.0.0.1')] }))
   const file = cloud.write(
