@@ -232,8 +232,8 @@ export const conditionTable = {
     { followsOutage: true },
   ),
   'kubernetes-problems': action(
-    'A Service has a wrong annotation, or cannot be registered or exported. All others are synced',
-    'Correct the Service or the token that it names',
+    'A Service has a wrong annotation or cannot be registered or exported, or agents have different settings. All else is synced',
+    'Correct the Service, the token or the setting that it names',
   ),
   'kubernetes-no-writer': action(
     'No agent writes for a Kubernetes cluster. Its pods and exported Services stay, also the dead ones',

@@ -27,12 +27,17 @@ const tagsLengthMax = 16_384
 const nameLengthMax = 255
 const numberMax = 65_535
 
+export const isInNamespaces = (
+  namespace: string,
+  { namespaces, excludeNamespaces }: KubernetesSettings,
+): boolean =>
+  !excludeNamespaces.includes(namespace) && (namespaces.length === 0 || namespaces.includes(namespace))
+
 export function isSelected(service: Service, settings: KubernetesSettings, report: Report): boolean {
   const { namespace, type, owner } = service
   if (owner !== undefined || type === 'ExternalName') return false
   if (type === 'ClusterIP' && !settings.registerClusterIp) return false
-  if (settings.excludeNamespaces.includes(namespace)) return false
-  if (settings.namespaces.length > 0 && !settings.namespaces.includes(namespace)) return false
+  if (!isInNamespaces(namespace, settings)) return false
   return (
     reader(service, report)('service-sync', booleanOf, 'use "true" or "false"') ?? settings.registerByDefault
   )

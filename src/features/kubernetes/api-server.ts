@@ -8,7 +8,7 @@ import { pause } from '../../base/pause.ts'
 
 interface Connection {
   readonly server: string
-  readonly headers: Readonly<Record<string, string>>
+  readonly headers: HttpRequest['headers']
   readonly client: HttpClient
 }
 
@@ -58,6 +58,7 @@ export class ApiServer {
   readonly #clock: Clock
   #connection: Promise<Connection> | undefined
   #readAtMs = 0
+  #usableForMs = credentialsMs
   #hasFailed = false
 
   constructor(kubeconfig: string | undefined, world: CloudWorld, clock: Clock) {
@@ -129,12 +130,18 @@ export class ApiServer {
 
   #connect(): Promise<Connection> {
     const ageMs = this.#clock.nowMs() - this.#readAtMs
-    if (this.#connection && ageMs < (this.#hasFailed ? failedCredentialsMs : credentialsMs))
+    if (
+      this.#connection &&
+      ageMs < Math.min(this.#usableForMs, this.#hasFailed ? failedCredentialsMs : Infinity)
+    )
       return this.#connection
     this.#readAtMs = this.#clock.nowMs()
+    this.#usableForMs = credentialsMs
     this.#hasFailed = false
     this.#connection = readCluster(this.#kubeconfig, this.#world).then(
-      ({ server, headers = {}, tls = {}, proxy }) => {
+      ({ server, headers = {}, tls = {}, proxy, expiresInMs = Infinity }) => {
+        // Half of their time leaves room for clocks that differ.
+        this.#usableForMs = Math.min(credentialsMs, Math.max(failedCredentialsMs, expiresInMs / 2))
         this.address = server
         return {
           server,

@@ -1,12 +1,23 @@
 /** What the agent knows of the Kubernetes cluster, and the instances that follow from it. */
-import type { Cancellation } from '../../base/cancellation.ts'
+import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import { Listeners } from '../../base/listeners.ts'
 import { compareKeys, compareText } from '../../base/order.ts'
+import { isInNamespaces } from './annotations.ts'
 import type { ApiServer } from './api-server.ts'
-import { planOf, type Instance, type Plan } from './instances.ts'
+import { podUidOf, type Entries, type Entry } from './difference.ts'
+import { byId, planOf, type Instance, type Plan } from './instances.ts'
 import { Mirror } from './mirror.ts'
-import { keyOf, nodes, services, slices, type NodeAddresses, type Service, type Slice } from './objects.ts'
+import {
+  keyOf,
+  nodes,
+  services,
+  slices,
+  type NodeAddresses,
+  type RawObject,
+  type Service,
+  type Slice,
+} from './objects.ts'
 import type { KubernetesSettings } from './settings.ts'
 
 export interface Wanted {
@@ -15,14 +26,19 @@ export interface Wanted {
   /** Those of all registered Services, also without instances. */
   readonly names: ReadonlySet<string>
   readonly terminating: ReadonlySet<string>
+  /** The IDs of stored instances that stay as they are, because an agent with other namespaces may want them. */
+  readonly foreign: ReadonlySet<string>
   readonly problems: readonly string[]
 }
+
+const identityTimeoutMs = 5_000
 
 export class Cluster {
   readonly changes = new Listeners()
   readonly services: Mirror<Service>
   readonly slices: Mirror<Slice>
   readonly mirrors: readonly (Mirror<Service> | Mirror<Slice> | Mirror<NodeAddresses>)[]
+  readonly #server: ApiServer
   readonly #nodes: Mirror<NodeAddresses>
   readonly #settings: KubernetesSettings
   /** Both by the key of the Service. A plan is dropped when something that it was made from changes. */
@@ -31,6 +47,7 @@ export class Cluster {
 
   constructor(server: ApiServer, settings: KubernetesSettings, clock: Clock) {
     const parts = { server, clock, onChange: () => this.changes.notify() }
+    this.#server = server
     this.#settings = settings
     this.services = new Mirror(services, { ...parts, onObject: (key) => this.#plans.delete(key) })
     this.slices = new Mirror(slices, {
@@ -63,23 +80,54 @@ export class Cluster {
     return this.services.objects.get('default/kubernetes')?.uid
   }
 
-  wanted(): Wanted {
+  /** Undefined if it cannot be read, as with the rights of 0.5.0. Then `id` decides alone. */
+  async readKubeSystemId(): Promise<string | undefined> {
+    const asking = { timeoutMs: identityTimeoutMs, cancellation: new Cancellation() }
+    const found = await this.#server
+      .ask<RawObject>('/api/v1/namespaces/kube-system', asking)
+      .catch(() => undefined)
+    return found?.metadata?.uid
+  }
+
+  wanted(stored: Entries): Wanted {
     for (const [key, service] of this.services.objects) {
       if (!this.#plans.has(key)) this.#plans.set(key, this.#planOf(key, service))
     }
     // Services may share a name and a pod. The same one must win at every agent.
     const plans = [...this.#plans].toSorted(compareKeys).map(([, plan]) => plan)
-    const instances = new Map<string, Instance>()
-    for (const plan of plans) {
-      for (const each of plan.instances)
-        if (!instances.has(each.service.ID)) instances.set(each.service.ID, each)
-    }
+    const instances = byId(
+      plans.flatMap((plan) => plan.instances),
+      (id) => stored.get(id)?.service,
+    )
+    const foreign = this.#liveInOtherNamespaces(
+      [...stored.values()].filter(({ service }) => !instances.has(service.ID)),
+    )
     return {
       instances,
       names: new Set(plans.flatMap(({ name }) => name ?? [])),
       terminating: new Set(plans.flatMap(({ terminating }) => terminating)),
-      problems: plans.flatMap(({ problems }) => problems),
+      foreign: new Set(foreign.map(({ service }) => service.ID)),
+      problems: [
+        ...[...new Set(foreign.map(namespaceOf))].map(foreignProblem),
+        ...plans.flatMap(({ problems }) => problems),
+      ],
     }
+  }
+
+  /** No agent wants an instance whose pod or address is gone, and it would stay healthy for ever. */
+  #liveInOtherNamespaces(entries: readonly Entry[]): readonly Entry[] {
+    const outside = entries.filter((entry) => !isInNamespaces(namespaceOf(entry), this.#settings))
+    if (outside.length === 0) return []
+    const live = new Set<string>()
+    for (const { namespace, endpoints } of this.slices.objects.values()) {
+      for (const { address, target } of endpoints.filter(({ isTerminating }) => !isTerminating))
+        live.add(`${namespace}/${address}`).add(`${namespace}/${target?.uid}`)
+    }
+    for (const { namespace, externalIps, balancers } of this.services.objects.values())
+      for (const address of [...externalIps, ...balancers]) live.add(`${namespace}/${address}`)
+    return outside.filter((entry) =>
+      live.has(`${namespaceOf(entry)}/${podUidOf(entry) ?? entry.service.Address}`),
+    )
   }
 
   #planOf(key: string, service: Service): Plan {
@@ -106,3 +154,9 @@ export class Cluster {
     }
   }
 }
+
+const namespaceOf = ({ service }: Entry): string => service.Meta?.['external-k8s-ns'] ?? ''
+
+const foreignProblem = (namespace: string): string =>
+  `The instances from the namespace ${namespace} no longer follow health, because this agent's settings leave it out; ` +
+  'give all agents of this kubernetes.node the same namespaces, or deregister those instances'

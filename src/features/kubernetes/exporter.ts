@@ -5,16 +5,16 @@ import { proxyKind } from '../../records/proxy.ts'
 import { isRefusal } from './api-server.ts'
 import {
   exportOf,
-  isOwn,
   isServiceName,
   leftBehind,
   writesFor,
   type Export,
   type Row,
-  type Site,
   type Write,
 } from './exports.ts'
 import type { Term } from './lock.ts'
+import type { Service } from './objects.ts'
+import { conflictWith, isOwn, type Site } from './ownership.ts'
 import { jsonIn, RegistryRefusal } from './registry.ts'
 import { Wakeup } from './wakeup.ts'
 import type { WriterParts } from './writer.ts'
@@ -147,13 +147,15 @@ export class Exporter {
   #plan(tagged: ReadonlySet<string>): { writes: readonly Write[]; problems: readonly string[] } {
     const site = this.#parts
     const { cluster, namespace, clock } = site
-    const isOurs = (object: Parameters<typeof isOwn>[0]): boolean =>
-      object.namespace === namespace && isOwn(object, site)
+    const serviceOf = (name: string): Service | undefined =>
+      cluster.services.objects.get(`${namespace}/${name}`)
     const slicesOf = Map.groupBy(
-      [...cluster.slices.objects.values()].filter(isOurs),
+      [...cluster.slices.objects.values()].filter((each) => each.namespace === namespace && each.owner),
       ({ service }) => service,
     )
-    const made = [...cluster.services.objects.values()].filter(isOurs).map(({ name }) => name)
+    const made = [...cluster.services.objects.values()]
+      .filter((each) => each.namespace === namespace && isOwn(each, site))
+      .map(({ name }) => name)
     const [writes, problems, emptySinceMs] = [[] as Write[], [] as string[], new Map<string, number>()]
     // The list of names does not tell a service that is gone from one that the token may no longer read.
     this.#followOnly(new Set([...tagged, ...made]))
@@ -161,17 +163,16 @@ export class Exporter {
       const { wanted, isHidden }: Partial<Followed> = this.#followed.get(name) ?? { wanted: 'empty' }
       if (isHidden) problems.push(hidden(`all instances of ${name}`))
       if (!wanted) continue
-      const service = cluster.services.objects.get(`${namespace}/${name}`)
+      const service = serviceOf(name)
+      // Without the lock's record, having its instances shows that an export of 0.5.0 is ours.
+      const owner = wanted === 'empty' ? site : { ...site, ownsUnmarked: true }
+      const isMade = service !== undefined && isOwn(service, owner)
+      const slices = slicesOf.get(name)?.filter((each) => isOwn(each, owner, service)) ?? []
       if (wanted === 'empty') emptySinceMs.set(name, this.#emptySinceMs.get(name) ?? clock.nowMs())
-      else if (!service || isOwn(service, site)) problems.push(...wanted.problems)
-      else
-        problems.push(
-          `The service ${name} is not exported: somebody else has made the Service ${namespace}/${name}; delete that, or rename one of them`,
-        )
+      else if (!service || (isMade && !service.hasOwnTarget)) problems.push(...wanted.problems)
+      else problems.push(conflictWith(service, site))
       const isOver = clock.nowMs() - (emptySinceMs.get(name) ?? Infinity) >= retentionMs
-      writes.push(
-        ...writesFor(name, isOver ? 'absent' : wanted, { service, slices: slicesOf.get(name) ?? [] }, site),
-      )
+      writes.push(...writesFor(name, isOver ? 'absent' : wanted, { service, isMade, slices }, site))
     }
     this.#emptySinceMs = emptySinceMs
     return { writes, problems: [...problems, ...leftBehind(cluster.services.objects.values(), site)] }

@@ -3,8 +3,6 @@ import { formatIp, parseIp } from '../../base/net/ip.ts'
 import { compareKeys } from '../../base/order.ts'
 import { endpointsOf, type HealthRow } from '../mesh/watch/endpoints.ts'
 import {
-  annotationPrefix,
-  ownerAnnotation,
   serviceLabel,
   services,
   slices,
@@ -13,6 +11,7 @@ import {
   type Service,
   type Slice,
 } from './objects.ts'
+import { isOwn, marksOf, withoutMarks, type Site } from './ownership.ts'
 
 export type Row = HealthRow & {
   readonly Service: { readonly Kind?: string; readonly Meta?: Readonly<Record<string, string>> | null }
@@ -40,14 +39,11 @@ export interface Write {
   readonly json: object
 }
 
-export interface Site {
-  readonly node: string
-  readonly namespace: string
-}
-
 export interface Existing {
   readonly service: Service | undefined
-  /** Only those that this sync has made. */
+  /** Whether this site has made the Service. Somebody may have taken it over since. */
+  readonly isMade: boolean
+  /** Only those that this site has made. */
   readonly slices: readonly Slice[]
 }
 
@@ -59,12 +55,11 @@ const sliceEndpointsMax = 1_000
 
 export const isServiceName = (name: string): boolean => /^[a-z](?:[a-z\d-]{0,61}[a-z\d])?$/.test(name)
 
-export const isOwn = ({ owner }: Identity, { node }: Site): boolean =>
-  owner?.toLowerCase() === node.toLowerCase()
-
 /** Services from an earlier `export_namespace`. Pods may still call them, so the operator decides when they go. */
 export function leftBehind(all: Iterable<Service>, site: Site): readonly string[] {
-  const old = [...all].filter((each) => isOwn(each, site) && each.namespace !== site.namespace)
+  const old = [...all].filter(
+    (each) => isOwn(each, site) && !each.hasOwnTarget && each.namespace !== site.namespace,
+  )
   return [...new Set(old.map(({ namespace }) => namespace))].map(
     (namespace) =>
       `The exported Services in the namespace ${namespace} no longer follow health, because kubernetes.export_namespace is ${site.namespace}; ` +
@@ -145,28 +140,31 @@ export function writesFor(
   existing: Existing,
   site: Site,
 ): readonly Write[] {
-  const { service } = existing
-  const own = service && isOwn(service, site) ? service : undefined
+  const { service, isMade } = existing
+  const own = isMade && !service?.hasOwnTarget ? service : undefined
   const kept = own && typeof wanted === 'object' ? wanted.slices : new Map<string, WantedSlice>()
   const removals = existing.slices.filter((each) => !kept.has(each.name)).map((each) => removal(slices, each))
+  // With our marks, an agent of 0.5.0 would overwrite it, and so would the command that deletes all exports.
+  if (service && isMade && !own) return [...removals, put(services, site, service, releasedJson(service))]
   if (typeof wanted !== 'object')
     return own && wanted === 'absent' ? [...removals, removal(services, own)] : removals
   if (!service) return [put(services, site, undefined, serviceJson(name, wanted.port, site))]
   if (!own) return removals
-  const isRight =
-    own.ports.length === 1 && own.ports[0]?.port === wanted.port && own.ports[0].name === portName
   const puts = [...kept].flatMap(([sliceName, slice]) => {
     const before = existing.slices.find((each) => each.name === sliceName)
     return before && isSameSlice(before, slice)
       ? []
       : [put(slices, site, before, sliceJson(sliceName, slice, own, site))]
   })
-  return [
-    ...(isRight ? [] : [put(services, site, own, serviceJson(name, wanted.port, site))]),
-    ...puts,
-    ...removals,
-  ]
+  const update =
+    hasPort(own, wanted.port) && own.datacenter
+      ? []
+      : [put(services, site, own, serviceJson(name, wanted.port, site, own))]
+  return [...update, ...puts, ...removals]
 }
+
+const hasPort = ({ ports }: Service, port: number): boolean =>
+  ports.length === 1 && ports[0]?.port === port && ports[0].name === portName
 
 function isSameSlice({ ports, endpoints }: Slice, wanted: WantedSlice): boolean {
   const content = [
@@ -208,37 +206,47 @@ function removal(kind: Kind<unknown>, { namespace, name, uid, version }: Identit
   }
 }
 
-const managedBy = { 'app.kubernetes.io/managed-by': 'proconsul' }
+const serviceKind = { apiVersion: 'v1', kind: 'Service' }
 
-function serviceJson(name: string, port: number, { node }: Site): ObjectJson {
-  const annotations = { [ownerAnnotation]: node, [`${annotationPrefix}service-sync`]: 'false' }
+function serviceJson(name: string, port: number, site: Site, before?: Service): ObjectJson {
+  const { metadata, spec = { ipFamilyPolicy: 'PreferDualStack' } } = before?.raw ?? {}
+  const { labels, annotations } = marksOf(site)
   const json = {
-    apiVersion: 'v1',
-    kind: 'Service',
-    metadata: { name, labels: managedBy, annotations },
-    spec: { ipFamilyPolicy: 'PreferDualStack', ports: [{ name: portName, port }] },
+    ...serviceKind,
+    metadata: {
+      ...metadata,
+      name,
+      labels: { ...metadata?.labels, ...labels },
+      annotations: { ...metadata?.annotations, ...annotations },
+    },
+    spec: before && hasPort(before, port) ? spec : { ...spec, ports: [{ name: portName, port }] },
   }
   return json
+}
+
+function releasedJson({ name, raw }: Service): ObjectJson {
+  return { ...serviceKind, ...raw, metadata: { ...withoutMarks(raw?.metadata ?? {}), name } }
 }
 
 function sliceJson(
   name: string,
   { family, port, endpoints }: WantedSlice,
   service: Service,
-  { node }: Site,
+  site: Site,
 ): ObjectJson {
+  const { labels, annotations } = marksOf(site)
   const json = {
     apiVersion: 'discovery.k8s.io/v1',
     kind: 'EndpointSlice',
     metadata: {
       name,
       labels: {
-        ...managedBy,
+        ...labels,
         [serviceLabel]: service.name,
         'endpointslice.kubernetes.io/managed-by': 'proconsul.io',
       },
-      annotations: { [ownerAnnotation]: node },
-      ownerReferences: [{ apiVersion: 'v1', kind: 'Service', name: service.name, uid: service.uid }],
+      annotations,
+      ownerReferences: [{ ...serviceKind, name: service.name, uid: service.uid }],
     },
     addressType: family,
     ports: [{ name: portName, port }],

@@ -19,6 +19,8 @@ export interface ServiceJson {
 export interface Instance {
   readonly namespace: string
   readonly service: ServiceJson
+  /** Its ID if an instance with another port has the usual one. */
+  readonly idWithPort: string
   /** What answers at its address: one pod, or all that are behind a load balancer. Never empty. */
   readonly endpoints: readonly Endpoint[]
 }
@@ -63,27 +65,62 @@ export function planOf(service: Service, slices: readonly Slice[], around: Surro
     withDefaultPort(backendsOf(slices), service, template, report),
     around,
     report,
-  ).map((place) => ({
-    namespace: service.namespace,
-    service: serviceAt(place, template),
-    endpoints: place.endpoints,
-  }))
+  ).map((place) => instanceAt(place, service.namespace, template))
+  const distinct = onePerKey(
+    instances,
+    ({ idWithPort }) => idWithPort,
+    ({ endpoints }) => endpoints.some(({ isReady }) => isReady),
+  )
   const terminating = all.flatMap(({ isTerminating, target }) =>
     isTerminating && target ? [target.uid] : [],
   )
-  return { name: template.name, instances, terminating, problems: [...problems] }
+  return { name: template.name, instances: distinct, terminating, problems: [...problems] }
 }
 
-/** While an address moves between slices it is in both, and the ready one counts. */
-function backendsOf(slices: readonly Slice[]): readonly Backend[] {
-  const byAddress = new Map<string, Backend>()
-  for (const { endpoints, ports } of slices) {
-    for (const endpoint of endpoints) {
-      if (!endpoint.isTerminating && !byAddress.get(endpoint.address)?.[0].isReady)
-        byAddress.set(endpoint.address, [endpoint, ports])
+/**
+ * Gives the instances of all Services their IDs. Of those with one name and address, one has the usual ID, and the others one with
+ * their port. Each keeps the ID that it has in the catalog.
+ */
+export function byId(
+  all: readonly Instance[],
+  stored: (id: string) => ServiceJson | undefined,
+): ReadonlyMap<string, Instance> {
+  const instances = new Map<string, Instance>()
+  for (const [id, group] of Map.groupBy(all, ({ service }) => service.ID)) {
+    const candidates = group.filter(({ idWithPort }) => !stored(idWithPort))
+    const usual = candidates.find(({ service }) => service.Port === stored(id)?.Port) ?? candidates[0]
+    if (usual) instances.set(id, usual)
+    for (const each of group) {
+      const { idWithPort: ID, service } = each
+      if (ID !== usual?.idWithPort && !instances.has(ID))
+        instances.set(ID, { ...each, service: { ...service, ID } })
     }
   }
-  return [...byAddress.values()]
+  return instances
+}
+
+/** A ready one counts. */
+function onePerKey<T>(
+  all: readonly T[],
+  keyOf: (each: T) => string,
+  isReady: (each: T) => boolean,
+): readonly T[] {
+  return [...Map.groupBy(all, keyOf).values()].flatMap((group) => {
+    const chosen = group.find(isReady) ?? group.at(-1)
+    return chosen ? [chosen] : []
+  })
+}
+
+/** While a pod moves between slices it is in both, perhaps with different ports. Pods on a host's network share an address. */
+function backendsOf(slices: readonly Slice[]): readonly Backend[] {
+  const all = slices.flatMap(({ endpoints, ports }) =>
+    endpoints.filter(({ isTerminating }) => !isTerminating).map((endpoint): Backend => [endpoint, ports]),
+  )
+  return onePerKey(
+    all,
+    ([{ address, target }, ports]) => `${address} ${target?.name ?? JSON.stringify(ports)}`,
+    ([{ isReady }]) => isReady,
+  )
 }
 
 /** A pod may lack a named target port. Kubernetes then sends it no calls, and another port must not get them instead. */
@@ -95,7 +132,8 @@ function withDefaultPort(
 ): readonly Backend[] {
   if (typeof defaultPort !== 'string') return backends
   const usable = backends.filter(([, targets]) => targets.some(({ name }) => name === defaultPort))
-  if (usable.length < backends.length)
+  const served = new Set(usable.map(([{ address }]) => address))
+  if (backends.some(([{ address }]) => !served.has(address)))
     report(
       `pods without the target of its port${defaultPort && ` ${defaultPort}`} are left out; correct the targetPort, or the name of the container's port`,
     )
@@ -163,11 +201,16 @@ function placeOf(endpoint: Endpoint, address: string, ports: readonly Port[]): P
   return { key: endpoint.address, address, ports, endpoints: [endpoint], meta }
 }
 
-function serviceAt({ key, address, ports, meta }: Place, template: Template): ServiceJson {
+function instanceAt(
+  { key, address, ports, endpoints, meta }: Place,
+  namespace: string,
+  template: Template,
+): Instance {
   const { name, tags, weight, defaultPort } = template
   const named = namedPorts(ports, defaultPort)
-  return {
-    ID: `${name}-${hash('sha1', `${name}-${key}`).slice(0, 12)}`,
+  const idOf = (text: string): string => `${name}-${hash('sha1', `${name}-${text}`).slice(0, 12)}`
+  const service = {
+    ID: idOf(key),
     Service: name,
     Address: address,
     Port: named[0]?.Port ?? 0,
@@ -176,6 +219,7 @@ function serviceAt({ key, address, ports, meta }: Place, template: Template): Se
     Meta: { ...template.meta, ...meta },
     Weights: { Passing: weight, Warning: 1 },
   }
+  return { namespace, service, idWithPort: idOf(`${key}-${service.Port}`), endpoints }
 }
 
 /** The default comes first. */

@@ -4,7 +4,9 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { Cluster } from './cluster.ts'
-import { isFromKubernetes, lockFolderOf, lockKeyOf, sourceMeta, type Direction } from './marks.ts'
+import { differ, disagreements, holderIn, isSameCluster, type Holder, type SharedSettings } from './holder.ts'
+import { lockFolderOf, lockKeyOf, type Direction } from './marks.ts'
+import { ensureNode } from './node.ts'
 import { jsonIn, RegistryRefusal, type AskRegistry } from './registry.ts'
 import type { Reports } from './reports.ts'
 import { Wakeup } from './wakeup.ts'
@@ -14,6 +16,8 @@ export interface Term {
   readonly cancellation: Cancellation
   /** The operation that lets a transaction fail unless the lock is still held. */
   readonly fence: object
+  /** See `Holder`. */
+  readonly ownsUnmarked: boolean
   /** Whether the agent knows enough of the right cluster to write. */
   isInformed(): boolean
   /** Asks the servers whether the lock is still held, and ends the term if not. */
@@ -25,6 +29,7 @@ export interface LockParts {
   readonly cluster: Cluster
   readonly node: string
   readonly direction: Direction
+  readonly settings: SharedSettings
   readonly agent: string
   /** Whether gossip says that this agent has failed or left. */
   readonly isAway: (agent: string) => boolean
@@ -32,12 +37,6 @@ export interface LockParts {
   readonly log: Logger
   readonly reports: Reports
   readonly onTerm: (term: Term) => void
-}
-
-/** The value of the key. It outlasts the lock, and so keeps other clusters from the node. */
-interface Holder {
-  readonly Agent?: string
-  readonly Cluster?: string
 }
 
 interface Found extends Holder {
@@ -48,6 +47,7 @@ interface Found extends Holder {
 const lookEveryMs = 1_000
 const retryMs = 3_000
 const renewEveryMs = 3_000
+const checkNodeEveryMs = 60_000
 /** How long the holder may be without the API server before another agent gets its chance. */
 const patienceMs = 5_000
 const releaseMs = 2_000
@@ -58,6 +58,7 @@ export class Lock {
   readonly #wakeup: Wakeup
   #held: { readonly session: string; readonly cancellation: Cancellation } | undefined
   #renewedAtMs = 0
+  #nodeCheckedAtMs = 0
   #ttl = '10s'
 
   constructor(parts: LockParts) {
@@ -104,6 +105,7 @@ export class Lock {
     if (!(await this.#confirm()) || clock.nowMs() - this.#renewedAtMs < renewEveryMs) return
     await ask(`PUT /v1/session/renew/${this.#held?.session}`)
     this.#renewedAtMs = clock.nowMs()
+    if (clock.nowMs() - this.#nodeCheckedAtMs >= checkNodeEveryMs) await this.#ensureNode()
   }
 
   async #confirm(): Promise<boolean> {
@@ -111,28 +113,28 @@ export class Lock {
     const found = await this.#read()
     if (!held || held !== this.#held) return false
     if (found?.session !== held.session) await this.release('the lock was lost')
-    else if (this.#isOfAnotherCluster(found)) await this.release('it is another cluster now')
+    // Taking it again finds out whether the cluster is still the same.
+    else if (differ(found.Cluster, this.#parts.cluster.id))
+      await this.release('the Service default/kubernetes was replaced')
     return this.isHeld
   }
 
   async #take(stopping: Cancellation): Promise<void> {
-    const { cluster, node, agent, isAway, clock, log, onTerm } = this.#parts
+    const { cluster, node, agent, settings, isAway, clock, log, reports, onTerm } = this.#parts
     if (!cluster.isCurrent) return
     const found = await this.#read()
-    if (found && this.#isOfAnotherCluster(found)) {
-      throw new Error(
-        `it belongs to another Kubernetes cluster. Give each its own kubernetes.node, or, if the other is gone, run: proconsul kv delete -recurse ${lockFolderOf(node)}`,
-      )
-    }
+    const isInUse = found?.session && found.Agent !== agent && !isAway(found.Agent ?? '')
+    reports.setProblems(this.#key, isInUse ? disagreements(settings, found) : [])
+    if (isInUse && !differ(found.Cluster, cluster.id)) return
+    const holder = await this.#successorOf(found ?? {})
+    if (isInUse) return
     if (found?.session) {
       // That is safe even if the holder lives, because each of its writes checks the lock.
-      if (found.Agent !== agent && !isAway(found.Agent ?? '')) return
       await this.#destroy(found.session)
       return this.#wakeup.wake()
     }
     await this.#ensureNode()
-    const clusterId = cluster.id ?? found?.Cluster
-    const session = await this.#acquire(found, { Agent: agent, ...(clusterId && { Cluster: clusterId }) })
+    const session = await this.#acquire(found, holder)
     if (!session) return
     if (stopping.cancelled) return this.#destroy(session)
     const cancellation = new Cancellation()
@@ -144,17 +146,28 @@ export class Lock {
     onTerm({
       cancellation,
       fence: { KV: { Verb: 'check-session', Key: this.#key, Session: session } },
-      isInformed: () =>
-        !cancellation.cancelled &&
-        cluster.isCurrent &&
-        (cluster.id ?? clusterId) === (clusterId ?? cluster.id),
+      ownsUnmarked: holder.OwnsUnmarked === true,
+      isInformed: () => !cancellation.cancelled && cluster.isCurrent && !differ(cluster.id, holder.Cluster),
       confirm: async () => (await this.#confirm()) && !cancellation.cancelled,
     })
   }
 
-  #isOfAnotherCluster({ Cluster: theirs }: Holder): boolean {
-    const { id } = this.#parts.cluster
-    return theirs !== undefined && id !== undefined && theirs !== id
+  /** Throws if the key belongs to another cluster. */
+  async #successorOf(former: Holder): Promise<Holder> {
+    const { cluster, node, agent, settings } = this.#parts
+    const own = { Cluster: cluster.id, KubeSystem: await cluster.readKubeSystemId() }
+    if (!isSameCluster(own, former)) {
+      throw new Error(
+        `it belongs to another Kubernetes cluster. Give each its own kubernetes.node, or, if the other is gone, run: proconsul kv delete -recurse ${lockFolderOf(node)}`,
+      )
+    }
+    return {
+      Agent: agent,
+      Cluster: own.Cluster ?? former.Cluster,
+      KubeSystem: own.KubeSystem ?? former.KubeSystem,
+      Settings: settings,
+      OwnsUnmarked: former.OwnsUnmarked || undefined,
+    }
   }
 
   async #read(): Promise<Found | undefined> {
@@ -164,26 +177,10 @@ export class Lock {
     return { ...holderIn(row.Value ?? ''), session: row.Session, index: row.ModifyIndex }
   }
 
-  /** The session belongs to the node, so the token needs no right on the nodes of agents. */
-  async #ensureNode(): Promise<void> {
-    if (await this.#hasNode()) return
-    const Node = { Node: this.#parts.node, Address: '127.0.0.1', Meta: sourceMeta, ModifyIndex: 0 }
-    await this.#parts.ask('PUT /v1/txn', [{ Node: { Verb: 'cas', Node } }]).catch(async (error: unknown) => {
-      // Another agent, or the other direction, may have been faster.
-      if (!(await this.#hasNode())) throw error
-    })
-  }
-
-  /** Throws if the name belongs to something else. */
-  async #hasNode(): Promise<boolean> {
-    const { ask, node } = this.#parts
-    const reply = await ask(`GET /v1/catalog/node-services/${node}?registered&filter=ID%3D%3D%22%22`)
-    const found = jsonIn<{ Node: { Meta: Record<string, string> | null } | null } | null>(reply)?.Node
-    if (found && !isFromKubernetes(found.Meta))
-      throw new Error(
-        'a node with that name exists and is no Kubernetes cluster. Choose another kubernetes.node',
-      )
-    return Boolean(found)
+  #ensureNode(): Promise<void> {
+    const { ask, node, clock } = this.#parts
+    this.#nodeCheckedAtMs = clock.nowMs()
+    return ensureNode(ask, node)
   }
 
   /** Returns the session, or undefined if another agent was faster. */
@@ -227,15 +224,5 @@ export class Lock {
 
   async #destroy(session: string): Promise<void> {
     await this.#parts.ask(`PUT /v1/session/destroy/${session}`)
-  }
-}
-
-/** Anybody with the right can write the key. */
-function holderIn(base64: string): Holder {
-  try {
-    const { Agent, Cluster } = JSON.parse(Buffer.from(base64, 'base64').toString()) as Holder
-    return { ...(typeof Agent === 'string' && { Agent }), ...(typeof Cluster === 'string' && { Cluster }) }
-  } catch {
-    return {}
   }
 }

@@ -10,6 +10,8 @@ export const isFromKubernetes = (meta: Meta): boolean => meta?.['external-source
 /** Each has a lock of its own, because different agents may have the setting for each. */
 export type Direction = 'register' | 'export'
 
-export const lockFolderOf = (node: string): string => `proconsul/kubernetes/${node.toLowerCase()}/`
+export const locksFolder = 'proconsul/kubernetes/'
+
+export const lockFolderOf = (node: string): string => `${locksFolder}${node.toLowerCase()}/`
 
 export const lockKeyOf = (node: string, direction: Direction): string => lockFolderOf(node) + direction

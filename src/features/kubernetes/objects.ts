@@ -3,8 +3,9 @@
 type Texts = Readonly<Record<string, string>>
 
 export const annotationPrefix = 'consul.hashicorp.com/'
-/** On the objects that an agent has made. It holds `kubernetes.node`. */
+/** These name the owner of the objects that an agent has made. 0.5.0 reads and writes only the first. */
 export const ownerAnnotation = 'proconsul.io/node'
+export const datacenterAnnotation = 'proconsul.io/datacenter'
 export const serviceLabel = 'kubernetes.io/service-name'
 
 export interface Metadata {
@@ -15,6 +16,7 @@ export interface Metadata {
   readonly deletionTimestamp?: string
   readonly labels?: Texts
   readonly annotations?: Texts
+  readonly managedFields?: readonly { readonly operation?: string }[]
 }
 
 export interface RawObject {
@@ -39,6 +41,7 @@ export interface Identity {
   readonly version: string
   /** The node of the agents that have made it. */
   readonly owner: string | undefined
+  readonly datacenter: string | undefined
 }
 
 function identityOf({
@@ -48,7 +51,8 @@ function identityOf({
   resourceVersion = '',
   annotations,
 }: Metadata = {}): Identity {
-  return { namespace, name, uid, version: resourceVersion, owner: annotations?.[ownerAnnotation] }
+  const { [ownerAnnotation]: owner, [datacenterAnnotation]: datacenter } = annotations ?? {}
+  return { namespace, name, uid, version: resourceVersion, owner, datacenter }
 }
 
 export interface Port {
@@ -72,11 +76,16 @@ export interface Service extends Identity {
   readonly ports: readonly Port[]
   readonly externalIps: readonly string[]
   readonly balancers: readonly string[]
+  /** It has a selector or is an alias, so it leads somewhere without our slices. */
+  readonly hasOwnTarget: boolean
+  /** Only of exported ones. An update replaces the whole object, and must keep what others have added. */
+  readonly raw: RawService | undefined
 }
 
 interface RawService extends RawObject {
   readonly spec?: {
     readonly type?: string
+    readonly selector?: Texts | null
     readonly ports?: RawPorts
     readonly externalIPs?: readonly string[]
   }
@@ -101,6 +110,8 @@ export const services: Kind<Service> = {
     ports: portsOf(spec?.ports),
     externalIps: spec?.externalIPs ?? [],
     balancers: (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, hostname }) => ip || hostname || []),
+    hasOwnTarget: Object.keys(spec?.selector ?? {}).length > 0 || spec?.type === 'ExternalName',
+    raw: metadata?.annotations?.[ownerAnnotation] ? { metadata, ...(spec && { spec }) } : undefined,
   }),
 }
 

@@ -11,6 +11,7 @@ import type { AgentBasics, FeatureOnAgent } from '../feature.ts'
 import { ApiServer } from './api-server.ts'
 import { Cluster } from './cluster.ts'
 import { Exporter } from './exporter.ts'
+import { sharedSettings } from './holder.ts'
 import { Lock, type Term } from './lock.ts'
 import type { Direction } from './marks.ts'
 import { asking } from './registry.ts'
@@ -33,6 +34,7 @@ export function openKubernetes(agent: AgentBasics): FeatureOnAgent {
         ...agent,
         api: withToken(api, () => token?.reveal() ?? ''),
         agent: agent.config.nodeName,
+        datacenter: agent.config.datacenter,
         isAway: (name) =>
           pool?.members().some((each) => each.name === name && each.status !== 'alive') ?? false,
         world: realWorld(),
@@ -56,6 +58,7 @@ export interface SyncParts extends Omit<AgentBasics, 'config'> {
   readonly api: ApiHandler
   /** The name of this agent. */
   readonly agent: string
+  readonly datacenter: string
   readonly isAway: (agent: string) => boolean
   readonly world: CloudWorld
 }
@@ -67,7 +70,7 @@ export interface Sync {
 }
 
 export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync {
-  const { api, agent, isAway, world, conditions } = parts
+  const { api, agent, datacenter, isAway, world, conditions } = parts
   const { clock, metrics } = parts.tools
   const { node = '', exportNamespace: namespace, exportTag: tag } = settings
   const log = parts.tools.log.child({ area: 'kubernetes' })
@@ -92,11 +95,29 @@ export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync 
   }
 
   const lockFor = (direction: Direction, onTerm: (term: Term) => void): Lock =>
-    new Lock({ ...shared, direction, ask: asking(api), agent, isAway, log: log.child({ direction }), onTerm })
+    new Lock({
+      ...shared,
+      direction,
+      settings: sharedSettings(settings, direction),
+      ask: asking(api),
+      agent,
+      isAway,
+      log: log.child({ direction }),
+      onTerm,
+    })
   const locks = [
     ...(settings.register ? [lockFor('register', register)] : []),
     ...(namespace
-      ? [lockFor('export', (term) => void new Exporter({ ...shared, namespace, tag }, term).run())]
+      ? [
+          lockFor(
+            'export',
+            (term) =>
+              void new Exporter(
+                { ...shared, datacenter, namespace, tag, ownsUnmarked: term.ownsUnmarked },
+                term,
+              ).run(),
+          ),
+        ]
       : []),
   ]
   conditions.add(() =>

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
-import { isFromKubernetes, lockKeyOf, type Direction } from './marks.ts'
+import { isFromKubernetes, lockFolderOf, lockKeyOf, locksFolder, type Direction } from './marks.ts'
 
 /** Longer than any handover of the lock. */
 const patienceMs = 30_000
@@ -26,7 +26,12 @@ export function missingWriters(state: StateReader, clock: Clock): () => readonly
     const [register, exports] = [lockOf(node, 'register'), lockOf(node, 'export')]
     return [
       !register?.session &&
-        Boolean(state.node(node).run().value?.services.length) &&
+        Boolean(
+          state
+            .node(node)
+            .run()
+            .value?.services.some(({ meta }) => isFromKubernetes(meta)),
+        ) &&
         `No agent keeps the Kubernetes node ${node} current, so its dead pods stay healthy. ` +
           'Start an agent with this kubernetes.node and read its log, or deregister the node',
       exports !== undefined &&
@@ -38,8 +43,10 @@ export function missingWriters(state: StateReader, clock: Clock): () => readonly
   return () => {
     const nowMs = clock.nowMs()
     const { value: nodes } = state.nodes().run()
+    // A registration may have erased the metadata, and the node of Consul's sync has no lock.
+    const folders = new Set(state.kvKeys(locksFolder, '/').run().value)
     const all = nodes
-      .filter(({ meta }) => isFromKubernetes(meta))
+      .filter(({ name, meta }) => isFromKubernetes(meta) || folders.has(lockFolderOf(name)))
       .flatMap(({ name }) => complaintsAbout(name))
     sinceMs = new Map(all.map((complaint) => [complaint, sinceMs.get(complaint) ?? nowMs]))
     const lasting = [...sinceMs]

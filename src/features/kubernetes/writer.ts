@@ -140,8 +140,14 @@ export class Writer {
     if (this.#isOutdated) await this.#readNode()
     if (!this.#term.isInformed()) return
     this.#hasWork = false
-    const wanted = cluster.wanted()
-    const { changes, removed } = differenceOf(node, wanted.instances, this.#stored, this.#inspector.troubles)
+    const wanted = cluster.wanted(this.#stored)
+    const { changes, removed: unwanted } = differenceOf(
+      node,
+      wanted.instances,
+      this.#stored,
+      this.#inspector.troubles,
+    )
+    const removed = unwanted.filter(({ service }) => !wanted.foreign.has(service.ID))
     const departed = removed.flatMap((entry) => unexplainedPods(entry, wanted))
     this.#inspector.follow({ departed, ...unreadyPods(changes) })
     for (const { entry } of changes.filter(({ operations }) => operations.length === 0))

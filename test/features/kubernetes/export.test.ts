@@ -5,7 +5,7 @@ import { exportOf } from '../../../src/features/kubernetes/exports.ts'
 import { slices } from '../../../src/features/kubernetes/objects.ts'
 import { apiRequest } from '../../../src/ports/request.ts'
 import { aclWorld } from '../../support/acl-world.ts'
-import { anEndpoint, aService, aSlice } from './objects.ts'
+import { anEndpoint, aService, aSlice, type KubeObject } from './objects.ts'
 import { World } from './world.ts'
 
 async function register(
@@ -121,6 +121,97 @@ test('objects of others are never changed, and pods are not copied back', async 
   )
   kube.refuse = () => undefined
   await world.inTime(() => endpoints(world) === '10.0.0.1:5000')
+})
+
+const exporting = { register: false, exportNamespace: 'default' }
+
+test.each([
+  [{}, {}],
+  [
+    { 'kubectl.kubernetes.io/last-applied-configuration': '{"consul.hashicorp.com/service-sync":"false"}' },
+    { 'consul.hashicorp.com/service-sync': 'false' },
+  ],
+])(
+  'a Service that gets a selector loses our marks and endpoints, and then stays as it is: %j',
+  async (given, kept) => {
+    const world = await World.start()
+    const { kube } = world
+    await register(world, 'orders-1')
+    const agent = world.agent(exporting)
+    await world.inTime(() => endpoints(world))
+    const { metadata } = kube.get('services', 'default/orders') as KubeObject
+    const spec = { selector: { app: 'orders' }, ports: [{ name: 'http', port: 80, targetPort: 8080 }] }
+    kube.put({
+      kind: 'Service',
+      metadata: { ...metadata, annotations: { ...metadata.annotations, ...given } },
+      spec,
+    })
+    const marks = (): object => kube.get('services', 'default/orders')?.metadata.labels ?? {}
+    await world.inTime(() => endpoints(world) === '' && Object.keys(marks()).length === 0)
+    await world.inTime(() => agent.says('kubernetes-problems').includes('has a selector'))
+    const taken = kube.get('services', 'default/orders')
+    expect([taken?.['spec'], taken?.metadata.annotations]).toEqual([spec, { ...given, ...kept }])
+    await register(world, 'orders-1', { Tags: [] })
+    await world.inTime(() => agent.conditions().length === 0)
+    await world.pass(700_000, 10_000)
+    expect(kube.get('services', 'default/orders')).toBe(taken)
+  },
+)
+
+/** What 0.5.0 has exported, and a team has then made a load balancer. */
+function exportAsBefore({ kube }: World, name: string): void {
+  const marks = { namespace: 'default', annotations: { 'proconsul.io/node': 'k8s' } }
+  const spec = { type: 'LoadBalancer', ports: [{ name: 'default', port: 80, nodePort: 30_080 }] }
+  const slice = aSlice(name, [{ addresses: ['10.0.0.1'] }], {
+    name: `${name}.ipv4-5000-0`,
+    ports: [{ name: 'default', port: 5000 }],
+  })
+  kube.put(
+    { kind: 'Service', metadata: { ...marks, name, labels: { team: 'shop' } }, spec },
+    { ...slice, metadata: { ...slice.metadata, ...marks } },
+  )
+}
+
+test('the exports of 0.5.0 stay as they are, and lose their endpoints when their instances are gone', async () => {
+  const world = await World.start()
+  const { kube } = world
+  await world.api(apiRequest('PUT', '/v1/kv/proconsul/kubernetes/k8s/export', { Agent: 'old' }))
+  await register(world, 'orders-1')
+  exportAsBefore(world, 'orders')
+  const first = world.agent(exporting)
+  await world.inTime(
+    () => kube.get('services', 'default/orders')?.metadata.annotations?.['proconsul.io/datacenter'],
+  )
+  expect(kube.writes).toEqual(['PUT services'])
+  expect(kube.get('services', 'default/orders')).toMatchObject({
+    metadata: { labels: { team: 'shop' } },
+    spec: { type: 'LoadBalancer', ports: [{ nodePort: 30_080 }] },
+  })
+  await first.stop()
+  exportAsBefore(world, 'ended')
+  world.agent({ ...exporting, name: 'b' })
+  await world.inTime(() => endpoints(world, 'ended') === '')
+  expect(endpoints(world)).toBe('10.0.0.1:5000')
+})
+
+test('two datacenters with one node name change only their own exports', async () => {
+  const [first, second] = [await World.start(), await World.start()]
+  const { kube, kubeconfig } = await first.addCluster('shared')
+  first.kube = kube
+  exportAsBefore(first, 'old')
+  await register(first, 'orders-1')
+  first.agent({ ...exporting, kubeconfig })
+  await first.inTime(() => endpoints(first))
+  await register(second, 'orders-2')
+  await register(second, 'reports-3')
+  const other = second.agent({ ...exporting, kubeconfig, datacenter: 'dc2' })
+  await second.inTime(
+    () =>
+      endpoints(first, 'reports') && other.says('kubernetes-problems').includes('the datacenter dc1 exports'),
+  )
+  for (const world of [first, second]) await world.pass(700_000, 10_000)
+  expect(kube.writes.filter((write) => !write.startsWith('POST'))).toEqual([])
+  expect(endpoints(first)).toBe('10.0.0.1:5000')
 })
 
 test('instances that pods cannot reach are reported, and many are divided into slices', () => {

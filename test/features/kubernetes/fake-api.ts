@@ -46,7 +46,10 @@ export class FakeApi {
         clusters: [{ name: 'test', cluster: { server } }],
       }),
     )
-    api.put(aService('kubernetes', { namespace: 'default' }))
+    api.put(aService('kubernetes', { namespace: 'default' }), {
+      kind: 'Namespace',
+      metadata: { name: 'kube-system' },
+    })
     return api
   }
 
@@ -119,7 +122,7 @@ export class FakeApi {
     const verb = method !== 'GET' ? method : name ? 'get' : url.searchParams.has('watch') ? 'watch' : 'list'
     const body = await text(request).catch(() => '')
     const refusal = this.refuse(`${verb} ${resource}`, url)
-    const found = this.get(resource, `${namespace}/${name}`)
+    const found = this.get(resource, `${namespace ?? ''}/${name}`)
     if (refusal) send(refusal)
     else if (verb === 'watch') this.#watch(resource, url.searchParams, response)
     else if (verb === 'list') send(200, this.#page(resource, url.searchParams))

@@ -1,37 +1,17 @@
 /** The way from an imitation of Kubernetes into the catalog and the history. */
+import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { realWorld } from '../../../src/agent/discovery/ask.ts'
 import { withToken } from '../../../src/api/with-token.ts'
+import { Cancellation } from '../../../src/base/cancellation.ts'
 import { failure } from '../../../src/base/failure.ts'
-import { missingWriters } from '../../../src/features/kubernetes/server.ts'
-import { apiRequest, replyOf, type ApiHandler } from '../../../src/ports/request.ts'
+import { ApiServer } from '../../../src/features/kubernetes/api-server.ts'
+import { replyOf, type ApiHandler } from '../../../src/ports/request.ts'
 import { aclWorld } from '../../support/acl-world.ts'
-import { afterExit, aNode, anEndpoint, aPod, aService, aSlice, type PodState } from './objects.ts'
-import { World, type Agent } from './world.ts'
+import { afterExit, aNode, anEndpoint, aPod, aService, aSlice } from './objects.ts'
+import { running, send, setPods } from './steps.ts'
+import { World } from './world.ts'
 
-function setPods({ kube }: Pick<World, 'kube'>, pods: Readonly<Record<string, PodState>>): void {
-  kube.put(
-    aSlice(
-      'web',
-      Object.entries(pods).map(([name, state]) => anEndpoint(name, state)),
-    ),
-  )
-}
-
-/** An agent has registered the ready pod `web-1`. */
-async function running({ level = 5, service = aService('web') } = {}): Promise<{
-  world: World
-  agent: Agent
-}> {
-  const world = await World.start(level)
-  world.kube.put(service)
-  setPods(world, { 'web-1': 'ready' })
-  const agent = world.agent()
-  await world.atOnce(() => world.instances().length === 1)
-  return { world, agent }
-}
-
-const send = (world: World, target: string, body?: unknown): Promise<unknown> =>
-  world.api(apiRequest('PUT', target, body))
 const failures = ({ history }: World): unknown[] =>
   history.filter(({ status, kind }) => status === 'critical' || kind === 'gone')
 
@@ -158,6 +138,30 @@ describe('pods', () => {
     expect(failures(world)).toEqual([])
     setPods(world, { 'web-2': 'unready', 'web-3': 'unready' })
     await world.atOnce(() => world.state() === 'down')
+  })
+
+  test('pods with one address and different ports are instances of their own, and keep their IDs', async () => {
+    const { world } = await running()
+    const ids = (): string[] =>
+      world
+        .instances()
+        .map(({ service }) => `${service.port} ${service.id}`)
+        .toSorted()
+    const [first] = ids()
+    const ports = [{ name: 'http', port: 9090 }]
+    world.kube.put(aSlice('web', [anEndpoint('twin-1')], { name: 'web-0', ports }))
+    await world.atOnce(() => world.pods() === 'twin-1 passing, web-1 passing')
+    const [, second] = ids()
+    expect(ids()[0]).toBe(first)
+    setPods(world, { 'web-1': 'terminating' })
+    await world.atOnce(() => world.pods() === 'twin-1 passing')
+    expect(ids()).toEqual([second])
+    world.kube.put(
+      aService('alias', { annotations: { 'service-name': 'web-shop' } }),
+      aSlice('alias', [anEndpoint('other-1')]),
+    )
+    await world.atOnce(() => world.pods() === 'other-1 passing, twin-1 passing')
+    expect(ids()).toEqual([first, second])
   })
 
   test('a node port follows the address of its node', async () => {
@@ -315,103 +319,31 @@ describe('the API server', () => {
     expect(world.state()).toBe('absent')
   })
 
+  test("a plugin's token is renewed before it expires", async () => {
+    const world = await World.start()
+    const { kubeconfig } = await world.addCluster('second')
+    const status = { token: 't', expirationTimestamp: new Date(Date.now() + 60_000).toISOString() }
+    const args = ['-c', 'printf . >>"$0.runs"; echo "$1"', kubeconfig, JSON.stringify({ status })]
+    const config = JSON.parse(readFileSync(kubeconfig, 'utf8')) as object
+    const contexts = [{ name: 'test', context: { cluster: 'test', user: 'u' } }]
+    const users = [{ name: 'u', user: { exec: { command: '/bin/sh', args } } }]
+    writeFileSync(kubeconfig, JSON.stringify({ ...config, contexts, users }))
+    const server = new ApiServer(kubeconfig, realWorld({}), world.clock)
+    for (const [afterMs, runs] of [
+      [0, '.'],
+      [5_000, '.'],
+      [40_000, '..'],
+    ] as const) {
+      world.clock.advance(afterMs)
+      await server.ask('/api/v1/namespaces/kube-system', { cancellation: new Cancellation() })
+      expect(readFileSync(`${kubeconfig}.runs`, 'utf8')).toBe(runs)
+    }
+  })
+
   test('a kubeconfig that cannot be read is a condition', async () => {
     const world = await World.start()
     const agent = world.agent({ kubeconfig: '/nowhere/kubeconfig' })
     await world.inTime(() => agent.says('kubernetes-unreachable').includes('/nowhere/kubeconfig'))
-  })
-})
-
-describe('the lock', () => {
-  test('a holder that was only slow writes nothing after another has taken over', async () => {
-    const world = await World.start()
-    world.kube.put(aService('web'))
-    setPods(world, { 'web-1': 'ready' })
-    const thaw = Promise.withResolvers<void>()
-    const late: Promise<unknown>[] = []
-    let isFrozen = false
-    const api: ApiHandler = (request) => {
-      const reply = isFrozen ? thaw.promise.then(() => world.api(request)) : world.api(request)
-      if (isFrozen && request.body.includes('delete')) late.push(reply)
-      return reply
-    }
-    world.agent({ api })
-    await world.atOnce(() => world.pods())
-    isFrozen = true
-    setPods(world, { 'web-1': 'terminating' })
-    await world.atOnce(() => late.length > 0)
-    setPods(world, { 'web-1': 'ready', 'web-2': 'ready' })
-    world.away.add('a')
-    world.agent({ name: 'b' })
-    await world.atOnce(() => world.instances().length === 2)
-    thaw.resolve()
-    expect(await late[0]).toMatchObject({ status: 409 })
-    expect([world.holder(), world.pods()]).toEqual(['b', 'web-1 passing, web-2 passing'])
-  })
-
-  test('an agent whose watches have died lists again before it writes', async () => {
-    const { world, agent } = await running()
-    const own = new Set(world.kube.watches.keys())
-    world.agent({ name: 'b' })
-    await world.atOnce(() => world.kube.watches.size === 6)
-    for (const watch of world.kube.watches.keys()) if (!own.has(watch)) world.kube.deaf.add(watch)
-    setPods(world, { 'web-1': 'ready', 'web-2': 'ready' })
-    await world.atOnce(() => world.instances().length === 2)
-    await agent.stop()
-    setPods(world, { 'web-1': 'ready', 'web-2': 'ready', 'web-3': 'ready' })
-    await world.inTime(() => world.instances().length === 3)
-    expect(world.history.filter(({ kind }) => kind === 'deregistration')).toEqual([])
-  })
-
-  test('a second cluster with the same node name writes nothing, until the node is handed over', async () => {
-    const { world, agent } = await running()
-    const second = await world.addCluster('second')
-    second.kube.put(aService('web'))
-    setPods(second, { 'web-7': 'ready' })
-    await agent.stop()
-    const other = world.agent({ name: 'b', kubeconfig: second.kubeconfig })
-    await world.inTime(() =>
-      other.says('kubernetes-cannot-write').includes('kv delete -recurse proconsul/kubernetes/k8s/'),
-    )
-    expect(world.pods()).toBe('web-1 passing')
-    await world.api(apiRequest('DELETE', '/v1/kv/proconsul/kubernetes/k8s/?recurse'))
-    await world.inTime(() => world.pods() === 'web-7 passing')
-  })
-
-  test('the node of a machine is never used', async () => {
-    const world = await World.start()
-    await send(world, '/v1/catalog/register', { Node: 'k8s', Address: '10.0.0.1' })
-    const { index } = world.registry
-    const agent = world.agent()
-    await world.inTime(() => agent.says('kubernetes-cannot-write').includes('Choose another kubernetes.node'))
-    expect(world.registry.index).toBe(index)
-  })
-
-  test('the leader reports a node that has had no writer for half a minute', async () => {
-    const { world, agent } = await running()
-    const look = missingWriters(world.registry.state, world.clock)
-    const after = (delayMs: number): unknown => (look(), world.clock.advance(delayMs), look())
-    expect(after(30_000)).toEqual([])
-    await agent.stop()
-    expect(after(29_000)).toEqual([])
-    expect(after(1_000)).toEqual([
-      { code: 'kubernetes-no-writer', message: expect.stringContaining('node k8s ') },
-    ])
-    world.agent()
-    await world.atOnce(() => look().length === 0)
-  })
-
-  test('it also reports exports without a writer, until their key is deleted', async () => {
-    const world = await World.start()
-    const agent = world.agent({ register: false, exportNamespace: 'default' })
-    await world.inTime(() => world.holder('export'))
-    const look = missingWriters(world.registry.state, world.clock)
-    await agent.stop()
-    expect(look()).toEqual([])
-    world.clock.advance(30_000)
-    expect(look()[0]?.message).toContain('kv delete proconsul/kubernetes/k8s/export')
-    await world.api(apiRequest('DELETE', '/v1/kv/proconsul/kubernetes/k8s/export'))
-    expect(look()).toEqual([])
   })
 })
 

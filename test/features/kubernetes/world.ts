@@ -44,6 +44,7 @@ export interface Agent extends Sync {
 
 interface AgentOptions extends Partial<KubernetesSettings> {
   readonly name?: string
+  readonly datacenter?: string
   readonly api?: ApiHandler
 }
 
@@ -86,7 +87,7 @@ export class World {
     return { kube, kubeconfig }
   }
 
-  agent({ name = 'a', api = this.api, ...settings }: AgentOptions = {}): Agent {
+  agent({ name = 'a', datacenter = 'dc1', api = this.api, ...settings }: AgentOptions = {}): Agent {
     const warnings: string[] = []
     const log: Logger = {
       ...silentLogger,
@@ -101,6 +102,7 @@ export class World {
         conditions: { add: (source) => (conditions = source) },
         api,
         agent: name,
+        datacenter,
         isAway: (other) => this.away.has(other),
         world: realWorld({}),
       },

@@ -26,7 +26,9 @@ interface Row {
 interface Slices {
   readonly items: readonly {
     readonly ports: readonly { readonly port: number }[]
-    readonly endpoints: readonly { readonly addresses: string[]; readonly conditions: { ready: boolean } }[]
+    readonly endpoints:
+      | readonly { readonly addresses: string[]; readonly conditions: { ready: boolean } }[]
+      | null
   }[]
 }
 
@@ -258,7 +260,7 @@ describe('the sync', () => {
     )
   })
 
-  test('a service on a machine gets a Service whose endpoints follow its health', async () => {
+  test('a service on a machine gets a Service whose endpoints follow its health, until it has a selector', async () => {
     const register = (Status: string, Meta = {}): Promise<string> =>
       reader.put('/v1/catalog/register', {
         Node: 'machine',
@@ -270,7 +272,7 @@ describe('the sync', () => {
       eventually(`the slices have "${wanted}"`, async () => {
         const path = `${slicesIn('default')}?labelSelector=kubernetes.io/service-name=orders`
         const found = (await prod.ask<Slices>('GET', path)).items.flatMap(({ ports, endpoints }) =>
-          endpoints.map((each) => `${each.addresses[0]}:${ports[0]?.port} ${each.conditions.ready}`),
+          (endpoints ?? []).map((each) => `${each.addresses[0]}:${ports[0]?.port} ${each.conditions.ready}`),
         )
         return found.join() === wanted
       })
@@ -286,6 +288,18 @@ describe('the sync', () => {
     await reader.put('/v1/catalog/deregister', { Node: 'machine' })
     await shows('')
     expect(await rows('orders-default')).toEqual([])
+
+    await register('passing')
+    await shows('192.0.2.7:5000 true')
+    const path = '/api/v1/namespaces/default/services/orders'
+    const own = { selector: { app: 'orders' }, ports: [{ name: 'http', port: 8080 }] }
+    await prod.ask('PATCH', path, { spec: own })
+    await eventually('the team has its Service', async () => {
+      const { metadata } = await prod.ask<{ metadata: { annotations?: object } }>('GET', path)
+      return metadata.annotations === undefined
+    })
+    await shows('')
+    expect(await spec()).toMatchObject({ clusterIP, ...own })
   })
 
   test('everything stays while the API server is dead, and changes arrive again afterwards', async () => {

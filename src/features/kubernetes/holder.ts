@@ -1,0 +1,72 @@
+/** The value of a lock's key. It outlasts the lock, and so proves whose node it is. Pure. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Direction } from './marks.ts'
+import type { KubernetesSettings } from './settings.ts'
+
+/** An agent of 0.5.0 reads and writes only the first two. */
+export interface Holder {
+  readonly Agent?: string | undefined
+  /** The UID of the Service `default/kubernetes`, which needs no further right, but may be deleted. */
+  readonly Cluster?: string | undefined
+  /** The UID of the namespace `kube-system`, if an agent could read it. */
+  readonly KubeSystem?: string | undefined
+  readonly Settings?: SharedSettings | undefined
+  /** An agent of 0.5.0 has held this lock, and has left objects that name no datacenter. */
+  readonly OwnsUnmarked?: boolean | undefined
+}
+
+/** Those in which the agents of one lock must agree, by their names below `kubernetes`. */
+export type SharedSettings = Readonly<Record<string, unknown>>
+
+export function sharedSettings(settings: KubernetesSettings, direction: Direction): SharedSettings {
+  if (direction === 'export')
+    return { export_namespace: settings.exportNamespace, export_tag: settings.exportTag }
+  return {
+    namespaces: settings.namespaces.toSorted(),
+    exclude_namespaces: settings.excludeNamespaces.toSorted(),
+    register_by_default: settings.registerByDefault,
+    register_cluster_ip: settings.registerClusterIp,
+    service_prefix: settings.servicePrefix ?? '',
+    namespace_suffix: settings.namespaceSuffix,
+    tag: settings.tag,
+    node_port_address: settings.nodePortAddress,
+    load_balancer_pods: settings.loadBalancerPods,
+  }
+}
+
+export function disagreements(own: SharedSettings, { Agent, Settings = {} }: Holder): readonly string[] {
+  return Object.entries(own)
+    .filter(([name, value]) => name in Settings && !isDeepStrictEqual(value, Settings[name]))
+    .map(
+      ([name, value]) =>
+        `kubernetes.${name} is ${JSON.stringify(value)} here, but ${JSON.stringify(Settings[name]).slice(0, 256)} at ${Agent}, ` +
+        'which holds the lock; give both the same settings, or each its own kubernetes.node',
+    )
+}
+
+/** An unknown ID differs from none. */
+export const differ = (a: string | undefined, b: string | undefined): boolean =>
+  a !== undefined && b !== undefined && a !== b
+
+export const isSameCluster = (a: Holder, b: Holder): boolean =>
+  a.KubeSystem && b.KubeSystem ? a.KubeSystem === b.KubeSystem : !differ(a.Cluster, b.Cluster)
+
+const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined)
+
+/** Anybody with the right can write the key. */
+export function holderIn(base64: string): Holder {
+  try {
+    const { Agent, Cluster, KubeSystem, Settings, OwnsUnmarked } = JSON.parse(
+      Buffer.from(base64, 'base64').toString(),
+    ) as Holder
+    return {
+      Agent: textOf(Agent),
+      Cluster: textOf(Cluster),
+      KubeSystem: textOf(KubeSystem),
+      Settings: { ...Settings },
+      OwnsUnmarked: OwnsUnmarked === true || Settings === undefined,
+    }
+  } catch {
+    return {}
+  }
+}

@@ -1,0 +1,40 @@
+/** The node that stands for the cluster. The locks' sessions belong to it, so the token needs no right on the nodes of agents. */
+import { isFromKubernetes, lockFolderOf, sourceMeta } from './marks.ts'
+import { jsonIn, type AskRegistry } from './registry.ts'
+
+interface NodeJson {
+  readonly Meta: Readonly<Record<string, string>> | null
+}
+
+/** Creates it, or restores the metadata that a registration has erased. Throws if the name belongs to something else. */
+export async function ensureNode(ask: AskRegistry, name: string): Promise<void> {
+  const found = await readNode(ask, name)
+  if (isFromKubernetes(found?.Meta)) return
+  if (found && !(await isClusterNode(ask, name)))
+    throw new Error(
+      'a node with that name exists and is no Kubernetes cluster. Choose another kubernetes.node',
+    )
+  const Node = {
+    Node: name,
+    Address: '127.0.0.1',
+    ModifyIndex: 0,
+    ...found,
+    Meta: { ...found?.Meta, ...sourceMeta },
+  }
+  await ask('PUT /v1/txn', [{ Node: { Verb: 'cas', Node } }]).catch(async (error: unknown) => {
+    // Another agent, or the other direction, may have been faster.
+    if (!isFromKubernetes((await readNode(ask, name))?.Meta)) throw error
+  })
+}
+
+async function readNode(ask: AskRegistry, name: string): Promise<NodeJson | undefined> {
+  const reply = await ask(`GET /v1/catalog/node-services/${name}?registered&filter=ID%3D%3D%22%22`)
+  return jsonIn<{ Node: NodeJson | null } | null>(reply)?.Node ?? undefined
+}
+
+/** The key of a lock proves it, unless an agent has taken the name since. */
+async function isClusterNode(ask: AskRegistry, name: string): Promise<boolean> {
+  if ((await ask(`GET /v1/kv/${lockFolderOf(name)}?keys`)).status === 404) return false
+  const checks = await ask(`GET /v1/health/node/${name}?registered&filter=CheckID%3D%3DserfHealth`)
+  return !jsonIn<readonly unknown[] | null>(checks)?.length
+}
