@@ -3,6 +3,8 @@ image:
   repository: ""
   # Default: the version of the chart.
   tag: ""
+  # Always, IfNotPresent or Never. Default: that of Kubernetes.
+  pullPolicy: ""
   pullSecrets: []
 
 datacenter: dc1
@@ -28,7 +30,18 @@ secrets:
 # With a certificate, an agent serves HTTPS on port 8501. This keeps HTTP on port 8500 open too.
 plainHttp: false
 
+# The Service of the API. Set `secrets` before you give it a type that reaches beyond the cluster.
+service:
+  # ClusterIP, NodePort or LoadBalancer.
+  type: ClusterIP
+  annotations: {}
+  loadBalancerSourceRanges: []
+
+# The Service for DNS.
 dns:
+  type: ClusterIP
+  annotations: {}
+  loadBalancerSourceRanges: []
   # A free address among those of Services, such as 10.96.0.53, for the stub domain. Default: Kubernetes picks one.
   clusterIP: ""
 
@@ -41,13 +54,23 @@ sync:
 # Lets the servers review the tokens of pods, for an auth method of the type `kubernetes`.
 logins: false
 
+# The account of the servers, or of the agents for servers outside.
+serviceAccount:
+  annotations: {}
+  # Give the pods its token also without `sync` and `logins`, as for Vault's login `kubernetes` or `provider=k8s`.
+  mountToken: false
+
+# The chart uses nothing below `global`, and refuses the values of consul-k8s there that ask for security or name the datacenter.
+# Set this if they are meant for another chart of the same release.
+ignoreGlobal: false
+
 servers:
   replicas: 3
   storage: 10Gi
   storageClass: ""
   # `required`: never two on a node. `preferred`: for clusters with fewer nodes than servers.
   antiAffinity: required
-  # `config` has any settings of an agent, and wins over those of the chart.
+  # `config` has any settings of an agent, and wins over those of the chart. $(NAME) stands for a variable of the container.
   config: {}
   resources:
     requests: { cpu: 100m, memory: 256Mi }
@@ -55,6 +78,21 @@ servers:
   nodeSelector: {}
   tolerations: []
   podAnnotations: {}
+  # `outside` and `clients` take all of the following too.
+  podLabels: {}
+  priorityClassName: ""
+  # Its rules are added to those of `antiAffinity`.
+  affinity: {}
+  # Such as [{ topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule }].
+  # One without a `labelSelector` selects these pods.
+  topologySpreadConstraints: []
+  # Each field replaces that of the chart, for the pod and for its container. Null removes it, as OpenShift needs for the IDs.
+  # podSecurityContext: { runAsUser: 2000 }
+  # securityContext: { readOnlyRootFilesystem: false }
+  # As `env`, `volumes` and `volumeMounts` of Kubernetes.
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
 
 # For servers outside the cluster. A few client agents then answer DNS and run the sync, in place of the servers above.
 outside:

@@ -13,10 +13,25 @@ app.kubernetes.io/component: {{ last . }}
 {{- get (first .).Values.secrets (eq (last .) "servers" | ternary "serverTls" "clientTls") }}
 {{- end }}
 
-{{- define "proconsul.spread" -}}
-topologyKey: kubernetes.io/hostname
-labelSelector:
-  matchLabels: {{- include "proconsul.labels" . | nindent 4 }}
+{{/* Takes (list CHART OWN). Each own field replaces that of the chart, and null removes it. */}}
+{{- define "proconsul.override" }}
+{{- $all := first . }}
+{{- range $name, $value := last . }}
+  {{- if kindIs "invalid" $value }}{{ $_ := unset $all $name }}{{ else }}{{ $_ := set $all $name $value }}{{ end }}
+{{- end }}
+{{- toJson $all }}
+{{- end }}
+
+{{/* Takes the values of a Service. */}}
+{{- define "proconsul.serviceAnnotations" }}
+{{- include "proconsul.override" (list (dict "consul.hashicorp.com/service-sync" "false") .annotations) }}
+{{- end }}
+
+{{- define "proconsul.serviceType" -}}
+type: {{ .type | default "ClusterIP" }}
+{{- with .loadBalancerSourceRanges }}
+loadBalancerSourceRanges: {{ toJson . }}
+{{- end }}
 {{- end }}
 
 {{/*
@@ -34,7 +49,7 @@ switch access control off. This drops the first and refuses the second.
 {{- end }}
 {{- end }}
 
-{{/* Kubernetes fills in each $(NAME) from the variables of the container, so no secret appears in a manifest. */}}
+{{/* Kubernetes fills in each $(NAME) from the variables of the container, so no secret appears in a manifest. It halves $$. */}}
 {{- define "proconsul.config" }}
 {{- $top := first . }}{{ $role := last . }}{{ $values := $top.Values }}{{ $secrets := $values.secrets }}
 {{- $name := $top.Release.Name }}
@@ -78,42 +93,60 @@ switch access control off. This drops the first and refuses the second.
 {{- end }}
 {{- $own := deepCopy ((get $values $role).config | default dict) }}
 {{- include "proconsul.keepBlocks" (list $own $config (printf "%s.config" $role)) }}
-{{- mergeOverwrite $config $own | toPrettyJson }}
+{{- mergeOverwrite $config $own | toPrettyJson | replace "$$" "$$$$" }}
 {{- end }}
 
-{{/* The template of a pod. The caller adds to its `spec`. */}}
+{{/* The template of a pod. */}}
 {{- define "proconsul.pod" }}
 {{- $top := first . }}{{ $role := last . }}{{ $values := $top.Values }}{{ $secrets := $values.secrets }}
 {{- $own := get $values $role }}{{ $isServer := eq $role "servers" }}{{ $isOnHost := eq $role "clients" }}
-{{- $tls := include "proconsul.tlsSecret" . }}{{ $files := and $isServer $secrets.serverConfig -}}
+{{- $tls := include "proconsul.tlsSecret" . }}{{ $files := and $isServer $secrets.serverConfig }}
+{{- $ofPod := dict "seccompProfile" (dict "type" "RuntimeDefault") }}{{ $capabilities := dict "drop" (list "ALL") }}
+{{- if $isOnHost }}
+  {{- /* On a node, the container starts as root, takes over its folder, and then becomes the user of the other pods. */}}
+  {{- $_ := set $capabilities "add" (list "CHOWN" "DAC_READ_SEARCH" "SETUID" "SETGID" "KILL") }}
+{{- else }}
+  {{- $_ := merge $ofPod (dict "runAsNonRoot" true "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000 "fsGroupChangePolicy" "OnRootMismatch") }}
+{{- end }}
+{{- $ofContainer := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" $capabilities }}
+{{- $labels := include "proconsul.labels" . | fromYaml }}
+{{- range $name, $value := $own.podLabels }}
+  {{- if hasKey $labels $name }}{{ fail (printf "%s.podLabels has %s, by which the chart selects its pods: remove it" $role $name) }}{{ end }}
+  {{- $_ := set $labels $name $value }}
+{{- end -}}
 metadata:
-  labels: {{- include "proconsul.labels" . | nindent 4 }}
+  labels: {{ toJson $labels }}
   annotations: {{ toJson $own.podAnnotations }}
 spec:
   {{- if $isOnHost }}
   hostNetwork: true
   dnsPolicy: ClusterFirstWithHostNet
   automountServiceAccountToken: false
-  securityContext: { seccompProfile: { type: RuntimeDefault } }
   {{- else }}
   serviceAccountName: {{ $top.Release.Name }}
-  automountServiceAccountToken: {{ or $values.sync.node $values.logins | empty | not }}
-  securityContext:
-    runAsNonRoot: true
-    runAsUser: 1000
-    runAsGroup: 1000
-    fsGroup: 1000
-    fsGroupChangePolicy: OnRootMismatch
-    seccompProfile: { type: RuntimeDefault }
+  automountServiceAccountToken: {{ or $values.sync.node $values.logins ($values.serviceAccount).mountToken | empty | not }}
   {{- end }}
+  securityContext: {{ include "proconsul.override" (list $ofPod $own.podSecurityContext) }}
   enableServiceLinks: false
   terminationGracePeriodSeconds: 40
   imagePullSecrets: [{{ range $values.image.pullSecrets }}{ name: {{ quote . }} }, {{ end }}]
   nodeSelector: {{ toJson $own.nodeSelector }}
   tolerations: {{ toJson $own.tolerations }}
+  {{- with include "proconsul.affinity" . | fromJson }}
+  affinity: {{ toJson . }}
+  {{- end }}
+  {{- if $own.topologySpreadConstraints }}
+  topologySpreadConstraints: {{ include "proconsul.topologySpread" . }}
+  {{- end }}
+  {{- with $own.priorityClassName }}
+  priorityClassName: {{ quote . }}
+  {{- end }}
   containers:
     - name: proconsul
       image: {{ $values.image.repository }}:{{ $values.image.tag | default $top.Chart.AppVersion }}
+      {{- with $values.image.pullPolicy }}
+      imagePullPolicy: {{ . }}
+      {{- end }}
       # A Secret that was made from a file ends in a line break, which JSON forbids within a string.
       args: [sh, -c, 'CONSUL_LOCAL_CONFIG=`printf %s "$CONSUL_LOCAL_CONFIG" | tr -d "\r\n"` && exec container-entrypoint agent']
       env:
@@ -127,6 +160,9 @@ spec:
         {{- end }}
         {{- with or $secrets.agentToken (and $isServer $secrets.firstToken) }}
         - { name: AGENT_TOKEN, valueFrom: { secretKeyRef: { name: {{ quote . }}, key: token } } }
+        {{- end }}
+        {{- range $own.extraEnv }}
+        - {{ toJson . }}
         {{- end }}
         - name: CONSUL_LOCAL_CONFIG
           value: | {{- include "proconsul.config" . | nindent 12 }}
@@ -169,11 +205,7 @@ spec:
         preStop: { exec: { command: [sh, -c, "touch /tmp/stopping; sleep 15"] } }
         {{- end }}
       resources: {{ toJson $own.resources }}
-      securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        # On a node, the container starts as root, takes over its folder, and then becomes the user of the other pods.
-        capabilities: { drop: [ALL]{{ if $isOnHost }}, add: [CHOWN, DAC_READ_SEARCH, SETUID, SETGID, KILL]{{ end }} }
+      securityContext: {{ include "proconsul.override" (list $ofContainer $own.securityContext) }}
       volumeMounts:
         - { name: data, mountPath: /consul/data }
         - { name: tmp, mountPath: /tmp }
@@ -182,6 +214,9 @@ spec:
         {{- end }}
         {{- if $files }}
         - { name: config, mountPath: /consul/config }
+        {{- end }}
+        {{- range $own.extraVolumeMounts }}
+        - {{ toJson . }}
         {{- end }}
   volumes:
     - { name: tmp, emptyDir: { medium: Memory } }
@@ -195,5 +230,8 @@ spec:
     {{- end }}
     {{- with $files }}
     - { name: config, secret: { secretName: {{ quote . }} } }
+    {{- end }}
+    {{- range $own.extraVolumes }}
+    - {{ toJson . }}
     {{- end }}
 {{- end }}

@@ -2,6 +2,7 @@
 {{- $main := list . (include "proconsul.mainRole" .) }}
 {{- $hasServers := not .Values.outside.servers }}{{ $hasClients := or .Values.outside.servers .Values.clients.enabled }}
 
+{{- include "proconsul.checkGlobal" . }}
 {{- if not .Values.image.repository }}
   {{- fail "image.repository is missing: push the image to a registry that the cluster reaches, and name it, such as registry.example.org/proconsul" }}
 {{- else if and $hasServers (not .Values.podNetworks) }}
@@ -26,6 +27,7 @@
 {{- end }}
 
 {{- if $hasServers }}
+{{- include "proconsul.checkStorage" . }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -48,15 +50,6 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
   template: {{- include "proconsul.pod" $main | nindent 4 }}
-      affinity:
-        podAntiAffinity:
-          {{- if eq .Values.servers.antiAffinity "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - {{- include "proconsul.spread" $main | nindent 14 }}
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - { weight: 100, podAffinityTerm: {{ include "proconsul.spread" $main | fromYaml | toJson }} }
-          {{- end }}
 {{- else }}
 ---
 apiVersion: apps/v1
@@ -70,10 +63,6 @@ spec:
   selector:
     matchLabels: {{- include "proconsul.labels" $main | nindent 6 }}
   template: {{- include "proconsul.pod" $main | nindent 4 }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - { weight: 100, podAffinityTerm: {{ include "proconsul.spread" $main | fromYaml | toJson }} }
 {{- end }}
 ---
 apiVersion: policy/v1

@@ -4,6 +4,9 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ .Release.Name }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 
 {{- if or .Values.sync.node .Values.logins }}
 ---
@@ -15,6 +18,7 @@ rules:
   - { apiGroups: [""], resources: [services, nodes], verbs: [list, watch] }
   - { apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch] }
   - { apiGroups: [""], resources: [pods], verbs: [get] }
+  - { apiGroups: [""], resources: [namespaces], resourceNames: [kube-system], verbs: [get] }
   {{- end }}
   {{- if .Values.logins }}
   - { apiGroups: [authentication.k8s.io], resources: [tokenreviews], verbs: [create] }

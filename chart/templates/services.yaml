@@ -3,8 +3,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}
-  annotations: { consul.hashicorp.com/service-sync: "false" }
+  annotations: {{ include "proconsul.serviceAnnotations" (.Values.service | default dict) }}
 spec:
+  {{- include "proconsul.serviceType" (.Values.service | default dict) | nindent 2 }}
   selector: {{- include "proconsul.labels" $main | nindent 4 }}
   ports:
     {{- if or (not $tls) .Values.plainHttp }}
@@ -18,8 +19,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-dns
-  annotations: { consul.hashicorp.com/service-sync: "false" }
+  annotations: {{ include "proconsul.serviceAnnotations" .Values.dns }}
 spec:
+  {{- include "proconsul.serviceType" .Values.dns | nindent 2 }}
   {{- with .Values.dns.clusterIP }}
   clusterIP: {{ quote . }}
   {{- end }}

@@ -52,6 +52,33 @@ const most = {
   servers: { replicas: 5, antiAffinity: 'preferred', storageClass: 'fast', config: { log_level: 'warn' } },
   clients: { enabled: true },
 }
+const pods = {
+  podLabels: { team: 'platform' },
+  priorityClassName: 'system-cluster-critical',
+  affinity: {
+    podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'rack' }] },
+  },
+  topologySpreadConstraints: [{ topologyKey: 'zone', maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' }],
+  podSecurityContext: { runAsUser: 2000, fsGroup: null },
+  securityContext: { readOnlyRootFilesystem: false },
+  extraEnv: [{ name: 'RACK', value: 'a' }],
+  extraVolumes: [{ name: 'more', emptyDir: {} }],
+  extraVolumeMounts: [{ name: 'more', mountPath: '/more' }],
+  config: { node_meta: { rack: '$(RACK)', price: '$$' } },
+}
+const production = {
+  ...least,
+  image: { ...image, pullPolicy: 'Always' },
+  service: {
+    type: 'LoadBalancer',
+    annotations: { internal: 'true' },
+    loadBalancerSourceRanges: ['10.0.0.0/8'],
+  },
+  dns: { type: 'NodePort' },
+  serviceAccount: { annotations: { role: 'registry' }, mountToken: true },
+  servers: pods,
+  clients: { ...pods, enabled: true },
+}
 
 /** Defines tests in the caller's `describe`. */
 export function testChart(apiServer: () => ApiServer): void {
@@ -145,19 +172,56 @@ export function testChart(apiServer: () => ApiServer): void {
   test.each([
     ['the fewest values', least],
     ['all parts', most],
+    ['the values for production', production],
     ['servers outside', { ...most, logins: false, podNetworks: [], outside: { servers: ['10.0.0.4'] } }],
   ])(
     'with %s, agents accept their settings, and "restricted" all pods but those on nodes',
     async (_, values) => {
       const manifests = render(values)
       await expectAccepted(manifests)
-      const pods = manifests.flatMap(({ spec }) => spec?.template?.spec ?? [])
-      expect(pods.flatMap(complaintsAbout)).toEqual([])
+      const specs = manifests.flatMap(({ spec }) => spec?.template?.spec ?? [])
+      expect(specs.flatMap(complaintsAbout)).toEqual([])
     },
   )
 
   test('"restricted" accepts the example', () =>
     expectAccepted(manifestsIn(read('examples/kubernetes.yaml'))))
+
+  test("the values for production are added to the chart's own", () => {
+    const manifests = render(production)
+    const named = (kind: string): Manifest | undefined =>
+      manifests.find((each) => each.kind === kind && each.metadata.name === 'proconsul')
+    const labelSelector = { matchLabels: { 'app.kubernetes.io/component': 'servers' } }
+    const template = named('StatefulSet')?.spec?.template
+    expect(template).toMatchObject({
+      metadata: { labels: { ...pods.podLabels, ...labelSelector.matchLabels } },
+      spec: {
+        automountServiceAccountToken: true,
+        priorityClassName: pods.priorityClassName,
+        affinity: {
+          podAntiAffinity: {
+            requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'rack' }, { labelSelector }],
+          },
+        },
+        topologySpreadConstraints: [{ topologyKey: 'zone', labelSelector }],
+        securityContext: { runAsUser: 2000, runAsNonRoot: true },
+        containers: [
+          {
+            imagePullPolicy: 'Always',
+            securityContext: { readOnlyRootFilesystem: false, allowPrivilegeEscalation: false },
+          },
+        ],
+      },
+    })
+    expect(template).not.toHaveProperty('spec.securityContext.fsGroup')
+    // Kubernetes halves them.
+    expect(template?.spec.containers[0].env.at(-1)?.value).toContain('"$$$$"')
+    expect(named('ServiceAccount')).toMatchObject({ metadata: { annotations: { role: 'registry' } } })
+    expect(named('Service')).toMatchObject({
+      metadata: { annotations: { internal: 'true' } },
+      spec: { type: 'LoadBalancer' },
+    })
+  })
 
   test('only servers get the first token and their certificate', () => {
     const holders = render(most).filter((manifest) =>
@@ -177,8 +241,12 @@ export function testChart(apiServer: () => ApiServer): void {
     )
   })
 
-  test('a chart that depends on it may have a condition', () => {
-    expect(render({ ...least, enabled: true })).toEqual(render(least))
+  test('a chart that depends on it may have a condition, and global values', () => {
+    const global = { datacenter: 'dc1', tls: { enabled: false, verify: true }, acls: 'none', region: 'west' }
+    expect(render({ ...least, enabled: true, global })).toEqual(render(least))
+    expect(render({ ...least, global: { tls: { enabled: true } }, ignoreGlobal: true })).toEqual(
+      render(least),
+    )
   })
 
   test.each([
@@ -186,6 +254,18 @@ export function testChart(apiServer: () => ApiServer): void {
       { secrets: { firstToken: 'first' }, servers: { config: { acl: [{ down_policy: 'deny' }] } } },
       'servers.config.acl would replace',
     ],
+    [
+      {
+        global: {
+          acls: { manageSystemACLs: true },
+          gossipEncryption: { autoGenerate: true },
+          tls: { enabled: true },
+        },
+      },
+      /secrets.firstToken.*secrets.gossipKey.*secrets.serverTls/,
+    ],
+    [{ global: { datacenter: 'west' } }, 'global.datacenter has no effect'],
+    [{ servers: { podLabels: { 'app.kubernetes.io/name': 'x' } } }, 'by which the chart selects its pods'],
     [{ secrets: null }, /missing property 'secrets'/],
     [{ servers: { replicas: null } }, /missing property 'replicas'/],
     [{ image: { repository: '' } }, 'image.repository is missing'],
