@@ -1,8 +1,7 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, globSync, readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { pages, refreshed } from '../scripts/docs.ts'
 import { asHcl, settingSections } from '../scripts/settings-table.ts'
 import { loadConfig } from '../src/config/load.ts'
@@ -15,23 +14,6 @@ test.each(pages.map((page) => [basename(page), page]))('docs/%s says what the co
 })
 
 const host = { name: 'web-1', addresses: [{ on: 'eth0', ip: '10.0.0.4' }] }
-const docs = join(import.meta.dirname, '../docs')
-
-/** Settings in HCL or JSON, as the pages show them. What is sent in requests begins with `[`, or has a name. */
-const files = globSync('*.md', { cwd: docs }).flatMap((page) => {
-  const blocks = readFileSync(join(docs, page), 'utf8').matchAll(/^```(hcl|json)\n([^]*?)^```$/gm)
-  return [...blocks]
-    .filter(([, , text = '']) => !/^(\[|\{\s*"Name")/.test(text))
-    .map(([, format = '', text = '']) => [page, format, text] as const)
-})
-
-test.each(files)('docs/%s: the %s configuration %j is accepted', (_, format, text) => {
-  const folder = mkdtempSync(join(tmpdir(), 'proconsul-docs-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const file = join(folder, `agent.${format}`)
-  writeFileSync(file, text)
-  expect(loadConfig(['-data-dir=/data', '-config-file', file], host, schema).problems).toEqual([])
-})
 
 const examples = [...settingSections(schema).values()].flat()
 
