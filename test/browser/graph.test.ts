@@ -211,7 +211,7 @@ test.each([
   expect(faults).toEqual([])
 })
 
-test('300 services open with what is in trouble, and can be searched, zoomed and dragged', async () => {
+test('300 services open with what is in trouble, and can be grouped, searched, zoomed and dragged', async () => {
   const Vertices = Array.from({ length: 300 }, (_, at) => ({
     ID: `/s${at}`,
     Name: `s${at}`,
@@ -227,12 +227,15 @@ test('300 services open with what is in trouble, and can be searched, zoomed and
   await open('graph')
   await shows('.vertex b', ['s299', 's74'])
   await page.getByRole('button', { name: 'All with known calls' }).click()
-  await shows('.tiers h2 small', ['1', '4', '16', '64', '215'])
-  await page.locator('.tile', { hasText: /^s100$/ }).click()
-  await shows('.vertex b', ['s100', 's24', 's299', 's74'])
-  await button('Close').click()
-  await button('Draw them all').click()
-  await page.locator('.vertex').nth(299).waitFor()
+  await page.getByRole('button', { name: /^Group .*: s299: down$/ }).click()
+  await page.locator('.vertex[data-id="/s299"]').click()
+  await shows('.panel h2', ['s299'])
+  await page.getByRole('button', { name: 'All with known calls' }).click()
+  await page.locator('.vertex.group').nth(26).waitFor()
+  expect(
+    await page.locator('.key-line').evaluate((line) => line.getBoundingClientRect().bottom),
+  ).toBeLessThan(page.viewportSize()?.height ?? 0)
+  for (let times = 0; times < 3; times++) await button('Zoom in').click()
   const viewport = page.locator('.viewport')
   const scrolled = () => page.evaluate('document.querySelector(".viewport").scrollTop')
   const before = await scrolled()

@@ -36,6 +36,7 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   node: { path: 'nodes/app-07' },
   graph: { path: 'graph' },
   'large-graph': { path: 'graph?show=all', answers: { [graphPath]: () => largeGraph(true) } },
+  'open-group': { path: 'graph?show=all&group=orders', answers: { [graphPath]: () => largeGraph(true) } },
   'calm-graph': { path: 'graph', answers: { [graphPath]: () => largeGraph(false) } },
   intentions: { path: 'intentions' },
   rules: { path: 'intentions/rules?source=checkout&destination=payments' },
@@ -53,7 +54,8 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
 /** The files of docs/pictures/. */
 const pictures: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   'web-ui': { path: '', height: 900 },
-  graph: { path: 'graph?show=all&service=checkout', height: 1_000 },
+  graph: { path: 'graph?show=trouble', height: 800 },
+  'graph-groups': { path: 'graph?show=all', answers: { [graphPath]: () => largeGraph(true) }, height: 800 },
   timeline: { path: 'timeline?range=1', height: 872 },
 }
 

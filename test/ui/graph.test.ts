@@ -7,21 +7,37 @@ interface Edge {
   readonly To: string
 }
 interface Part {
-  readonly vertices: readonly { readonly ID: string; readonly Count?: number }[]
+  readonly vertices: readonly {
+    readonly ID: string
+    readonly Count?: number
+    readonly Members?: readonly string[]
+  }[]
   readonly edges: readonly Edge[]
 }
 interface Calls {
+  lookOf(vertex: object): string
+  lookOfEdge(edge: Edge): string
   waysToCauses(id: string): readonly (readonly Edge[])[]
   readonly causes: readonly { vertex: { ID: string }; affected: readonly { ID: string }[] }[]
 }
 
 const load = (file: string): Promise<unknown> => import(join(import.meta.dirname, '../../ui', file))
 const { callsOf } = (await load('graph/calls.js')) as { callsOf: (graph: object) => Calls }
-const { around, excerpt, overview, tiersOf } = (await load('graph/selection.js')) as {
+const { around, grouped, opened, overview } = (await load('graph/selection.js')) as {
   around: (calls: Calls, id: string) => Part
-  excerpt: (calls: Calls, selected?: string) => Part
-  tiersOf: (calls: Calls) => readonly Part['vertices'][]
+  grouped: (calls: Calls) => Part
+  opened: (calls: Calls, group: object | undefined) => Part
   overview: (calls: Calls, wanted: { words: string; onlyTrouble: boolean }) => Part
+}
+const { groupsOf } = (await load('graph/groups.js')) as {
+  groupsOf: (calls: Calls) => readonly { key: string }[]
+}
+const { ringLayout } = (await load('graph/ring.js')) as {
+  ringLayout: (task: object) => {
+    width: number
+    height: number
+    places: Map<string, { x: number; y: number }>
+  }
 }
 const { fieldsOf, permissionOf } = (await load('mesh/permission-fields.js')) as Record<
   'fieldsOf' | 'permissionOf',
@@ -95,25 +111,80 @@ test('the filter keeps what is in trouble with its callers, and a search the nei
   expect(shown('MAI cart', false)).toEqual(['cart', 'mail', 'queue', 'web'])
 })
 
-test('an excerpt has the trouble and the selected service, or else the services with the most callers', () => {
-  const lines = ['web db', 'web cart', 'db disk', 'mail queue']
-  const shown = (calls: Calls, selected?: string) => excerpt(calls, selected).vertices.map(({ ID }) => ID)
-  expect(shown(graph(lines, { db: 'down' }))).toEqual(['db', 'web'])
-  expect(shown(graph(lines, { db: 'down' }), 'mail')).toEqual(['db', 'mail', 'queue', 'web'])
-  const lonely = Array.from({ length: 50 }, (_, at) => `a${at} b${at}`)
-  const callers = Array.from({ length: 20 }, (_, at) => `c${at} db`)
-  const { edges, vertices } = excerpt(graph([...lonely, ...lines, ...callers, 'mail cart']))
-  expect([...new Set(edges.map(({ To }) => To))].sort()).toEqual(['cart', 'db'])
-  expect(vertices.find(({ ID }) => ID === 'more db')).toMatchObject({ Count: 21 - 6 })
+test('the picture of the trouble folds healthy callers, and none that is in trouble', () => {
+  const lines = ['auth', 'db', 'queue'].flatMap((to) =>
+    Array.from({ length: 20 }, (_, at) => `${to}${at} ${to}`),
+  )
+  const sick = ['auth', 'db', 'queue', 'db5', 'db6', 'db7', 'db8', 'db9']
+  const calls = graph(lines, Object.fromEntries(sick.map((name) => [name, 'down'])))
+  const { edges } = overview(calls, { words: '', onlyTrouble: true })
+  const callersOf = (id: string) => edges.filter(({ To }) => To === id).map(({ From }) => From)
+  expect(callersOf('auth')).toEqual(['auth0', 'auth1', 'auth10', 'more auth'])
+  expect(callersOf('db')).toEqual([...sick.slice(3), 'more db'])
 })
 
-test('tiers have every service once, also those in a circle, and trouble first', () => {
-  const calls = graph(['web db', 'web cart', 'cart db', 'db disk', 'a b', 'b a'], { db: 'down' })
-  expect(tiersOf(calls).map((tier) => tier.map(({ ID }) => ID).join(' '))).toEqual([
-    'a web',
-    'db b cart',
-    'disk',
+const teams = (prefix = '') =>
+  [
+    'ads-api ads-db',
+    'ads-api pay-api',
+    'ads-sync pay-db',
+    'pay-api pay-db',
+    'pay-api mail-api',
+    'pay-api mail-out',
+  ].map((line) => line.replaceAll(/\S+/g, `${prefix}$&`))
+
+test('a group and a line between groups are as bad as the worst that they stand for', () => {
+  const calls = graph(teams(), { 'pay-db': 'down' })
+  const { vertices, edges } = grouped(calls)
+  expect(vertices.map((box) => `${box.ID} ${calls.lookOf(box)}`)).toEqual([
+    'group ads passing',
+    'group mail passing',
+    'group pay critical',
   ])
+  expect(edges.map((edge) => `${edge.To} ${calls.lookOfEdge(edge)}`)).toEqual([
+    'group pay critical',
+    'group mail passing',
+  ])
+})
+
+test('a first word that all names share makes no group', () => {
+  const keys = groupsOf(graph(teams('acme-'))).map(({ key }) => key)
+  expect(keys.toSorted()).toEqual(['acme-ads', 'acme-mail', 'acme-pay'])
+})
+
+test('an open group shows its services between the other groups, which hide no trouble', () => {
+  const calls = graph(teams(), { 'mail-out': 'down' })
+  const { vertices } = opened(
+    calls,
+    groupsOf(calls).find(({ key }) => key === 'pay'),
+  )
+  expect(vertices.map(({ ID }) => ID)).toEqual(['From ads', 'mail-api', 'mail-out', 'pay-api', 'pay-db'])
+})
+
+test.each([
+  ['without a pattern', (at: number) => `s${at}`],
+  ['of 100 teams', (at: number) => `t${at % 100}-${at}`],
+])('1,000 names %s are each in one of a few boxes', (_, nameAt) => {
+  const { vertices } = grouped(
+    graph(Array.from({ length: 999 }, (__, at) => `${nameAt(at)} ${nameAt(at + 1)}`)),
+  )
+  const members = vertices.flatMap(({ ID, Members = [ID] }) => Members)
+  expect(vertices.length).toBeLessThanOrEqual(28)
+  expect([members.length, new Set(members).size]).toEqual([1_000, 1_000])
+})
+
+test('no boxes of a ring overlap', () => {
+  const size = { width: 184, height: 52, gap: 44 }
+  for (let count = 1; count <= 28; count++) {
+    for (const isNarrow of [false, true]) {
+      const ids = Array.from({ length: count }, (_, at) => String(at))
+      const places = [...ringLayout({ ids, pairs: [], size: { ...size, isNarrow } }).places.values()]
+      const apart = places.filter((a) =>
+        places.every((b) => a === b || Math.abs(a.x - b.x) > size.width || Math.abs(a.y - b.y) > size.height),
+      )
+      expect(apart).toHaveLength(count)
+    }
+  }
 })
 
 test('the form for HTTP permissions loses nothing', () => {

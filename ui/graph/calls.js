@@ -74,11 +74,18 @@ export class Calls {
 
   /** A name without instances is only a problem if somebody needs it. @param {Vertex} vertex @returns {Look} */
   lookOf(vertex) {
-    const { ID, State: state } = vertex
+    const { ID, State: state, Members: members } = vertex
+    if (members) return this.#lookOfAll(members)
     if (state === 'down' || state === 'gone' || lacksProxies(vertex)) return 'critical'
     if (state === 'absent') return this.into(ID).some(isUsed) ? 'critical' : 'unknown'
     if (state === 'degraded' || state === 'flapping' || hasFailingProxies(vertex)) return 'warning'
     return state === 'passing' ? 'passing' : 'unknown'
+  }
+
+  /** The worst. @param {readonly string[]} ids @returns {Look} */
+  #lookOfAll(ids) {
+    const found = new Set(ids.map((id) => this.lookOf(this.vertex(id))))
+    return looks.find((look) => look !== 'unknown' && found.has(look)) ?? 'unknown'
   }
 
   /** Whether no instance takes the call. @param {Edge} edge */
@@ -98,6 +105,7 @@ export class Calls {
 
   /** @param {Edge} edge @returns {Look} */
   lookOfEdge(edge) {
+    if (edge.For) return this.lookOfEdge(edge.For)
     if (this.fails(edge)) return 'critical'
     return isUsed(edge) && this.lookOf(this.vertex(edge.To)) === 'warning' ? 'warning' : 'passing'
   }

@@ -1,4 +1,4 @@
-/** Who calls whom in the whole datacenter. The URL keeps the search, the filter, the selection and the focus. */
+/** Who calls whom in the whole datacenter. The URL keeps the search, the filter, the group, the selection and the focus. */
 import '../mesh/resources.js'
 import { Rows } from '../mesh/calls.js'
 import { Explainer } from '../mesh/explain.js'
@@ -9,23 +9,24 @@ import { heading } from '../parts/heading.js'
 import { list, say, sentence, verbatim } from '../parts/language.js'
 import { Live } from '../parts/live.js'
 import { callsOf } from './calls.js'
+import { groupsOf } from './groups.js'
 import { CallLists, aboutHosts, gapsOf, questionOf, waysOf } from './lists.js'
 import { Picture } from './picture.js'
-import { around, excerpt, finder, overview } from './selection.js'
-import { tiers } from './tiers.js'
+import { around, finder, grouped, opened, overview } from './selection.js'
 import { healthMark, linkOf, nameOf, reasonOf } from './wording.js'
 
 /**
  * @import { Edge, Graph, Vertex } from '../mesh/answers.d.ts'
  * @import { Page } from '../parts/live.js'
  * @import { Calls, Cause } from './calls.js'
+ * @import { Group } from './groups.js'
  * @import { Part } from './selection.js'
  */
 
 /** A larger graph opens with what is in trouble, if anything is. */
-const verticesAtOnceMax = 30
-/** A picture of more is a strip that nobody can read. */
-const verticesReadableMax = 60
+const verticesAtOnceMax = 15
+/** A picture of more is a strip that nobody can read, so they are folded into groups. */
+const verticesReadableMax = 40
 const causesMax = 6
 const affectedShownMax = 3
 
@@ -52,7 +53,7 @@ class ClusterGraph {
   constructor(page) {
     this.#page = page
     this.#live = new Live('/v1/internal/ui/graph', page, 3_000)
-    this.#picture = new Picture(page)
+    this.#picture = new Picture(page, true)
     this.#explainer = new Explainer(page, this.#live)
     this.#lists = new CallLists(page.redraw, this.#explainer, this.#selector)
     this.#rows = new Rows(page.redraw, 100)
@@ -73,6 +74,8 @@ class ClusterGraph {
 
   /** @param {string} id */
   #goTo = (id) => {
+    // The group of the selected service opens.
+    this.#set({ group: '' })
     this.#select(id)
     this.#picture.reveal(id)
     requestAnimationFrame(focusPanel)
@@ -84,12 +87,13 @@ class ClusterGraph {
   draw() {
     const graph = this.#live.value
     const calls = graph && callsOf(graph)
-    const hasCalls = Boolean(calls?.edges.length)
     return [
-      heading(say('whoCallsWhom'), hasCalls && this.#searchField()),
-      calls && hasCalls
+      calls && calls.edges.length > 0
         ? this.#content(calls)
-        : this.#live.known && h('div.empty', h('p', say(graph ? 'noCalls' : 'graphUnsupported'))),
+        : [
+            heading(say('whoCallsWhom')),
+            this.#live.known && h('div.empty', h('p', say(graph ? 'noCalls' : 'graphUnsupported'))),
+          ],
       this.#live.known && gapsOf(this.#live),
       this.#explainer.draw(),
     ]
@@ -103,7 +107,7 @@ class ClusterGraph {
       'aria-keyshortcuts': '/',
       value: parameter('search'),
       // A search looks at all services.
-      oninput: ({ target }) => this.#set({ search: target.value, focus: '', show: 'all' }),
+      oninput: ({ target }) => this.#set({ search: target.value, focus: '', group: '', show: 'all' }),
     })
   }
 
@@ -120,43 +124,32 @@ class ClusterGraph {
       onlyTrouble: (parameter('show') || this.#usualFilter) === 'trouble',
     }
     const isWhole = !focus && !wanted.onlyTrouble && wanted.words.trim() === '' && parameter('as') !== 'list'
-    const isLarge = isWhole && calls.vertices.length > verticesReadableMax
-    const isExcerpt = isLarge && parameter('draw') !== 'all'
-    const subject = focus ? focus.ID : isExcerpt ? `excerpt ${selected?.ID}` : JSON.stringify(wanted)
+    const isLarge = isWhole && hasGroups(calls)
+    const group = isLarge ? openGroup(calls, selected) : undefined
+    const subject = focus ? focus.ID : isLarge ? `group ${group?.key}` : JSON.stringify(wanted)
     if (this.#last?.calls !== calls || this.#last.subject !== subject) {
-      const part = focus
-        ? around(calls, focus.ID)
-        : isExcerpt
-          ? excerpt(calls, selected?.ID)
-          : overview(calls, wanted)
+      const whole = () => (group ? opened(calls, group) : grouped(calls))
+      const part = focus ? around(calls, focus.ID) : isLarge ? whole() : overview(calls, wanted)
       this.#last = { calls, subject, part }
     }
-    return h(
-      'div.calls.whole',
-      this.#causes(calls),
-      this.#choices(calls, wanted.onlyTrouble, focus),
-      isLarge && this.#aboutExcerpt(isExcerpt, hasTrouble || selected !== undefined),
-      h(
-        'div.stage',
-        this.#main(this.#last, { words: focus ? '' : wanted.words, selected, focus }),
-        selected && this.#panel(calls, selected, selected === focus),
+    return [
+      heading(
+        say('whoCallsWhom'),
+        this.#searchField(),
+        this.#choices(calls, wanted.onlyTrouble, { focus, group }),
       ),
-      isExcerpt && tiers(calls, selected, this.#goTo),
-    )
+      h(
+        'div.calls.whole.stage',
+        this.#main(this.#last, { words: focus ? '' : wanted.words, selected, focus, group }),
+        h('div.beside', selected && this.#panel(calls, selected, selected === focus), this.#causes(calls)),
+      ),
+    ]
   }
 
-  /** @param {boolean} isExcerpt @param {boolean} hasSubject */
-  #aboutExcerpt(isExcerpt, hasSubject) {
-    const onclick = () => this.#set({ draw: isExcerpt ? 'all' : '' })
-    return h(
-      'p.excerpt',
-      isExcerpt && [say(hasSubject ? 'excerptOfTrouble' : 'excerptOfBusiest'), say('space')],
-      h('button.name', { onclick }, say(isExcerpt ? 'drawAll' : 'drawExcerpt')),
-    )
-  }
-
-  /** @param {Calls} calls @param {boolean} onlyTrouble @param {Vertex | undefined} focus */
-  #choices(calls, onlyTrouble, focus) {
+  /** @param {Calls} calls @param {boolean} onlyTrouble @param {{ focus: Vertex | undefined, group: Group | undefined }} shown */
+  #choices(calls, onlyTrouble, { focus, group }) {
+    // A selected service would open its group.
+    const whole = { show: 'all', focus: '', group: '', ...(hasGroups(calls) && { service: '' }) }
     const isList = parameter('as') === 'list'
     /** @param {string} text @param {boolean} isOn @param {Record<string, string>} to @param {readonly Vertex[]} [counted] */
     const choice = (text, isOn, to, counted) =>
@@ -171,8 +164,8 @@ class ClusterGraph {
       { role: 'group', 'aria-label': say('filter') },
       choice(
         say('allWithCalls'),
-        !focus && !onlyTrouble,
-        { show: 'all', focus: '' },
+        !focus && !group && !onlyTrouble,
+        whole,
         calls.vertices.filter(({ Name }) => Name),
       ),
       choice(
@@ -182,12 +175,13 @@ class ClusterGraph {
         calls.vertices.filter(calls.isInTrouble),
       ),
       focus && choice(say('aroundService', { name: nameOf(focus) }), true, { focus: '' }),
+      group && choice(say('groupNamed', { name: group.label || say('unknownReaders') }), true, whole),
       choice(say('asList'), isList, { as: isList ? '' : 'list' }),
     )
   }
 
-  /** @param {{ calls: Calls, subject: string, part: Part }} shown @param {{ words: string, selected: Vertex | undefined, focus: Vertex | undefined }} chosen */
-  #main({ calls, part, subject }, { words, selected, focus }) {
+  /** @param {{ calls: Calls, subject: string, part: Part }} shown @param {{ words: string, selected: Vertex | undefined, focus: Vertex | undefined, group: Group | undefined }} chosen */
+  #main({ calls, part, subject }, { words, selected, focus, group }) {
     if (part.vertices.length === 0)
       return h(
         'p.empty',
@@ -201,12 +195,22 @@ class ClusterGraph {
       subject,
       dims: !focus,
       ...(selected && { selected: selected.ID }),
-      targetOf:
-        ({ ID }) =>
-        () =>
-          this.#select(ID),
+      targetOf: (vertex) => () => this.#open(vertex, group),
       onEdge: (edge) => this.#openEdge(calls, edge),
     })
+  }
+
+  /** @param {Vertex} vertex @param {Group | undefined} group the open one, which stays when a service is selected */
+  #open({ ID, Group, Members }, group) {
+    if (Group) {
+      this.#set({ group: Group.key, service: '' })
+      // The box that had the focus goes away.
+      document.querySelector('h1')?.focus()
+    } else if (Members) this.#set({ group: '', service: '' })
+    else {
+      this.#set({ group: group?.key ?? '' })
+      this.#select(ID)
+    }
   }
 
   /** @param {Calls} calls @param {Edge} edge */
@@ -313,5 +317,13 @@ class ClusterGraph {
     )
   }
 }
+
+/** @param {Calls} calls */
+const hasGroups = ({ vertices }) => vertices.length > verticesReadableMax
+
+/** The one in the URL, or else that of the selected service. @param {Calls} calls @param {Vertex | undefined} selected */
+const openGroup = (calls, selected) =>
+  groupsOf(calls).find(({ key }) => key === parameter('group')) ??
+  groupsOf(calls).find(({ members }) => selected && members.includes(selected))
 
 const focusPanel = () => document.getElementById('selected')?.focus()

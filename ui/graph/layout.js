@@ -1,17 +1,21 @@
 /** Where vertices and lines go. Health does not move anything: only other calls lead to a new layout. */
+import { chord, ringLayout } from './ring.js'
 
 /**
  * @import { Edge } from '../mesh/answers.d.ts'
  * @import { Page } from '../parts/live.js'
  * @import { Part } from './selection.js'
+ * @import { Port } from './ring.js'
  * @typedef {{ x: number, y: number }} Point
  * @typedef {{ ids: string[], pairs: [string, string][], size: typeof size }} Task
- * @typedef {{ width: number, height: number, places: Map<string, Point>, bends: Map<string, Point[]> }} Layout places are centres
+ * @typedef {{ width: number, height: number, places: Map<string, Point>, bends: Map<string, Point[]>, ports?: Map<string, Port> }} Layout places are centres; only a ring has ports
  */
 
 /** A phone has room for two narrow columns. `gap` lies between them. */
 export const size =
-  innerWidth < 720 ? { width: 156, height: 52, gap: 44 } : { width: 184, height: 52, gap: 84 }
+  innerWidth < 720
+    ? { width: 156, height: 52, gap: 44, isNarrow: true }
+    : { width: 184, height: 52, gap: 84, isNarrow: false }
 const keptMax = 8
 
 export class Layouts {
@@ -31,9 +35,10 @@ export class Layouts {
   }
 
   /** Undefined until it is ready. @param {Part} part */
-  of({ vertices, edges }) {
+  of({ vertices, edges, isRing }) {
     /** @type {Task} */
     const task = { ids: vertices.map(({ ID }) => ID), pairs: edges.map(({ From, To }) => [From, To]), size }
+    if (isRing) return ringLayout(task)
     const key = JSON.stringify(task)
     if (!this.#kept.has(key) && key !== this.#pending) this.#start(key, task)
     return this.#kept.get(key)
@@ -73,7 +78,9 @@ export class Layouts {
  * @param {Layout} layout
  * @param {Edge} edge
  */
-export function lineOf({ places, bends }, { From, To }) {
+export function lineOf({ places, bends, ports }, { From, To }) {
+  const [start, finish] = [ports?.get(From), ports?.get(To)]
+  if (start && finish) return chord(start, finish, size.isNarrow ? size.gap - 8 : 240)
   const [from, to, between] = [places.get(From), places.get(To), bends.get(`${From}\n${To}`)]
   if (!from || !to || !between) return undefined
   const way = Math.sign(to.x - from.x) || 1

@@ -4,7 +4,7 @@ import { say, verbatim } from '../parts/language.js'
 import { certaintyOf } from './calls.js'
 import { Layouts, lineOf, size } from './layout.js'
 import { Viewport } from './viewport.js'
-import { descriptionOf, healthText, markOf, nameOf } from './wording.js'
+import { descriptionOf, groupText, healthText, markOf, nameOf } from './wording.js'
 
 /**
  * @import { Edge, Vertex } from '../mesh/answers.d.ts'
@@ -39,9 +39,9 @@ export class Picture {
   #pointed = ''
 
   /** @param {Page} page */
-  constructor(page) {
+  constructor(page, fillsWindow = false) {
     this.#layouts = new Layouts(page)
-    this.#viewport = new Viewport(page.redraw)
+    this.#viewport = new Viewport(page.redraw, fillsWindow)
     this.#redraw = page.redraw
   }
 
@@ -58,7 +58,7 @@ export class Picture {
       return h('p.empty', say('tooManyToDraw', { count: vertices.length }))
     const layout = this.#layouts.of(scene.part)
     if (layout) this.#take(layout, scene)
-    if (this.#layouts.hasFailed) return h('p.empty', say('layoutFailed'))
+    else if (this.#layouts.hasFailed) return h('p.empty', say('layoutFailed'))
     const shown = this.#shown
     return h(
       'div.graph',
@@ -78,7 +78,10 @@ export class Picture {
 
   /** @param {Layout} layout @param {Scene} scene */
   #take(layout, { calls, part, subject, selected }) {
-    const first = selected ?? calls.causes.find(({ vertex }) => layout.places.has(vertex.ID))?.vertex.ID
+    const first =
+      selected ??
+      calls.causes.find(({ vertex }) => layout.places.has(vertex.ID))?.vertex.ID ??
+      part.vertices.find(calls.isInTrouble)?.ID
     if (this.#shown?.subject !== subject) this.#viewport.reset(centreOf(layout, calls, first))
     if (!layout.places.has(this.#current))
       this.#current = first && layout.places.has(first) ? first : (leftmost(layout)?.[0] ?? '')
@@ -88,9 +91,14 @@ export class Picture {
   /** @param {Layout} layout @param {Scene} scene */
   #content(layout, scene) {
     const { calls, part, selected = '', dims, onEdge } = scene
-    const lit = layout.places.has(this.#pointed) ? this.#pointed : dims ? selected : ''
+    const lit = layout.places.has(this.#pointed)
+      ? this.#pointed
+      : dims && layout.places.has(selected)
+        ? selected
+        : ''
     const way = new Set(lit ? calls.waysToCauses(lit).flat() : [])
-    const isLit = (/** @type {Edge} */ edge) => edge.From === lit || edge.To === lit || way.has(edge)
+    const isLit = (/** @type {Edge} */ edge) =>
+      edge.From === lit || edge.To === lit || way.has(edge.For ?? edge)
     const rank = (/** @type {Edge} */ edge) => order.indexOf(calls.lookOfEdge(edge))
     const lines = part.edges
       .toSorted((a, b) => rank(a) - rank(b))
@@ -106,7 +114,7 @@ export class Picture {
           'aria-hidden': 'true',
           width: layout.width,
           height: layout.height,
-          class: `${lit && 'has-lit'} ${lines.length > 60 ? 'dense' : ''}`,
+          class: `${lit && 'has-lit'} ${lines.length > 60 || part.isRing ? 'dense' : ''}`,
         },
         lines.map(({ edge, path, head }) =>
           h(
@@ -114,7 +122,7 @@ export class Picture {
             {
               key: `${edge.From}\n${edge.To}`,
               class: `${certaintyOf(edge)} ${calls.lookOfEdge(edge)}-call ${isLit(edge) ? 'lit' : ''}`,
-              onclick: () => onEdge(edge),
+              onclick: () => onEdge(edge.For ?? edge),
             },
             h('path.reach', { d: path }),
             h('path.stroke', { d: path }),
@@ -124,7 +132,7 @@ export class Picture {
       ),
       lines.map(
         ({ edge, middle: { x, y } }) =>
-          (edge.Verdict === 'deny' || edge.Verdict === 'by-request') &&
+          (edge.Verdict === 'deny' || (edge.Verdict === 'by-request' && !edge.For)) &&
           h(
             'span.badge',
             {
@@ -132,7 +140,7 @@ export class Picture {
               title: say(edge.Verdict === 'deny' ? 'denied' : 'byRequest'),
               '--x': `${x}px`,
               '--y': `${y}px`,
-              onclick: () => onEdge(edge),
+              onclick: () => onEdge(edge.For ?? edge),
             },
             h('i.sign', { class: edge.Verdict }),
           ),
@@ -177,7 +185,7 @@ export class Picture {
       markOf(calls, vertex),
       h('b', verbatim(nameOf(vertex))),
       ' ',
-      h('small', healthText(vertex)),
+      h('small', vertex.Group ? groupText(calls, vertex) : healthText(vertex)),
       warning + critical > 0 &&
         passing + warning > 0 &&
         h(

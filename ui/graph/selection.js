@@ -1,21 +1,31 @@
 /** Which part of the graph is drawn. Pure. */
+import { certaintyOf } from './calls.js'
+import { groupsOf } from './groups.js'
 
 /**
  * @import { Edge, Vertex } from '../mesh/answers.d.ts'
  * @import { Calls } from './calls.js'
- * @typedef {{ vertices: readonly Vertex[], edges: readonly Edge[] }} Part
+ * @import { Group } from './groups.js'
+ * @typedef {'From' | 'To'} End
+ * @typedef {{ vertices: readonly Vertex[], edges: readonly Edge[], isRing?: boolean }} Part
  */
 
 /** More lines into one service cannot be told apart. */
 const callersMax = { around: 10, overview: 6 }
 /** Up to this many calls, all are drawn. */
 const edgesUnfoldedMax = 30
-const busiestMax = 2
+/** So many boxes fit one column of a window. */
+const rowsMax = 12
+const looks = ['critical', 'warning', 'passing']
 
 /** Its callers, its upstreams, and the ways to the causes of its failing calls. @param {Calls} calls @param {string} id @returns {Part} */
 export function around(calls, id) {
   const edges = new Set([...calls.into(id), ...calls.outOf(id), ...calls.waysToCauses(id).flat()])
-  return partOf(calls, folded(calls, [...edges], callersMax.around), [calls.vertex(id)])
+  return partOf(
+    calls,
+    folded(calls, [...edges], () => callersMax.around),
+    [calls.vertex(id)],
+  )
 }
 
 /** @param {Calls} calls @param {{ words: string, onlyTrouble: boolean }} wanted @returns {Part} */
@@ -30,55 +40,74 @@ export function overview(calls, { words, onlyTrouble }) {
   const kept = calls.vertices.filter(
     (vertex) => isFound(vertex) && (!onlyTrouble || calls.isInTrouble(vertex)),
   )
+  if (onlyTrouble) return partOf(calls, foldedToFit(calls, edges), kept)
+  const limit = edges.length > edgesUnfoldedMax ? callersMax.overview : Infinity
   return partOf(
     calls,
-    edges.length > edgesUnfoldedMax ? folded(calls, edges, callersMax.overview) : { edges, more: [] },
+    folded(calls, edges, () => limit),
     kept,
   )
 }
 
-/** What stands for a graph that is too large: its trouble and the calls of the selected service, or else its busiest services. @param {Calls} calls @param {string | undefined} selected @returns {Part} */
-export function excerpt(calls, selected) {
-  const kept = calls.vertices.filter((vertex) => calls.isInTrouble(vertex) || vertex.ID === selected)
-  const edges = calls.edges.filter(
-    (edge) => calls.lookOfEdge(edge) !== 'passing' || edge.From === selected || edge.To === selected,
-  )
-  return partOf(
-    calls,
-    folded(calls, kept.length + edges.length > 0 ? edges : busiest(calls), callersMax.overview),
-    kept,
-  )
+/** The whole graph, with a box for each group. @param {Calls} calls @returns {Part} */
+export function grouped(calls) {
+  const boxes = groupsOf(calls).map((group) => boxOf(group, 'group', group.members))
+  const byMember = new Map(boxes.flatMap((box) => (box.Members ?? [box.ID]).map((id) => [id, box.ID])))
+  const edges = merged(calls, calls.edges, (edge, end) => byMember.get(edge[end]) ?? '')
+  return { ...partOf(calls, { edges, more: [] }, boxes), isRing: true }
 }
 
-/** All calls of the services with the most callers, so that "more callers" has the true number. @param {Calls} calls */
-function busiest(calls) {
-  const groups = calls.vertices.map(({ ID }) => calls.into(ID)).sort((a, b) => b.length - a.length)
-  return groups.slice(0, busiestMax).flat()
+/** The services of one group. Other groups are boxes on both sides, and what is in trouble keeps its own. @param {Calls} calls @param {Group} open @returns {Part} */
+export function opened(calls, open) {
+  const inside = new Set(open.members.map(({ ID }) => ID))
+  const touching = calls.edges.filter(({ From, To }) => inside.has(From) || inside.has(To))
+  const [callers, upstreams] = [boxesAt(calls, open, touching, 'From'), boxesAt(calls, open, touching, 'To')]
+  const boxAt = (/** @type {Edge} */ edge, /** @type {End} */ end) =>
+    (end === 'From' ? callers : upstreams).get(edge[end])?.ID ?? edge[end]
+  const edges = merged(calls, touching, boxAt)
+  return partOf(calls, { edges, more: [] }, [...open.members, ...callers.values(), ...upstreams.values()])
 }
 
-/** The services by the fewest calls that lead to them from one that no service calls, trouble first. @param {Calls} calls */
-export function tiersOf(calls) {
-  const services = calls.vertices.filter(({ Name }) => Name)
-  const isCalled = (/** @type {Vertex} */ { ID }) =>
-    calls.into(ID).some(({ From }) => calls.vertex(From).Name)
-  /** @type {Map<string, number>} */
-  const depths = new Map()
-  const spread = (/** @type {readonly Vertex[]} */ first) => {
-    const reached = new Map(first.map(({ ID }) => [ID, 0]))
-    for (const [id, depth] of reached) {
-      depths.set(id, depth)
-      for (const { To } of calls.outOf(id))
-        if (!reached.has(To) && !depths.has(To)) reached.set(To, depth + 1)
-    }
+/** The boxes for what is outside a group at one end of its calls, by member. @param {Calls} calls @param {Group} open @param {readonly Edge[]} edges @param {End} end */
+function boxesAt(calls, open, edges, end) {
+  const ends = new Set(edges.map((edge) => edge[end]))
+  const sides = groupsOf(calls)
+    .filter((group) => group !== open)
+    .map((group) => ({
+      group,
+      members: group.members.filter((each) => ends.has(each.ID) && !calls.isInTrouble(each)),
+    }))
+    .filter(({ members }) => members.length > 0)
+  const boxes = sides.map(({ group, members }) => boxOf(group, end, members))
+  const Members = sides.flatMap(({ members }) => members.map(({ ID }) => ID))
+  const isCrowded = end === 'From' && boxes.length > rowsMax
+  /** @type {readonly Vertex[]} */
+  const drawn = isCrowded
+    ? [{ ID: 'more ', Kind: 'more', Count: Members.length, Members, IsAll: true }]
+    : boxes
+  return new Map(drawn.flatMap((box) => (box.Members ?? [box.ID]).map((id) => [id, box])))
+}
+
+/** A single service stands for itself. @param {Group} group @param {string} role @param {readonly Vertex[]} members @returns {Vertex} */
+function boxOf({ key, label }, role, members) {
+  const [first, second] = members
+  if (first && !second) return first
+  const Members = members.map(({ ID }) => ID)
+  return { ID: `${role} ${key}`, Kind: 'group', Group: { key, label }, Count: members.length, Members }
+}
+
+/** One line for all calls between two boxes. @param {Calls} calls @param {readonly Edge[]} edges @param {(edge: Edge, end: End) => string} boxAt */
+function merged(calls, edges, boxAt) {
+  const rank = (/** @type {Edge} */ edge) =>
+    2 * looks.indexOf(calls.lookOfEdge(edge)) + Number(certaintyOf(edge) !== 'known')
+  /** @type {Map<string, Edge>} */
+  const lines = new Map()
+  for (const edge of edges.toSorted((a, b) => rank(b) - rank(a))) {
+    const [From, To] = [boxAt(edge, 'From'), boxAt(edge, 'To')]
+    if (From === edge.From && To === edge.To) lines.set(`${From}\n${To}`, edge)
+    else if (From !== To) lines.set(`${From}\n${To}`, { ...edge, From, To, For: edge })
   }
-  spread(services.filter((each) => !isCalled(each)))
-  // Services that only call each other.
-  for (const each of services) if (!depths.has(each.ID)) spread([each])
-  const rank = (/** @type {Vertex} */ vertex) => -['warning', 'critical'].indexOf(calls.lookOf(vertex))
-  const sorted = services.toSorted((a, b) => rank(a) - rank(b) || a.ID.localeCompare(b.ID))
-  return [...Map.groupBy(sorted, ({ ID }) => depths.get(ID) ?? 0)]
-    .sort(([a], [b]) => a - b)
-    .map(([, tier]) => tier)
+  return [...lines.values()]
 }
 
 /** Any of the words, so that several services can be seen together. @param {string} words */
@@ -88,15 +117,26 @@ export function finder(words) {
     wanted.length === 0 || wanted.some((word) => (Name ?? Hosts.join(' ')).toLowerCase().includes(word))
 }
 
-/** One vertex stands for the callers beyond the first, of which those in trouble come first. @param {Calls} calls @param {readonly Edge[]} all @param {number} max */
-function folded(calls, all, max) {
+/** Callers in trouble stay, and the others share the rows that are left. @param {Calls} calls @param {readonly Edge[]} edges */
+function foldedToFit(calls, edges) {
+  const callers = new Set(edges.map(({ From }) => From))
+  const isTroubled = (/** @type {Edge} */ { From }) => calls.isInTrouble(calls.vertex(From))
+  const share = Math.floor(rowsMax / new Set(edges.map(({ To }) => To)).size) - 1
+  return folded(calls, edges, (into) =>
+    callers.size <= rowsMax ? Infinity : Math.max(share, into.filter(isTroubled).length),
+  )
+}
+
+/** One vertex stands for the callers beyond the first, of which those in trouble come first. @param {Calls} calls @param {readonly Edge[]} all @param {(into: readonly Edge[]) => number} maxOf */
+function folded(calls, all, maxOf) {
   /** @type {Vertex[]} */
   const more = []
   const edges = [...Map.groupBy(all, ({ To }) => To)].flatMap(([to, into]) => {
+    const max = maxOf(into)
     if (into.length <= max + 1) return into
     const sorted = calls.sorted(into, 'From')
     const ID = `more ${to}`
-    more.push({ ID, Kind: 'more', Count: into.length - max })
+    more.push({ ID, Kind: 'more', Count: into.length - max, IsAll: max === 0 })
     return [...sorted.slice(0, max), { .../** @type {Edge} */ (sorted[max]), From: ID }]
   })
   return { edges, more }

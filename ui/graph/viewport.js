@@ -14,6 +14,8 @@ const readableZoom = 0.72
 const tallZoom = 0.8
 /** As in graph.css. */
 const besideWindowPx = 140
+/** A small picture in a large window grows no further. */
+const largeZoom = 1.25
 const step = 1.3
 const draggedPx = 4
 
@@ -26,26 +28,26 @@ export class Viewport {
   /** What to scroll to once it is drawn. @type {{ point: Point, at?: Point } | undefined} */
   #anchor
   #redraw
+  #hasOwnHeight
 
-  /** @param {() => void} redraw */
-  constructor(redraw) {
+  /** @param {() => void} redraw @param {boolean} hasOwnHeight otherwise it grows with the picture */
+  constructor(redraw, hasOwnHeight) {
+    this.#hasOwnHeight = hasOwnHeight
     this.#redraw = redraw
   }
 
   get #zoom() {
     const width = this.#element?.offsetWidth ?? this.#size.width
-    return (
-      this.#chosen ??
-      Math.max(
-        readableZoom,
-        Math.min(1, (width - 18) / this.#size.width, Math.max(tallZoom, this.#wholeHeight)),
-      )
-    )
+    const high = this.#hasOwnHeight
+      ? Math.min(largeZoom, this.#wholeHeight)
+      : Math.min(1, Math.max(tallZoom, this.#wholeHeight))
+    return this.#chosen ?? Math.max(readableZoom, Math.min((width - 18) / this.#size.width, high))
   }
 
   /** The zoom at which its height fits. */
   get #wholeHeight() {
-    return Math.max(240, innerHeight - besideWindowPx - 2) / this.#size.height
+    const own = this.#hasOwnHeight ? this.#element?.offsetHeight : undefined
+    return Math.max(240, (own ?? innerHeight - besideWindowPx) - 2) / this.#size.height
   }
 
   /** Starts again, with this point in the middle. @param {Point | undefined} point */

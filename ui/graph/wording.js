@@ -25,8 +25,9 @@ const evidences = /** @type {const} */ ({
 })
 
 /** @param {Vertex} vertex */
-export function nameOf({ Kind, Name = '', Count: count = 0, Hosts: [host] = [] }) {
-  if (Kind === 'more') return say('moreCallers', { count })
+export function nameOf({ Kind, Name = '', Count: count = 0, Hosts: [host] = [], Group, IsAll }) {
+  if (Group) return Group.label || say('unknownReaders')
+  if (Kind === 'more') return say(IsAll ? 'countCallers' : 'moreCallers', { count })
   if (Kind !== 'hosts') return Name
   return count === 1 && host ? host : say('countHosts', { count })
 }
@@ -65,9 +66,22 @@ export function healthText(vertex) {
     : wordOf(vertex)
 }
 
+/** Names the members of a group that are in trouble, or else counts all. @param {Calls} calls @param {Vertex} group */
+export function groupText(calls, { Members: members = [], Group: group }) {
+  const troubled = members.map(calls.vertex).filter(calls.isInTrouble)
+  const [first, second] = troubled
+  if (!first) return say(group?.label ? 'countServices' : 'countReaders', { count: members.length })
+  if (second) return say('troubledOf', { troubled: troubled.length, count: members.length })
+  // The box has little room, and already shows how the name begins.
+  const [name, prefix] = [nameOf(first), group?.key ?? '']
+  const rest = name.startsWith(prefix) && name.slice(prefix.length + 1)
+  return say('isNow', { name: rest || name, state: wordOf(first) })
+}
+
 /** @param {Calls} calls @param {Vertex} vertex */
 export function markOf(calls, vertex) {
   const { Name, Kind, State: state } = vertex
+  if (Kind === 'group') return h('i.mark', { class: calls.lookOf(vertex) })
   if (Name === undefined) return h('i.glyph', { class: Kind })
   return state && state !== 'absent' && !isAboutProxies(vertex)
     ? stateMark(state, '')
@@ -98,6 +112,11 @@ export function evidenceTags({ Evidence: all, Through: through = [] }) {
 export function descriptionOf(calls, vertex) {
   const { ID, Kind, Name } = vertex
   if (Kind === 'more') return nameOf(vertex)
+  if (Kind === 'group')
+    return say('isNow', {
+      name: say('groupNamed', { name: nameOf(vertex) }),
+      state: groupText(calls, vertex),
+    })
   const failing = calls
     .outOf(ID)
     .filter(calls.fails)

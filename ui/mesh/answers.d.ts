@@ -35,7 +35,7 @@ export type State =
   | 'maintenance'
   | 'absent'
 
-/** The kind `more` exists only in the page, and stands for callers that are not drawn. */
+/** The kinds `more` and `group` exist only in the page, and stand for their `Members`. */
 export interface Vertex {
   ID: string
   Kind: string
@@ -47,6 +47,10 @@ export interface Vertex {
   Count?: number
   Hosts?: string[]
   Candidates?: string[]
+  Members?: readonly string[]
+  Group?: { key: string; label: string }
+  /** Of `more`: no caller is drawn beside it. */
+  IsAll?: boolean
 }
 
 export interface Health {
@@ -74,4 +78,6 @@ export interface Edge {
   Evidence: Evidence[]
   Through?: string[]
   Verdict?: 'allow' | 'deny' | 'by-request' | 'unknown'
+  /** Only in the page: the worst of the calls that this line stands for. */
+  For?: Edge
 }
