@@ -41,11 +41,15 @@ export interface Self {
 }
 
 /** A row of `/v1/internal/conditions`. */
-export interface ServerCondition {
+export interface ConditionRow {
   Node: string
   Code: string
   Message: string
   Role?: 'server' | 'client'
+  Severity?: 'action' | 'notice'
+  Count?: number
+  Nodes?: string[]
+  Affected?: string[]
 }
 
 /** A member of `/v1/agent/services`. */

@@ -7,4 +7,6 @@ export interface Condition<Code extends ConditionCode = ConditionCode> {
   readonly code: Code
   /** Names the thing, the value and the remedy. */
   readonly message: string
+  /** The nodes that it is about, if those are others than the one that raises it. */
+  readonly affected?: readonly string[]
 }

@@ -50,7 +50,7 @@ test('the trouble of a server is shown by every agent, and in its info, for as l
   await page.getByRole('heading', { name: 'A server is in trouble' }).waitFor()
   await page
     .getByRole('alert')
-    .getByText(/^small: .*quota/)
+    .filter({ hasText: /small.*quota-near/ })
     .waitFor()
   const { stdout } = await run(['info', `-http-addr=${server.host}:8500`])
   expect(stdout).toMatch(/^conditions:\n\tquota-near = .*\n[^]*^quota:\n\tlimit_bytes = 2097152\n/m)
@@ -60,7 +60,7 @@ test('the trouble of a server is shown by every agent, and in its info, for as l
 
 test('an empty server says that it has no state, not that there are no keys', async () => {
   await page.goto(`http://${empty.host}:8500/ui/`)
-  await page.getByRole('alert').getByText('has not received the state').waitFor()
+  await page.getByRole('status').getByText('has not received the state').waitFor()
   const refused = page.waitForResponse((response) => response.url().includes('/v1/kv/'))
   await page.goto(`http://${empty.host}:8500/ui/kv/`)
   expect((await refused).status()).toBe(500)

@@ -139,11 +139,29 @@ test('the overview shows the watch, and the answer of its receiver to a test', a
 })
 
 test('nodes with an old health are named once, and do not count against the servers that report them', async () => {
-  const json = ['one', 'two'].map((Node) => ({ Node, Code: 'health-outdated', Message: 'old on host-7' }))
+  const json = ['one', 'two'].map((Node) => ({
+    Node,
+    Code: 'health-outdated',
+    Message: 'old on host-7',
+    Affected: ['app-1'],
+  }))
   await page.route('**/v1/internal/conditions*', (route) => route.fulfill({ json }))
   await open()
   await heading('The health of some nodes may be out of date').waitFor()
   expect(await page.getByText('old on host-7').count()).toBe(1)
+  await report('pay', 'pay-1', 'passing', '200 OK')
+  for (const path of ['services/pay', 'nodes/app-1']) {
+    await open(path)
+    await page.getByRole('alert').getByText('old on host-7').waitFor()
+    await page.locator('.listing').getByText('Unknown, was passing').first().waitFor()
+    expect(await page.locator('.listing .row > .mark.passing').count()).toBe(0)
+  }
+})
+
+test('all is not well while the conditions cannot be read', async () => {
+  await page.route('**/v1/internal/conditions*', (route) => route.fulfill({ status: 500, body: 'busy' }))
+  await open()
+  await heading('The current state of the cluster is unknown').waitFor()
 })
 
 test('a condition does not replace the headline about services, and has a title in the language of the page', async () => {

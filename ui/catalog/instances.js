@@ -1,5 +1,5 @@
 /** Instances of services: a line each, with their checks and metadata on demand. */
-import { past } from '../history/timelines.js'
+import { lastKnown, past, strip } from '../history/timelines.js'
 import { countChecks, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
 import { checkList, reason } from '../parts/health.js'
@@ -20,12 +20,16 @@ import { shortTagList, tagList } from './tags.js'
  * @import { Timelines } from '../history/timelines.js'
  * @import { Actions } from '../parts/actions.js'
  * @import { Child } from '../parts/dom.js'
+ * @import { State } from '../parts/vocabulary.js'
  * @import { Overrides } from './overrides.js'
  * @import { Traffic } from './traffic.js'
  */
 
 /** @param {Instance} instance */
 export const statusOfInstance = ({ Checks }) => worst(countChecks(Checks))
+
+/** For filters and order. An old "passing" counts as a warning. @param {State} state @param {boolean} isOutdated @returns {State} */
+export const shownState = (state, isOutdated) => (isOutdated && state === 'passing' ? 'warning' : state)
 
 /** @param {Pick<Instance, 'Node' | 'Service'>} instance */
 export function addressOf({ Node: node, Service: { Address: address, Port: port } }) {
@@ -65,10 +69,10 @@ export class InstanceRows {
 
   /**
    * @param {Instance} instance
-   * @param {{ title: Child, tags: readonly string[], timelines: Timelines, traffic?: Traffic, isOnNode?: boolean }} about
+   * @param {{ title: Child, tags: readonly string[], timelines: Timelines, traffic?: Traffic, isOnNode?: boolean, isOutdated: boolean }} about
    *   `isOnNode`: the view already says why the node fails
    */
-  draw(instance, { title, tags, timelines, traffic, isOnNode = false }) {
+  draw(instance, { title, tags, timelines, traffic, isOnNode = false, isOutdated }) {
     const { Node: node, Service: service, Checks: checks } = instance
     const key = `${node.Node} ${service.ID}`
     const timeline = timelines.ofInstance(instance)
@@ -76,16 +80,17 @@ export class InstanceRows {
     const failing = checks.filter(({ Status, ServiceID }) => Status !== 'passing' && (ServiceID || !isOnNode))
     const explaining = state === 'maintenance' ? failing.filter(isMaintenance) : worstChecksFirst(failing)
     const override = this.#overrides.of(targetOf(node.Node, service))
+    const isDoubtful = shownState(state, isOutdated) !== state
     const isOpen = this.#open.has(key)
     const toggle = () => this.#toggle(key)
     return h(
       'li',
-      { key },
+      { key, class: isOutdated && 'outdated' },
       h(
         'div.row.cells.foldable',
         // The whole line is a large target for the mouse; the button is for everyone else.
         { onclick: ({ target }) => !target.closest('a, button') && toggle() },
-        stateMark(state),
+        isDoubtful ? stateMark('warning', say('lastKnownPassing')) : stateMark(state),
         h('span.name', title, instance.Protected === true && protectedMark(), originOf(service.Meta)),
         h('span.about', shortTagList(tags)),
         h(
@@ -94,7 +99,7 @@ export class InstanceRows {
           traffic?.shareOf(instance),
           !!override && state !== 'maintenance' && h('span.overridden', say('overridden')),
         ),
-        past(timeline) ??
+        (isDoubtful ? h('span.past', lastKnown(), timeline && strip(timeline)) : past(timeline)) ??
           h('span.past.word', { class: toneOf(state) }, checks.length > 0 && stateWord(state)),
         h('button.fold', {
           'aria-expanded': String(isOpen),

@@ -1,7 +1,7 @@
 /** The nodes of the datacenter shown, and their status. */
 import { otherDatacenter } from '../parts/addresses.js'
 import { Live } from '../parts/live.js'
-import { alive, failed, left } from './causes.js'
+import { residents } from './residents.js'
 
 /**
  * @import { Check, Member, Node } from '../answers.d.ts'
@@ -42,45 +42,3 @@ export function residentsOf(page, isPolled = false) {
     },
   }
 }
-
-/**
- * @param {readonly Node[]} nodes
- * @param {readonly Check[]} failing
- * @param {readonly Member[]} members
- * @returns {readonly Resident[]}
- */
-function residents(nodes, failing, members) {
-  const gossiped = new Map(members.map((member) => [member.Name, member]))
-  const own = Map.groupBy(
-    failing.filter(({ ServiceID }) => ServiceID === ''),
-    ({ Node }) => Node,
-  )
-  const registered = nodes.map((node) => {
-    const checks = own.get(node.Node) ?? []
-    const isGone = checks.some(isGossip)
-    const member = gossiped.get(node.Node)
-    gossiped.delete(node.Node)
-    return {
-      id: member?.Tags['id'] ?? node.ID,
-      name: node.Node,
-      address: node.Address,
-      meta: node.Meta ?? {},
-      tags: member?.Tags ?? {},
-      state: member?.Status ?? (isGone ? failed : alive),
-      checks: checks.filter((check) => !isGossip(check)),
-    }
-  })
-  const newcomers = [...gossiped.values()].map(({ Name, Addr, Status, Tags }) => ({
-    id: Tags['id'] ?? '',
-    name: Name,
-    address: Addr,
-    meta: {},
-    tags: Tags,
-    state: Status,
-    checks: [],
-  }))
-  return [...registered, ...newcomers].filter(({ state }) => state !== left)
-}
-
-/** The result of gossip, which `state` shows. @param {Check} check */
-const isGossip = ({ CheckID }) => CheckID === 'serfHealth'

@@ -10,7 +10,9 @@ import { say, sentence, verbatim } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { absence } from '../parts/visibility.js'
-import { InstanceRows, addressOf, labels, textOfInstance } from './instances.js'
+import { outdatedNodes } from './condition-groups.js'
+import { conditionNotice, followConditions } from './condition-notices.js'
+import { InstanceRows, addressOf, labels, shownState, textOfInstance } from './instances.js'
 import { maintenanceButtons } from './maintenance.js'
 import { Overrides, targetOf } from './overrides.js'
 import { RoundTrips } from './round-trips.js'
@@ -21,6 +23,7 @@ import { Silences } from './silences.js'
 /**
  * @import { Check, Instance, NodeServices, Timeline } from '../answers.d.ts'
  * @import { Session } from '../answers.d.ts'
+ * @import { Child } from '../parts/dom.js'
  * @import { Rows } from '../parts/listing.js'
  * @import { Page } from '../parts/live.js'
  */
@@ -42,10 +45,13 @@ export function nodeDetail(page, name) {
   const ofNode = new Timelines(page, { of: 'nodes', node: name }, 2_000)
   const ofInstances = new Timelines(page, { of: 'instances', node: name }, 2_000)
   const drawHistory = ownHistory(page, { node: name })
+  const conditionsOf = followConditions(page, name)
   return {
     title: name,
     draw() {
       const ofService = Map.groupBy(checks.value ?? [], ({ ServiceID }) => ServiceID)
+      const conditions = conditionsOf([name])
+      const isOutdated = outdatedNodes(conditions).size > 0
       const own = ofService.get('') ?? []
       // Its checks decide what can be done with it.
       const found = checks.known ? node.value : undefined
@@ -53,39 +59,35 @@ export function nodeDetail(page, name) {
       const present = found ? [undefined, ...Object.values(found.Services)] : []
       return [
         wayUp([say('nodes'), viewLink('nodes')]),
-        heading(
-          verbatim(name),
-          h('span.mono', found?.Node.Address),
-          h(
-            'span.actions',
-            found && [
-              silences.button('node', name, actions),
-              maintenanceButtons({ node: name, checks: own }, actions, overrides),
-            ],
-          ),
+        headingOf(
+          name,
+          found?.Node.Address,
+          found && [
+            silences.button('node', name, actions),
+            maintenanceButtons({ node: name, checks: own }, actions, overrides),
+          ],
         ),
         actions.draw(),
+        conditions.map(conditionNotice),
         silences.drawOne('node', name, actions),
-        node.known &&
-          checks.known &&
-          !found &&
-          absence([node, checks], {
-            absent: h('p.empty', sentence('noSuchNode', { name })),
-            hidden: sentence('nodeHidden', { name }),
-          }),
+        node.known && checks.known && !found && missing(name, [node, checks]),
         found && [
           labels(found.Node.Meta),
-          lastDay(ofNode.on(name)),
+          lastDay(ofNode.on(name), isOutdated),
           overrides.draw(overrides.of(targetOf(name)), 'card'),
           h('h2', say('checksOfNode')),
-          ownChecks(own, ofNode.on(name), actions, page.redraw),
+          h(
+            'div',
+            { class: isOutdated && 'outdated' },
+            ownChecks(own, ofNode.on(name), actions, page.redraw),
+          ),
           h('header.heading.minor', h('h2', say('services')), instances.length > 1 && listing.field()),
           instances.length === 0
             ? absence([node], {
                 absent: h('p.empty', say('noServicesOnNode')),
                 hidden: say('servicesHidden'),
               })
-            : listing.rows(instances, instanceRows(rows, ofInstances)),
+            : listing.rows(instances, instanceRows(rows, ofInstances, isOutdated)),
           sessionList(sessions.value ?? [], actions),
           trips.draw(),
         ],
@@ -96,18 +98,30 @@ export function nodeDetail(page, name) {
   }
 }
 
-/** @param {InstanceRows} rows @param {Timelines} timelines @returns {Rows<Instance>} */
-function instanceRows(rows, timelines) {
+/** @param {string} name @param {string | undefined} address @param {Child} buttons */
+const headingOf = (name, address, buttons) =>
+  heading(verbatim(name), h('span.mono', address), h('span.actions', buttons))
+
+/** @param {string} name @param {readonly Live<unknown>[]} sources */
+const missing = (name, sources) =>
+  absence(sources, {
+    absent: h('p.empty', sentence('noSuchNode', { name })),
+    hidden: sentence('nodeHidden', { name }),
+  })
+
+/** @param {InstanceRows} rows @param {Timelines} timelines @param {boolean} isOutdated @returns {Rows<Instance>} */
+function instanceRows(rows, timelines, isOutdated) {
   return {
     nameOf: ({ Service }) => `${Service.Service} ${Service.ID}`,
     textOf: textOfInstance,
-    statusOf: timelines.stateOfInstance,
+    statusOf: (instance) => shownState(timelines.stateOfInstance(instance), isOutdated),
     row: (instance) =>
       rows.draw(instance, {
         title: titleOf(instance),
         tags: instance.Service.Tags ?? [],
         timelines,
         isOnNode: true,
+        isOutdated,
       }),
   }
 }

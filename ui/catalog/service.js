@@ -10,8 +10,10 @@ import { Listing } from '../parts/listing.js'
 import { Live } from '../parts/live.js'
 import { dashboardOf } from '../parts/self.js'
 import { absence } from '../parts/visibility.js'
+import { isOfInstances, outdatedNodes } from './condition-groups.js'
+import { conditionNotice, followConditions } from './condition-notices.js'
 import { Consumers } from './consumers.js'
-import { InstanceRows, addressOf, textOfInstance } from './instances.js'
+import { InstanceRows, addressOf, shownState, textOfInstance } from './instances.js'
 import { meshParts } from './mesh-part.js'
 import { Overrides, targetOf } from './overrides.js'
 import { protectionNotice } from './protection.js'
@@ -52,10 +54,13 @@ export function serviceDetail(page, name) {
   const consumers = new Consumers(page, `consumers/${encodeURIComponent(name)}`)
   const { drawCauses, drawGraph, drawMesh } = meshParts(page, name, instances)
   const drawHistory = ownHistory(page, { service: name })
+  const conditionsOf = followConditions(page)
   return {
     title: name,
     draw() {
       const found = instances.value ?? []
+      const conditions = conditionsOf(found.map(({ Node }) => Node.Node)).filter(isOfInstances)
+      const outdated = outdatedNodes(conditions)
       const tags = sharedTags(found)
       const isShort = tags.join(' ').length <= tagsAboveMax
       const timeline = ofService.ofService(name)
@@ -74,7 +79,8 @@ export function serviceDetail(page, name) {
         ),
         actions.draw(),
         loss && goneNotice(name, loss, actions),
-        lastDay(timeline),
+        conditions.map(conditionNotice),
+        lastDay(timeline, outdated.size > 0),
         silences.drawOne('service', name, actions),
         drawCauses(),
         traffic.draw(),
@@ -84,13 +90,14 @@ export function serviceDetail(page, name) {
           found.length === 0 &&
           !loss &&
           absence([instances], { absent: absent(name), hidden: sentence('instancesHidden', { name }) }),
-        found.length > 0 && listing.rows(found, instanceRows(rows, ofInstances, { shared: tags, traffic })),
+        found.length > 0 &&
+          listing.rows(found, instanceRows(rows, ofInstances, { shared: tags, traffic, outdated })),
         instances.known &&
           overrides.drawAbsent(found.map(({ Node, Service }) => targetOf(Node.Node, Service))),
+        drawHistory(),
         drawGraph(),
         drawMesh(),
         consumers.draw(),
-        drawHistory(),
         !isShort && [h('h2', say('tags')), tagList(tags)],
       ]
     },
@@ -100,20 +107,21 @@ export function serviceDetail(page, name) {
 /**
  * @param {InstanceRows} rows
  * @param {Timelines} timelines
- * @param {{ shared: readonly string[], traffic: Traffic }} about the tags that all instances have
+ * @param {{ shared: readonly string[], traffic: Traffic, outdated: ReadonlySet<string> }} about `shared`: the tags that all instances have
  * @returns {Rows<Instance>}
  */
-function instanceRows(rows, timelines, { shared, traffic }) {
+function instanceRows(rows, timelines, { shared, traffic, outdated }) {
   return {
     nameOf: ({ Service }) => Service.ID,
     textOf: textOfInstance,
-    statusOf: timelines.stateOfInstance,
+    statusOf: (instance) => shownState(timelines.stateOfInstance(instance), outdated.has(instance.Node.Node)),
     row: (instance) =>
       rows.draw(instance, {
         title: titleOf(instance),
         tags: otherTags(instance, shared),
         timelines,
         traffic,
+        isOutdated: outdated.has(instance.Node.Node),
       }),
   }
 }

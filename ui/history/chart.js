@@ -1,6 +1,6 @@
 /** Health, traffic, keys and leaders on one axis of time. The list below it has the same facts as text. */
 import { h } from '../parts/dom.js'
-import { dayOf, minuteOf, say, verbatim } from '../parts/language.js'
+import { dayOf, lengthOf, minuteOf, say, verbatim, written, zoneOf } from '../parts/language.js'
 import { toneOf } from '../parts/states.js'
 import { axis, placesOf } from './axis.js'
 import { stateOfChange } from './events.js'
@@ -12,6 +12,17 @@ import { stateOfChange } from './events.js'
  */
 
 const columns = 60
+/** The colours of the bars of health. */
+const legend = /** @type {const} */ ([
+  ['is-c', 'critical'],
+  ['is-w', 'warning'],
+  ['is-p', 'passing'],
+  ['is-s', 'stateStarting'],
+  ['is-m', 'neutralChanges'],
+])
+
+/** @param {string} look */
+const rankOf = (look) => legend.findIndex(([each]) => each === look)
 
 /** @param {Event} event */
 function lookOf(event) {
@@ -38,6 +49,11 @@ export function chart(events, { leaders, period, completeFrom }) {
     h('small', say('leaders')),
     reigns(leaders, period),
     axis(period),
+    h(
+      'small.legend',
+      legend.map(([look, text]) => h('span', h('i', { class: look }), say(text))),
+      h('span', say('chartScale', { time: lengthOf((to - from) / columns), zone: zoneOf(new Date(to)) })),
+    ),
   )
 }
 
@@ -48,16 +64,16 @@ function bars(events, { from, to }) {
   const most = Math.max(...[...byColumn.values()].map(({ length }) => length))
   return h(
     'div.bars',
+    events.length > 0 && h('small', written(most)),
     placesOf({ from, to }).map(({ at, place }) => h('hr', { key: `tick ${at}`, '--at': place })),
     [...byColumn].map(([column, inside]) => {
       const began = new Date(from + column * widthMs)
       const time = say('dayAndTime', { day: dayOf(began), time: minuteOf(began) })
       const title = say('isNow', { name: time, state: say('countEvents', { count: inside.length }) })
-      const parts = [...Map.groupBy(inside, lookOf)].sort(([a], [b]) => a.localeCompare(b))
+      const parts = [...Map.groupBy(inside, lookOf)].sort(([a], [b]) => rankOf(a) - rankOf(b))
       return h(
         'span',
-        // One event stays visible beside thousands.
-        { key: column, title, '--column': column + 1, '--share': Math.sqrt(inside.length / most) },
+        { key: column, title, '--column': column + 1, '--share': inside.length / most },
         parts.map(([look, { length }]) => h('i', { class: look, '--share': length })),
       )
     }),

@@ -8,7 +8,7 @@ import { Listing } from '../parts/listing.js'
 import { loginLink, mayOmit } from '../parts/visibility.js'
 import { chart } from './chart.js'
 import { EventList } from './event-list.js'
-import { textOf } from './events.js'
+import { textOf, withoutEchoes } from './events.js'
 import { Feed } from './feed.js'
 
 /**
@@ -71,7 +71,10 @@ class TimelineView {
     const to = Math.max(clusterNow(), events[0]?.at ?? 0)
     const hours = this.#hours ?? fittingHours(to - (events.at(-1)?.at ?? to))
     const period = { from: to - hours * hourMs, to }
-    const matching = this.#search.matching(events, { textOf }).filter(({ at }) => at >= period.from)
+    // A search for a sidecar leaves out its service, and so finds all its events.
+    const matching = withoutEchoes(
+      this.#search.matching(events, { textOf }).filter(({ at }) => at >= period.from),
+    )
     const shown = matching.filter(({ kind }) => this.#kinds.size === 0 || this.#kinds.has(kind))
     const refusal = feed.sources.find((source) => source.refusal !== '')?.refusal
     return [

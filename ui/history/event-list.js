@@ -4,7 +4,7 @@ import { keyLink, nodeLink, serviceLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { SteadyRows } from '../parts/focus.js'
 import { withoutColours } from '../parts/health.js'
-import { dayOf, say, sentence, timeOf, verbatim } from '../parts/language.js'
+import { dayOf, say, sentence, timeOf, verbatim, zoneOf } from '../parts/language.js'
 import { lookOf } from '../parts/states.js'
 import { grouped, stateOfChange } from './events.js'
 import { facts, link, links, tokenOf } from './names.js'
@@ -47,7 +47,7 @@ export class EventList {
         h(
           'div',
           { key: day },
-          h('p.day', day),
+          h('p.day', day, ' ', h('span', zoneOf(new Date(groups[0]?.[0]?.at ?? 0)))),
           h(
             'ol',
             groups.map((group) => this.#row(group)),

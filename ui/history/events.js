@@ -139,7 +139,7 @@ function withoutFlaps(events) {
 }
 
 /** Leaves out what a sidecar only does because its service does. @param {readonly Event[]} events */
-function withoutEchoes(events) {
+export function withoutEchoes(events) {
   const keyOf = (/** @type {HealthChange} */ { Node, Kind, To }, /** @type {string} */ name) =>
     `${Node} ${Kind} ${To} ${name}`
   const health = events.filter((event) => event.kind === 'health')

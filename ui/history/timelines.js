@@ -139,15 +139,27 @@ function drawStrip(letters, isOfService) {
 /** The last columns of a row. @param {Timeline | undefined} timeline */
 export const past = (timeline) => timeline && h('span.past', since(timeline), strip(timeline))
 
+/** In place of “Passing for …”, where the catalog does not follow the checks. */
+export const lastKnown = () => h('span.since.is-w', say('lastKnownPassing'))
+
 /** The same in large, at the top of a view. @param {Timeline | undefined} timeline */
-export function lastDay(timeline) {
+export function lastDay(timeline, isOutdated = false) {
   if (!timeline) return undefined
   const to = (Math.floor(clusterNow() / slotMs) + 1) * slotMs
   const { Instances: instances } = timeline
-  const share = !!instances?.Total && say('healthyOf', { healthy: instances.Healthy, count: instances.Total })
+  const share =
+    !isOutdated &&
+    !!instances?.Total &&
+    say('healthyOf', { healthy: instances.Healthy, count: instances.Total })
   return h(
     'div.card.last-day',
-    h('p', since(timeline), share && h('span', share), h('small', say('last24Hours'))),
+    { class: isOutdated && 'outdated' },
+    h(
+      'p',
+      isOutdated && timeline.State === 'passing' ? lastKnown() : since(timeline),
+      share && h('span', share),
+      h('small', say('last24Hours')),
+    ),
     strip(timeline),
     axis({ from: to - timeline.Strip.length * slotMs, to }),
   )

@@ -6,7 +6,7 @@ import { reasonOf } from './troubles.js'
 /**
  * @import { Cause, Resident } from '../catalog/causes.js'
  * @import { Condition } from './chronicle.js'
- * @import { Server } from './servers.js'
+ * @import { Server } from './verdict.js'
  */
 
 /**

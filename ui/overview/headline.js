@@ -1,34 +1,35 @@
 /** The state of the cluster in one sentence. */
-import { takesNoTraffic } from '../catalog/causes.js'
 import { h } from '../parts/dom.js'
 import { say, sentence } from '../parts/language.js'
 import { stateMark, stateWord } from '../parts/states.js'
 import { outlook } from './servers.js'
-import { isOfClients, isOfNotifications } from './warnings.js'
 
 /**
- * @import { ServerCondition } from '../answers.d.ts'
  * @import { Cause } from '../catalog/causes.js'
- * @import { Server } from './servers.js'
+ * @import { Verdict } from './verdict.js'
  */
 
-/**
- * Only the loss of the leader comes before failing services.
- *
- * @param {readonly Server[]} servers
- * @param {readonly Cause[]} causes
- * @param {{ conditions: readonly ServerCondition[], isPartial: boolean }} about whether records may be hidden
- */
-export function headline(servers, causes, { conditions, isPartial }) {
-  const { bad, hope } = outlook(servers)
-  const isLeaderless = bad !== '' && !servers.some(({ leads }) => leads)
-  const onlyServers = causes.every(
-    ({ kind, name }) => kind === 'node' && servers.some((each) => each.name === name),
+const titles = /** @type {const} */ ({
+  unknown: 'stateUnknown',
+  'no-leader': 'clusterHasNoLeader',
+  'servers-down': 'serversDown',
+  'servers-in-trouble': 'serversInTrouble',
+  'health-outdated': 'healthIsOutdated',
+  'agents-in-trouble': 'agentsInTrouble',
+  notifications: 'notificationsInTrouble',
+  pending: 'loading',
+  'visible-is-well': 'visibleIsWell',
+  'all-is-well': 'allIsWell',
+})
+
+/** @param {Verdict} verdict */
+export function headline({ kind, count, state, servers, causes }) {
+  const title = kind === 'failures' ? inNeed(causes) : say(titles[kind], { count })
+  return h(
+    'header.headline',
+    h('h1', { tabindex: -1 }, stateMark(state), h('span', title)),
+    h('p', kind !== 'unknown' && outlook(servers)),
   )
-  const title = isLeaderless || (bad && onlyServers) ? bad : (inNeed(causes) ?? calm(conditions, isPartial))
-  const isRed = bad !== '' || causes.some(takesNoTraffic)
-  const state = isRed ? 'critical' : causes.length + conditions.length > 0 ? 'warning' : 'passing'
-  return h('header.headline', h('h1', { tabindex: -1 }, stateMark(state), h('span', title)), h('p', hope))
 }
 
 /** Names what needs attention if it is only one thing. @param {readonly Cause[]} causes */
@@ -44,14 +45,4 @@ function inNeed(causes) {
   const [one, other] = [say('countNodes', { count: nodes }), say('countServices', { count: services })]
   const what = nodes === 0 ? other : services === 0 ? one : say('both', { one, other })
   return say('needAttention', { what, count: causes.length })
-}
-
-/** While no node or service fails. @param {readonly ServerCondition[]} conditions @param {boolean} isPartial */
-function calm(conditions, isPartial) {
-  const ofServers = conditions.filter((each) => !isOfNotifications(each) && !isOfClients(each))
-  const count = new Set(ofServers.map(({ Node }) => Node)).size
-  if (count > 0) return say('serversInTrouble', { count })
-  if (conditions.some(isOfClients)) return say('healthIsOutdated')
-  if (conditions.length > 0) return say('notificationsInTrouble')
-  return say(isPartial ? 'visibleIsWell' : 'allIsWell')
 }

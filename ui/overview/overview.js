@@ -1,4 +1,4 @@
-import { causesOf, stateOfNode } from '../catalog/causes.js'
+import { stateOfNode } from '../catalog/causes.js'
 import { Consumers } from '../catalog/consumers.js'
 import { residentsOf } from '../catalog/members.js'
 import { ServiceHealth } from '../catalog/service-health.js'
@@ -18,18 +18,19 @@ import { conditionsOf } from './conditions.js'
 import { headline } from './headline.js'
 import { Failures } from './last-day.js'
 import { RecentChanges } from './recent-changes.js'
-import { serverCards, serversOf } from './servers.js'
+import { serverCards } from './servers.js'
 import { timeline } from './timeline.js'
 import { troubles } from './troubles.js'
-import { warningsOf } from './warnings.js'
+import { verdictOf } from './verdict.js'
+import { Warnings } from './warnings.js'
 import { Watches } from './watches.js'
 
 /**
- * @import { Cluster, Happening, LocalService, Self, ServerCondition } from '../answers.d.ts'
+ * @import { Cluster, Happening, Self } from '../answers.d.ts'
  * @import { Listed } from '../catalog/listed.js'
  * @import { Page } from '../parts/live.js'
  * @import { State } from '../parts/vocabulary.js'
- * @import { Server } from './servers.js'
+ * @import { Server } from './verdict.js'
  */
 
 const notAlwaysWell = 'Strip matches "[cws]" or Status != passing'
@@ -38,17 +39,12 @@ const notAlwaysWell = 'Strip matches "[cws]" or Status != passing'
 export function overview(page, cluster) {
   /** @type {Live<Cluster>} */
   const leadersView = new Live('/v1/operator/raft/configuration?consistent', page)
-  /** @type {Live<Self>} */
-  const self = new Live('/v1/agent/self', page)
-  /** @type {Live<Record<string, LocalService>>} */
-  const local = new Live('/v1/agent/services', page, 5_000)
+  const conditions = new Warnings(page)
   const everyone = residentsOf(page, true)
   const health = new ServiceHealth(page)
   const ofNodes = new Timelines(page, { of: 'nodes', filter: notAlwaysWell }, 2_000)
   /** @type {Live<Happening[]>} */
   const history = new Live('/v1/internal/raft/timeline', page, 2_000)
-  /** @type {Live<ServerCondition[]>} */
-  const ofServers = new Live('/v1/internal/conditions', page, 2_000)
   const changes = new RecentChanges(page)
   const failures = new Failures(page.redraw)
   const actions = new Actions(page.redraw)
@@ -59,24 +55,36 @@ export function overview(page, cluster) {
   return {
     title: say('overview'),
     draw() {
-      const conditions = (ofServers.value ?? []).filter(({ Role }) => Role !== 'client')
-      const warnings = warningsOf(self.value, Object.values(local.value ?? {}), conditions)
+      const { own, reported } = conditions
+      const warnings = conditions.draw()
       if (health.summaries.isDenied) return nothingToSee()
-      const isCurrent = areCurrent([cluster, ...health.sources, ...everyone.sources])
+      const sources = [cluster, ...health.sources, ...everyone.sources]
+      const isCurrent = !agent.lostAt && !sources.some(hasFailed)
       // They may tell why the rest is missing.
       if (!(cluster.known || cluster.isDenied) || !everyone.known || !health.known)
         return isCurrent ? [warnings, h('p.empty', say('loading'))] : [unknownState(), warnings]
       const nodes = everyone.value
       if (nodes.length === 0 && mayOmit(...everyone.sources)) return nothingToSee()
       const services = health.listed(everyone.failing)
-      const causes = causesOf(nodes, services, everyone.failing, ofNodes.on)
-      const servers = serversOf(cluster.value, leadersView.value, nodes)
       const isPartial = mayOmit(health.summaries, ...everyone.sources)
+      const verdict = verdictOf({
+        cluster: cluster.value,
+        leadersView: leadersView.value,
+        nodes,
+        services,
+        failing: everyone.failing,
+        timelineOf: ofNodes.on,
+        conditions: conditions.ofDatacenter,
+        isOutdated: !isCurrent,
+        gap: gapOf([...sources, leadersView, reported, ofNodes.source]),
+        isPartial: isPartial || reported.isDenied || reported.isFiltered,
+      })
+      const { servers, causes } = verdict
       const calm = !isCurrent ? 'noTroubleKnown' : isPartial ? 'noTroubleVisible' : 'noTrouble'
       const attention = troubles(steady.of(causes), silences, actions) ?? h('p.empty', say(calm))
       const recent = changes.draw(() => conditionsOf(servers, nodes, causes))
       return [
-        isCurrent ? headline(servers, causes, { conditions, isPartial }) : unknownState(),
+        headline(verdict),
         warnings,
         actions.draw(),
         tiles(
@@ -89,16 +97,21 @@ export function overview(page, cluster) {
           h('div', recent, watches.draw(), silences.drawAll(actions)),
         ),
         missing.drawMissing(),
-        serverSection(servers, self.value),
+        serverSection(servers, own.value),
         history.value && timeline(history.value, cluster.value?.Servers ?? []),
       ]
     },
   }
 }
 
+/** @param {Live<unknown>} source */
+const hasFailed = ({ refusal, isDenied, isUnanswered }) => isUnanswered || (refusal !== '' && !isDenied)
+
 /** @param {readonly Live<unknown>[]} sources */
-const areCurrent = (sources) =>
-  !agent.lostAt && sources.every(({ refusal, isDenied }) => refusal === '' || isDenied)
+function gapOf(sources) {
+  if (sources.some(hasFailed)) return 'failed'
+  return sources.every(({ hasAnswered }) => hasAnswered) ? undefined : 'pending'
+}
 
 /** @param {readonly Server[]} servers @param {Self | undefined} self */
 function serverSection(servers, self) {

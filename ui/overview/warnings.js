@@ -1,71 +1,77 @@
-/** The conditions of the servers and of the agent that shows the page. */
+/** The conditions of the datacenter, and those of the agent that serves the page. */
+import { groupConditions } from '../catalog/condition-groups.js'
+import { conditionNotice, conditionsPath } from '../catalog/condition-notices.js'
 import { otherDatacenter } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
-import { say, sentence } from '../parts/language.js'
-
-/** @import { LocalService, Self, ServerCondition } from '../answers.d.ts' */
-
-/** Agents write their messages in English, so the page adds a title in the reader's language. By code. */
-const titles = /** @type {const} */ ([
-  [/^notifications-/, 'ofNotifications'],
-  [/-(?:slow|stalled)$/, 'ofSlowDisk'],
-  [/^disk-|^files-full$/, 'ofFullDisk'],
-  [/^quota-/, 'ofQuota'],
-  [/^(?:diverged|state-differs|cloned)/, 'ofDivergence'],
-  [/^(?:damaged|repairing)$/, 'ofDamage'],
-  [/^(?:awaiting-snapshot|catching-up)$/, 'ofMissingState'],
-  [/^(?:connections-refused|out-of-files)$/, 'ofDescriptors'],
-  [/^(?:files-failing|log-incomplete|cache-not-saved)$/, 'ofWriting'],
-  [/^(?:health-outdated|catalog-refuses)$/, 'healthIsOutdated'],
-  [/^docker-/, 'ofEngine'],
-  [/^kubernetes-/, 'ofKubernetes'],
-  [/^(?:probes|external-checks)-/, 'ofChecks'],
-  [/^(?:mesh-(?:authority|intermediate|leaf|root)|certificate|tls)/, 'ofCertificate'],
-])
-
-/** A watch that fails says nothing about its server. @param {ServerCondition} condition */
-export const isOfNotifications = ({ Code }) => Code.startsWith('notifications-')
-
-/** It is about other nodes, and every server reports it. @param {ServerCondition} condition */
-export const isOfClients = ({ Code }) => Code === 'health-outdated'
+import { sentence } from '../parts/language.js'
+import { Live } from '../parts/live.js'
 
 /**
- * @param {Self | undefined} self
- * @param {readonly LocalService[]} services
- * @param {readonly ServerCondition[]} ofServers
+ * @import { ConditionRow, LocalService, Self } from '../answers.d.ts'
+ * @import { ConditionGroup } from '../catalog/condition-groups.js'
+ * @import { Page } from '../parts/live.js'
  */
-export function warningsOf(self, services, ofServers) {
-  const node = self?.Config.NodeName ?? ''
-  const { tls, conditions = {} } = self?.Stats ?? {}
-  const own = Object.entries({ tls: tls?.['warning'] ?? '', ...conditions })
-  const hasRefused = services.some(({ SyncError }) => SyncError)
-  const all = [
-    ...own
-      .filter(([code]) => code !== 'catalog-refuses' || !hasRefused)
-      .map(([Code, Message]) => ({ Node: node, Code, Message })),
-    ...ofServers.filter(({ Node }) => Node !== node || otherDatacenter() !== ''),
-  ]
-  const shown = all.filter((each) => !isOfClients(each) || each === all.find(isOfClients))
-  return h(
-    'div.warnings',
-    shown.map((condition) => condition.Message && notice(condition)),
-    services.map(
-      ({ ID, SyncError: reason }) =>
-        reason &&
-        h('p.notice.warning', { role: 'alert' }, sentence('cannotUpdate', { node, service: ID, reason })),
-    ),
-  )
+
+export class Warnings {
+  /** @type {Live<Self>} */
+  own
+  /** @type {Live<ConditionRow[]>} */
+  reported
+  /** @type {Live<Record<string, LocalService>>} */
+  #local
+
+  /** @param {Page} page */
+  constructor(page) {
+    this.own = new Live('/v1/agent/self', page)
+    this.reported = new Live(conditionsPath, page, 2_000)
+    this.#local = new Live('/v1/agent/services', page, 5_000)
+  }
+
+  get #all() {
+    const listed = this.reported.value ?? []
+    return groupConditions([...listed, ...ownConditions(this.own.value, listed)])
+  }
+
+  /** The agent that serves the page says nothing about another datacenter. */
+  get ofDatacenter() {
+    return otherDatacenter() === '' ? this.#all : groupConditions(this.reported.value ?? [])
+  }
+
+  draw() {
+    return warningsOf(this.#all, this.own.value, Object.values(this.#local.value ?? {}))
+  }
 }
 
-/** @param {ServerCondition} condition */
-function notice(condition) {
-  const { Node: name, Code, Message } = condition
-  const state = h('span', { lang: 'en' }, Message)
-  const [, title = 'ofAgent'] = titles.find(([pattern]) => pattern.test(Code)) ?? []
+/**
+ * Those that the servers do not list: a report takes 30 s, and needs a leader.
+ *
+ * @param {Self | undefined} self
+ * @param {readonly ConditionRow[]} listed
+ * @returns {readonly ConditionRow[]}
+ */
+function ownConditions(self, listed) {
+  if (!self) return []
+  const { NodeName: node, Server: isServer } = self.Config
+  const isListed = (/** @type {string} */ code) =>
+    listed.some(({ Code, Node, Nodes = [Node] }) => Code === code && Nodes.includes(node))
+  const { tls, conditions = {} } = self.Stats
+  const Role = isServer ? 'server' : 'client'
+  return Object.entries({ tls: tls?.['warning'] ?? '', ...conditions })
+    .filter(([code, message]) => message !== '' && !isListed(code))
+    .map(([Code, Message]) => ({ Node: node, Code, Message, Role }))
+}
+
+/** @param {readonly ConditionGroup[]} groups @param {Self | undefined} self @param {readonly LocalService[]} services of this agent */
+function warningsOf(groups, self, services) {
+  const node = self?.Config.NodeName ?? ''
+  const refused = services.filter(({ SyncError }) => SyncError)
+  const isRepeated = (/** @type {ConditionGroup} */ { code, nodes }) =>
+    code === 'catalog-refuses' && refused.length > 0 && nodes.every((each) => each === node)
   return h(
-    'div.notice.warning',
-    { role: 'alert' },
-    h('b', say(title)),
-    h('p', isOfClients(condition) ? state : sentence('isNow', { name, state })),
+    'div.warnings',
+    groups.filter((group) => !isRepeated(group)).map(conditionNotice),
+    refused.map(({ ID, SyncError: reason }) =>
+      h('p.notice.warning', { role: 'alert' }, sentence('cannotUpdate', { node, service: ID, reason })),
+    ),
   )
 }

@@ -17,9 +17,7 @@ export function bar(counts) {
   return h(
     'span.bar',
     { 'aria-hidden': 'true' },
-    states
-      .toReversed()
-      .map((state) => !!counts[state] && h('i', { class: toneOf(state), '--share': counts[state] })),
+    states.map((state) => !!counts[state] && h('i', { class: toneOf(state), '--share': counts[state] })),
   )
 }
 

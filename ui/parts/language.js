@@ -122,6 +122,7 @@ const minutes = new Intl.DateTimeFormat(locale, { timeStyle: 'short' })
 const dates = new Intl.DateTimeFormat(locale, { dateStyle: 'medium' })
 const shortDates = new Intl.DateTimeFormat(locale, { month: 'short', day: 'numeric' })
 const days = new Intl.RelativeTimeFormat(locale, { numeric: 'auto' })
+const zones = new Intl.DateTimeFormat(locale, { timeZoneName: 'short' })
 const dayMs = 86_400_000
 
 /** @param {Date} date */
@@ -133,6 +134,10 @@ export const minuteOf = (date) => minutes.format(date)
 /** @param {Date} date */
 export const shortDayOf = (date) => shortDates.format(date)
 
+/** The reader's time zone, such as “CET” or “GMT+8”. @param {Date} date */
+export const zoneOf = (date) =>
+  zones.formatToParts(date).find(({ type }) => type === 'timeZoneName')?.value ?? ''
+
 /** Recent days have names, such as “yesterday”. @param {Date} date */
 export function dayOf(date) {
   const [day, today] = [date, new Date()].map((each) => new Date(each).setHours(0, 0, 0, 0))
@@ -141,4 +146,5 @@ export function dayOf(date) {
 }
 
 /** @param {Date} date */
-export const dateOf = (date) => say('dayAndTime', { day: dayOf(date), time: timeOf(date) })
+export const dateOf = (date) =>
+  say('dayAndTime', { day: dayOf(date), time: `${timeOf(date)} ${zoneOf(date)}` })

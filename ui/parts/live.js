@@ -62,6 +62,8 @@ export class Live {
   isFiltered
   /** The agent says that it could not ask all other agents. */
   isIncomplete = false
+  /** The last request got no response. */
+  isUnanswered = false
   /** Of the last response. @type {Headers | undefined} */
   headers
   #question
@@ -88,6 +90,11 @@ export class Live {
     void this.#follow(page, everyMs)
   }
 
+  /** False while the value is only remembered from an earlier view. */
+  get hasAnswered() {
+    return this.#answer !== ''
+  }
+
   /**
    * @param {Page} page
    * @param {number} everyMs
@@ -109,16 +116,25 @@ export class Live {
         })
         if (!isOptional) requireAgent(response)
         if (await this.#take(response)) redraw()
+        this.#setUnanswered(false, redraw)
         if (isPolled) this.#index = 0
         if (!isOptional) setLost(undefined)
         if (isOptional ? response.ok : this.refusal === '') pauseMs = this.#pause(everyMs)
       } catch {
         // Indexes of one agent are not valid for another.
         this.#index = 0
+        if (!ending.aborted) this.#setUnanswered(true, redraw)
         if (!ending.aborted && !isOptional) agent.lose()
       }
       await new Promise((resume) => setTimeout(resume, pauseMs))
     }
+  }
+
+  /** @param {boolean} isUnanswered @param {() => void} redraw */
+  #setUnanswered(isUnanswered, redraw) {
+    if (this.isUnanswered === isUnanswered) return
+    this.isUnanswered = isUnanswered
+    redraw()
   }
 
   /** Expensive responses are requested less often. @param {number} everyMs */

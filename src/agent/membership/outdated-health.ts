@@ -80,5 +80,5 @@ export function outdatedHealth(
   if (groups.length === 0) return []
   const problem = `the catalog may show an old health for ${groups.join(' and for ')}`
   const message = `${problem}, so failures there can go unnoticed; see the log of each such agent`
-  return [{ code: 'health-outdated', message }]
+  return [{ code: 'health-outdated', message, affected: [...byNode.keys()].toSorted() }]
 }

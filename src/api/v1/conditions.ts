@@ -2,7 +2,7 @@
 import { decodeReport, reporterOf } from '../../ports/condition-report.ts'
 import { conditionTable, type ConditionKind, type Severity } from '../../base/condition-table.ts'
 import { failure } from '../../base/failure.ts'
-import type { ConditionGroup } from '../../ports/conditions.ts'
+import type { ConditionGroup, NodeCondition } from '../../ports/conditions.ts'
 import { apiRequest, type ApiReply } from '../../ports/request.ts'
 import type { Call } from '../call.ts'
 import { refuseForeign } from '../reading/read-options.ts'
@@ -15,6 +15,7 @@ interface BasicRow {
   readonly Node: string
   readonly Code: string
   readonly Message: string
+  readonly Affected?: readonly string[]
 }
 
 /** One condition of one server, or of all client agents that have it. `Node` and `Message` are those of the first. */
@@ -25,7 +26,15 @@ interface Row extends BasicRow {
   readonly Nodes: readonly string[]
 }
 
+/** A row, unless the token may see none of its nodes. */
+interface Shown {
+  readonly row?: BasicRow
+  readonly headers: ApiReply['headers']
+}
+
 const namesMax = 100
+/** The page of a service needs them all. */
+const affectedMax = 5_000
 
 /** Leaves out servers that do not answer. Those of 0.5.0 do not ask for `clients`, which they would show as servers. */
 export async function listConditions(
@@ -34,19 +43,29 @@ export async function listConditions(
 ): Promise<ApiReply> {
   refuseForeign(request, registry.datacenter)
   const groups = query.has('local') && !query.has('clients') ? [] : registry.reportedConditions.groups()
-  const clients = groups.map((group) => ofClients(group, rights))
+  const node = query.first('node')?.toLowerCase()
+  const isWanted = (name: string): boolean => !node || name.toLowerCase() === node
   const own = [
-    ...registry.conditions().map(({ node, code, message }) => ({ Node: node, Code: code, Message: message })),
-    ...clients.flatMap(({ row }) => row ?? []),
+    ...registry.conditions().map((condition) => ofServer(condition, rights)),
+    ...groups.map((group) =>
+      ofClients({ ...group, nodes: group.nodes.filter((each) => isWanted(each.node)) }, rights),
+    ),
   ]
-  const asked = { ...apiRequest('GET', `${request.path}?local&clients`), headers: tokenHeaders(request) }
+  const only = node ? `&node=${encodeURIComponent(node)}` : ''
+  const asked = {
+    ...apiRequest('GET', `${request.path}?local&clients${only}`),
+    headers: tokenHeaders(request),
+  }
   const replies = query.has('local') ? [] : await registry.fromOtherServers(asked)
   const answers = replies.filter(({ status }) => status === 200)
   const others = answers.flatMap(({ body }) => JSON.parse(body.toString()) as BasicRow[])
-  const rows = [...own, ...others].map(completed).toSorted((a, b) => a.Node.localeCompare(b.Node))
+  const rows = [...own.flatMap(({ row }) => row ?? []), ...others]
+    .map(completed)
+    .filter(({ Nodes, Affected = [] }) => [...Nodes, ...Affected].some(isWanted))
+    .toSorted((a, b) => a.Node.localeCompare(b.Node))
   const omits = ({ headers }: Pick<ApiReply, 'headers'>): boolean =>
     Object.keys(rights.omissionHeader).some((name) => name in headers)
-  return jsonReply(rows, 200, [...clients, ...answers].some(omits) ? rights.omissionHeader : {})
+  return jsonReply(rows, 200, [...own, ...answers].some(omits) ? rights.omissionHeader : {})
 }
 
 function completed(row: BasicRow): Row {
@@ -65,11 +84,18 @@ function completed(row: BasicRow): Row {
   }
 }
 
+function ofServer({ node, code, message, affected }: NodeCondition, rights: Rights): Shown {
+  const { rows, headers } = rights.shown(affected ?? [], (name) => ({
+    resource: 'node',
+    access: 'read',
+    name,
+  }))
+  const row = { Node: node, Code: code, Message: message }
+  return { row: affected ? { ...row, Affected: rows.slice(0, affectedMax) } : row, headers }
+}
+
 /** A message may name services and files, so it needs the permission that the agent itself asks for. */
-function ofClients(
-  { code, severity, nodes }: ConditionGroup,
-  rights: Rights,
-): { readonly row?: Row; readonly headers: ApiReply['headers'] } {
+function ofClients({ code, severity, nodes }: ConditionGroup, rights: Rights): Shown {
   const clients = nodes.filter(({ isServer }) => !isServer)
   const { rows, headers } = rights.shown(clients, ({ node }) => ({
     resource: 'node',

@@ -52,6 +52,18 @@ test('a condition is logged at most once a minute, and not at all if its source 
 
 const ofServer = (node: string) => ({ Severity: 'action', Role: 'server', Count: 1, Nodes: [node] })
 
+test('a node is asked for at all servers, also in conditions that are only about it', async () => {
+  const [here, other] = [registryWorld(), registryWorld()]
+  here.registry.currentConditions = [{ node: 's2', ...full }]
+  other.registry.currentConditions = [
+    { node: 's1', code: 'health-outdated', message: 'old', affected: ['a b'] },
+  ]
+  here.registry.otherServers = [other.api]
+  expect((await ask(here.api, 'GET /v1/internal/conditions?node=a%20b')).json).toEqual([
+    { Node: 's1', Code: 'health-outdated', Message: 'old', Affected: ['a b'], ...ofServer('s1') },
+  ])
+})
+
 test('any server lists the conditions of all that answer', async () => {
   const [here, other] = [registryWorld(), registryWorld()]
   here.registry.currentConditions = [{ node: 's2', ...full }]

@@ -98,6 +98,9 @@ test('the leader groups conditions by code after 30 s, from agents without a tok
       Nodes: ['a', 'b'],
     },
   ])
+  expect((await world.ask(`${list}?node=B`)).json).toMatchObject([
+    { Message: 'token-refused on b', Nodes: ['b'] },
+  ])
   // As a server of 0.5.0 asks.
   expect((await world.ask(`${list}?local`)).json).toEqual([])
 })

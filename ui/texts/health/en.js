@@ -31,6 +31,7 @@ export const texts = {
   recovered: '{name}: no failing checks any more',
   node: 'Node',
   healthIsOutdated: 'The health of some nodes may be out of date',
+  agentsInTrouble: { one: 'An agent needs attention', other: '{count} agents need attention' },
   notificationsInTrouble: 'Notifications need attention',
 
   // Servers
@@ -91,6 +92,8 @@ export const texts = {
   lastPeriod: 'Last {time}',
   searchEvents: 'Search events',
   countEvents: { one: '{count} event', other: '{count} events' },
+  neutralChanges: 'registered, stopped or in maintenance',
+  chartScale: 'Events per {time} · times in {zone}',
   noEvents: 'No events to show.',
   eventsHidden: 'There may be events that you lack the permission to see.',
   eventsFrom: 'Events before {time} are not loaded.',
@@ -189,6 +192,10 @@ export const texts = {
   ofKubernetes: 'The sync with Kubernetes needs attention',
   ofChecks: 'Some checks do not run as they should',
   ofCertificate: 'A certificate needs attention',
+  ofToken: 'A token is refused',
+  ofProxy: 'A proxy needs attention',
+  moreMessages: { one: 'One more message', other: '{count} more messages' },
+  lastKnownPassing: 'Unknown, was passing',
   ofAgent: 'An agent reports a problem',
 
   // Notifications and silences
@@ -197,7 +204,7 @@ export const texts = {
   watchBlocked: 'Blocked',
   watchFailing: 'Not delivered: {count}',
   watchLimited: 'May miss failures',
-  watchReady: 'Nothing sent yet',
+  watchReady: 'No delivery on record',
   lastMessage: 'Last message {time} ago',
   sendTrial: 'Send a test',
   trialMeans: 'The receiver of {name} gets a test message, which its readers will see.',

@@ -31,6 +31,7 @@ export const texts = {
   recovered: '{name}：不再有未通过的检查',
   node: '节点',
   healthIsOutdated: '部分节点的健康状态可能已过时',
+  agentsInTrouble: '{count} 个 Agent 需要处理',
   notificationsInTrouble: '告警通知需要处理',
 
   // Servers
@@ -85,6 +86,8 @@ export const texts = {
   lastPeriod: '最近 {time}',
   searchEvents: '搜索事件',
   countEvents: '{count} 个事件',
+  neutralChanges: '注册、停止或维护',
+  chartScale: '每 {time}的事件数 · 时区 {zone}',
   noEvents: '没有可显示的事件。',
   eventsHidden: '可能还有您无权查看的事件。',
   eventsFrom: '{time} 之前的事件尚未加载。',
@@ -178,6 +181,10 @@ export const texts = {
   ofKubernetes: '与 Kubernetes 的同步需要处理',
   ofChecks: '部分健康检查未正常运行',
   ofCertificate: '证书需要处理',
+  ofToken: '令牌被拒绝',
+  ofProxy: '代理需要处理',
+  moreMessages: '另有 {count} 条消息',
+  lastKnownPassing: '未知，此前正常',
   ofAgent: 'Agent 报告了问题',
 
   // Notifications and silences
@@ -186,7 +193,7 @@ export const texts = {
   watchBlocked: '已阻塞',
   watchFailing: '{count} 条未送达',
   watchLimited: '可能漏报故障',
-  watchReady: '尚未发送消息',
+  watchReady: '没有发送记录',
   lastMessage: '最近一条消息在 {time}前',
   sendTrial: '发送测试消息',
   trialMeans: '{name} 的接收方将收到一条测试消息，相关人员都会看到。',

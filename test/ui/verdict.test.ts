@@ -1,0 +1,87 @@
+/** What the headline of the overview says, and whom conditions concern. */
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+
+type Rows = readonly object[]
+
+const load = (file: string): Promise<unknown> => import(join(import.meta.dirname, '../../ui', file))
+const { verdictOf } = (await load('overview/verdict.js')) as {
+  verdictOf: (facts: object) => { kind: string; state: string; count: number }
+}
+const { residents } = (await load('catalog/residents.js')) as {
+  residents: (nodes: Rows, failing: Rows, members: Rows) => Rows
+}
+const { listedServices } = (await load('catalog/listed.js')) as {
+  listedServices: (summaries: Rows, timelines: Rows, failing: Rows) => Rows
+}
+const { concerning, groupConditions, outdatedNodes } = (await load('catalog/condition-groups.js')) as {
+  groupConditions: (rows: Rows) => Rows
+  concerning: (groups: Rows, nodes: readonly string[]) => Rows
+  outdatedNodes: (groups: Rows) => ReadonlySet<string>
+}
+
+const server = { ID: 's', Node: 's', Leader: true, Voter: true }
+const gone = listedServices([], [{ ServiceName: 'shop', State: 'gone' }], [])
+
+function verdict(facts: object, conditions: Rows = []): string {
+  const { kind, state, count } = verdictOf({
+    cluster: { Servers: [server] },
+    nodes: residents([{ ID: 's', Node: 's' }], [], []),
+    services: [],
+    failing: [],
+    conditions: groupConditions(conditions),
+    ...facts,
+  })
+  return [kind, state, count].filter(Boolean).join(' ')
+}
+
+const ofClients = {
+  Node: 'a',
+  Code: 'files-full',
+  Message: 'full',
+  Role: 'client',
+  Count: 140,
+  Nodes: ['a', 'b'],
+}
+const outdated = (Node: string, Affected: string[]) => ({
+  Node,
+  Code: 'health-outdated',
+  Message: 'old',
+  Affected,
+})
+
+test.each([
+  [{}, 'all-is-well passing'],
+  [{ services: gone }, 'failures critical'],
+  [{ cluster: { Servers: [{ ...server, Leader: false }] }, services: gone }, 'no-leader critical'],
+  [{ cluster: { Servers: [] } }, 'no-leader critical'],
+  [{ cluster: { Servers: [server, { ID: 't', Node: 't', Voter: true }] } }, 'servers-down critical 1'],
+  [{ isOutdated: true, services: gone }, 'unknown warning'],
+  [{ gap: 'failed' }, 'unknown warning'],
+  [{ gap: 'failed', services: gone }, 'failures critical'],
+  [{ gap: 'pending' }, 'pending starting'],
+  [{ cluster: undefined, isPartial: true }, 'visible-is-well passing'],
+])('all is well only if that is known: %j', (facts, expected) => expect(verdict(facts)).toBe(expected))
+
+test.each([
+  [[ofClients], 'agents-in-trouble warning 140'],
+  [[{ ...ofClients, Severity: 'notice' }], 'all-is-well passing'],
+  [[ofClients, outdated('s', ['a'])], 'health-outdated warning'],
+  [[{ Node: 's', Code: 'disk-low', Message: 'as 0.5.0 says it' }], 'servers-in-trouble warning 1'],
+  [[{ Node: 's', Code: 'notifications-failing', Message: '500' }], 'notifications warning'],
+])('a condition that needs action replaces "All is well": %j', (rows, expected) =>
+  expect(verdict({}, rows)).toBe(expected),
+)
+
+test('servers and clients with one code are one group, and a node gets only its own message', () => {
+  const groups = groupConditions([ofClients, { Node: 's', Code: 'files-full', Message: 'also full' }])
+  expect(groups).toMatchObject([{ count: 141, nodes: ['a', 'b', 's'] }])
+  expect(concerning(groups, ['B'])).toMatchObject([{ count: 1, nodes: ['b'], messages: [] }])
+  expect(concerning(groups, ['c'])).toEqual([])
+})
+
+test('an old health concerns the nodes that any server names, and not those servers', () => {
+  const groups = groupConditions([outdated('s', ['a']), outdated('t', ['a', 'b']), ofClients])
+  expect([...outdatedNodes(groups)]).toEqual(['a', 'b'])
+  expect(concerning(groups, ['s'])).toEqual([])
+})
