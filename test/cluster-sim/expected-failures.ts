@@ -24,19 +24,7 @@ const bySecondCluster = [
 const onSameHost = true
 const isForDns = ({ purpose }: { purpose: string }): boolean => purpose === 'dns'
 
-export const expectedFailures: Readonly<Record<string, Fault & { readonly issue: number }>> = {
-  'old-open-row': {
-    issue: 64,
-    fault: 'The open row of a dead host or instance hides that its service is back, and its next outage.',
-    matches: (failure) =>
-      failure.breaks(
-        ['recovery-announced', 'outage-announced'],
-        /(is back|no healthy instance), .*"\[CRITICAL\] east: (node|\d nodes)/,
-      ) ||
-      (failure.breaks('recovery-announced', /is back, .* is down, /) &&
-        failure.followsLine({ text: /crashes for good$/ })),
-  },
-}
+export const expectedFailures: Readonly<Record<string, Fault & { readonly issue: number }>> = {}
 
 /** These are fixed. They only count in runs with agents of the last release, and go when that changes. */
 const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
@@ -224,6 +212,16 @@ const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
       failure.breaks('converges', /^autopilot/) &&
       failure.follows('replace-server', { where: ({ forMs }) => forMs < 20_000 }) &&
       failure.follows(['grow', 'roll-servers']),
+  },
+  'old-open-row': {
+    fault: 'The open row of a dead host or instance hides that its service is back, and its next outage.',
+    matches: (failure) =>
+      failure.breaks(
+        ['recovery-announced', 'outage-announced'],
+        /(is back|no healthy instance), .*"\[CRITICAL\] east: (node|\d nodes)/,
+      ) ||
+      (failure.breaks('recovery-announced', /is back, .* is down, /) &&
+        failure.followsLine({ text: /crashes for good$/ })),
   },
 }
 

@@ -10,8 +10,9 @@ const tag = 'notify'
 
 /** Leaves out handlers and secrets, which may differ between servers and must not reach other agents. */
 function digestOf(watches: readonly HealthWatch[]): string | undefined {
-  const parts = watches.map(({ name, filter, forMs, recoveryForMs, format }) =>
-    JSON.stringify([name, filter, forMs, recoveryForMs, format]),
+  const parts = watches.map(({ name, filter, forMs, recoveryForMs, format, hasConditions }) =>
+    // Servers of 0.5.0 must get the same digest for the same watch.
+    JSON.stringify([name, filter, forMs, recoveryForMs, format, ...(hasConditions ? ['conditions'] : [])]),
   )
   return parts.length === 0 ? undefined : hash('sha256', parts.toSorted().join()).slice(0, 8)
 }

@@ -42,19 +42,11 @@ const programTimeoutMs = 60_000
 const validMsMin = 900_000
 const retryAfterMsMax = 3_600_000
 
-export const deliver: Deliver = async (watch, message, attempt) => {
-  const { isBySubject }: Format = formats[watch.format]
-  if (!isBySubject || message.event !== 'recovery') return send(watch, message, attempt)
-  // Each severity has its own alert, because a receiver wakes nobody again for an alert that is open.
-  const as = (status: 'warning' | 'critical'): Outgoing => ({
-    ...message,
-    changes: message.changes.map((change) => ({ ...change, status })),
-  })
-  await send(watch, as('critical'), attempt)
-  return send(watch, as('warning'), attempt)
-}
-
-function bodyOf(watch: HealthWatch, message: Outgoing, { datacenter, nowMs, isShort }: Attempt): string {
+export function bodyOf(
+  watch: HealthWatch,
+  message: Outgoing,
+  { datacenter, nowMs, isShort }: Pick<Attempt, 'datacenter' | 'nowMs' | 'isShort'>,
+): string {
   const { escape }: Format = formats[watch.format]
   const validUntil = Math.ceil((nowMs + Math.max(validMsMin, 4 * watch.repeatMs)) / 1_000)
   const room = {
@@ -65,7 +57,7 @@ function bodyOf(watch: HealthWatch, message: Outgoing, { datacenter, nowMs, isSh
   return watch.template ? render(watch.template, view, escape) : JSON.stringify(view)
 }
 
-async function send(watch: HealthWatch, message: Outgoing, attempt: Attempt): Promise<string> {
+export const deliver: Deliver = async (watch, message, attempt) => {
   const { nowMs, index, signal } = attempt
   const { errorIn }: Format = formats[watch.format]
   const timeoutMs = watch.handler.kind === 'http' ? watch.handler.timeoutMs : programTimeoutMs

@@ -1,8 +1,8 @@
 /** A failing check with all that filters may ask about it, and the bounded part of that which a record keeps. Pure. */
 import { exitCodeBeside } from '../../base/rules/ending.ts'
 import type { StateReader } from '../../state/index.ts'
-import type { CheckState, Loss, Timeline } from '../history/records.ts'
-import { isStarting, momentaryState, outageSince } from '../history/states.ts'
+import type { CheckState, Entry, Loss, Timeline } from '../history/records.ts'
+import { isFlapping, isGone, isHealthy, isStarting, momentaryState, outageSince } from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
 import type { Facts, Failure } from './records.ts'
 
@@ -14,6 +14,7 @@ const outputLengthMax = 256
 const labelsLengthMax = 1_024
 
 export const noLabels = { tags: [], meta: {}, nodeMeta: {} } as const
+export const healthOfNode: Health = { state: '', healthy: 0, instances: 0 }
 export const noCheck = {
   checkId: '',
   checkName: '',
@@ -23,6 +24,8 @@ export const noCheck = {
   output: '',
   notes: '',
 } as const
+
+export const isCritical = ({ status }: Pick<Timeline, 'status'>): boolean => status === 'critical'
 
 /** Undefined if the service has ended in order, or never existed. */
 export function timelineOf(state: StateReader, service: string): Timeline | undefined {
@@ -84,14 +87,74 @@ const causes: Readonly<Record<Loss['cause'], string>> = {
   stopped: 'was stopped',
 }
 
+const lossInWords = ({
+  cause = 'failing',
+  output,
+  exitCode,
+}: Pick<Entry, 'cause' | 'output' | 'exitCode'>): string =>
+  [causes[cause] + exitCodeBeside(output, exitCode), output].filter(Boolean).join(': ')
+
 export function lossEvidence(state: StateReader, serviceName: string, loss: Loss): Evidence {
-  const { node, serviceId, checkId, checkName, notes, tags, meta, nodeMeta, cause, exitCode } = loss
-  const output = [causes[cause] + exitCodeBeside(loss.output, exitCode), loss.output]
-    .filter(Boolean)
-    .join(': ')
+  const { node, serviceId, checkId, checkName, notes, tags, meta, nodeMeta, cause } = loss
+  const output = lossInWords(loss)
   const check = { ...noCheck, checkId, checkName, isInherited: cause === 'node-failed', output, notes }
   const names = { node, serviceId, serviceName, service: loss.sidecarOf || withoutSidecar(serviceName) }
   return { ...names, ...check, tags, meta, nodeMeta, ...healthOf(state, serviceName) }
+}
+
+/** An instance that has left. The history has no labels of it, so it has those of `sample`, which is any other. */
+export function departureEvidence(state: StateReader, sample: Timeline, entry: Entry): Evidence {
+  const { node, serviceId } = entry
+  const nodeMeta = state.catalog.nodeRecord(node)?.meta ?? {}
+  return { ...memberEvidence(state, sample), node, serviceId, nodeMeta, output: lossInWords(entry) }
+}
+
+/** The checks that have changed since the failures of an instance or node began. A crash changes none. */
+export function flappingEvidence(state: StateReader, member: Timeline): readonly Evidence[] {
+  const from = member.failures?.[0]?.from ?? 0
+  const checks = checkEvidence(state, member, (check) => check.since >= from || isCritical(check))
+  const all = checks.length > 0 ? checks : [memberEvidence(state, member)]
+  return all.map((each) => {
+    const passes = state.catalog.check(each.node, each.checkId)?.status === 'passing'
+    const output = passes ? `check "${each.checkName}" passes at the moment` : each.output
+    return { ...each, status: 'critical', output }
+  })
+}
+
+/** What a filter sees of a whole service. */
+export interface ServiceEvidence {
+  /** Its last instance, until another is healthy. */
+  readonly lost: readonly Evidence[]
+  outage(): readonly Evidence[]
+  flapping(): readonly Evidence[]
+}
+
+/** `instances` are those that fail or flap, and `sample` is any. */
+export function serviceEvidence(
+  state: StateReader,
+  service: Timeline,
+  instances: readonly Timeline[],
+  sample: Timeline | undefined,
+): ServiceEvidence {
+  const { serviceName, loss } = service
+  const lost = loss && !isHealthy(service) ? [lossEvidence(state, serviceName, loss)] : []
+  const failed = (): Evidence[] => [
+    ...instances.flatMap((each) => checkEvidence(state, each, isCritical)),
+    ...lost,
+  ]
+  const asOutage = (all: readonly Evidence[]): readonly Evidence[] =>
+    all.map((each) => ({ ...each, state: isGone(service) ? 'gone' : 'down', healthy: 0 }))
+  const flapping = (): readonly Evidence[] => {
+    const known = [
+      ...instances.filter(isFlapping).flatMap((each) => flappingEvidence(state, each)),
+      ...(outageOf(service) === undefined ? [] : failed()),
+    ]
+    const found = known.length === 0 && sample ? [memberEvidence(state, sample)] : known
+    const all = found.map((each) => ({ ...each, state: 'flapping' }))
+    // If the whole service flaps, each of its failures is an outage, so a filter for outages selects it too.
+    return service.flappingSince === undefined ? all : [...all, ...asOutage(all)]
+  }
+  return { lost, outage: () => asOutage(failed()), flapping }
 }
 
 export function filterRow(evidence: Evidence): object {

@@ -4,10 +4,11 @@ import type { StateReader } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
 import type { Timeline } from '../history/records.ts'
 import { isFlapping, isHealthy, isStarting } from '../history/states.ts'
-import { historyTimelines } from '../history/tables.ts'
+import { historyEntries, historyTimelines } from '../history/tables.ts'
 import { timelineOf } from './evidence.ts'
+import type { Losses } from './losses.ts'
 import type { Ending } from './planner.ts'
-import { serviceOf, wholeChecks, type Failure } from './records.ts'
+import { isWhole, serviceOf, type Failure } from './records.ts'
 
 /** What all watches start from. */
 export interface Troubles {
@@ -17,12 +18,14 @@ export interface Troubles {
   readonly services: readonly Timeline[]
   /** Any instance of each service, by its name with folded case. */
   readonly samples: ReadonlyMap<string, Timeline>
+  readonly losses: Losses
 }
 
 export const isFailing = ({ status }: Pick<Timeline, 'status'>): boolean =>
   status === 'warning' || status === 'critical'
 
-export function* troublesOf(state: StateReader): Steps<Troubles> {
+export function* troublesOf(state: StateReader, losses: Losses, nowMs: number): Steps<Troubles> {
+  yield* losses.read(state.store(historyEntries).current().after(losses.lastId), nowMs / 1_000)
   const timelines = state.store(historyTimelines).current()
   const members: Timeline[] = []
   const byName = new Map<string, Timeline>()
@@ -35,7 +38,7 @@ export function* troublesOf(state: StateReader): Steps<Troubles> {
   }
   const services = [...timelines.services(), ...timelines.goneServices()].filter(isUnsettled)
   const samples = new Map([...byName].map(([name, each]) => [foldCase(name), each]))
-  return { members, services, samples }
+  return { members, services, samples, losses }
 }
 
 /** A start is no failure, but no recovery either. */
@@ -70,8 +73,7 @@ export function endingOf(state: StateReader, failure: Failure): Ending | undefin
   if (!subject || (node !== '' && subject.serviceName !== serviceName))
     return { reason: 'deregistered', since: 0 }
   if (subject.status === 'maintenance') return { reason: 'maintenance', since: subject.since }
-  if (node === '' || (serviceId === '' && checkId === wholeChecks.flapping.id))
-    return { reason: 'passing', since: 0 }
+  if (node === '' || isWhole(failure, 'flapping')) return { reason: 'passing', since: 0 }
   const owner = failure.isInherited ? timelines.on(node)?.get('') : subject
   const check = owner?.checks.find(({ id }) => id === checkId)
   if (!check) return { reason: 'deregistered', since: 0 }

@@ -13,7 +13,7 @@ export interface Format {
   readonly textBytesMax: number
   /** Finds the error in the body of an answer, whose status may report success. */
   readonly errorIn?: (answer: string) => 'refused' | 'busy' | undefined
-  /** The receiver keeps one alert for each service or node, and takes one of them in each request. */
+  /** The receiver keeps alerts for each service or node, and takes one of them in each request. See alerts.ts. */
   readonly isBySubject?: true
 }
 

@@ -3,10 +3,14 @@ import type { Registry } from '../../ports/registry.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { RowReader } from '../../state/schema/rows.ts'
 import { inPortions } from './planner.ts'
-import { announcedKey, failureOf, messageKey, type Announced, type Queued } from './records.ts'
+import { announcedKey, failureOf, messageKey, ownerKey, type Announced, type Queued } from './records.ts'
 import { announcedTable, queueTable, type EditNotificationsCommand } from './tables.ts'
+import { newestOf } from './told.ts'
 
-export type LeaderRegistry = Pick<Registry, 'state' | 'write' | 'nowMs' | 'newId' | 'datacenter'>
+export type LeaderRegistry = Pick<
+  Registry,
+  'state' | 'write' | 'nowMs' | 'newId' | 'datacenter' | 'reportedConditions'
+>
 
 /** A restore replaces the tables, so a ledger then keeps showing what the receivers knew before it. */
 export interface Ledger {
@@ -38,12 +42,17 @@ export function removalOf(
 
 /** A backup says what receivers knew at its time, or in another cluster. These commands put back what they know now. */
 export function reinstatementOf(before: Ledger, restored: Ledger): readonly EditNotificationsCommand[] {
-  const announce = before.announced.all().map((row) => ({ watch: row.watch, ...failureOf(row) }))
+  const byOwner = Map.groupBy(before.announced.all(), (row) => `${row.watch} ${ownerKey(row)}`)
+  // The newest row of each service must stay the newest.
+  const newest = new Set([...byOwner.values()].flatMap((rows) => newestOf(rows) ?? []))
+  const announce = [before.announced.all().filter((row) => !newest.has(row)), [...newest]].map((rows) =>
+    rows.map((row) => ({ watch: row.watch, ...failureOf(row) })),
+  )
   const queue = before.queue
     .all()
     .map(({ createIndex: _created, modifyIndex: _modified, ...message }) => message)
   return [
-    ...inPortions(announce).map((rows) => ({ type, announce: rows }) as const),
+    ...announce.flatMap(inPortions).map((rows) => ({ type, announce: rows }) as const),
     ...queue.map((message) => ({ type, queue: [message] }) as const),
     // Removals come last, so that an election in between loses no recovery.
     ...removalOf(

@@ -8,6 +8,7 @@ import { historyLimit, historyTimelines, limitKey } from '../history/tables.ts'
 import { deliver, receiverOf } from './deliver.ts'
 import { troublesOf, type Troubles } from './failures.ts'
 import { ledgerOf, reinstatementOf, removalOf, type Ledger } from './ledger.ts'
+import { Losses } from './losses.ts'
 import { noticeOf } from './records.ts'
 import { RunningWatch, type WatchParts } from './running-watch.ts'
 import type { HealthWatch } from './settings.ts'
@@ -52,6 +53,7 @@ export class Notifier {
   #watches: readonly HealthWatch[] = []
   #ledger: Ledger
   #failing: { readonly index: number; readonly troubles: Troubles } | undefined
+  #losses = new Losses()
   #removeOrphansAtMs = Infinity
   /** By the wall clock. */
   #restoredMs = 0
@@ -189,13 +191,17 @@ export class Notifier {
 
   /** Reads all timelines only after one of them has changed. */
   async #troubles(): Promise<Troubles> {
-    const { state } = this.#parts.registry
+    const { registry } = this.#parts
+    const { state } = registry
     const { index } = state
       .store(historyTimelines)
       .query(() => 0)
       .run()
     if (this.#failing?.index !== index)
-      this.#failing = { index, troubles: await runSteps(troublesOf(state), 0) }
+      this.#failing = {
+        index,
+        troubles: await runSteps(troublesOf(state, this.#losses, registry.nowMs()), 0),
+      }
     return this.#failing.troubles
   }
 
@@ -207,6 +213,7 @@ export class Notifier {
     this.#ledger = restored
     this.#restoredMs = registry.nowMs()
     this.#failing = undefined
+    this.#losses = new Losses()
     this.#stopUnless(() => false)
     this.#startMissing()
   }

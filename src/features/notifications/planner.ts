@@ -6,9 +6,9 @@ import {
   causeOf,
   changeOf,
   failureKey,
+  isWhole,
   ownerKey,
   subjectKey,
-  wholeChecks,
   type Change,
   type Failure,
   type Message,
@@ -21,14 +21,27 @@ export interface Ending {
   readonly reason: Change['reason']
   /** In seconds since 1970, or 0 if the history does not tell. */
   readonly since: number
+  /** The capacity that its service has lost. */
+  readonly output?: string
+}
+
+/** The last message called a service down or gone, and it has a healthy instance now. */
+export interface Return {
+  /** The row that says so: `_flapping`, or one that stays open. */
+  readonly row: Failure
+  /** In seconds since 1970, when its latest failure ended. */
+  readonly since: number
 }
 
 export interface Situation {
   /** By the wall clock. */
   readonly nowMs: number
+  /** One whose `since` is 0 counts from when the planner first sees it. */
   readonly failing: readonly Failure[]
-  /** Unannounced rows about a whole service or node. Each is left out if a failing check tells the same in time. */
+  /** News about a whole service or node, whose row may be open already. Each is left out if a failing check tells the same in time. */
   readonly fallbacks: readonly Failure[]
+  /** Each is left out if another message tells the same in time. */
+  readonly returns: readonly Return[]
   readonly announced: readonly Failure[]
   /** `for` counts from when the filter began to select a check, and not from when it began to fail. */
   readonly isTimedByMatch: boolean
@@ -65,14 +78,8 @@ const latestMs = (seconds: number): number => (seconds + 1) * 1_000
 
 type Timing = Pick<HealthWatch, 'forMs' | 'recoveryForMs' | 'format'>
 
-function eventOf({ change: { serviceId, checkId } }: Candidate): Draft['event'] {
-  if (serviceId !== '') return 'failure'
-  return checkId === wholeChecks.gone.id
-    ? 'gone'
-    : checkId === wholeChecks.flapping.id
-      ? 'flapping'
-      : 'failure'
-}
+const eventOf = ({ change }: Candidate): Draft['event'] =>
+  isWhole(change, 'gone') ? 'gone' : isWhole(change, 'flapping') ? 'flapping' : 'failure'
 
 /** It only remembers when it first saw a change. A new leader that lacks this sends a message later, never wrongly. */
 export class Planner {
@@ -80,6 +87,8 @@ export class Planner {
   #pending = new Map<string, Pending>()
   /** For each announced failure that is absent: when the planner noticed its end, and when it last had to stay. */
   #ended = new Map<string, { readonly noticedMs: number; readonly heldMs: number }>()
+  /** By `ownerKey`, when the planner noticed each return. */
+  #returned = new Map<string, number>()
   #firstPlanMs: number | undefined
   readonly #restoredMs: number
   readonly #past = new PastTimes()
@@ -94,15 +103,27 @@ export class Planner {
     this.#past.advance(situation.nowMs)
     const unmatched = new Map<string, Failure>()
     for (const each of situation.announced) yield unmatched.set(failureKey(each), each)
-    const failures = Map.groupBy(yield* this.#failures(situation, unmatched, forMs), eventOf)
+    const statuses = new Map([...unmatched].map(([key, { status }]) => [key, status]))
+    const candidates = yield* this.#failures(situation, unmatched, forMs)
     const recoveries = yield* this.#recoveries(unmatched, situation, recoveryForMs)
-    const drafts = (event: Draft['event'], candidates: readonly Candidate[], holdMs: number): Draft[] =>
-      dueGroups(candidates, situation.nowMs, Math.min(holdMs, groupWaitMsMax))
+    const returns = this.#returns(situation, statuses, { candidates, recoveries }, recoveryForMs)
+    const flapping = returns.filter(({ change }) => isWhole(change, 'flapping'))
+    const failures = Map.groupBy([...candidates, ...flapping], eventOf)
+    const drafts = (event: Draft['event'], all: readonly Candidate[], holdMs: number): Draft[] => {
+      const groups = dueGroups(all, situation.nowMs, Math.min(holdMs, groupWaitMsMax))
+      // Services that are gone at the same moment have usually lost their node.
+      return (groups.length > (event === 'gone' ? 1 : causesMax) ? [groups.flat()] : groups)
         .flatMap((changes) => inMessages(changes, formats[format]))
         .map((changes) => ({ event, changes }))
+    }
     return [
       ...(['gone', 'failure', 'flapping'] as const).flatMap((event) =>
         drafts(event, failures.get(event) ?? [], forMs),
+      ),
+      ...drafts(
+        'reminder',
+        returns.filter(({ change }) => !isWhole(change, 'flapping')),
+        recoveryForMs,
       ),
       ...drafts('recovery', recoveries, recoveryForMs),
     ]
@@ -121,11 +142,11 @@ export class Planner {
     const candidateOf = (failure: Failure, previous: Change['previous']): Candidate => {
       const key = failureKey(failure)
       const seen = previous === '' ? before.get(key) : undefined
-      const isTooFew = failure.node === '' && failure.checkId === wholeChecks.tooFew.id
       // A change between warning and critical continues a failure. The same status with a new time has been interrupted.
-      const continues =
-        seen && (seen.last.status !== failure.status || seen.last.since === failure.since || isTooFew)
-      const { since, noticedMs } = continues ? seen : { since: failure.since, noticedMs: nowMs }
+      const continues = seen && (seen.last.status !== failure.status || seen.last.since === failure.since)
+      const { since, noticedMs } = continues
+        ? seen
+        : { since: failure.since || Math.floor(nowMs / 1_000), noticedMs: nowMs }
       if (previous === '') this.#pending.set(key, { last: failure, since, noticedMs })
       const matchedMs = isTimedByMatch && previous === '' && failure.serviceId !== '' ? noticedMs : 0
       const dueMs = this.#past.latest(latestMs(since), matchedMs, earliestMs) + forMs
@@ -146,7 +167,7 @@ export class Planner {
     }
     for (const failure of fallbacks) {
       yield
-      const candidate = candidateOf(failure, '')
+      const candidate = candidateOf(failure, unmatched.get(failureKey(failure))?.status ?? '')
       const isCovered = (firstDueMs.get(ownerKey(failure)) ?? Infinity) <= candidate.dueMs + fallbackWaitMs
       if (!isCovered && !situation.isSilenced(failure)) candidates.push(candidate)
     }
@@ -171,23 +192,44 @@ export class Planner {
         : { noticedMs: Infinity, heldMs: nowMs }
       this.#ended.set(key, times)
       if (!ending) continue
-      const { reason, since } = ending
+      const { reason, since, output = '' } = ending
       const endedMs = since > 0 && heldMs <= latestMs(since) ? latestMs(since) : times.noticedMs
-      const change = changeOf({ ...situation.refreshed(failure), output: '' }, { reason })
+      const change = changeOf({ ...situation.refreshed(failure), output }, { reason })
       candidates.push({ change, dueMs: this.#past.latest(endedMs, this.#restoredMs) + forMs })
     }
     return candidates
+  }
+
+  #returns(
+    { returns, nowMs }: Situation,
+    statuses: ReadonlyMap<string, Change['status']>,
+    others: Readonly<Record<'candidates' | 'recoveries', readonly Candidate[]>>,
+    forMs: number,
+  ): Candidate[] {
+    const before = this.#returned
+    this.#returned = new Map(returns.map(({ row }) => [ownerKey(row), before.get(ownerKey(row)) ?? nowMs]))
+    if (returns.length === 0) return []
+    const failing = Map.groupBy(others.candidates, ({ change }) => ownerKey(change))
+    const recovering = new Set(others.recoveries.map(({ change }) => ownerKey(change)))
+    return returns.flatMap(({ row, since }) => {
+      const owner = ownerKey(row)
+      const dueMs = this.#past.latest(latestMs(since), this.#returned.get(owner) ?? nowMs) + forMs
+      const isCovered =
+        recovering.has(owner) || failing.get(owner)?.some((each) => each.dueMs <= dueMs + fallbackWaitMs)
+      return isCovered
+        ? []
+        : [{ change: changeOf(row, { previous: statuses.get(failureKey(row)) ?? '' }), dueMs }]
+    })
   }
 }
 
 /** A cause is due when all of its changes are, or when its first one has waited for `waitMs`. */
 function dueGroups(candidates: readonly Candidate[], nowMs: number, waitMs: number): readonly Change[][] {
-  const groups = [...Map.groupBy(candidates, ({ change }) => causeOf(change)).values()].flatMap((all) => {
+  return [...Map.groupBy(candidates, ({ change }) => causeOf(change)).values()].flatMap((all) => {
     const due = all.filter(({ dueMs }) => dueMs <= nowMs)
     const isReady = due.length === all.length || due.some(({ dueMs }) => dueMs + waitMs <= nowMs)
     return isReady ? [due.map(({ change }) => change)] : []
   })
-  return groups.length > causesMax ? [groups.flat()] : groups
 }
 
 /** Some receivers take only one service or node at a time. */

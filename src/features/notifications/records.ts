@@ -42,7 +42,12 @@ export const wholeChecks = {
     begins: 'has too few healthy instances',
     ends: 'has enough instances again',
   },
+  lost: { id: '_lost', name: 'Lost', begins: 'has lost capacity', ends: 'has its capacity again' },
 } as const
+export type WholeKind = keyof typeof wholeChecks
+
+/** The check of a condition's row is this and its code. It has no node and no service. */
+export const conditionPrefix = '_condition:'
 
 const failureFields = {
   /** Empty if the failure concerns a whole service. */
@@ -69,7 +74,7 @@ export type Announced = TypeOf<typeof announced>
 
 const change = record({
   ...failureFields,
-  /** The status of an earlier message that this failure replaces. */
+  /** The status of an earlier message that this failure replaces. It is the same if an open row is repeated with other facts. */
   previous: field('Previous', choice('', 'warning', 'critical')),
   /** Why a failure has ended. `excluded` means that the filter or the token no longer selects it. */
   reason: field('Reason', choice('', 'passing', 'deregistered', 'maintenance', 'excluded')),
@@ -98,7 +103,21 @@ const notices = {
 } as const
 
 /** What a receiver gets. */
-export type Outgoing = Omit<Message, 'event'> & { readonly event: Message['event'] | keyof typeof notices }
+export interface Outgoing extends Omit<Message, 'event'> {
+  readonly event: Message['event'] | keyof typeof notices
+  /** The subject and the level of the alert at a receiver with state. */
+  readonly alert?: readonly [subject: string, level: string]
+}
+
+/** It says that a service is back, although none of its rows can close. */
+export const isReturn = ({ event, changes }: Outgoing): boolean =>
+  event === 'reminder' && changes.some(({ previous }) => previous !== '')
+
+export const isWhole = ({ serviceId, checkId }: Failure, kind: WholeKind): boolean =>
+  serviceId === '' && checkId === wholeChecks[kind].id
+
+export const isCondition = ({ node, checkId }: Failure): boolean =>
+  node === '' && checkId.startsWith(conditionPrefix)
 
 export const failureKey = ({ node, serviceId, serviceName, checkId }: Failure): string =>
   JSON.stringify([node, serviceId, serviceName, checkId])
@@ -116,7 +135,7 @@ export const serviceOf = ({ facts, serviceName }: Failure): string => facts?.ser
 
 /** Failures share a cause if the same check fails on several nodes, or if they concern one service. */
 export function causeOf(each: Failure): string {
-  if (each.serviceId === '' && each.checkId === wholeChecks.flapping.id) return each.checkId
+  if (isWhole(each, 'flapping') || isCondition(each)) return each.checkId
   return isOfNode(each) ? `check ${each.checkId}` : `service ${serviceOf(each)}`
 }
 

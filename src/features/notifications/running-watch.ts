@@ -4,6 +4,7 @@ import { seesNode } from '../../api/reading/visibility.ts'
 import { runSteps, type Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import { historyTimelines } from '../history/tables.ts'
+import { seesConditions } from './conditions.ts'
 import type { Troubles } from './failures.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
 import { formats } from './formats.ts'
@@ -86,7 +87,9 @@ export class RunningWatch {
   #checkSight(viewer: Authorizer | undefined): void {
     const { clock, registry } = this.#parts
     if (clock.nowMs() < this.#sight.untilMs) return
-    const warnings = viewer ? blindSpots(registry.state, viewer, this.watch) : []
+    const warnings = viewer ? [...blindSpots(registry.state, viewer, this.watch)] : []
+    if (this.watch.hasConditions && !seesConditions(viewer))
+      warnings.push('it sees no conditions; give it a token with operator:read')
     this.#sight = { warnings, untilMs: clock.nowMs() + sightMs }
   }
 
@@ -113,6 +116,9 @@ export class RunningWatch {
       filter: this.#filter,
       viewer: this.#viewer,
       announced,
+      forMs: this.watch.forMs,
+      conditions:
+        this.watch.hasConditions && seesConditions(this.#viewer) ? registry.reportedConditions : undefined,
     }
     const situation = yield* new Selection(standpoint).situation(troubles)
     return yield* this.#planner.plan(situation, this.watch)

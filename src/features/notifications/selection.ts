@@ -2,18 +2,32 @@
 import { seesNode, seesService } from '../../api/reading/visibility.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
+import type { ReportedConditions } from '../../ports/conditions.ts'
 import type { StateReader } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
 import type { Timeline } from '../history/records.ts'
 import { isFlapping, isGone, isHealthy, stateSince } from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
-import { checkEvidence, filterRow, healthOf, lossEvidence, memberEvidence } from './evidence.ts'
-import { noCheck, noLabels, outageOf, recordOf, timelineOf, type Evidence } from './evidence.ts'
+import { conditionRows } from './conditions.ts'
+import {
+  checkEvidence,
+  departureEvidence,
+  filterRow,
+  flappingEvidence,
+  healthOf,
+  memberEvidence,
+} from './evidence.ts'
+import { isCritical, noCheck, noLabels, outageOf, recordOf, serviceEvidence, timelineOf } from './evidence.ts'
+import type { Evidence, ServiceEvidence } from './evidence.ts'
 import { endingOf, isFailing, isHeld, isLeftOver, type Troubles } from './failures.ts'
 import type { WatchFilter } from './filter.ts'
-import type { Situation } from './planner.ts'
-import { factsLevel, failureKey, ownerKey, serviceOf, wholeChecks, type Failure } from './records.ts'
+import { loopOf, lostAmong, suddenCrashes, type Losses, type ServiceLosses } from './losses.ts'
+import type { Ending, Return, Situation } from './planner.ts'
+import { factsLevel, failureKey, isCondition, isWhole, ownerKey, serviceOf, wholeChecks } from './records.ts'
+import type { Announced, Failure, WholeKind } from './records.ts'
 import { isSilenced } from './silences/table.ts'
+import { counted } from './text.ts'
+import { alarmOf, isOutage, newestOf, toldBy } from './told.ts'
 
 export interface Standpoint {
   readonly state: StateReader
@@ -22,12 +36,11 @@ export interface Standpoint {
   readonly filter: WatchFilter
   /** Undefined if access control is disabled. */
   readonly viewer: Authorizer | undefined
-  readonly announced: readonly Failure[]
+  readonly announced: readonly Announced[]
+  readonly forMs: number
+  /** Undefined unless the watch asks for them and may read them. */
+  readonly conditions: ReportedConditions | undefined
 }
-
-type Kind = keyof typeof wholeChecks
-
-const isCritical = ({ status }: Pick<Timeline, 'status'>): boolean => status === 'critical'
 
 export function isVisible(
   viewer: Authorizer | undefined,
@@ -57,17 +70,18 @@ export function refreshed(
 export class Selection {
   readonly #at: Standpoint
   readonly #announced = new Map<string, Failure>()
-  /** The critical ones among them, by `ownerKey`. */
-  readonly #critical = new Map<string, Failure[]>()
+  /** The same by `ownerKey`. */
+  readonly #open = new Map<string, Announced[]>()
   readonly #failing: Failure[] = []
   readonly #fallbacks: Failure[] = []
+  readonly #returns: Return[] = []
 
   constructor(standpoint: Standpoint) {
     this.#at = standpoint
   }
 
   *situation(troubles: Troubles): Steps<Situation> {
-    const { state, nowMs, announced, viewer, filter } = this.#at
+    const { state, nowMs, announced, filter } = this.#at
     for (const each of announced) yield this.#index(each)
     for (const each of troubles.members) yield this.#selectChecks(each)
     if (state.formatLevel >= factsLevel) yield* this.#selectWholes(troubles)
@@ -76,23 +90,39 @@ export class Selection {
       announced,
       failing: this.#failing,
       fallbacks: this.#fallbacks,
+      returns: this.#returns,
       isTimedByMatch: filter.readsHealth,
       isSilenced: (failure) => isUnderSilence(state, failure, nowMs),
       refreshed: (failure) => refreshed(this.#at, failure),
-      endingOf(failure) {
-        const ending = endingOf(state, failure)
-        return ending && !isVisible(viewer, failure) ? { reason: 'excluded', since: 0 } : ending
-      },
+      endingOf: (failure) => this.#endingOf(failure, troubles.losses),
     }
   }
 
-  #index(failure: Failure): void {
-    this.#announced.set(failureKey(failure), failure)
-    if (failure.status !== 'critical') return
-    const key = ownerKey(failure)
-    const others = this.#critical.get(key)
-    if (others) others.push(failure)
-    else this.#critical.set(key, [failure])
+  #index(row: Announced): void {
+    this.#announced.set(failureKey(row), row)
+    if (!this.#open.get(ownerKey(row))?.push(row)) this.#open.set(ownerKey(row), [row])
+  }
+
+  #criticalOf(owner: Pick<Failure, 'node' | 'serviceName'>): readonly Failure[] {
+    return this.#open.get(ownerKey(owner))?.filter(isCritical) ?? []
+  }
+
+  #endingOf(failure: Failure, losses: Losses): Ending | undefined {
+    const { state, viewer, conditions } = this.#at
+    const excluded = { reason: 'excluded', since: 0 } as const
+    if (isCondition(failure)) {
+      if (!conditions) return excluded
+      return conditions.isComplete() ? { reason: 'passing', since: 0 } : undefined
+    }
+    const ending = endingOf(state, failure)
+    if (ending && !isVisible(viewer, failure)) return excluded
+    const service = timelineOf(state, failure.serviceName)
+    if (!ending || !service || !isHealthy(service)) return ending
+    const lost = lostAmong(losses.of(failure.serviceName)).filter(({ loss }) => loss.time >= failure.since)
+    const isAbout = (each: Pick<Failure, 'node' | 'serviceId'>): boolean =>
+      failure.node === '' || (each.serviceId === failure.serviceId && each.node === failure.node)
+    if (!lost.some(isAbout)) return ending
+    return { ...ending, output: `it has lost ${counted(lost.length, 'instance')} without a successor` }
   }
 
   #selectChecks(member: Timeline): void {
@@ -119,65 +149,114 @@ export class Selection {
       : { ...bare, facts }
   }
 
-  *#selectWholes({ members, services, samples }: Troubles): Steps<void> {
+  *#selectWholes({ members, services, samples, losses }: Troubles): Steps<void> {
+    const { state, filter } = this.#at
     const byOwner = Map.groupBy(members, ownerKey)
-    for (const service of services) {
-      const sample = samples.get(foldCase(service.serviceName))
-      yield this.#selectService(service, byOwner.get(ownerKey(service)) ?? [], sample)
-    }
+    const evidenceOf = (service: Timeline): ServiceEvidence =>
+      serviceEvidence(
+        state,
+        service,
+        byOwner.get(ownerKey(service)) ?? [],
+        samples.get(foldCase(service.serviceName)),
+      )
+    for (const service of services) yield this.#selectService(service, evidenceOf(service))
+    for (const rows of this.#open.values()) yield this.#selectReturn(rows, evidenceOf)
+    for (const each of losses.all()) yield this.#selectLosses(each, samples.get(foldCase(each.name)))
     for (const node of members.filter((each) => each.serviceId === '' && isFlapping(each))) {
-      if (this.#critical.has(ownerKey(node))) continue
-      const row = this.#whole('flapping', stateSince(node), this.#flappingEvidence(node))
+      if (this.#criticalOf(node).length > 0) continue
+      const row = this.#whole('flapping', stateSince(node), flappingEvidence(state, node))
       yield row && this.#fallbacks.push({ ...row, node: node.node })
     }
-    if (!this.#at.filter.countsHealthy) return
+    this.#selectConditions()
+    if (!filter.countsHealthy) return
     for (const sample of samples.values()) yield this.#selectTooFew(sample.serviceName, sample)
-    for (const name of new Set(this.#at.filter.services))
-      if (!samples.has(foldCase(name))) this.#selectTooFew(name)
+    for (const name of new Set(filter.services)) if (!samples.has(foldCase(name))) this.#selectTooFew(name)
   }
 
-  #selectService(service: Timeline, instances: readonly Timeline[], sample: Timeline | undefined): void {
-    const { state } = this.#at
-    const { serviceName, loss } = service
-    const lost = loss && !isHealthy(service) ? [lossEvidence(state, serviceName, loss)] : []
-    if (lost[0] && isLeftOver(state, service, lost[0].service)) return
-    const open = this.#critical.get(ownerKey(service)) ?? []
-    const has = (kind: Kind): boolean =>
-      open.some(({ node, checkId }) => node === '' && checkId === wholeChecks[kind].id)
-    // The receiver's last news is that no instance is healthy. Earlier releases did not record that.
-    const isTold = has('down') || has('gone') || open.some(({ facts }) => !facts?.healthy)
+  /** Offers the row for the state of a service, unless the last message has told that. */
+  #selectService(service: Timeline, evidence: ServiceEvidence): void {
+    const { lost } = evidence
+    if (lost[0] && isLeftOver(this.#at.state, service, lost[0].service)) return
+    const open = this.#criticalOf(service)
+    const has = (kind: WholeKind): boolean => open.some((row) => isWhole(row, kind))
+    const told = alarmOf(this.#open.get(ownerKey(service)) ?? [])
+    const { flappingSince, flappingInstance } = service
     const outage = outageOf(service)
-    const offer = (kind: Kind, since: number, evidence: readonly Evidence[]): boolean => {
-      const row = this.#whole(kind, since, evidence)
-      if (row) (kind === 'gone' ? this.#failing : this.#fallbacks).push(row)
+    const offer = (kind: WholeKind, since: number, all: readonly Evidence[]): boolean => {
+      const row = this.#whole(kind, since, all)
+      if (row) (kind === 'gone' && !has(kind) ? this.#failing : this.#fallbacks).push(row)
       return row !== undefined
     }
-    const isFlappingNews = isFlapping(service) && !isTold && !has('flapping')
-    const loopSince = isFlappingNews ? service.flappingSince : undefined
     // Between two rounds of a restart loop, a service is gone for a moment.
-    if (isGone(service) && !has('gone'))
-      offer('gone', isTold || loopSince !== undefined ? service.since : (outage ?? service.since), lost)
-    if (isTold) return
-    const failed = [...instances.flatMap((each) => checkEvidence(state, each, isCritical)), ...lost]
-    const asOutage = (all: readonly Evidence[]): readonly Evidence[] =>
-      all.map((each) => ({ ...each, state: isGone(service) ? 'gone' : 'down', healthy: 0 }))
-    const asFlapping = (): readonly Evidence[] => {
-      const known = [
-        ...instances.filter(isFlapping).flatMap((each) => this.#flappingEvidence(each)),
-        ...(outage === undefined ? [] : failed),
-      ]
-      const all = known.length === 0 && sample ? [memberEvidence(state, sample)] : known
-      return all.map((each) => ({ ...each, state: 'flapping' }))
+    const isLooping = flappingSince !== undefined
+    if (isGone(service) && (!has('gone') || (told !== 'gone' && !isLooping)))
+      offer('gone', told !== 'up' || isLooping ? service.since : (outage ?? service.since), lost)
+    if (isOutage(told) || (isLooping && told === 'flapping')) return
+    const isFlappingNews = !has('flapping')
+    if (
+      isLooping &&
+      isFlappingNews &&
+      offer('flapping', Math.min(flappingSince, outage ?? Infinity), evidence.flapping())
+    )
+      return
+    if (outage !== undefined && (isGone(service) || offer('down', outage, evidence.outage()))) return
+    if (isFlappingNews && flappingInstance && !open.some((each) => this.#isOfFlapping(each)))
+      offer('flapping', flappingInstance.since, evidence.flapping())
+  }
+
+  #selectReturn(rows: readonly Announced[], evidenceOf: (service: Timeline) => ServiceEvidence): void {
+    const { state, viewer } = this.#at
+    const last = newestOf(rows)
+    if (!last?.facts || last.serviceName === '' || !isOutage(toldBy(last)) || !isVisible(viewer, last)) return
+    const service = timelineOf(state, last.serviceName)
+    if (!service || !isHealthy(service)) return
+    const flapping =
+      isFlapping(service) && this.#whole('flapping', stateSince(service), evidenceOf(service).flapping())
+    const row = flapping || refreshed(this.#at, rows.find((each) => !isWhole(each, 'flapping')) ?? last)
+    this.#returns.push({ row, since: service.failures?.at(-1)?.until ?? 0 })
+  }
+
+  /** A crash opens no row of a check, and instances with ever new IDs never flap. */
+  #selectLosses(losses: ServiceLosses, sample: Timeline | undefined): void {
+    const { state, filter, nowMs, forMs } = this.#at
+    const service = timelineOf(state, losses.name)
+    if (!sample || !service || !isHealthy(service) || isFlapping(service)) return
+    const open = this.#criticalOf(service)
+    const keeps = (kind: WholeKind): boolean => {
+      const known = open.find((row) => isWhole(row, kind))
+      return known !== undefined && this.#failing.push(known) > 0
     }
-    if (loopSince !== undefined) {
-      // Each of its failures is an outage, so a filter for outages selects it too.
-      const evidence = asFlapping()
-      if (offer('flapping', Math.min(loopSince, outage ?? Infinity), [...evidence, ...asOutage(evidence)]))
-        return
+    const offer = (kind: WholeKind, since: number, evidence: Evidence): void => {
+      // A sidecar fails whenever its service stops.
+      const row = evidence.service === evidence.serviceName && this.#whole(kind, since, [evidence])
+      if (row) this.#fallbacks.push(row)
     }
-    if (outage !== undefined && (isGone(service) || offer('down', outage, asOutage(failed)))) return
-    if (isFlappingNews && service.flappingInstance && !open.some((each) => this.#isOfFlapping(each)))
-      offer('flapping', service.flappingInstance.since, asFlapping())
+    // The recovery from an outage says what was lost in it.
+    const outageEnd = service.failures?.at(-1)?.until ?? 0
+    const loop = loopOf(losses, nowMs / 1_000)
+    if (
+      loop &&
+      !keeps('flapping') &&
+      loop.last.time > outageEnd &&
+      !open.some((row) => this.#isOfFlapping(row))
+    )
+      offer('flapping', loop.since, { ...departureEvidence(state, sample, loop.last), state: 'flapping' })
+    const [first, ...others] = suddenCrashes(losses, nowMs / 1_000, forMs / 1_000).filter(
+      ({ loss }) => loss.time > outageEnd,
+    )
+    if (!first || keeps('lost') || loop || filter.countsHealthy) return
+    const evidence = departureEvidence(state, sample, first.loss)
+    const more = others.length > 0 ? `; ${others.length} more have crashed` : ''
+    offer('lost', first.since, { ...evidence, state: 'degraded', output: evidence.output + more })
+  }
+
+  #selectConditions(): void {
+    const { state, conditions, viewer, nowMs } = this.#at
+    for (const { row, nodes } of conditionRows(conditions?.groups() ?? [], viewer)) {
+      const known = this.#announced.get(failureKey(row))
+      if (known || nodes.some((node) => !isSilenced(state, { node, service: '' }, nowMs)))
+        this.#failing.push(known ?? row)
+    }
   }
 
   /** An instance in a restart loop is absent much of the time. */
@@ -187,25 +266,9 @@ export class Selection {
     return !instance || isFlapping(instance)
   }
 
-  /** The checks that have changed since the failures began. A crash changes none. */
-  #flappingEvidence(member: Timeline): readonly Evidence[] {
-    const from = member.failures?.[0]?.from ?? 0
-    const checks = checkEvidence(
-      this.#at.state,
-      member,
-      ({ since, status }) => since >= from || status === 'critical',
-    )
-    const all = checks.length > 0 ? checks : [memberEvidence(this.#at.state, member)]
-    return all.map((each) => {
-      const passes = this.#at.state.catalog.check(each.node, each.checkId)?.status === 'passing'
-      const output = passes ? `check "${each.checkName}" passes at the moment` : each.output
-      return { ...each, status: 'critical', output }
-    })
-  }
-
   /** Instances can also become too few by leaving, without any failing check. */
   #selectTooFew(serviceName: string, sample?: Timeline): void {
-    const { state, filter, viewer, nowMs } = this.#at
+    const { state, filter, viewer } = this.#at
     const timeline = timelineOf(state, serviceName)
     if (timeline?.status === 'maintenance' || (timeline && outageOf(timeline) !== undefined)) return
     const absent = {
@@ -222,18 +285,18 @@ export class Selection {
       nodeMeta: {},
       checkId,
       checkName,
-      since: Math.floor(nowMs / 1_000),
+      since: 0,
     }
     const evidence = { ...(sample ? memberEvidence(state, sample) : absent), ...whole }
     const matchesWith = (healthy: number): boolean => filter.matches(filterRow({ ...evidence, healthy }))
     if (!isVisible(viewer, evidence) || !matchesWith(evidence.healthy) || matchesWith(Infinity)) return
     const known = this.#announced.get(failureKey(evidence))
     if (known) this.#failing.push(known)
-    else if (!this.#critical.has(ownerKey(evidence))) this.#fallbacks.push(recordOf(evidence))
+    else if (this.#criticalOf(evidence).length === 0) this.#fallbacks.push(recordOf(evidence))
   }
 
   /** The row for a whole service, if the watch selects any of the evidence for it. */
-  #whole(kind: Kind, since: number, evidence: readonly Evidence[]): Failure | undefined {
+  #whole(kind: WholeKind, since: number, evidence: readonly Evidence[]): Failure | undefined {
     const { state, viewer, filter, nowMs } = this.#at
     const chosen = evidence.find(
       (each) =>
@@ -244,8 +307,15 @@ export class Selection {
     const where = chosen.serviceId === '' ? '' : `${chosen.serviceId} on ${chosen.node}`
     const output = [where, chosen.output].filter(Boolean).join(': ')
     const word =
-      kind === 'flapping' && chosen.serviceName !== '' ? { state: kind } : healthOf(state, chosen.serviceName)
+      kind === 'flapping' && chosen.serviceName !== ''
+        ? { ...healthOf(state, chosen.serviceName), state: kind }
+        : healthOf(state, chosen.serviceName)
     const whole = { node: '', serviceId: '', checkId, checkName, isInherited: false, since, output }
-    return recordOf({ ...chosen, ...whole, ...word })
+    const row = recordOf({ ...chosen, ...whole, ...word })
+    const known = this.#announced.get(failureKey(row))?.facts
+    // Labels identify an alert, so an open row keeps them.
+    return known
+      ? { ...row, facts: { ...row.facts, tags: known.tags, meta: known.meta, nodeMeta: known.nodeMeta } }
+      : row
   }
 }

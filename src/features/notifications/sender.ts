@@ -4,11 +4,12 @@ import type { Meter } from '../../base/metrics.ts'
 import { pause } from '../../base/pause.ts'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
 import type { Tools } from '../../ports/tools.ts'
+import { alertEvents } from './alerts.ts'
 import { Undelivered, type Deliver } from './deliver.ts'
 import { formats, type Format } from './formats.ts'
 import type { LeaderRegistry, Ledger } from './ledger.ts'
 import { inMessages } from './planner.ts'
-import { changeOf, failureKey, messageKey, noticeOf, subjectKey } from './records.ts'
+import { changeOf, messageKey, noticeOf, serviceOf, subjectKey } from './records.ts'
 import type { Failure, Outgoing, Queued } from './records.ts'
 import type { HealthWatch } from './settings.ts'
 import { titleOf } from './text.ts'
@@ -135,8 +136,9 @@ export class Sender {
 
   /** The receiver may just have been repaired, so each earlier message gets a last attempt before it is skipped. */
   async #settleBefore(accepted: Pick<Queued, 'id' | 'sequence' | 'changes'>): Promise<void> {
-    const keyOf = this.#format.isBySubject ? subjectKey : failureKey
-    const keys = new Set(accepted.changes.map(keyOf))
+    const keysOf = (change: Failure): string[] =>
+      change.serviceName === '' ? [subjectKey(change)] : [subjectKey(change), `service ${serviceOf(change)}`]
+    const keys = new Set(accepted.changes.flatMap(keysOf))
     let isOutdated = false
     for (const earlier of this.#queue.filter(({ sequence }) => sequence < accepted.sequence)) {
       if (this.#isNeedless(earlier)) this.#done.add(earlier.id)
@@ -145,10 +147,10 @@ export class Sender {
         if (outcome === 'unavailable' || (outcome === 'refused' && !(await this.#skip(earlier))))
           return this.#backOff()
         this.#done.add(earlier.id)
-        isOutdated ||= outcome === 'accepted' && earlier.changes.some((each) => keys.has(keyOf(each)))
+        isOutdated ||= outcome === 'accepted' && earlier.changes.flatMap(keysOf).some((key) => keys.has(key))
       }
     }
-    // Otherwise it comes again, so that the receiver's last word about each failure is the newest.
+    // Otherwise it comes again, so that the receiver's last message about each service and node is the newest.
     if (!isOutdated && accepted.id !== '') this.#done.add(accepted.id)
   }
 
@@ -167,15 +169,15 @@ export class Sender {
     return true
   }
 
-  /** A receiver with one alert for each service or node learns only of the last recovery there. */
-  #isNeedless({ event, changes: [change], sequence }: Queued): boolean {
-    if (!this.#format.isBySubject || event !== 'recovery' || !change) return false
-    const subject = subjectKey(change)
-    const isSame = (each: Failure): boolean => subjectKey(each) === subject
-    return (
-      this.#parts.ledger.announced.where('watch', this.#watch.name).some(isSame) ||
-      this.#queue.some((later) => later.sequence > sequence && later.changes.some(isSame))
-    )
+  /** The requests that a message takes. A receiver with state needs none if its alerts stay as they are. */
+  #requestsOf(message: Outgoing): readonly Outgoing[] {
+    if (!this.#format.isBySubject) return [message]
+    const queue = this.#queue.filter(({ sequence }) => sequence >= message.sequence)
+    return alertEvents(message, this.#parts.ledger.announced.where('watch', this.#watch.name), queue)
+  }
+
+  #isNeedless(message: Queued): boolean {
+    return this.#requestsOf(message).length === 0
   }
 
   #countOf({ id }: Queued): number {
@@ -215,25 +217,32 @@ export class Sender {
   }
 
   async #attemptBoth(message: Outgoing | Queued, mayShorten: boolean): Promise<Outcome> {
-    const outcome = await this.#attempt(message, false)
-    return outcome === 'refused' && mayShorten ? this.#attempt(message, true) : outcome
+    const index = 'createIndex' in message ? message.createIndex : this.#parts.registry.state.applied
+    for (const request of this.#requestsOf(message)) {
+      let outcome = await this.#attempt(request, index, false)
+      if (outcome === 'refused' && mayShorten) outcome = await this.#attempt(request, index, true)
+      if (outcome !== 'accepted') return outcome
+    }
+    return 'accepted'
   }
 
   /** Begins with the pause that the receiver needs. */
-  async #attempt(message: Outgoing | Queued, isShort: boolean): Promise<Outcome> {
+  async #attempt(message: Outgoing, index: number, isShort: boolean): Promise<Outcome> {
     const { registry, deliver, log, clock } = this.#parts
     if (this.#notBeforeMs > clock.nowMs()) await this.#pause(this.#notBeforeMs - clock.nowMs())
     if (!this.#isActive) return 'unavailable'
     const { watch, id, event } = message
     const aborting = new AbortController()
     const forget = this.#cancellation.onCancel(() => aborting.abort())
-    const index = 'createIndex' in message ? message.createIndex : registry.state.applied
     try {
       const attempt = { datacenter: registry.datacenter, nowMs: registry.nowMs(), index, isShort }
       await deliver(this.#watch, message, { ...attempt, signal: aborting.signal })
       this.#meters.delivered.add(1)
       const facts = { watch, id, event, checks: message.changes.length, ...(isShort && { shortened: true }) }
-      log[event === 'reminder' ? 'debug' : 'info']('delivered a notification', facts)
+      log[event === 'reminder' && message.sequence === 0 ? 'debug' : 'info'](
+        'delivered a notification',
+        facts,
+      )
       this.error = undefined
       this.#failedRounds = 0
       this.deliveredAtMs = registry.nowMs()

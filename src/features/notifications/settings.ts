@@ -20,6 +20,8 @@ export interface HealthWatch {
   readonly recoveryForMs: number
   /** 0 if the watch sends no reminders. */
   readonly repeatMs: number
+  /** Whether it also announces the conditions of agents that need action. */
+  readonly hasConditions: boolean
   readonly format: FormatName
   readonly template: Template | undefined
   /** For the title and the text together. */
@@ -43,6 +45,7 @@ const ownFields = [
   'for',
   'recovery_for',
   'repeat',
+  'conditions',
   'format',
   'template',
   'secret',
@@ -71,6 +74,7 @@ export function readHealthWatch(json: Block, uiUrl = ''): HealthWatch {
     forMs,
     recoveryForMs: durationOf(json, 'recovery_for') ?? forMs,
     repeatMs: repeatOf(json, format),
+    hasConditions: conditionsOf(json),
     format,
     template: source === undefined ? undefined : inField('template', () => templateOf(source, format)),
     textBytesMax: lengthOf(json, format),
@@ -100,6 +104,12 @@ function lengthOf(json: Block, format: FormatName): number {
   throw new Error(
     `max_length: expected a number of bytes from ${min} to ${max}, got ${JSON.stringify(given)}`,
   )
+}
+
+function conditionsOf(json: Block): boolean {
+  const given = json['conditions'] ?? false
+  if (typeof given === 'boolean') return given
+  throw new Error(`conditions: expected true or false, got ${JSON.stringify(given)}`)
 }
 
 function formatOf(json: Block): FormatName {

@@ -70,7 +70,7 @@ const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
   },
 }
 
-/** The failures that remain after a recovery no longer stand for an outage, so the next outage is news again. */
+/** The rows that remain after a recovery remember that it has called their service healthy. See told.ts. */
 function noteHealth({ watch, changes }: Message, state: StateWriter, index: number): void {
   const told = new Map(changes.flatMap((each) => (each.facts?.healthy ? [[ownerKey(each), each.facts]] : [])))
   const rows = state.rows(announcedTable)

@@ -1,6 +1,6 @@
 /** The title and the text of a message, as people read them. Pure. */
 import { printable } from '../../base/syntax/printable.ts'
-import { causeOf, isOfNode, serviceOf, wholeChecks } from './records.ts'
+import { causeOf, isCondition, isOfNode, isReturn, isWhole, serviceOf, wholeChecks } from './records.ts'
 import type { Change, Facts, Outgoing } from './records.ts'
 
 /** How much room a text has. */
@@ -17,7 +17,12 @@ const detailLengths = [256, 100, 40, 0]
 
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].filter((name) => name !== '')
 
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
+export function listed(names: readonly string[]): string {
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
+  return names.slice(0, namesMax).join(', ') + more
+}
+
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
 /** Keeps the output of a check from posing as further lines of the message. */
 export function oneLine(text: string, lengthMax = lineLengthMax): string {
@@ -63,12 +68,22 @@ export function byService(changes: readonly Change[]): readonly ServiceChanges[]
 const isUnrecovered = ({ serviceName, facts, checkId, reason }: Change): boolean =>
   (serviceName !== '' && facts?.instances === 0) || (checkId === 'serfHealth' && reason === 'deregistered')
 
-export function titleOf({ event, changes }: Outgoing, datacenter: string): string {
+/** Only such a recovery has an output. */
+const hasLostCapacity = (change: Change): boolean =>
+  change.reason === '' ? isWhole(change, 'lost') : change.output !== ''
+
+export function titleOf(message: Outgoing, datacenter: string): string {
+  const { event, changes } = message
   if (event === 'test') return `[TEST] ${datacenter}: a trial message`
   if (event === 'skipped') return `[SKIPPED] ${datacenter}: this receiver has refused a message`
   if (event === 'blocked') return `[BLOCKED] ${datacenter}: failures are not announced`
+  if (isReturn(message)) return oneLine(`[BACK] ${datacenter}: ${servicesIn(byService(changes))}`)
   const status = worstOf(changes)
-  const ending = changes.every(isUnrecovered) ? 'closed' : 'resolved'
+  const ending = changes.every(isUnrecovered)
+    ? 'closed'
+    : changes.some(hasLostCapacity)
+      ? 'reduced'
+      : 'resolved'
   const labels = {
     failure: status,
     reminder: `still ${status}`,
@@ -79,17 +94,32 @@ export function titleOf({ event, changes }: Outgoing, datacenter: string): strin
   return oneLine(`[${labels[event].toUpperCase()}] ${datacenter}: ${subjectOf(changes)}`)
 }
 
-function subjectOf(changes: readonly Change[]): string {
+function servicesIn(services: readonly ServiceChanges[]): string {
+  const [only] = services
+  if (!only || services.length > 1) return `${services.length} services${downAmong(services)}`
+  const { name, facts, changes } = only
+  if (!facts) {
+    const instances = new Set(changes.map(({ node, serviceId }) => `${node} ${serviceId}`)).size
+    return `check "${changes[0].checkName}" of ${name} on ${counted(instances, 'instance')}`
+  }
+  if (facts.instances === 0) return `${labelOf(only)} has no instance`
+  return changes.some(hasLostCapacity)
+    ? `${labelOf(only)} has lost capacity, ${facts.healthy} of ${facts.instances} healthy`
+    : `${labelOf(only)} is ${healthOf(facts)}`
+}
+
+function subjectOf(all: readonly Change[]): string {
+  const { true: conditions = [], false: changes = [] } = Object.groupBy(all, (each) => `${isCondition(each)}`)
+  if (conditions.length === 0) return failuresIn(changes)
+  const about = conditions.length === 1 ? (conditions[0]?.checkName ?? '') : `${conditions.length} conditions`
+  return changes.length === 0 ? about : `${failuresIn(changes)}, and ${about}`
+}
+
+function failuresIn(changes: readonly Change[]): string {
   const services = byService(changes)
   const [first] = changes
   const [only] = services
-  if (only && !changes.some(isOfNode)) {
-    if (services.length > 1) return `${services.length} services${downAmong(services)}`
-    if (only.facts?.instances === 0) return `${labelOf(only)} has no instance`
-    if (only.facts) return `${labelOf(only)} is ${healthOf(only.facts)}`
-    const instances = new Set(changes.map(({ node, serviceId }) => `${node} ${serviceId}`)).size
-    return `check "${only.changes[0].checkName}" of ${only.name} on ${counted(instances, 'instance')}`
-  }
+  if (only && !changes.some(isOfNode)) return servicesIn(services)
   const nodes = distinct(changes.map(({ node }) => node))
   const where = nodes.length === 1 ? `node ${nodes[0]}` : `${nodes.length} nodes`
   const affected = only ? `, with ${counted(services.length, 'service')}${downAmong(services)}` : ''
@@ -124,7 +154,10 @@ const wholeByCheck = new Map<string, (typeof wholeChecks)[keyof typeof wholeChec
   Object.values(wholeChecks).map((each) => [each.id, each]),
 )
 
-function predicateOf({ serviceId, checkId, checkName, status, reason }: Change): string {
+function predicateOf(change: Change): string {
+  const { serviceId, checkId, checkName, status, reason } = change
+  if (isCondition(change))
+    return `${checkName} ${reason === '' ? 'needs action' : reason === 'passing' ? 'has ended' : endings[reason]}`
   const whole = serviceId === '' ? wholeByCheck.get(checkId) : undefined
   if (!whole) return `check "${checkName}" ${reason === '' ? `is ${status}` : endings[reason]}`
   return reason === '' ? whole.begins : reason === 'passing' ? whole.ends : endings[reason]
@@ -134,6 +167,7 @@ function predicateOf({ serviceId, checkId, checkName, status, reason }: Change):
 export function summaryOf(change: Change): string {
   const { node, serviceId, serviceName } = change
   const subject = serviceId === '' ? node || serviceName : `${serviceId} on ${node}`
+  if (isCondition(change)) return oneLine(predicateOf(change))
   return oneLine(subject === '' ? change.checkName : `${subject}: ${predicateOf(change)}`)
 }
 
@@ -154,18 +188,26 @@ function nodeLines(changes: readonly Change[]): Line[] {
   )
   return [...groups.values()].map((group) => {
     const first = group[0] as Change
-    const nodes = distinct(group.map(({ node }) => node))
-    const more = nodes.length > namesMax ? ` and ${nodes.length - namesMax} more` : ''
-    const name = nodes.slice(0, namesMax).join(', ') + more
+    const name = listed(distinct(group.map(({ node }) => node)))
     const head = `${name}: ${predicateOf({ ...first, serviceId: '' })}`
-    return { name, head, output: first.output, notes: first.facts?.notes ?? '' }
+    return { name, head, output: first.reason === '' ? first.output : '', notes: first.facts?.notes ?? '' }
   })
 }
 
-function serviceLine(service: ServiceChanges): Line {
+const conditionLine = (change: Change): Line => ({
+  name: change.checkName,
+  head: predicateOf(change),
+  output: change.output,
+  notes: '',
+})
+
+function serviceLine(service: ServiceChanges, isBack: boolean): Line {
   const { name, facts, changes } = service
   const [first] = changes
   const start = `${labelOf(service)}: ${facts ? `${healthOf(facts)}; ` : ''}`
+  if (isBack) return { name, head: `${start}it is back`, output: '', notes: '' }
+  const lost = changes.find((each) => each.reason !== '' && hasLostCapacity(each))
+  if (lost) return { name, head: start.trimEnd(), output: lost.output, notes: '' }
   const ofSame = changes.filter(({ serviceName }) => serviceName === first.serviceName)
   const others =
     new Set(ofSame.filter(({ node }) => node !== '').map((each) => `${each.node} ${each.serviceId}`)).size - 1
@@ -189,10 +231,15 @@ function written({ head, output, notes }: Line, detailLength: number): string {
 }
 
 /** One line for each check of nodes, and one for each service. Where room is short, details go first and names last. */
-export function textOf({ event, changes }: Outgoing, room: Room): string {
+export function textOf(message: Outgoing, room: Room): string {
+  const { event, changes } = message
   if (event === 'test' || event === 'skipped' || event === 'blocked')
     return fitted(changes[0]?.output || 'See proconsul notifications list', room)
-  const lines = [...nodeLines(changes), ...byService(changes).map(serviceLine)]
+  const isBack = isReturn(message)
+  const lines = [
+    ...(isBack ? [] : [...changes.filter(isCondition).map(conditionLine), ...nodeLines(changes)]),
+    ...byService(changes).map((service) => serviceLine(service, isBack)),
+  ]
   for (const length of detailLengths) {
     const text = lines.map((line) => written(line, length)).join('\n')
     if (room.bytesOf(text) <= room.bytesMax) return text

@@ -1,7 +1,7 @@
 /** A message as receivers and templates see it. */
 import { hash } from 'node:crypto'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
-import { changeOf, isOfNode, serviceOf, subjectKey } from './records.ts'
+import { changeOf, isOfNode, isReturn, serviceOf, subjectKey } from './records.ts'
 import type { Change, Facts, Failure, Message, Outgoing } from './records.ts'
 import type { View } from './template.ts'
 import { byService, fitted, summaryOf, textOf, titleOf, worstOf, type Room } from './text.ts'
@@ -24,10 +24,10 @@ export function viewOf(whole: Outgoing, delivery: Delivery): View {
   const { datacenter, isShort } = delivery
   const message = isShort ? { ...whole, changes: whole.changes.map(withoutDetails) } : whole
   const { id, watch, event, time, changes } = message
-  const links = new Set(changes.map((change) => linkOf(change, delivery)))
+  const links = new Set(changes.map((change) => linkOf(change, isReturn(message), delivery)))
   const link = links.size === 1 ? [...links].join() : pageLink('', delivery)
   const status = worstOf(changes)
-  const subject = changes[0] ? subjectKey(changes[0]) : ''
+  const alert = message.alert ?? [changes[0] ? subjectKey(changes[0]) : '', status]
   return {
     ID: id,
     Watch: watch,
@@ -39,7 +39,7 @@ export function viewOf(whole: Outgoing, delivery: Delivery): View {
     ...wordsOf(message, link, delivery),
     Link: link,
     Shortened: isShort,
-    DedupKey: hash('sha256', JSON.stringify([datacenter, watch, subject, status])).slice(0, 32),
+    DedupKey: hash('sha256', JSON.stringify([datacenter, watch, ...alert])).slice(0, 32),
     Count: changes.length,
     Services: byService(changes).map(({ name, facts }, at, all) => ({
       Name: name,
@@ -51,7 +51,7 @@ export function viewOf(whole: Outgoing, delivery: Delivery): View {
     })),
     Checks: changes.map((change, at) => ({
       ...rowOf(change),
-      Link: linkOf(change, delivery),
+      Link: linkOf(change, isReturn(message), delivery),
       // The clock of an earlier leader may have been ahead.
       Since: timeOfSeconds(Math.min(change.since, time)),
       EndsAt: timeOfSeconds(event === 'recovery' ? time : delivery.validUntil),
@@ -70,9 +70,12 @@ function wordsOf(message: Outgoing, link: string, { datacenter, room, isShort }:
   const { bytesOf } = room
   const bytesMax = isShort ? Math.min(room.bytesMax, shortBytesMax) : room.bytesMax
   const title = fitted(titleOf(message, datacenter), { bytesOf, bytesMax: bytesMax / 2 })
+  // A message may arrive late.
+  const time = `As of ${timeOfSeconds(message.time).replace('T', ' ').replace('Z', ' UTC')}`
   const lastLines = [isShort ? '(shortened)' : '', bytesOf(link) < bytesMax / 3 ? link : '']
   const end = lastLines.map((line) => (line === '' ? '' : `\n${line}`)).join('')
-  const text = textOf(message, { bytesOf, bytesMax: bytesMax - bytesOf(`${title}\n${end}`) })
+  const text =
+    textOf(message, { bytesOf, bytesMax: bytesMax - bytesOf(`${title}\n\n${time}${end}`) }) + `\n${time}`
   return { Title: title, Text: text + end, Lines: text.split('\n').map((line) => ({ Line: line })) }
 }
 
@@ -86,7 +89,7 @@ function rowOf(change: Change): View {
     CheckName: change.checkName,
     Inherited: change.isInherited,
     Status: change.status,
-    Previous: change.previous,
+    Previous: change.previous === change.status ? '' : change.previous,
     Reason: change.reason,
     Output: change.output,
     Summary: summaryOf(change),
@@ -106,8 +109,8 @@ const segment = (name: string): string => encodeURIComponent(name.toWellFormed()
 const pageLink = (path: string, { uiUrl, datacenter }: Delivery): string =>
   uiUrl === '' ? '' : `${uiUrl}${path}?dc=${segment(datacenter)}`
 
-function linkOf(change: Change, delivery: Delivery): string {
-  if (isOfNode(change)) return pageLink(`nodes/${segment(change.node)}`, delivery)
+function linkOf(change: Change, isBack: boolean, delivery: Delivery): string {
+  if (isOfNode(change) && !isBack) return pageLink(`nodes/${segment(change.node)}`, delivery)
   return pageLink(change.serviceName === '' ? '' : `services/${segment(serviceOf(change))}`, delivery)
 }
 

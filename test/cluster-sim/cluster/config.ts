@@ -34,6 +34,7 @@ function server({ datacenter }: Host, settings: Settings): object {
     type: 'health_changes',
     filter: 'Status == critical',
     for: `${watchForMs}ms`,
+    ...(settings.oldRelease === 'none' && { conditions: true }),
     token: secrets.management,
     http_handler_config: { path: `http://${outside.address}:${outside.receiverPort}/` },
   }

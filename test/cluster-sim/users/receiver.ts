@@ -18,6 +18,7 @@ interface Message {
 const announceMs = 4 * watchForMs + 5_000
 
 type State = 'out' | 'up' | 'well' | 'uncertain'
+type Told = 'out' | 'up' | 'flapping'
 
 export class Receiver {
   /** How many faults make it answer with status 503. */
@@ -26,8 +27,10 @@ export class Receiver {
   readonly #ids = new Set<string>()
   /** The service of each open row. */
   readonly #open = new Map<string, string>()
-  readonly #lastTold = new Map<string, { readonly isOut: boolean; readonly title: string }>()
+  readonly #lastTold = new Map<string, { readonly told: Told; readonly title: string }>()
   readonly #states = new Map<Service, { readonly state: State; readonly sinceMs: number }>()
+  /** When each service was last seen to flap. */
+  readonly #flappedMs = new Map<Service, number>()
   /** All messages about earlier times have arrived. */
   #informedMs = -Infinity
   /** Their present outage may have been announced before the state that the servers went back to. */
@@ -53,7 +56,8 @@ export class Receiver {
   }
 
   #hear({ ID, Event, Title, Services, Checks }: Message): void {
-    if (this.#ids.has(ID) || !['failure', 'gone', 'flapping', 'recovery'].includes(Event)) return
+    // The watch has no `repeat`, so each reminder says that a service is back.
+    if (this.#ids.has(ID) || !['failure', 'gone', 'flapping', 'recovery', 'reminder'].includes(Event)) return
     this.#ids.add(ID)
     this.#run.tell(`the receiver hears "${Title}"`)
     for (const { Node, ServiceID, ServiceName, CheckID } of Checks) {
@@ -61,13 +65,22 @@ export class Receiver {
       if (Event === 'recovery') this.#open.delete(row)
       else this.#open.set(row, ServiceName)
     }
+    const { disruptions } = this.#run
+    const isCondition = Checks.some(({ CheckID }) => CheckID.startsWith('_condition:'))
+    if (isCondition && Event === 'failure' && disruptions.isEverythingCalm(120_000))
+      this.#run.fail('true-message', `"${Title}" comes although nothing was disturbed`, [])
     for (const { Name, Healthy } of Services) {
-      this.#lastTold.set(Name, { isOut: Healthy === 0, title: Title })
-      const past = this.#instancesOf(Name).flatMap(({ fact }) => fact.since(this.#informedMs))
+      this.#lastTold.set(Name, {
+        told: Event === 'flapping' ? Event : Healthy === 0 ? 'out' : 'up',
+        title: Title,
+      })
+      // A service is gone, or flaps, because of earlier failures.
+      const sinceMs = Event === 'gone' || Event === 'flapping' ? -Infinity : this.#informedMs
+      const past = this.#instancesOf(Name).flatMap(({ fact }) => fact.since(sinceMs))
       const isUntrue =
-        Event === 'recovery'
+        Event === 'recovery' || Event === 'reminder'
           ? Healthy > 0 && !past.includes('healthy')
-          : Event === 'failure' && !past.includes('failing')
+          : !past.includes('failing')
       if (isUntrue && past.length > 0)
         this.#run.fail('true-message', `"${Title}" is not true of ${Name}`, this.#hostsOf(Name))
     }
@@ -89,16 +102,20 @@ export class Receiver {
 
   async #compare(service: Service, state: State): Promise<void> {
     if (state === 'well') this.#forgotten.delete(service)
-    const told = this.#lastTold.get(service)
+    const { told, title } = this.#lastTold.get(service) ?? {}
     const hasOpenRow = [...this.#open.values()].includes(service)
-    const last = told ? `the last message about it was "${told.title}"` : 'no message has named it'
+    const last = title ? `the last message about it was "${title}"` : 'no message has named it'
     const isUntold =
       state === 'out'
-        ? (!hasOpenRow || !told?.isOut) && !this.#forgotten.has(service)
+        ? (!hasOpenRow || told !== 'out') && !this.#forgotten.has(service)
         : state === 'well'
           ? hasOpenRow
-          : state === 'up' && told?.isOut
-    if (!isUntold || (hasOpenRow && (await this.#mayFlap(service)))) return
+          : state === 'up' && told === 'out'
+    // The last release says nothing more while a service flaps.
+    const isExcusable =
+      this.#run.settings.oldRelease !== 'none' || (state === 'out' ? told === 'flapping' : told !== 'out')
+    if (!isUntold || (hasOpenRow && isExcusable && (await this.#mayFlap(service, state)))) return
+    if (this.#lastTold.get(service)?.title !== title) return
     const [promise, truth] =
       state === 'out'
         ? (['outage-announced', 'has no healthy instance'] as const)
@@ -110,16 +127,19 @@ export class Receiver {
     return this.#instancesOf(service).map(({ definition }) => definition.host)
   }
 
-  /** While something flaps, its rows stay open, and nothing more is said. */
-  async #mayFlap(service: Service): Promise<boolean> {
-    if ([...this.#open.keys()].some((row) => row.endsWith('/_flapping'))) return true
+  /** While a service flaps, its rows stay open, and its outages are no news. */
+  async #mayFlap(service: Service, state: State): Promise<boolean> {
+    const isAnnounced = [...this.#open.keys()].some((row) => row.endsWith('/_flapping'))
+    if (isAnnounced && (state !== 'out' || this.#run.settings.oldRelease !== 'none')) return true
     const timelines = await this.#run.cluster
       .anyHost()
       .get<{ ServiceName: string; State: string; Flapping?: unknown }[]>(
         '/v1/health/timelines?of=services&gone',
       )
     const own = timelines?.find(({ ServiceName }) => ServiceName === service)
-    return !timelines || own?.State === 'flapping' || Boolean(own?.Flapping)
+    if (!timelines || own?.State === 'flapping' || Boolean(own?.Flapping))
+      this.#flappedMs.set(service, this.#run.world.nowMs)
+    return this.#run.world.nowMs < (this.#flappedMs.get(service) ?? -Infinity) + announceMs
   }
 
   #stateOf(service: Service): State {

@@ -73,6 +73,7 @@ test('text from checks stays text for Slack', async () => {
   expect(receiver.bodies<{ text: string }>()[0]?.text.split('\n')).toEqual([
     '[CRITICAL] dc1: check "HTTP" of shop on 1 instance',
     'shop: shop-1 on host-1: check "HTTP" is critical: "}\\ &lt;!channel&gt; &lt;at user_id="all"&gt;&lt;/at&gt; @\u200ball [a]\u200b(b) &amp; {{ID}} \ufffd',
+    'As of 2027-01-15 08:00:00 UTC',
     'https://ui.example/ui/services/shop?dc=dc1',
   ])
 })
@@ -115,6 +116,7 @@ test('a node has one line, and so has each service with its sidecars; those that
       'host-1: check "Serf" is critical: timeout',
       'db: down, 0 of 5 healthy; db-1 on host-1',
       'shop: degraded, 2 of 5 healthy; shop-1 on host-1',
+      'As of 2027-01-15 08:00:00 UTC',
       'https://ui.example/ui/nodes/host-1?dc=dc1',
     ].join('\n'),
     Services: [
@@ -173,7 +175,7 @@ test('Teams gets a card of plain text, with a button', async () => {
   receiver.answer = () => [202, '']
   await send({ format: 'teams' }, [failure({ output: '**a** {{DATE(2020-01-01T00:00:00Z)}}' })])
   const line = (text: RegExp) => ({ type: 'RichTextBlock', inlines: [{ text: expect.stringMatching(text) }] })
-  const body = [line(/^\[CRITICAL/), line(/\*\*a\*\* \{\u200b\{DATE/)]
+  const body = [line(/^\[CRITICAL/), line(/\*\*a\*\* \{\u200b\{DATE/), line(/^As of/)]
   const content = {
     type: 'AdaptiveCard',
     body,
@@ -182,7 +184,7 @@ test('Teams gets a card of plain text, with a button', async () => {
   expect(lastBody()).toMatchObject({ type: 'message', attachments: [{ content }] })
 })
 
-test('PagerDuty has one alert for each service and severity, and a recovery resolves both', async () => {
+test('PagerDuty has one alert for each service and severity, and a recovery resolves it', async () => {
   receiver.answer = () => [202, '{"status":"success"}']
   const fields = { format: 'pagerduty', secret: 'integration-key' }
   await send(fields, [failure({ status: 'warning' })])
@@ -196,7 +198,6 @@ test('PagerDuty has one alert for each service and severity, and a recovery reso
     'trigger 1',
     'trigger 1',
     'resolve 1',
-    'resolve 0',
   ])
   expect(bodies[0]).toMatchObject({
     routing_key: 'integration-key',

@@ -8,7 +8,7 @@ import type { CheckData, Command, ServiceData } from '../../../src/state/index.t
 import { changeTable } from '../../../src/state/schema/change-table.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { check, crash, instance, removal } from '../history/world.ts'
-import { atLevel, node, watchOf, World } from './world.ts'
+import { atLevel, during, node, times, watchOf, World } from './world.ts'
 
 const up = (id = 'web-1'): Command => instance(id, 'passing')
 const down = (id = 'web-1'): Command => instance(id, 'critical', { output: 'refused' })
@@ -33,19 +33,6 @@ function silence(world: World, target: Partial<Target>, seconds: number): Comman
   const put = { service: '', node: '', ...target, ...origin, expiresAt: world.nowMs() + seconds * 1_000 }
   return changeTable(silenceTable, [{ put }])
 }
-
-/** Writes each command, and lets each number of seconds pass. */
-async function during(world: World, ...steps: readonly (Command | number)[]): Promise<string[]> {
-  const sent: string[] = []
-  for (const step of steps) {
-    if (typeof step === 'number') sent.push(...(await world.after(step)))
-    else world.write(step)
-  }
-  return sent
-}
-
-const times = <T>(count: number, steps: (round: number) => readonly T[]): T[] =>
-  Array.from({ length: count }, (_, round) => steps(round)).flat()
 
 test.each([{}, critical, downOrGone, { filter: 'ServiceMeta.team == pay' }, { filter: 'Healthy < 1' }])(
   'with %j, a crash of the only instance is announced as gone, and resolved when one is healthy again',

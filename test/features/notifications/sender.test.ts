@@ -83,15 +83,11 @@ test('nothing is sent before the time that the receiver asks for', async () => {
   expect([await world.after(10), world.attempts.length]).toEqual([['failure: web-1 critical'], 2])
 })
 
-test('PagerDuty gets a message for each service, and only the last recovery of each', async () => {
+test('PagerDuty gets a message for each service', async () => {
   const world = new World({ for: '0s', format: 'pagerduty' })
   const others = Array.from({ length: 6 }, (_, at) => instance(`db${at}-1`, 'critical'))
   world.write(instance('web-1', 'critical'), instance('web-2', 'critical'), ...others)
   expect(await world.after(15)).toHaveLength(7)
-  world.write(instance('web-1', 'passing'))
-  expect(await world.after(10)).toEqual([])
-  world.write(instance('web-2', 'passing'))
-  expect(await world.after(10)).toEqual(['recovery: web-2 passing'])
 })
 
 test('a trial goes past the queue, and tells the answer', async () => {

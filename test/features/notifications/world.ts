@@ -9,6 +9,7 @@ import type { Outgoing } from '../../../src/features/notifications/records.ts'
 import { readHealthWatch, type HealthWatch } from '../../../src/features/notifications/settings.ts'
 import { textOf, titleOf } from '../../../src/features/notifications/text.ts'
 import type { Authorizer } from '../../../src/ports/access.ts'
+import type { ConditionGroup } from '../../../src/ports/conditions.ts'
 import type { CheckStatus, Command } from '../../../src/state/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { newStore } from '../../support/new-store.ts'
@@ -32,6 +33,8 @@ export class World {
   /** Applies the next write, and then reports that it has failed. */
   losesNextResult = false
   authorizerOf = async (): Promise<Authorizer | undefined> => undefined
+  conditions: ConditionGroup[] = []
+  areConditionsComplete = true
   notifier: Notifier
   /** By how much the wall clock is wrong. */
   aheadMs = 0
@@ -72,6 +75,11 @@ export class World {
           nowMs: this.nowMs,
           newId: () => `id-${++this.#ids}`,
           write,
+          reportedConditions: {
+            accept() {},
+            groups: () => this.conditions,
+            isComplete: () => this.areConditionsComplete,
+          },
         },
         clock: this.clock,
         log: silentLogger,
@@ -139,3 +147,16 @@ export class World {
     return this.notifier.conditions().map(({ code }) => code)
   }
 }
+
+/** Writes each command, and lets each number of seconds pass. */
+export async function during(world: World, ...steps: readonly (Command | number)[]): Promise<string[]> {
+  const sent: string[] = []
+  for (const step of steps) {
+    if (typeof step === 'number') sent.push(...(await world.after(step)))
+    else world.write(step)
+  }
+  return sent
+}
+
+export const times = <T>(count: number, steps: (round: number) => readonly T[]): T[] =>
+  Array.from({ length: count }, (_, round) => steps(round)).flat()

@@ -28,8 +28,13 @@ export function wrongRow(
     if (!isOpen) return 'has no failure before it'
     return always((fleet) => isOut(fleet, service)) ? 'comes while the service is down or gone' : undefined
   }
+  if (event === 'reminder') {
+    if (!isOpen) return 'has no failure before it'
+    return always((fleet) => isOut(fleet, service)) ? 'calls it back while it is down or gone' : undefined
+  }
   if (always((fleet) => fleet.services[service]?.isSilenced)) return 'comes during a silence'
-  if (event === 'flapping' && isOpen) return 'comes twice'
+  if (event === 'flapping' && open.findLast((each) => each.service === service)?.key === key)
+    return 'comes twice'
   if (event === 'flapping')
     return always((fleet) => !mayFlap(fleet.services[service])) ? 'comes without enough failures' : undefined
   return always((fleet) => isWell(fleet, service)) ? 'comes although nothing fails' : undefined

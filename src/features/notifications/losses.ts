@@ -1,0 +1,136 @@
+/**
+ * Follows the entries of the history, and finds what no timeline shows: instances that were lost and not replaced, and restart
+ * loops whose instances have ever new IDs. A new leader replays the entries, so nothing here is replicated. Pure.
+ */
+import type { Steps } from '../../base/steps.ts'
+import { foldCase } from '../../state/topics.ts'
+import { flappingFailures, flappingWindow, steadyAfter } from '../history/flapping.ts'
+import type { Entry } from '../history/records.ts'
+
+/** An instance that fails or was lost, and has no successor. Times are in seconds since 1970. */
+export interface Vacancy {
+  readonly node: string
+  readonly serviceId: string
+  readonly since: number
+  /** Its deregistration. */
+  readonly loss?: Entry
+}
+
+/** The instance that replaces a lost one belongs to the next generation. */
+interface Generation {
+  readonly number: number
+  /** When its predecessor was lost. */
+  readonly time: number
+}
+
+export interface ServiceLosses {
+  readonly name: string
+  /** By instance, oldest first. */
+  readonly vacancies: Map<string, Vacancy>
+  readonly generations: Map<string, Generation>
+  next?: Generation
+  /** Since when it is in a restart loop, and its latest loss. */
+  loop?: { readonly since: number; readonly last: Entry }
+}
+
+/** In seconds. It exceeds the longest `recovery_for`. */
+const keptSeconds = 25 * 3_600
+/** In seconds. A service that stays smaller for longer counts as scaled in. */
+const lostSeconds = 3_600
+const pruneSeconds = 60
+const limits = { services: 10_000, instances: 1_000 }
+
+export const lostAmong = (service: ServiceLosses | undefined): readonly Required<Vacancy>[] =>
+  [...(service?.vacancies.values() ?? [])].flatMap(({ loss, ...rest }) => (loss ? [{ ...rest, loss }] : []))
+
+/** The recent crashes without a successor, of instances that had not failed for longer than `seconds`. */
+export const suddenCrashes = (
+  service: ServiceLosses,
+  time: number,
+  seconds: number,
+): readonly Required<Vacancy>[] =>
+  lostAmong(service).filter(
+    ({ since, loss }) =>
+      loss.cause === 'crashed' && loss.time - since <= seconds && Math.abs(time - loss.time) < lostSeconds,
+  )
+
+export const loopOf = ({ loop }: ServiceLosses, time: number): ServiceLosses['loop'] =>
+  loop && Math.abs(time - loop.last.time) < steadyAfter ? loop : undefined
+
+export class Losses {
+  /** The ID of the last entry that it has read. */
+  lastId = 0
+  readonly #services = new Map<string, ServiceLosses>()
+  #prunedAt = 0
+
+  of(service: string): ServiceLosses | undefined {
+    return this.#services.get(foldCase(service))
+  }
+
+  all(): readonly ServiceLosses[] {
+    return [...this.#services.values()]
+  }
+
+  *read(entries: readonly Entry[], time: number): Steps<void> {
+    for (const entry of entries) {
+      if (entry.serviceId !== '') yield this.#add(entry)
+      this.lastId = entry.id
+    }
+    if (Math.abs(time - this.#prunedAt) >= pruneSeconds) this.#prune(time)
+  }
+
+  #add(entry: Entry): void {
+    const { kind, node, serviceId, serviceName: name, status, statusBefore, cause, time } = entry
+    const isLost =
+      kind === 'deregistration' &&
+      cause !== undefined &&
+      cause !== 'stopped' &&
+      statusBefore !== 'maintenance'
+    const beginsToFail = (isLost || status === 'critical') && statusBefore !== 'critical'
+    const known = this.of(name)
+    if (!known && !isLost && !beginsToFail) return
+    const service: ServiceLosses = known ?? { name, vacancies: new Map(), generations: new Map() }
+    if (!known) put(this.#services, foldCase(name), service, limits.services)
+    const { vacancies, generations, next } = service
+    const key = JSON.stringify([foldCase(node), serviceId])
+    if (kind === 'registration') {
+      vacancies.delete(vacancies.has(key) ? key : ([...vacancies.keys()].at(-1) ?? ''))
+      if (next && time - next.time < flappingWindow) put(generations, key, next, limits.instances)
+    }
+    if (beginsToFail) put(vacancies, key, { node, serviceId, since: time }, limits.instances)
+    if (isLost) return noteLoss(service, key, entry)
+    if (status !== 'critical') vacancies.delete(key)
+    if (status === '') generations.delete(key)
+  }
+
+  #prune(time: number): void {
+    this.#prunedAt = time
+    for (const [name, { vacancies, generations, next }] of this.#services) {
+      for (const [key, { loss }] of vacancies)
+        if (loss && time - loss.time > keptSeconds) vacancies.delete(key)
+      if (next && time - next.time < flappingWindow) continue
+      generations.clear()
+      if (vacancies.size === 0) this.#services.delete(name)
+    }
+  }
+}
+
+/** A deployment that stops its instances roughly loses many, but all of one generation. */
+function noteLoss(service: ServiceLosses, key: string, loss: Entry): void {
+  const { vacancies, generations } = service
+  const { time } = loss
+  const vacancy = vacancies.get(key)
+  if (vacancy) vacancies.set(key, { ...vacancy, loss })
+  const own = generations.get(key)
+  generations.delete(key)
+  const number = own && time - own.time < flappingWindow / 2 ? own.number : 1
+  service.next = { number: number + 1, time }
+  const loop = loopOf(service, time)
+  if (number >= flappingFailures) service.loop = { since: loop?.since ?? time, last: loss }
+}
+
+/** Drops the oldest at the limit. */
+function put<Value>(map: Map<string, Value>, key: string, value: Value, sizeMax: number): void {
+  map.set(key, value)
+  if (map.size > sizeMax) map.delete(map.keys().next().value ?? '')
+}

@@ -1,0 +1,35 @@
+/**
+ * What a watch last said about a service. Each message writes the health of the service into the rows that it opens or repeats,
+ * and a recovery into those that remain, so the newest open row has it. Pure.
+ */
+import { isWhole, type Announced, type Failure } from './records.ts'
+
+/** `up` means that an instance is healthy. */
+export type Told = 'gone' | 'down' | 'flapping' | 'up'
+
+export function toldBy(row: Failure | undefined): Told {
+  if (!row) return 'up'
+  if (isWhole(row, 'flapping')) return 'flapping'
+  // Below format level 5, rows have no health.
+  if (!row.facts) return row.status === 'critical' ? 'down' : 'up'
+  const { healthy, state } = row.facts
+  if (healthy > 0 || (row.status === 'warning' && state !== 'down')) return 'up'
+  return state === 'gone' ? 'gone' : 'down'
+}
+
+export const isOutage = (told: Told): boolean => told === 'down' || told === 'gone'
+
+type Stamped = Failure & Pick<Announced, 'modifyIndex'>
+
+/** Among the rows of one message, a critical one counts. */
+export function newestOf<Row extends Stamped>(rows: readonly Row[]): Row | undefined {
+  const rank = ({ modifyIndex, status }: Row): number => 2 * modifyIndex + (status === 'critical' ? 1 : 0)
+  return rows.reduce<Row | undefined>(
+    (best, row) => (best && rank(best) >= rank(row) ? best : row),
+    undefined,
+  )
+}
+
+/** A warning wakes nobody, so it does not announce the outage that it mentions. */
+export const alarmOf = (rows: readonly Stamped[]): Told =>
+  toldBy(newestOf(rows.filter((row) => row.status === 'critical' || !isOutage(toldBy(row)))))

@@ -1,0 +1,167 @@
+/** The last message about a service is true: returns, repeated outages, lost capacity and restart loops. Also conditions. */
+import { expect, test } from 'vitest'
+import type { ConditionGroup } from '../../../src/ports/conditions.ts'
+import type { Command } from '../../../src/state/index.ts'
+import { crash, instance, removal } from '../history/world.ts'
+import { during, node, times, watchOf, World } from './world.ts'
+
+const up = (id: number, host = 'n1'): Command => instance(`web-${id}`, 'passing', { node: host })
+const down = (id: number, host = 'n1'): Command => instance(`web-${id}`, 'critical', { node: host })
+const leave = (id: number): Command => removal({ serviceId: `web-${id}` })
+const critical = { filter: 'Status == critical' }
+
+async function movedFromDeadHost(): Promise<World> {
+  const world = new World(critical)
+  await during(world, up(1), node('critical'), 40, up(2, 'n2'))
+  expect(await world.read(100)).toEqual([
+    '[BACK] dc1: web is degraded, 1 of 2 healthy\nweb: degraded, 1 of 2 healthy; it is back',
+  ])
+  return world
+}
+
+test.each(['nothing', 'an election', 'a restore'])(
+  'the open row of a dead host hides neither the return nor the next outage, after %s',
+  async (event) => {
+    const world = await movedFromDeadHost()
+    const interrupt = (): void => {
+      if (event === 'an election') world.elect([watchOf(critical)])
+      if (event === 'a restore') world.restore([...world.state.snapshot()])
+    }
+    interrupt()
+    const lost = { ...crash('web-2'), node: 'n2' }
+    expect(await during(world, 700, lost, 40)).toEqual(['failure: web_down critical'])
+    interrupt()
+    expect(await during(world, 100, up(2, 'n2'), 40)).toEqual(['recovery: web_down passing'])
+  },
+)
+
+test('the open row of a dead host does not hide a restart loop elsewhere', async () => {
+  const world = await movedFromDeadHost()
+  const loop = times(10, () => [down(2, 'n2'), 18, up(2, 'n2'), 2])
+  expect(await during(world, ...loop)).toEqual(['flapping: web_flapping critical'])
+})
+
+test('a return that does not last is no news', async () => {
+  const world = new World(critical)
+  await during(world, up(1), node('critical'), 40)
+  expect(await during(world, up(2, 'n2'), 25, removal({ node: 'n2' }), 100)).toEqual([])
+})
+
+test('one flapping instance does not silence a repeated outage', async () => {
+  const world = new World(critical)
+  await during(world, up(1), up(2), ...times(3, () => [down(1), 2, up(1), 2]), 40)
+  const outage = [down(1), down(2), 45, up(1), up(2), 120]
+  expect(await during(world, ...outage, ...outage)).toEqual([
+    'failure: web-1 critical, web-2 critical',
+    'flapping: web_flapping critical',
+    'failure: web_down critical',
+    'flapping: web_flapping critical',
+  ])
+})
+
+test('a service that flaps is called so once, and down when it stays down', async () => {
+  const world = new World(critical)
+  const round = [down(1), 45, up(1), 45]
+  await during(world, up(1), ...round, ...round)
+  expect(await during(world, ...round, ...round, ...round, down(1), 350)).toEqual([
+    'failure: web-1 critical',
+    'flapping: web_flapping critical',
+    'failure: web_down critical',
+  ])
+})
+
+test('failing instances that are removed are lost capacity', async () => {
+  const world = new World(critical)
+  await during(world, ...[1, 2, 3, 4].map((id) => up(id)), 5, down(2), down(3), down(4), 60)
+  world.write(leave(2), leave(3), leave(4))
+  expect(await world.read(100)).toEqual([
+    '[REDUCED] dc1: web has lost capacity, 1 of 1 healthy\nweb: passing, 1 of 1 healthy; it has lost 3 instances without a successor',
+  ])
+})
+
+test.each([
+  ['before', [up(3), 5, leave(2)]],
+  ['after', [leave(2), 5, up(3)]],
+])('a failing instance that is replaced %s its removal is a plain recovery', async (_when, steps) => {
+  const world = new World(critical)
+  await during(world, up(1), up(2), down(2), 60, ...steps)
+  expect(await world.read(100)).toEqual([expect.stringMatching(/^\[RESOLVED\] dc1: web is passing, 2 of 2/)])
+})
+
+test('crashes without a successor are announced, also by a new leader, until they are replaced', async () => {
+  const world = new World(critical)
+  await during(world, ...[1, 2, 3].map((id) => up(id)), 5, crash('web-2'), crash('web-3'), 10)
+  world.elect([watchOf(critical)])
+  expect(await world.read(100)).toEqual([
+    expect.stringMatching(
+      /^\[CRITICAL\] dc1: web has lost capacity, 1 of 1 healthy\n.*exit code 137.*1 more/,
+    ),
+  ])
+  expect(await during(world, up(4), 100, up(5), 40)).toEqual(['recovery: web_lost passing'])
+})
+
+test('lost capacity ends after an hour, and says so', async () => {
+  const world = new World({ for: '5s' })
+  await during(world, up(1), up(2), crash('web-2'), 20)
+  world.aheadMs += 3_600_000
+  expect(await world.read(20)).toEqual([expect.stringMatching(/^\[REDUCED\].*\n.*lost 1 instance /)])
+})
+
+test('a restart loop with ever new IDs flaps, beside a healthy instance', async () => {
+  const world = new World(critical)
+  const loop = times(16, (at) => [up(at + 2), 5, down(at + 2), 10, leave(at + 2)])
+  expect(await during(world, up(1), ...loop, up(99), 250)).toEqual(['flapping: web_flapping critical'])
+  expect(await world.after(100)).toEqual(['recovery: web_flapping passing'])
+})
+
+test.each<[string, readonly (Command | number)[]]>([
+  ['scaling in', times(5, (at) => [leave(at + 1), 20])],
+  ['a crash that is repaired in time', [crash('web-1'), 20, up(7)]],
+  [
+    'a deployment that stops its instances roughly',
+    times(6, (at) => [up(at + 10), 5, down(at), 3, leave(at)]),
+  ],
+  ['one that stops them first', times(6, (at) => [down(at), 3, leave(at), 5, up(at + 10)])],
+])('%s sends nothing', async (_what, steps) => {
+  expect(await during(new World(), ...times(6, (id) => [up(id)]), 5, ...steps, 100)).toEqual([])
+})
+
+test('services that are gone with their node share a message', async () => {
+  const world = new World(critical)
+  await during(world, up(1), instance('db-1', 'passing'), node('critical'), 40, removal({}))
+  expect((await world.after(40)).filter((text) => text.startsWith('gone'))).toEqual([
+    'gone: db_gone critical, web_gone critical',
+  ])
+})
+
+function group(code: ConditionGroup['code'], count: number, severity: 'action' | 'notice' = 'action') {
+  const nodes = times(count, (at) => [{ node: `n${at}`, isServer: false, message: 'the token is refused' }])
+  return { code, severity, nodes }
+}
+
+test('a watch that asks for conditions gets one message for each code that needs action', async () => {
+  const [world, other] = [new World({ conditions: true, ...critical }), new World()]
+  world.conditions = other.conditions = [group('catalog-refuses', 200), group('disk-slow', 1, 'notice')]
+  expect([await world.read(100), await other.read(100)]).toEqual([
+    [
+      '[CRITICAL] dc1: catalog-refuses on 200 nodes\ncatalog-refuses on 200 nodes needs action: n0, n1, n2 and 197 more: the token is refused',
+    ],
+    [],
+  ])
+  world.conditions = []
+  world.areConditionsComplete = false
+  expect(await world.read(100)).toEqual([])
+  world.areConditionsComplete = true
+  expect(await world.read(40)).toEqual([expect.stringMatching(/^\[RESOLVED\].*\n.* has ended$/)])
+})
+
+test('conditions need operator:read, and their details agent:read', async () => {
+  const world = new World({ conditions: true })
+  const readable = new Set(['node', 'service'])
+  const allows = (resource: string): boolean => readable.has(resource)
+  world.authorizerOf = async () => ({ id: '', allows, allowsAllBelow: allows })
+  world.conditions = [group('catalog-refuses', 1)]
+  expect([await world.read(60), world.codes]).toEqual([[], ['notifications-limited']])
+  readable.add('operator')
+  expect(await world.read(60)).toEqual([expect.stringContaining('n0: details need agent:read')])
+})
