@@ -1,7 +1,7 @@
 /** What happens to the instances of services, and to the receiver of their alarms. */
 import type { Dice } from '../../model/run/dice.ts'
 import type { Run } from '../run.ts'
-import { services, type Instance, type Service } from '../truth/instance.ts'
+import { intervalMs, services, ttlMs, type Instance, type Service } from '../truth/instance.ts'
 import { drawDuration, fault, routine, seconds, sustain, type Operation, type Tell } from './operation.ts'
 
 interface Choice {
@@ -135,6 +135,31 @@ export const serviceOperations = {
         await crash(run, instance, downMs, 0)
         await run.world.sleep(upMs)
       }
+    },
+  ),
+
+  'replace-loop': onInstance(
+    () => ({}),
+    async (run, { definition: { service, host } }, _, tell) => {
+      tell(
+        `a scheduler starts ${service} on ${host.name} four times under new IDs, and removes each instance when it fails`,
+      )
+      const startMs = run.world.nowMs
+      let losses = 0
+      for (let round = 0; round < 4 && host.machine.isOn; round++) {
+        const instance = run.programs.deploy(service, host, 0)
+        await run.world.sleep(intervalMs + 1_000)
+        instance.change({ program: 'dead' })
+        const path = `/v1/agent/health/service/id/${instance.definition.id}`
+        const fails = async (): Promise<boolean> => (await host.ask(`GET ${path}`)).status === 503
+        for (let waited = 0; waited < 2 * ttlMs && !(await fails()); waited += 1_000)
+          await run.world.sleep(1_000)
+        await run.world.sleep(2_000)
+        if (!canRun(instance)) return
+        if (!instance.reality.isInMaintenance) losses++
+        run.programs.deregister(instance)
+      }
+      if (losses === 4 && host.datacenter === 'east') await run.receiver.expectAlarm(service, startMs)
     },
   ),
 

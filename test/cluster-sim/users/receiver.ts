@@ -27,7 +27,10 @@ export class Receiver {
   readonly #ids = new Set<string>()
   /** The service of each open row. */
   readonly #open = new Map<string, string>()
-  readonly #lastTold = new Map<string, { readonly told: Told; readonly title: string }>()
+  readonly #lastTold = new Map<
+    string,
+    { readonly told: Told; readonly title: string; readonly atMs: number }
+  >()
   readonly #states = new Map<Service, { readonly state: State; readonly sinceMs: number }>()
   /** When each service was last seen to flap. */
   readonly #flappedMs = new Map<Service, number>()
@@ -55,6 +58,22 @@ export class Receiver {
     for (const service of services) this.#forgotten.add(service)
   }
 
+  /** The service was in a restart loop from then until now. */
+  async expectAlarm(service: Service, sinceMs: number): Promise<void> {
+    const { world, disruptions, settings } = this.#run
+    await world.sleep(announceMs)
+    const forMs = world.nowMs - sinceMs
+    const isCalm = disruptions.isEverythingCalm(forMs) && disruptions.isCalm('receiver', forMs)
+    const isHeard =
+      [...this.#open.values()].includes(service) || (this.#lastTold.get(service)?.atMs ?? 0) > sinceMs
+    if (isCalm && !isHeard && settings.oldRelease === 'none')
+      this.#run.fail(
+        'outage-announced',
+        `no message names the restart loop of ${service}`,
+        this.#hostsOf(service),
+      )
+  }
+
   #hear({ ID, Event, Title, Services, Checks }: Message): void {
     // The watch has no `repeat`, so each reminder says that a service is back.
     if (this.#ids.has(ID) || !['failure', 'gone', 'flapping', 'recovery', 'reminder'].includes(Event)) return
@@ -73,6 +92,7 @@ export class Receiver {
       this.#lastTold.set(Name, {
         told: Event === 'flapping' ? Event : Healthy === 0 ? 'out' : 'up',
         title: Title,
+        atMs: this.#run.world.nowMs,
       })
       // A service is gone, or flaps, because of earlier failures.
       const sinceMs = Event === 'gone' || Event === 'flapping' ? -Infinity : this.#informedMs

@@ -28,7 +28,7 @@ test.each(['nothing', 'an election', 'a restore'])(
       if (event === 'a restore') world.restore([...world.state.snapshot()])
     }
     interrupt()
-    const lost = { ...crash('web-2'), node: 'n2' }
+    const lost = { ...crash('web-2'), node: 'n2' } as Command
     expect(await during(world, 700, lost, 40)).toEqual(['failure: web_down critical'])
     interrupt()
     expect(await during(world, 100, up(2, 'n2'), 40)).toEqual(['recovery: web_down passing'])
