@@ -44,14 +44,21 @@ test('a job logs in with its JWT, writes what its project may write, and logs ou
   const made = await shell(policy + setUp.replace('https://gitlab.example.com', issuer.url), management)
   expect(made).toMatchObject({ code: 0, stderr: '' })
 
-  const claims = { iss: issuer.url, aud: 'proconsul', project_id: '7', ref: 'main' }
+  const claims = {
+    iss: issuer.url,
+    aud: 'proconsul',
+    project_id: '7',
+    ref: 'main',
+    ref_type: 'branch',
+    ref_protected: 'true',
+  }
   const times = { iat: 0, exp: 3_600 }
   writeFileSync(join(folder, 'job.jwt'), await issuer.issue(claims, times))
   expect(await shell(inTheJob)).toMatchObject({ code: 0, stdout: 'Success! Data written to: shop/version\n' })
   const value = await agent.api.request('GET', '/v1/kv/shop/version', { query: 'raw', headers })
   expect(value.body.toString()).toBe('7')
 
-  writeFileSync(join(folder, 'job.jwt'), await issuer.issue({ ...claims, ref: 'other' }, times))
+  writeFileSync(join(folder, 'job.jwt'), await issuer.issue({ ...claims, ref_type: 'tag' }, times))
   expect(await shell(inTheJob)).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('Permission denied'),

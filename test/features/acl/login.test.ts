@@ -113,6 +113,14 @@ describe('with a JWT', () => {
     },
   )
 
+  test('a rule with an invalid name for this login leaves the other rules in effect', async () => {
+    await aMethod({ Type: 'jwt', Config: keys })
+    const [{ Name }] = (await world.ask('GET /v1/acl/auth-methods')).json as [{ Name: string }]
+    await world.ask('PUT /v1/acl/binding-rule', { AuthMethod: Name, BindType: 'service', BindName: 'all' })
+    const { json } = await login(await issuer.issue({ sub: 'first.last' }))
+    expect(json).toMatchObject({ ServiceIdentities: [{ ServiceName: 'all' }] })
+  })
+
   test('a login fails if its method stops trusting the issuer while the keys are fetched', async () => {
     await aMethod({ Type: 'jwt', Config: { JWKSURL: `${issuer.url}/keys`, ...mappings } })
     const Config = { JWTValidationPubKeys: [new Issuer().publicKey], ...mappings }

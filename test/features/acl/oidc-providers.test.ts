@@ -33,11 +33,21 @@ const putMethod = (config: object) =>
   })
 
 /** Resolves with the text of the last answer. */
-async function logIn(config: object = {}): Promise<string> {
+async function logIn(
+  config: object = {},
+  { Selector = '', account = 'mei', scope = '' } = {},
+): Promise<string> {
   expect((await putMethod(config)).text).toMatch(/^\{/)
-  await world.ask('PUT /v1/acl/binding-rule', { AuthMethod: 'sso', BindType: 'policy', BindName: 'ops' })
+  await world.ask('PUT /v1/acl/binding-rule', {
+    AuthMethod: 'sso',
+    BindType: 'policy',
+    BindName: 'ops',
+    Selector,
+  })
   const { json } = await world.ask('POST /v1/acl/oidc/auth-url', { AuthMethod: 'sso', RedirectURI }, '')
-  const { searchParams } = await provider.signIn((json as { AuthURL: string }).AuthURL, 'mei')
+  const address = new URL((json as { AuthURL: string }).AuthURL)
+  if (scope !== '') address.searchParams.set('scope', scope)
+  const { searchParams } = await provider.signIn(address.href, account)
   const body = { AuthMethod: 'sso', State: searchParams.get('state'), Code: searchParams.get('code') }
   return (await world.ask('POST /v1/acl/oidc/callback', body, '')).text
 }
@@ -83,4 +93,58 @@ test('an issuer whose name differs only by a slash, as at Auth0, is named, and n
   expect((await putMethod({})).text).toContain(`use ${provider.url}/ as OIDCDiscoveryURL`)
   alter('/.well-known', { issuer: 'http://inner.invalid' })
   expect((await putMethod({})).text).not.toContain('inner')
+})
+
+const withGroups = {
+  OIDCScopes: ['email', 'groups'],
+  ListClaimMappings: { groups: 'groups' },
+  ClaimMappings: { sub: 'sub' },
+}
+const noSales = 'sales not in list.groups'
+
+test.each([
+  [noSales, 'guest', 'openid', {}, false],
+  [noSales, 'guest', 'openid', { scope: undefined }, false],
+  ['not (sales in list.groups)', 'guest', 'openid email', {}, false],
+  ['groups not in list', 'guest', 'openid', {}, false],
+  ['list is empty', 'guest', 'openid', {}, false],
+  [noSales, 'mei', '', { scope: undefined }, true],
+  [noSales, 'mei', '', { scope: 'openid https://example.com/auth/groups' }, true],
+  [noSales, 'without-groups', '', {}, true],
+  ['ops in list.groups or value.sub == solo', 'solo', '', { scope: undefined }, true],
+])(
+  '%s for %s, who asks for %j and is told %j, matches: %s',
+  async (Selector, account, scope, fields, matches) => {
+    alter('/token', fields)
+    expect(await logIn(withGroups, { Selector, account, scope })).toMatch(
+      matches ? /SecretID/ : /no binding rule.*OIDCScopes/,
+    )
+  },
+)
+
+test.each([[['["sales","ops"]']], [null], [[]], [[{ id: 1 }]]])(
+  'the user info %j leaves the groups of the ID token',
+  async (groups) => {
+    provider.alterIdTokens({ groups: ['sales', 'ops'] })
+    const alterToken = provider.intercept
+    provider.intercept = (context) =>
+      context.path === '/me' ? Object.assign(context.body as object, { groups }) : alterToken(context)
+    expect(await logIn(withGroups, { Selector: noSales })).toContain('no binding rule')
+    expect(await logIn(withGroups, { Selector: 'ops in list.groups' })).toContain('SecretID')
+  },
+)
+
+test('the user info adds groups to those of the ID token', async () => {
+  provider.alterIdTokens({ groups: 'sales' })
+  expect(await logIn(withGroups, { Selector: 'sales in list.groups and staff in list.groups' })).toContain(
+    'SecretID',
+  )
+})
+
+test('the clock of the provider may be ahead, but an expired token is refused', async () => {
+  const now = Math.floor(Date.now() / 1_000)
+  provider.alterIdTokens({ nbf: now + 100 })
+  expect(await logIn()).toContain('SecretID')
+  provider.alterIdTokens({ exp: now - 100 })
+  expect(await logIn()).toContain('expired')
 })

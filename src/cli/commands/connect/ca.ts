@@ -51,13 +51,13 @@ export const setConfig = agentCommand({
 })
 
 function readConfiguration(file: string): Block {
-  let text = ''
+  let text: string | undefined
   let json: unknown
   try {
     text = decodeText(readFileSync(file))
     json = JSON.parse(text)
   } catch (error) {
-    if (!(error instanceof SyntaxError))
+    if (!(error instanceof SyntaxError) || text === undefined)
       throw new Refusal(`Error reading config file: ${(error as Error).message}`)
     // The rest of the message may quote a private key.
     const place = /line \d+ column \d+/.exec(describeJsonError(text, error))?.[0]

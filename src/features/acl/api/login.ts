@@ -47,7 +47,7 @@ async function logInWith(context: AclContext, methodName: string, given: Login):
   const identity = await method.login(given.bearerToken)
   // An issuer can take seconds to answer, and the method may no longer trust it by then.
   if (current.run().value !== record) return logInWith(context, methodName, given)
-  const bindings = bindingsFor(identity, rulesFor(context, record, method, identity), registry)
+  const bindings = bindingsFor(identity, rulesFor(context, record, method, identity), context)
   if (allowsNothing(bindings)) {
     const withheld = identity.withheld?.join(', ')
     const hint = withheld ? `; the issuer left out ${withheld}, as Entra ID does above 200 groups` : ''

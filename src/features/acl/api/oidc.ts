@@ -87,7 +87,7 @@ export async function finishOidcLogin(context: AclContext, { request }: Call): P
     throw failure('access.refused', { reason: 'the auth method has changed during the login; log in again' })
   }
   const rules = rulesFor(context, record, method, identity)
-  const bindings = bindingsFor(identity, rules, registry)
+  const bindings = bindingsFor(identity, rules, context)
   if (allowsNothing(bindings)) {
     const reason = `${whyNothing(rules, person)}. ${summary}`
     log.warn('refused the login of a person', { method: record.name, reason })

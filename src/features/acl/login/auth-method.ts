@@ -15,7 +15,7 @@ export interface VerifiedIdentity {
   readonly fields: object
   /** For names such as `${serviceaccount.name}`. */
   readonly variables: ReadonlyMap<string, string>
-  /** Fields whose values the issuer has, but did not send. A rule that compares one does not match. */
+  /** Fields whose values the issuer may have, but did not send. A comparison with one never helps a rule to match. */
   readonly withheld?: readonly string[]
 }
 

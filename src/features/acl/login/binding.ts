@@ -5,7 +5,7 @@ import type { Registry } from '../../../ports/registry.ts'
 import type { BindingRuleData, Grants } from '../../../state/access.ts'
 import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
 import { refusal } from '../api/context.ts'
-import { compileSelector, type Selector } from './selector.ts'
+import { compileSelector, rowOf, type Selector } from './selector.ts'
 
 type Variables = VerifiedIdentity['variables']
 
@@ -38,8 +38,7 @@ export function matchingRules(
       warn(rule, sentence, { error: selector.fault }, surroundings)
       return false
     }
-    if (selector.names.some((name) => withheld.includes(name))) return false
-    return checkMapped(rule, selector, method, surroundings) && selector.test(fields, budget)
+    return checkMapped(rule, selector, method, surroundings) && selector.test(rowOf(fields, withheld), budget)
   })
 }
 
@@ -64,9 +63,33 @@ function warn(rule: BindingRuleData, sentence: string, details: object, { clock,
   log.warn(sentence, { rule: rule.id, method: rule.authMethod, selector: rule.selector, ...details })
 }
 
-/** Throws `api.failed` if a matching rule creates an invalid name. */
+/** A rule that creates an invalid name grants nothing. Throws `api.failed` if no other one grants anything. */
 export function bindingsFor(
   { variables }: VerifiedIdentity,
+  matching: readonly BindingRuleData[],
+  context: Surroundings & { readonly registry: Pick<Registry, 'datacenter' | 'state'> },
+): Bindings {
+  let fault: Error | undefined
+  const usable = matching.filter((rule) => {
+    try {
+      boundValue(rule, variables)
+      return true
+    } catch (error) {
+      fault ??= error as Error
+      warn(rule, 'a binding rule grants nothing to a login', { error: (error as Error).message }, context)
+      return false
+    }
+  })
+  const bindings = bindingsOf(variables, usable, context.registry)
+  if (fault && allowsNothing(bindings)) throw fault
+  return bindings
+}
+
+const boundValue = (rule: BindingRuleData, variables: Variables): string =>
+  rule.bindType === 'templated-policy' ? boundVariable(rule, variables) : boundName(rule, variables)
+
+function bindingsOf(
+  variables: Variables,
   matching: readonly BindingRuleData[],
   { datacenter, state: { access } }: Pick<Registry, 'datacenter' | 'state'>,
 ): Bindings {
@@ -108,8 +131,7 @@ export function checkRule(rule: BindingRuleData, method: AuthMethod, surrounding
     throw refusal('invalid Binding Rule: BindVars cannot be set when bind type is not templated-policy.')
   }
   const example = new Map(method.variableNames.map((name) => [name, 'fake']))
-  if (bindType === 'templated-policy') boundVariable(rule, example)
-  else boundName(rule, example)
+  boundValue(rule, example)
   checkMapped(rule, selector, method, surroundings)
 }
 

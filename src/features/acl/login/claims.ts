@@ -57,11 +57,18 @@ function textOf(value: unknown): string | undefined {
 
 const kindOf = (value: unknown): string => (Array.isArray(value) ? 'a list' : 'an object')
 
-/** The names of the mapped claims for which the issuer only says that it has values. Entra ID does so for more than 200 groups. */
-export function withheldNames(claims: Claims, mappings: Mappings): readonly string[] {
+export const isBlank = (value: unknown): boolean =>
+  value === undefined || value === null || value === '' || (Array.isArray(value) && value.length === 0)
+
+/** Whether the issuer may have more for a claim with this value. */
+export type IsWithheld = (value: unknown) => boolean
+
+/** The names of the mapped claims that are unknown. An issuer can also say so itself, as Entra ID does for more than 200 groups. */
+export function withheldNames(claims: Claims, mappings: Mappings, isWithheld: IsWithheld): readonly string[] {
   const named = [...Object.keys(claims['_claim_names'] ?? {}), ...(claims['hasgroups'] ? ['groups'] : [])]
-  const withheld = named.filter((claim) => claims[claim] === undefined)
   return Object.entries(mappings)
-    .filter(([claim]) => withheld.includes(claim.replace(/^\//, '')))
+    .filter(([claim]) =>
+      (named.includes(claim.replace(/^\//, '')) ? isBlank : isWithheld)(claimAt(claims, claim)),
+    )
     .map(([, name]) => name)
 }

@@ -31,7 +31,7 @@ export function checkTimes(claims: Claims, leeways: Leeways, nowMs: number): voi
 }
 
 /** Consul's tolerance for `nbf` with OIDC discovery. It has none for `exp`. */
-const oidcNotBeforeSkewMs = 300_000
+export const oidcNotBeforeSkewMs = 300_000
 
 /** The same for an ID token of OIDC, which must have an expiration time. The leeways do not apply, as in Consul. */
 export function checkOidcTimes(claims: Claims, nowMs: number): void {

@@ -3,7 +3,7 @@ import { createPublicKey, type KeyObject } from 'node:crypto'
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose'
 import { authFailure, readConfig } from './auth-method.ts'
 import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
-import { listValues, singleValues, withheldNames, type Claims } from './claims.ts'
+import { listValues, singleValues, withheldNames, type Claims, type IsWithheld } from './claims.ts'
 import { discover, isWebUrl } from './discovery.ts'
 import { fetchJson, shownUrl } from './fetch-json.ts'
 import { checkAudience, checkOidcTimes, checkTimes, isIssuer, type Leeways } from './jwt-rules.ts'
@@ -70,7 +70,7 @@ export class JwtAuth implements AuthMethod {
     return this.identityOf(await this.verified(bearerToken))
   }
 
-  identityOf(claims: Claims): VerifiedIdentity {
+  identityOf(claims: Claims, isWithheld: IsWithheld = () => false): VerifiedIdentity {
     const { ClaimMappings = {}, ListClaimMappings = {} } = this.#settings
     const values = singleValues(claims, ClaimMappings)
     return {
@@ -82,8 +82,8 @@ export class JwtAuth implements AuthMethod {
         this.variableNames.map((name) => [name, values.get(name.slice('value.'.length)) ?? '']),
       ),
       withheld: [
-        ...withheldNames(claims, ClaimMappings).map((name) => `value.${name}`),
-        ...withheldNames(claims, ListClaimMappings).map((name) => `list.${name}`),
+        ...withheldNames(claims, ClaimMappings, isWithheld).map((name) => `value.${name}`),
+        ...withheldNames(claims, ListClaimMappings, isWithheld).map((name) => `list.${name}`),
       ],
     }
   }

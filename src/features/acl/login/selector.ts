@@ -42,13 +42,36 @@ export function compileSelector(
       if (comparison.selector.length > 1) names.add(comparison.selector.join('.'))
       const stricter = guardedComparison(comparison, isNegated, fields)
       isStricterThanConsul ||= stricter !== undefined
-      return stricter ?? comparison
+      return unlessWithheld(comparison, isNegated, stricter ?? comparison)
     })
-    return { test: compile(guarded, fields), names: [...names], isStricterThanConsul }
+    return {
+      test: compile(guarded, { ...fields, withheld: { kind: 'texts' } }),
+      names: [...names],
+      isStricterThanConsul,
+    }
   } catch (error) {
     if (error instanceof SyntaxFault || error instanceof Unfit) return { fault: error.message }
     throw error
   }
+}
+
+/** What the test of a selector takes. A holder such as `list` is withheld with any of its claims. */
+export const rowOf = (fields: object, withheld: readonly string[]): object => ({
+  ...fields,
+  withheld: withheld.flatMap((name) => [name, name.replace(/\..*/s, '')]),
+})
+
+/** A comparison with an unknown claim has the result that admits nobody. The other parts of the selector still count. */
+function unlessWithheld(
+  { selector, operator, value }: Comparison,
+  isNegated: boolean,
+  guarded: Expression,
+): Expression {
+  const asksForName = selector.length === 1 && (operator === 'In' || operator === 'Not In')
+  const name = (asksForName ? [...selector, value] : selector.slice(0, 2)).join('.')
+  const isWithheld: Comparison = { kind: 'comparison', selector: ['withheld'], operator: 'In', value: name }
+  if (isNegated) return { kind: 'or', parts: [isWithheld, guarded] }
+  return { kind: 'and', parts: [{ kind: 'not', part: isWithheld }, guarded] }
 }
 
 /**

@@ -88,14 +88,14 @@ export class OidcAuth implements AuthMethod {
     const pending = openState(this.#secret, callback.state, callback)
     const { accessorId, note } = pending
     requireUnused(pending, callback.tokens)
-    const claims = await this.#callbacks.once(accessorId, callback, (signal) =>
+    const { claims, isWithheld } = await this.#callbacks.once(accessorId, callback, (signal) =>
       this.#provider.claimsFor({ ...pending, code, issuer, signal }, (token) => this.#jwt.verified(token)),
     )
     // Another leader may have finished it while the provider answered.
     requireUnused(pending, callback.tokens)
     if (this.#settings.VerboseOIDCLogging)
       this.#log.info('the claims of a login', { claims: JSON.stringify(claims) })
-    const identity = this.#jwt.identityOf(claims)
+    const identity = this.#jwt.identityOf(claims, isWithheld)
     const summary = describeClaims(claims, identity, this.#settings)
     return { accessorId, note, identity, person: nameOf(claims, identity), summary }
   }

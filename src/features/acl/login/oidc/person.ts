@@ -37,10 +37,10 @@ export function describeClaims(claims: Claims, identity: VerifiedIdentity, mappi
   const mapped = fieldsOf(mappings).map(([claim, field]) => {
     const at = field.indexOf('.')
     const value = holders[field.slice(0, at)]?.[field.slice(at + 1)]
-    if (value !== undefined) return `${field} = ${JSON.stringify(value)}`
-    if (!identity.withheld?.includes(field))
-      return `no ${field}, because the claim "${claim}" did not arrive (see OIDCScopes)`
-    return `no ${field}, because the provider left "${claim}" out, as Entra ID does above 200 groups (let it send only those of the application)`
+    const isWithheld = identity.withheld?.includes(field)
+    if (value !== undefined && !isWithheld) return `${field} = ${JSON.stringify(value)}`
+    if (!isWithheld) return `no ${field}, because the claim "${claim}" did not arrive (see OIDCScopes)`
+    return `no ${field}, because the provider may have left "${claim}" out: it did not confirm each of OIDCScopes, or is Entra ID and has over 200 groups`
   })
   const seen =
     mapped.map((each) => shortened(each, valuesLengthMax)).join('; ') ||

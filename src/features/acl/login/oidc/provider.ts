@@ -4,12 +4,14 @@ import { RegistryError } from '../../../../base/failure.ts'
 import { fetchWith } from '../../../../base/http/fetch.ts'
 import { trusting } from '../../../../base/net/trust.ts'
 import { authFailure, type Surroundings } from '../auth-method.ts'
-import type { Claims } from '../claims.ts'
+import type { Claims, IsWithheld } from '../claims.ts'
 import { discover } from '../discovery.ts'
 import { shownUrl } from '../fetch-json.ts'
+import { oidcNotBeforeSkewMs } from '../jwt-rules.ts'
 import { RemoteKeys } from '../remote-keys.ts'
 import type { OidcSettings } from '../settings.ts'
 import { clientAuthsOf } from './client-auth.ts'
+import { withholdingOf, withUserInfo } from './granted.ts'
 import type { Proofs } from './state.ts'
 
 const timeoutMs = 10_000
@@ -26,6 +28,11 @@ export interface Grant extends Authorization {
   /** Empty if the caller did not pass it on. */
   readonly issuer: string
   readonly signal: AbortSignal
+}
+
+export interface Disclosure {
+  readonly claims: Claims
+  readonly isWithheld: IsWithheld
 }
 
 export class Provider {
@@ -67,11 +74,13 @@ export class Provider {
   }
 
   /** `verify` checks the signature of the ID token, which the library leaves out. */
-  async claimsFor(grant: Grant, verify: (idToken: string) => Promise<Claims>): Promise<Claims> {
+  async claimsFor(grant: Grant, verify: (idToken: string) => Promise<Claims>): Promise<Disclosure> {
     const metadata = await this.#metadata.current()
     const tokens = await this.#exchange(metadata, grant)
     const claims = await verify(tokens.id_token ?? '')
-    if (metadata.userinfo_endpoint === undefined || this.#settings.OIDCDisableUserInfo) return claims
+    const isWithheld = withholdingOf(this.#settings.OIDCScopes, tokens['granted'])
+    if (metadata.userinfo_endpoint === undefined || this.#settings.OIDCDisableUserInfo)
+      return { claims, isWithheld }
     const config = this.#configuration(metadata, grant)
     // Without these claims, a rule such as `"guests" not in list.groups` would admit too many.
     const info = await openid
@@ -79,7 +88,7 @@ export class Provider {
       .catch((error: unknown) =>
         Promise.reject(authFailure(`error fetching the user info: ${reasonOf(error)}; ${userInfoRemedy}`)),
       )
-    return { ...claims, ...info }
+    return { claims: withUserInfo(claims, info), isWithheld }
   }
 
   /** A provider does not say how one client must send its secret, so a refusal leads to the other way. */
@@ -113,7 +122,9 @@ export class Provider {
     auth?: openid.ClientAuth,
   ): openid.Configuration {
     const { OIDCClientID, OIDCDiscoveryURL } = this.#settings
-    const config = new openid.Configuration(metadata, OIDCClientID, undefined, auth)
+    // `verify` checks the expiry without any tolerance.
+    const client = { [openid.clockTolerance]: oidcNotBeforeSkewMs / 1_000 }
+    const config = new openid.Configuration(metadata, OIDCClientID, client, auth)
     // An issuer with HTTPS must have it for all its endpoints.
     if (new URL(OIDCDiscoveryURL).protocol === 'http:') openid.allowInsecureRequests(config)
     if (grant) config[openid.customFetch] = this.#fetchFor(grant)
@@ -136,15 +147,15 @@ export class Provider {
   }
 }
 
-/** The library would refuse the answer for a flaw in a field that we do not use, such as `"refresh_token": null`. */
+/** The library would refuse the answer for a flaw in a field that it need not read, such as `"refresh_token": null`. */
 async function onlyTokensOf(response: Response): Promise<Response> {
   const json = (await response
     .clone()
     .json()
     .catch(() => null)) as Claims | null
   if (!json) return response
-  const { access_token, id_token, token_type } = json
-  return Response.json({ access_token, id_token, token_type })
+  const { access_token, id_token, token_type, scope } = json
+  return Response.json({ access_token, id_token, token_type, granted: scope })
 }
 
 function refusesClient(error: unknown): boolean {

@@ -1,0 +1,34 @@
+/** What a provider has disclosed about a person, and what it may have kept back. Pure. */
+import { isObject } from '../../../../config/values.ts'
+import { isBlank, type Claims, type IsWithheld } from '../claims.ts'
+
+/** They carry no claims, and some providers never list them. */
+const withoutClaims = new Set(['openid', 'offline_access'])
+
+/**
+ * A person can remove scopes from the address of the login. `granted` is the `scope` beside the tokens. Without it, the provider
+ * has granted what the browser asked for, which we do not know.
+ */
+export function withholdingOf(requested: readonly string[], granted: unknown): IsWithheld {
+  const needed = requested.flatMap((each) => each.split(' ')).filter((each) => !withoutClaims.has(each))
+  const names = [granted].flat().flatMap((each) => (typeof each === 'string' ? each.split(/[ ,]/) : []))
+  if (needed.every((scope) => names.includes(scope))) return () => false
+  return names.length === 0 ? (value) => value === undefined || value === null : isBlank
+}
+
+/** The user info adds claims, and values to lists. It replaces and removes nothing, because some providers garble it. */
+export function withUserInfo(token: Claims, info: Claims): Claims {
+  const names = new Set([...Object.keys(token), ...Object.keys(info)])
+  const own = (claims: Claims, name: string): unknown =>
+    Object.hasOwn(claims, name) ? claims[name] : undefined
+  return Object.fromEntries([...names].map((name) => [name, merged(own(token, name), own(info, name))]))
+}
+
+function merged(signed: unknown, added: unknown): unknown {
+  if (isBlank(signed)) return added ?? signed
+  if (isObject(signed)) return isObject(added) ? withUserInfo(signed, added) : signed
+  if (!Array.isArray(signed) && !Array.isArray(added)) return signed
+  const more = [added].flat().filter((each) => typeof each !== 'object' && !isBlank(each))
+  const all = [...new Set([signed, more].flat())]
+  return all.length === 1 ? signed : all
+}
