@@ -18,6 +18,7 @@ export const promises = {
   authorized: 'A valid token is accepted.',
   revoked: 'A deleted, narrowed or expired token is refused.',
   'outage-announced': 'The receiver hears of every lasting outage.',
+  'outage-shown': 'The overview never says "All is well" during a lasting outage.',
   'recovery-announced': 'The receiver hears of every lasting recovery.',
   'true-message': 'No alarm comes without a failure, and no recovery during an outage.',
   'has-condition': 'An agent that cannot do its job has a condition, and the leader knows it.',

@@ -5,6 +5,7 @@ import { outside, watchForMs } from '../cluster/config.ts'
 import type { Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 import { services, type Instance, type Service } from '../truth/instance.ts'
+import { saysAllIsWell } from './overview.ts'
 
 interface Message {
   readonly ID: string
@@ -16,6 +17,9 @@ interface Message {
 
 /** `for`, the wait for rows with the same cause, and an election that restarts both. */
 const announceMs = 4 * watchForMs + 5_000
+
+/** Whatever is disturbed, a node has failed or a condition has reached the leader by then. */
+const noticedMs = 75_000
 
 type State = 'out' | 'up' | 'well' | 'uncertain'
 type Told = 'out' | 'up' | 'flapping'
@@ -49,6 +53,7 @@ export class Receiver {
       text(request).then(answer, () => {})
     }).listen(outside.receiverPort, outside.address)
     run.every(1_000, () => this.#look())
+    run.every(5_000, () => void this.#openOverview())
   }
 
   /** Servers that start from an earlier state do not know what was announced, so the operator closes all alarms. */
@@ -118,6 +123,25 @@ export class Receiver {
       if (known?.state !== state) this.#states.set(service, { state, sinceMs: world.nowMs })
       else if (isHeard && world.nowMs > known.sinceMs + announceMs) void this.#compare(service, state)
     }
+  }
+
+  async #openOverview(): Promise<void> {
+    const { world, disruptions, cluster, settings } = this.#run
+    const limitMs = disruptions.isEverythingCalm(announceMs) ? announceMs : noticedMs
+    const outage = (): Service | undefined =>
+      services.find((service) => {
+        const { state, sinceMs = Infinity } = this.#states.get(service) ?? {}
+        return state === 'out' && !this.#forgotten.has(service) && world.nowMs > sinceMs + limitMs
+      })
+    const service = outage()
+    if (!service || settings.oldRelease !== 'none') return
+    const host = cluster.anyHost()
+    if ((await saysAllIsWell(host)) && outage() === service)
+      this.#run.fail(
+        'outage-shown',
+        `${service} has no healthy instance, but ${host.name} says "All is well"`,
+        [host, ...this.#hostsOf(service)],
+      )
   }
 
   async #compare(service: Service, state: State): Promise<void> {
