@@ -50,6 +50,8 @@ export interface RouteFacts {
   readonly coversAllDatacenters?: boolean
   /** The body may contain the datacenter that the request is for. */
   readonly hasDatacenterInBody?: boolean
+  /** Agents of Consul send the results of their checks with it. */
+  readonly takesResults?: boolean
   /** A path that ends with the pattern refers to everything below it. */
   readonly isAllWithoutName?: boolean
   /** The write takes `?expire`, which older servers would ignore. */

@@ -34,6 +34,8 @@ interface PortParts {
   readonly raft: Pick<RaftServer, 'status'>
   readonly registry: Registry
   readonly answer: ApiHandler
+  /** The same for agents of Consul. */
+  readonly answerConsul: ApiHandler
   readonly methods: Methods
   readonly certificates: CertificateApi
   readonly pools: Promise<Pools>
@@ -47,7 +49,7 @@ export async function openServerPort(parts: PortParts, shutdown: Shutdown): Prom
   const forwarded = new LinkService(onlyOwnReports(answer, servers), config.datacenter)
   forwarded.addTo(grpc)
   const consulParts = { config, limits, credentials, registry, methods, certificates, pools, clock, log }
-  const consul = new ConsulAgents(exactly(answer), consulParts)
+  const consul = new ConsulAgents(exactly(parts.answerConsul), consulParts)
   shutdown.push(async () => {
     await Promise.all([forwarded.drain(drainMsMax), consul.port.drain(drainMsMax)])
     grpc.forceShutdown()

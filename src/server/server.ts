@@ -21,6 +21,7 @@ import { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import type { CertificateApi } from './consul-certificates.ts'
 import { ownServer } from './own-server.ts'
 import { openServerPort } from './port.ts'
+import { RefusedResults } from './refused-results.ts'
 import { openGroup, type RaftGroup } from './group.ts'
 import { ServerRegistry } from './registry.ts'
 import { createLayers, openRouter, type ServerLayers } from './requests.ts'
@@ -85,7 +86,7 @@ async function open<Api extends ServerApi>(
   parts: ServerParts<Api>,
   shutdown: Shutdown,
 ): Promise<OpenServer<Api>> {
-  const { config, nodeId, limits, network, resources, methods, classify, elsewhere } = parts
+  const { config, nodeId, limits, network, resources, classify, elsewhere } = parts
   const { clock, random, metrics } = parts.tools
   const log = parts.tools.log.child({ area: 'server' })
   const tools = { clock, random, log, metrics }
@@ -111,11 +112,10 @@ async function open<Api extends ServerApi>(
   const handler = parts.stackLayers(layers, api.handler)
   const fromAgents = api.fromAgents(handler)
   const answer = countedRequests((request) => fromAgents(classify(request)), metrics)
-  const { certificates } = api
-  await openServerPort(
-    { config, limits, tools, network, grpc, raft, registry, answer, methods, certificates, pools },
-    shutdown,
-  )
+  const refused = new RefusedResults(registry, tools.clock)
+  const answerConsul = refused.noting(answer, (request) => classify(request).route.takesResults === true)
+  const portParts = { ...parts, tools, grpc, raft, registry, answer, answerConsul, pools }
+  await openServerPort({ ...portParts, certificates: api.certificates }, shutdown)
   // Applies all committed entries before the first request, and before the cluster ID is needed. They are all in
   // the local log, so this needs no other server and takes time in proportion to the log.
   await raft.waitApplied(raft.status().commit, Number.POSITIVE_INFINITY).catch((error: unknown) => {
@@ -133,7 +133,7 @@ async function open<Api extends ServerApi>(
     joinCluster(opened) {
       gossip.resolve(opened)
       const ask = (request: ApiRequest) => handler(classify(request))
-      const taskParts = { config, tools, network, group, registry, snapshot, pools: opened, ask }
+      const taskParts = { config, tools, network, group, registry, snapshot, pools: opened, ask, refused }
       shutdown.push(startTasks({ ...taskParts, conditions: resources.conditions }, api.tasks))
     },
     async stop() {

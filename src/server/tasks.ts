@@ -23,6 +23,7 @@ import { warnOfForeign } from './raft-group/foreign-servers.ts'
 import { GossipRepair } from './raft-group/gossip-repair.ts'
 import type { RaftGroup } from './group.ts'
 import { warnOfLeaderLoss } from './raft-group/leader-loss.ts'
+import type { RefusedResults } from './refused-results.ts'
 import type { ServerRegistry } from './registry.ts'
 
 /** The background work of a feature. */
@@ -52,6 +53,7 @@ interface TaskParts {
   readonly snapshot: BootstrapSnapshot
   readonly pools: Pools
   readonly ask: ApiHandler
+  readonly refused: Pick<RefusedResults, 'nodes'>
 }
 
 export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): Stop {
@@ -64,7 +66,10 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   const loop = new TaskLoop({ state: registry.state, clock, log })
   const { repeat } = loop
   const { reportedConditions: reported } = registry
-  parts.conditions.add(() => [...loop.conditions(), ...outdatedHealth(pool, reported.groups())])
+  parts.conditions.add(() => [
+    ...loop.conditions(),
+    ...outdatedHealth(pool, reported.groups(), parts.refused.nodes()),
+  ])
   const repair = new GossipRepair({ raft, servers, pool, clock, log }, config)
   parts.conditions.add(() => repair.conditions())
   const leaderTasks = [

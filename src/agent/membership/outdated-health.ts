@@ -65,12 +65,16 @@ export function announceOutdatedHealth(parts: Parts): Stop {
 export function outdatedHealth(
   pool: Pick<GossipPool, 'members'>,
   reported: readonly ConditionGroup[],
+  ofConsul: readonly string[] = [],
 ): readonly Condition[] {
   const refused = reported.find(({ code }) => code === 'catalog-refuses')?.nodes ?? []
-  const outdated = pool.members().filter(({ status, tags }) => status === 'alive' && tags[tag])
+  const named = new Set(ofConsul)
+  const outdated = pool
+    .members()
+    .filter(({ name, status, tags }) => status === 'alive' && (tags[tag] || named.has(name)))
   const byNode = new Map([
     ...refused.filter(({ isServer }) => !isServer).map(({ node }) => [node, 'token'] as const),
-    ...outdated.map(({ name, tags }) => [name, tags[tag]] as const),
+    ...outdated.map(({ name, tags }) => [name, tags[tag] ?? 'token'] as const),
   ])
   const groups = Object.entries(reasons).flatMap(([value, reason]) => {
     const names = [...byNode].flatMap(([name, cause]) => (cause === value ? name : [])).toSorted()

@@ -77,7 +77,11 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/health/node/', health.readNodeChecks),
     get('/v1/health/checks/', health.readServiceChecks),
     get('/v1/health/state/', health.readChecksInState),
-    put('/v1/catalog/register', registration.register, { hasDatacenterInBody: true, wantsNodeName: true }),
+    put('/v1/catalog/register', registration.register, {
+      hasDatacenterInBody: true,
+      wantsNodeName: true,
+      takesResults: true,
+    }),
     put('/v1/catalog/deregister', registration.deregister, {
       hasDatacenterInBody: true,
       wantsNodeName: true,

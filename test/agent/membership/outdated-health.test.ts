@@ -44,6 +44,13 @@ test('a refused token needs no gossip, because the leader has the report', () =>
   ).toContain('for host-1 (the catalog refuses a token)')
 })
 
+test('an agent of Consul whose results are refused is named while it is alive', () => {
+  const pool = { members: () => [member('old', {}), member('dead', {}, 'failed')] }
+  expect(outdatedHealth(pool, [], ['old', 'dead'])[0]?.message).toContain(
+    'for old (the catalog refuses a token)',
+  )
+})
+
 test('servers of 0.5.0 learn from gossip that the catalog keeps refusing the tokens of a node', () => {
   const { world, pool, after } = aClient('0.5.0')
   world.isRefused = true

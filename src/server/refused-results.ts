@@ -1,0 +1,70 @@
+/** Agents of Consul report no conditions. So a server notes the results of checks that it has refused them. */
+import { BoundedMap } from '../base/bounded-map.ts'
+import type { Clock } from '../base/clock.ts'
+import type { ApiHandler, ApiRequest } from '../ports/request.ts'
+import { membersOf } from '../records/decode.ts'
+import type { StateReader } from '../state/index.ts'
+
+interface Refused {
+  readonly node: string
+  readonly checkId: string
+  readonly status: string
+  readonly sinceMs: number
+  readonly lastMs: number
+}
+
+const countMax = 1_024
+/** A token may only be late. */
+const lastingMs = 30_000
+/** An agent repeats a refused result with each full sync, and may have moved to another server. */
+const expiryMs = 300_000
+
+const textOf = (value: unknown): string => (typeof value === 'string' ? value : '')
+
+export class RefusedResults {
+  readonly #registry: { readonly state: Pick<StateReader, 'catalog'> }
+  readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #byCheck = new BoundedMap<string, Refused>({ countMax })
+
+  constructor(registry: { readonly state: Pick<StateReader, 'catalog'> }, clock: Pick<Clock, 'nowMs'>) {
+    this.#registry = registry
+    this.#clock = clock
+  }
+
+  /** For the requests of Consul's agents, whose bodies this server has encoded. */
+  noting(handler: ApiHandler, takesResults: (request: ApiRequest) => boolean): ApiHandler {
+    return (request) => {
+      if (request.method !== 'PUT' || !takesResults(request)) return handler(request)
+      return handler(request).then((reply) => {
+        if (reply.status === 403 || this.#byCheck.size > 0) this.#note(request.body, reply.status === 403)
+        return reply
+      })
+    }
+  }
+
+  /** The nodes for which the catalog has another status than their agent. */
+  nodes(): readonly string[] {
+    const nowMs = this.#clock.nowMs()
+    for (const [key, refused] of this.#byCheck)
+      if (!this.#differs(refused) || nowMs > refused.lastMs + expiryMs) this.#byCheck.delete(key)
+    return [...this.#byCheck.values()]
+      .filter(({ sinceMs }) => nowMs >= sinceMs + lastingMs)
+      .map(({ node }) => node)
+  }
+
+  #note(body: Buffer, isRefused: boolean): void {
+    const { Node, Check, Checks } = membersOf(JSON.parse(body.toString()))
+    const lastMs = this.#clock.nowMs()
+    for (const { CheckID, Status } of [Check, Checks].flat().map(membersOf)) {
+      const result = { node: textOf(Node), checkId: textOf(CheckID), status: textOf(Status) }
+      const key = JSON.stringify([result.node, result.checkId])
+      const sinceMs = this.#byCheck.get(key)?.sinceMs ?? lastMs
+      if (isRefused && this.#differs(result)) this.#byCheck.set(key, { ...result, sinceMs, lastMs })
+      else this.#byCheck.delete(key)
+    }
+  }
+
+  #differs({ node, checkId, status }: Pick<Refused, 'node' | 'checkId' | 'status'>): boolean {
+    return (this.#registry.state.catalog.check(node, checkId)?.status ?? status) !== status
+  }
+}
