@@ -16,7 +16,7 @@ export function ringLayout({ ids, pairs, size }) {
   const flow = new Map(ids.map((id) => [id, 0]))
   for (const [from, to] of pairs) flow.set(from, (flow.get(from) ?? 0) - 1).set(to, (flow.get(to) ?? 0) + 1)
   const rest = ids.toSorted((a, b) => (flow.get(a) ?? 0) - (flow.get(b) ?? 0))
-  const perRow = size.isNarrow ? 0 : Math.floor(ids.length / 5)
+  const perRow = size.isNarrow ? 0 : Math.floor((ids.length - 1) / 5)
   const perColumn = Math.ceil(ids.length / 2) - perRow
   const [left, top, bottom] = [rest.splice(0, perColumn), rest.splice(0, perRow), rest.splice(0, perRow)]
   const corner = { x: marginPx + size.width / 2, y: marginPx + size.height / 2 }

@@ -1,6 +1,6 @@
 /** Health, traffic, keys and leaders on one axis of time. The list below it has the same facts as text. */
 import { h } from '../parts/dom.js'
-import { dayOf, lengthOf, minuteOf, say, verbatim, written, zoneOf } from '../parts/language.js'
+import { dayOf, lengthOf, minuteOf, say, sentence, verbatim, written, zoneOf } from '../parts/language.js'
 import { toneOf } from '../parts/states.js'
 import { axis, placesOf } from './axis.js'
 import { stateOfChange } from './events.js'
@@ -52,7 +52,10 @@ export function chart(events, { leaders, period, completeFrom }) {
     h(
       'small.legend',
       legend.map(([look, text]) => h('span', h('i', { class: look }), say(text))),
-      h('span', say('chartScale', { time: lengthOf((to - from) / columns), zone: zoneOf(new Date(to)) })),
+      h(
+        'span',
+        sentence('chartScale', { time: [lengthOf((to - from) / columns)], zone: zoneOf(new Date(to)) }),
+      ),
     ),
   )
 }

@@ -47,7 +47,7 @@ export class EventList {
         h(
           'div',
           { key: day },
-          h('p.day', day, ' ', h('span', zoneOf(new Date(groups[0]?.[0]?.at ?? 0)))),
+          h('p.day', day, ' ', h('span', { translate: 'no' }, zoneOf(new Date(groups[0]?.[0]?.at ?? 0)))),
           h(
             'ol',
             groups.map((group) => this.#row(group)),

@@ -146,5 +146,4 @@ export function dayOf(date) {
 }
 
 /** @param {Date} date */
-export const dateOf = (date) =>
-  say('dayAndTime', { day: dayOf(date), time: `${timeOf(date)} ${zoneOf(date)}` })
+export const dateOf = (date) => say('dayAndTime', { day: dayOf(date), time: timeOf(date) })
