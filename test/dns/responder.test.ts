@@ -136,6 +136,21 @@ test('three name servers are returned, each as often as the others', async () =>
   expect(ask({ name: 'consul', type: 'SOA' }).authority).toHaveLength(3)
 })
 
+test('SRV has the aliases that lead from its target to an address', async () => {
+  const { register, ask } = dnsWorld()
+  const at = (Service: string, Address: string) =>
+    register({ Node: 'a', Address: '10.0.0.1', Service: { Service, Address } })
+  await Promise.all([
+    at('db', '10.0.0.2'),
+    at('alias', 'db.service.consul'),
+    at('web', 'alias.service.consul'),
+  ])
+  expect(ask({ ...web, type: 'SRV' }).additional).toMatchObject([
+    { name: 'alias.service.consul.', type: 'CNAME', data: 'db.service.consul.' },
+    { name: 'db.service.consul.', type: 'A', data: '10.0.0.2' },
+  ])
+})
+
 test('aliases that form a loop end', async () => {
   const { register, ask } = dnsWorld()
   const alias = (Service: string, to: string) =>

@@ -284,22 +284,40 @@ export class Lookup {
     if (asked.type === recordType.srv) {
       const { additionalMeta } = this.#settings
       const externalTargets = new Set<string>()
+      const chains = new Map<string, readonly Buffer[]>()
       const addressesOf = (name: string): readonly Buffer[] =>
         [recordType.a, recordType.aaaa].flatMap((type) => {
           const found = this.#inside(name, { ...asked, type, owner: pointerPlaceholder })
           if (!found) externalTargets.add(name)
           // If there is another alias, the addresses belong to a different name.
+          else if (found.lead.length > 0 && !chains.has(name)) chains.set(name, this.#chain(name, asked))
           return found?.lead.length === 0 ? found.rows.slice(0, 3).map(({ record }) => record) : []
         })
       const rows = serviceRows(instances, { ...asked, datacenter, ttl, additionalMeta, addressesOf, judge })
       if (rows.length === 0) return this.#nothing(asked, rcode.none)
-      return answerOf({ rows, isShortened: true, externalTargets: [...externalTargets] })
+      return answerOf({
+        rows,
+        isShortened: true,
+        externalTargets: [...externalTargets],
+        additional: [...chains.values()].flat(),
+      })
     }
     const addresses = instances.map((each) => serviceAddress(each, asked.type))
     const weights = this.#settings.weighted ? addressWeights(instances, asked.type, judge) : undefined
     const answer = this.#addresses(addresses, ttl, asked, weights)
     if (!answer) return this.#nothing(asked, rcode.none)
     return { ...answer, rowsMax: this.#settings.aRecordLimit || Number.POSITIVE_INFINITY }
+  }
+
+  /** The aliases that lead from a name in our domain to its addresses, and a few of those. */
+  #chain(name: string, asked: Request): readonly Buffer[] {
+    const owner = encodeName(name, asked.question)
+    if (!owner) return []
+    const [ipv4, ipv6] = [recordType.a, recordType.aaaa].map((type) =>
+      this.#inside(name, { ...asked, type, owner }),
+    )
+    const { lead = [], rows = [] } = (ipv4?.rows.length === 0 ? ipv6 : ipv4) ?? {}
+    return [...lead, ...rows.slice(0, 3)].map(({ record }) => record)
   }
 
   /** Returns undefined if none of the addresses can be returned in records of this type. */
