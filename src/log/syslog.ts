@@ -7,9 +7,13 @@ import { writeWhileRead } from './unread.ts'
 interface SyslogParts {
   /** `LOCAL0` to `LOCAL7`, `DAEMON`, `USER`, … */
   readonly facility: string
-  /** Called once, with the first failure. */
+  /** Called with the first failure after an hour without any. */
   readonly onFailure: (reason: string) => void
+  readonly nowMs: () => number
 }
+
+const retryMs = 2_000
+const quietMs = 3_600_000
 
 /** Consul's severities, so that filters and alerts for its log keep working. */
 const severities: Readonly<Record<LogLevel, string>> = {
@@ -33,18 +37,24 @@ esac
 exec logger "$@"`
 
 /** `logger` assigns one severity to all of its input, so each log level has a process of its own. */
-export function openSyslog({ facility, onFailure }: SyslogParts): (line: string, level: LogLevel) => void {
+export function openSyslog({
+  facility,
+  onFailure,
+  nowMs,
+}: SyslogParts): (line: string, level: LogLevel) => void {
   const writers = new Map<LogLevel, (line: string) => void>()
-  let failed = false
-  const failOnce = (reason: string): void => {
-    if (!failed) onFailure(reason)
-    failed = true
+  let failedMs = -Infinity
+  const fail = (level: LogLevel, reason: string): void => {
+    if (nowMs() > failedMs + quietMs) onFailure(reason)
+    failedMs = nowMs()
+    writers.delete(level)
   }
   return (line, level) => {
     let write = writers.get(level)
-    if (!write) {
+    // At boot, syslog may start after the agent.
+    if (!write && nowMs() >= failedMs + retryMs) {
       const priority = `${facility.toLowerCase()}.${severities[level]}`
-      write = startLogger(['-t', 'consul', '-p', priority], failOnce)
+      write = startLogger(['-t', 'consul', '-p', priority], (reason) => fail(level, reason))
       if (write) writers.set(level, write)
     }
     write?.(line)

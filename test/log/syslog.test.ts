@@ -12,6 +12,8 @@ afterAll(() => {
   rmSync(folder, { recursive: true })
 })
 
+const nowMs = (): number => 0
+
 /** Takes the place of the program that passes lines to syslog. */
 function install(script: string): void {
   writeFileSync(join(folder, 'logger'), `#!/bin/sh\n${script}\n`)
@@ -22,7 +24,7 @@ function install(script: string): void {
 test('syslog gets every line under its facility and with its severity, as from Consul', async () => {
   const got = join(folder, 'got')
   install(`[ "$1" = --version ] && exit; while read -r line; do echo "$* $line" >> ${got}; done`)
-  const write = openSyslog({ facility: 'LOCAL3', onFailure: () => {} })
+  const write = openSyslog({ facility: 'LOCAL3', onFailure: () => {}, nowMs })
   for (const level of ['error', 'warn', 'info', 'debug', 'trace'] as const) write(`${level}\n`, level)
   const lines = await eventually('all lines are there', () => {
     const found = readFileSync(got, 'utf8').trim().split('\n')
@@ -43,7 +45,7 @@ test('the logger of util-linux does not split long lines, and reports a missing 
     if [ "$1" = --version ]; then echo 'logger from util-linux 2.38.1'; exit; fi
     read -r line; echo "$*" > ${got}; echo 'logger: socket /dev/log: No such file or directory' >&2; exit 1`)
   const reason = await new Promise((resolve) => {
-    openSyslog({ facility: 'LOCAL3', onFailure: resolve })('one\n', 'info')
+    openSyslog({ facility: 'LOCAL3', onFailure: resolve, nowMs })('one\n', 'info')
   })
   expect(reason).toBe('logger: socket /dev/log: No such file or directory')
   expect(readFileSync(got, 'utf8')).toBe('--size 64KiB --socket-errors=on -t consul -p local3.notice\n')
@@ -53,7 +55,7 @@ test('log lines after Ctrl-C are not lost, though the signal reaches all process
   const got = join(folder, 'last')
   install(`[ "$1" = --version ] && exit; kill -INT $$; kill -TERM $$; read -r line; echo "$line" > ${got}`)
   const reason = await new Promise((resolve) => {
-    openSyslog({ facility: 'LOCAL0', onFailure: resolve })('leaving the cluster\n', 'info')
+    openSyslog({ facility: 'LOCAL0', onFailure: resolve, nowMs })('leaving the cluster\n', 'info')
   })
   expect(reason).toBe('logger ended with exit code 0')
   expect(readFileSync(got, 'utf8')).toBe('leaving the cluster\n')
@@ -62,8 +64,23 @@ test('log lines after Ctrl-C are not lost, though the signal reaches all process
 test('a failed logger is reported, and the log continues', async () => {
   install('exit 3')
   const reason = await new Promise((resolve) => {
-    const write = openSyslog({ facility: 'LOCAL0', onFailure: resolve })
+    const write = openSyslog({ facility: 'LOCAL0', onFailure: resolve, nowMs })
     write('one\n', 'info')
   })
   expect(reason).toBe('logger ended with exit code 3')
+})
+
+test('a syslog that starts after the agent gets the later lines', async () => {
+  install('exit 1')
+  const failed = Promise.withResolvers<string>()
+  let timeMs = 0
+  const write = openSyslog({ facility: 'LOCAL0', onFailure: failed.resolve, nowMs: () => timeMs })
+  write('one\n', 'info')
+  await failed.promise
+  const got = join(folder, 'late')
+  install(`[ "$1" = --version ] && exit; cat > ${got}`)
+  write('two\n', 'info')
+  timeMs += 2_000
+  write('three\n', 'info')
+  await eventually('the line is there', () => readFileSync(got, 'utf8') === 'three\n')
 })

@@ -92,8 +92,8 @@ function renewingIdentity(config: AgentConfig, world: World): World {
 function connectSyslog(facility: AgentConfig['syslog'], world: World): TakeLine[] {
   if (facility === undefined) return []
   const onFailure = (reason: string): void =>
-    world.complain(`==> enable_syslog: logging to syslog stopped: ${reason}`)
-  return [openSyslog({ facility, onFailure })]
+    world.complain(`==> enable_syslog: log lines are missing in syslog until it works again: ${reason}`)
+  return [openSyslog({ facility, onFailure, nowMs: () => performance.now() })]
 }
 
 function openLogFile(config: AgentConfig['logFile'], world: World): TakeLine[] {
