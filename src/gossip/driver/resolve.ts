@@ -1,10 +1,28 @@
 import { lookup } from '../../base/dial/lookup.ts'
 import { parseAddress, type Address } from '../../base/net/address.ts'
 
+/** Without EDNS, the DNS interface of Consul and ours answer with so many addresses, drawn at random. */
+const sampleSize = 3
+const rounds = { max: 30, withoutNews: 4 }
+
 /** Returns every IP address of `host`, `host:port` or `name/host:port`. Rejects if there is none. */
 export async function resolveAddress(text: string, defaultPort: number): Promise<Address[]> {
   const parsed = parseAddress(text.slice(text.lastIndexOf('/') + 1), defaultPort)
   if (!parsed) throw new Error('it is not an address of the form host or host:port')
-  const found = await lookup(parsed.host)
-  return found.map((host) => ({ host, port: parsed.port }))
+  return (await lookupAll(parsed.host)).map((host) => ({ host, port: parsed.port }))
+}
+
+/** Asks again while the answers differ. */
+export async function lookupAll(
+  name: string,
+  ask: (name: string) => Promise<readonly string[]> = lookup,
+): Promise<string[]> {
+  const found = new Set(await ask(name))
+  let left = found.size === sampleSize ? 1 : 0
+  for (let round = 1; left > 0 && round < rounds.max; round++) {
+    const known = found.size
+    for (const address of await ask(name).catch(() => [])) found.add(address)
+    left = found.size > known ? rounds.withoutNews : left - 1
+  }
+  return [...found]
 }
