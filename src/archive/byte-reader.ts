@@ -23,6 +23,16 @@ export class ByteReader {
     }
   }
 
+  /** Reads to the end, so that the source can report that it is incomplete. */
+  async finish(bytesMax: number): Promise<void> {
+    for (let bytes = this.#rest.length; bytes <= bytesMax;) {
+      const next = await this.#chunks.next()
+      if (next.done) return
+      bytes += next.value.length
+    }
+    throw new Error('unexpected data after the last file')
+  }
+
   /** Closes the source. */
   async close(): Promise<void> {
     await this.#chunks.return?.()

@@ -58,6 +58,7 @@ async function* readState(
     const last = entryOf(await reader.read(blockBytes))
     if (last.name !== files.sums && last.name !== '') throw unexpected(last)
     checkSums((await readSmall(reader, last)).toString(), sums)
+    await reader.finish(smallFileBytesMax)
   } catch (error) {
     const part = sums.has(files.state) ? '' : 'failed to read or write snapshot data: '
     throw unreadable(`${part}${reasonOf(error)}`)

@@ -136,6 +136,7 @@ test('an invalid archive is rejected with the reason, and nothing changes', asyn
     [Buffer.alloc(0), 'failed to decompress snapshot: unexpected EOF'],
     [good.subarray(0, 200), 'unexpected EOF'],
     [good.subarray(0, good.length - 60), 'failed to read snapshot file: '],
+    [good.subarray(0, good.length - 4), 'unexpected EOF'],
     [pack(new Map([...files, ['state.bin', altered]])), 'snapshot'],
     [
       pack(new Map([...files, ['SHA256SUMS', Buffer.alloc(sums.length, '0')]])),
