@@ -197,6 +197,10 @@ export const failures = {
     },
   },
   'access.unknown-token': { status: 403, say: () => 'ACL not found' },
+  'access.unknown-method': {
+    status: 403,
+    say: (d: { name: string }) => `ACL not found: auth method ${JSON.stringify(d.name)} not found`,
+  },
   'access.not-bootstrapped': {
     status: 403,
     say: () =>

@@ -366,6 +366,11 @@ describe('refusals go to stderr', () => {
       'Invalid Tagged Address: address b: missing port in address',
     ],
     [
+      ['services', 'register', '-name=a', '-address=b:80'],
+      1,
+      'Invalid Service address "b:80": give the port separately, as -port or port',
+    ],
+    [
       ['services', 'register', 'no.json'],
       1,
       'Error: config: Open failed on no.json. open no.json: no such file or directory',

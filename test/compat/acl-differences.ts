@@ -15,7 +15,6 @@ const words: readonly (readonly [theirs: RegExp, ours: RegExp])[] = [
     /^Invalid Auth Method: Config\.Host is required, because /,
   ],
   [/^token does not exist: ACL not found$/, /^ACL not found$/],
-  [/^ACL not found: auth method /, /^ACL not found$/],
 ]
 
 export const aclDifferences: readonly Difference[] = [

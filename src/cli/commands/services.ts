@@ -72,6 +72,13 @@ export const servicesRegister = agentCommand({
       ? [{ service: typed, from: '' }]
       : args.flatMap((file) => readServices(file, world).map((service) => ({ service, from: `${file}: ` })))
     for (const { service, from } of services) {
+      const address = fieldOf(service, 'address')
+      if (typeof address === 'string' && parseAddress(address, 0)?.port)
+        throw new Refusal(
+          `${from}Invalid Service address ${JSON.stringify(address)}: give the port separately, as -port or port`,
+        )
+    }
+    for (const { service, from } of services) {
       const response = await api
         .send('PUT', '/v1/agent/service/register', { body: exactText(service) })
         .catch((error: unknown) => {

@@ -91,9 +91,10 @@ export const inMesh: readonly Difference[] = [
       ),
   },
   {
-    why: 'An agent fetches roots and a leaf at the first request for them, and tells no age. `authorize` has no cache of its own.',
+    why: 'An agent fetches roots and a leaf at the first request for them, and tells no age. `authorize` answers from its state.',
     ours(theirs, { target, name }) {
-      if (target === '/v1/agent/connect/authorize') return withoutHeaders(theirs, /^(age|x-cache)$/)
+      if (target === '/v1/agent/connect/authorize')
+        return theirs.status === 200 ? withHeaders(theirs, { 'x-cache': 'HIT', age: '0' }) : theirs
       if (!target.startsWith('/v1/agent/connect/ca/') || theirs.status !== 200) return theirs
       const isFirst = name !== undefined
       return withHeaders(withoutHeaders(theirs, /^age$/), {

@@ -378,5 +378,8 @@ test('an auth method takes its rules and tokens with it', async () => {
   expect((await world.ask('DELETE /v1/acl/auth-method/m')).text).toBe('true')
   expect((await world.ask('GET /v1/acl/binding-rules')).json).toEqual([])
   expect((await world.ask('GET /v1/acl/token/self', '', SecretID)).status).toBe(403)
-  expect(await login('a.b.c')).toMatchObject({ status: 403, text: 'ACL not found' })
+  expect(await login('a.b.c')).toMatchObject({
+    status: 403,
+    text: 'ACL not found: auth method "m" not found',
+  })
 })

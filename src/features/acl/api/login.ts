@@ -42,7 +42,7 @@ async function logInWith(context: AclContext, methodName: string, given: Login):
   const { registry } = context
   const current = registry.state.access.one('authMethods', methodName)
   const record = current.run().value
-  if (!record) throw failure('access.unknown-token')
+  if (!record) throw failure('access.unknown-method', { name: methodName })
   const method = await authMethodOf(record, context)
   const identity = await method.login(given.bearerToken)
   // An issuer can take seconds to answer, and the method may no longer trust it by then.

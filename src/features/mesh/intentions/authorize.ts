@@ -45,10 +45,13 @@ export async function authorize(context: AuthorizeContext, { request, rights }: 
   const question = apiRequest('GET', `${matchPath(destination)}&stale`)
   const matches = await context.ask({ ...question, headers, cancellation: request.cancellation })
   if (matches.status !== 200) return matches
+  // A stale read comes from the state or the cache of this agent, as with `?cached`.
+  const age = Math.floor(Number(matches.headers['X-Consul-LastContact'] ?? 0) / 1_000)
+  const cache = { 'X-Cache': 'HIT', Age: String(age) }
   const trustDomain = headerOf(matches, trustDomainHeader)
   if (caller.trustDomain !== trustDomain) {
     const Reason = `Identity from an external trust domain: ${JSON.stringify(caller.trustDomain)} is not ${JSON.stringify(trustDomain)}`
-    return jsonReply({ Authorized: false, Reason })
+    return jsonReply({ Authorized: false, Reason }, 200, cache)
   }
   const policy = context.ownPolicy ?? (headerOf(matches, defaultPolicyHeader) === 'allow' ? 'allow' : 'deny')
   const intentions = intentionsIn(matches, destination)
@@ -58,7 +61,7 @@ export async function authorize(context: AuthorizeContext, { request, rights }: 
     policy,
   )
   const Reason = intention ? reasonOf(intention) : 'Default behavior configured by ACLs'
-  return jsonReply({ Authorized: isAllowed, Reason })
+  return jsonReply({ Authorized: isAllowed, Reason }, 200, cache)
 }
 
 function identityIn(uri: string): ServiceIdentity {
