@@ -62,6 +62,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'access.unresolved': 'Retry when a server can be reached. `acl.tokens.agent_recovery` works without one.',
   'access.refused':
     'The message says why. If no token may change tokens any more, see [Lost tokens](access-control.md#lost-tokens).',
+  'access.unknown-method':
+    'Check the name with `proconsul acl auth-method list`. Each datacenter has its own methods',
   'access.not-bootstrapped':
     'Create the first token with `proconsul acl bootstrap`; see [Access control](access-control.md).',
   'access.unknown-token':
