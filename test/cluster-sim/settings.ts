@@ -27,6 +27,10 @@ export interface Settings {
   readonly writeEveryMs: number
   /** After healing, another server becomes the leader, and all must agree once more. */
   readonly endsWithElection: boolean
+  /** Further client agents without users. No seed has any. */
+  readonly idleClients: number
+  /** For plans of routine work: any message to the receiver is a failure. */
+  readonly expectsNoMessage: boolean
 }
 
 /** The shrinker moves towards these, and a story names only the others. */
@@ -48,10 +52,13 @@ export const plainSettings: Settings = {
   hasLocks: false,
   writeEveryMs: 4_000,
   endsWithElection: false,
+  idleClients: 0,
+  expectsNoMessage: false,
 }
 
 export function drawSettings(dice: Dice): Settings {
   return {
+    ...plainSettings,
     servers: dice.pick([1, 3, 3, 3]),
     firstServerBootstraps: dice.chance(0.2),
     hasAccessControl: dice.chance(0.4),

@@ -13,6 +13,9 @@ export async function setUp(run: Run): Promise<void> {
   world.network.latencyMs = settings.latencyMs
   const servers = Array.from({ length: settings.servers }, () => cluster.addServer())
   const clients = ['a', 'b'].map((name) => cluster.add(name, { isServer: false, datacenter: 'east' }))
+  const idle = Array.from({ length: settings.idleClients }, (_, at) =>
+    cluster.add(`idle-${at}`, { isServer: false, datacenter: 'east' }),
+  )
   const old = { none: [], clients, some: [servers.at(-1), clients[0]], all: cluster.hosts }[
     settings.oldRelease
   ]
@@ -21,7 +24,7 @@ export async function setUp(run: Run): Promise<void> {
   cluster.publishServers()
   for (const server of servers) server.start()
   if (settings.hasAccessControl) await run.tokens.setUp()
-  for (const client of clients) client.start()
+  for (const client of [...clients, ...idle]) client.start()
   await run.until(setUpMs, () => isFormed(run))
 
   const query = { Name: queryName, Service: { Service: 'web', Failover: { Datacenters: ['west'] } } }
@@ -34,7 +37,7 @@ export async function setUp(run: Run): Promise<void> {
   if (settings.hasLocks) for (const client of clients) void contend(run, client)
   await run.until(setUpMs, () => !settings.hasLocks || run.lock.holder !== undefined)
   await run.backups.take(cluster.anyHost())
-  for (const host of cluster.hosts) followAnswers(run, host)
+  for (const host of [...servers, ...clients]) followAnswers(run, host)
   clearTimeout(deadline)
 }
 

@@ -89,7 +89,8 @@ export class Receiver {
       if (Event === 'recovery') this.#open.delete(row)
       else this.#open.set(row, ServiceName)
     }
-    const { disruptions } = this.#run
+    const { disruptions, settings } = this.#run
+    if (settings.expectsNoMessage) this.#run.fail('true-message', `"${Title}" comes without a cause`)
     const isCondition = Checks.some(({ CheckID }) => CheckID.startsWith('_condition:'))
     if (isCondition && Event === 'failure' && disruptions.isEverythingCalm(120_000))
       this.#run.fail('true-message', `"${Title}" comes although nothing was disturbed`, [])
