@@ -94,6 +94,8 @@ export interface RouteFacts {
   readonly hasAddresses?: boolean
   /** Answers 401 while access control is disabled on the agent that received the request. */
   readonly needsAccessControl?: boolean
+  /** It concerns the caller's token itself, so another datacenter must not take a local one for the anonymous token. */
+  readonly isAboutToken?: boolean
   /** Reads from a reply in which datacenter its rows were found, if that may differ from the one that was asked. */
   readonly datacenterInReply?: (body: Buffer) => string | undefined
 }

@@ -23,6 +23,8 @@ interface RouterParts {
   readonly reachability: Reachability
   /** The other datacenter that a request is for; undefined for our own. */
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
+  /** Whether this is the secret of a valid token that only this datacenter knows. */
+  readonly isLocalToken: (secret: string) => boolean
 }
 
 export class DatacenterRouter {
@@ -46,9 +48,7 @@ export class DatacenterRouter {
     const isRouted = request.headers[routedHeader] !== undefined
     const clusters = isRouted ? undefined : datacenters.clusters(datacenter)
     if (!clusters) return replyOf(failure('dc.unknown'))
-    // The sender expected the cluster of this datacenter.
-    const { [clusterHeader]: _, ...headers } = request.headers
-    const routed = { ...request, headers: { ...headers, [routedHeader]: '1' } }
+    const routed = { ...request, headers: this.#headersFor(request) }
     for (const { id, servers } of clusters) {
       const reply = await this.#ask(servers, routed, datacenter)
       if (!reply) continue
@@ -64,6 +64,14 @@ export class DatacenterRouter {
     const { datacenters, reachability } = this.#parts
     const [first] = datacenters.clusters(datacenter) ?? []
     return first?.servers.every(({ address }) => reachability.lost.has(address)) ?? true
+  }
+
+  /** As in Consul, a local token counts as no token there. So it can do only what anybody can. */
+  #headersFor({ headers, route }: ClassifiedRequest): ClassifiedRequest['headers'] {
+    // The sender expected the cluster of this datacenter.
+    const { [clusterHeader]: _, 'x-consul-token': secret, ...others } = headers
+    const isSent = secret !== undefined && (route.isAboutToken || !this.#parts.isLocalToken(secret))
+    return { ...others, ...(isSent && { 'x-consul-token': secret }), [routedHeader]: '1' }
   }
 
   /** Undefined if none of these servers can be reached. */

@@ -1,4 +1,6 @@
 /** Creates the request layers that only servers have. boot-layers.ts has their order. */
+import { hash } from 'node:crypto'
+import { findToken } from '../access/token-policies.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import { AgentLink } from '../agent/link/index.ts'
 import type { Network } from '../agent/network.ts'
@@ -6,6 +8,7 @@ import type { Limits } from '../config/limits.ts'
 import type { ClassifiedRequest, Layer } from '../ports/route.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { RaftServer } from '../raft/index.ts'
+import type { StateReader } from '../state/index.ts'
 import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
 import { DatacenterRouter } from './datacenter-router.ts'
 import { serverHandler } from './handler.ts'
@@ -19,17 +22,21 @@ interface RouterParts {
   readonly tools: Pick<Tools, 'clock' | 'log'>
   readonly network: Pick<Network, 'link' | 'credentials' | 'datacenters'>
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
+  readonly state: Pick<StateReader, 'access'>
 }
 
 export function openRouter(
-  { datacenter, tools: { clock, log }, network, elsewhere }: RouterParts,
+  { datacenter, tools: { clock, log }, network, elsewhere, state }: RouterParts,
   shutdown: Shutdown,
 ): DatacenterRouter {
   const { link, credentials, datacenters } = network
   const probes = new AgentLink({ log: log.child({ area: 'link' }), datacenter, credentials })
   shutdown.push(() => probes.close())
   const reachability = new Reachability({ link, probes, clock })
-  return new DatacenterRouter({ datacenters, link, reachability, elsewhere })
+  const hashOf = (text: string): string => hash('sha256', text, 'base64')
+  const isLocalToken = (secret: string): boolean =>
+    findToken(state.access, secret, { hashOf, nowMs: Date.now() })?.isLocal ?? false
+  return new DatacenterRouter({ datacenters, link, reachability, elsewhere, isLocalToken })
 }
 
 interface RequestParts {

@@ -57,6 +57,24 @@ test('a new datacenter can be given its replication token, and new tokens work t
   }
 })
 
+test('in another datacenter, a local token has the rights of the anonymous token, and none of its own', async () => {
+  const Rules = 'key "open" { policy = "read" }'
+  await west.put('/v1/acl/policy', { Name: 'open', Rules })
+  await west.put('/v1/acl/token/00000000-0000-0000-0000-000000000002', { Policies: [{ Name: 'open' }] })
+  await west.put('/v1/kv/open', 'yes')
+  const created = await copying.put('/v1/acl/token', {
+    Local: true,
+    Policies: [{ Name: 'global-management' }],
+  })
+  const { SecretID, AccessorID } = JSON.parse(created) as Record<'SecretID' | 'AccessorID', string>
+  const statusOf = (request: string): Promise<number> => statusFor(SecretID, copying, request)
+  expect(await statusOf('GET /v1/kv/open?dc=west')).toBe(200)
+  expect(await statusOf('PUT /v1/kv/open?dc=west')).toBe(403)
+  expect(await statusOf('GET /v1/acl/tokens?dc=west')).toBe(403)
+  await copying.api.request('DELETE', `/v1/acl/token/${AccessorID}`)
+  expect(await statusOf('GET /v1/kv/open?dc=west')).toBe(403)
+})
+
 test('a token of the primary datacenter works in others, with and without replication', async () => {
   onTestFailed(() => console.log(...all.map(({ name, output }) => `\n--- ${name}\n${output}`)))
   const Rules = 'key_prefix "shop/" { policy = "write" }'

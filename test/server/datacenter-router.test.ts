@@ -77,6 +77,7 @@ beforeEach(() => {
     link,
     reachability: new Reachability({ link, probes: fakeLink(() => {}), clock }),
     elsewhere: ({ query }) => query || undefined,
+    isLocalToken: (secret) => secret === 'local',
   })
   handler = router.around(async () => text('here'))
 })
@@ -104,6 +105,19 @@ test('a request is routed between datacenters once', async () => {
   expect(await ask('GET /a?dc2', { 'x-proconsul-routed': '1' })).toBe('No path to datacenter')
   expect(asked).toEqual([])
 })
+
+test('a local token does not leave its datacenter, so the request is anonymous there', async () => {
+  await ask('GET /v1/health/service/db?dc2', { 'x-consul-token': 'local' })
+  expect(lastHeaders).toEqual({ 'x-proconsul-routed': '1' })
+})
+
+test.each(['GET /v1/internal/acl/rights', 'GET /v1/acl/token/self', 'POST /v1/acl/logout'])(
+  '%s never takes a local token for the anonymous one',
+  async (line) => {
+    await ask(`${line}?dc2`, { 'x-consul-token': 'local' })
+    expect(lastHeaders).toHaveProperty('x-consul-token', 'local')
+  },
+)
 
 test('another datacenter is not expected to be the cluster of this one', async () => {
   await ask('GET /a?dc2', { 'x-proconsul-cluster': 'ours', 'x-consul-token': 'secret' })
@@ -185,7 +199,13 @@ test('a server that is there may take its time', async () => {
     clusters: () => [{ id: 'old', servers: [{ address: 'near' }] }],
     noteAnswer: () => {},
   } as unknown as DatacenterDirectory
-  const patient = new DatacenterRouter({ datacenters, link, reachability, elsewhere: () => 'dc2' })
+  const patient = new DatacenterRouter({
+    datacenters,
+    link,
+    reachability,
+    isLocalToken: () => false,
+    elsewhere: () => 'dc2',
+  })
   const reply = patient.send('dc2', classify(apiRequest('GET', '/a?index=1')))
   const untilMs = clock.nowMs() + 600_000
   await clock.advanceUntil(() => clock.nowMs() >= untilMs, 1_000)

@@ -31,9 +31,9 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ 
     post('/v1/acl/oidc/callback', (api) => api.finishOidcLogin, { wantsSocketAddress: true }),
     get('/v1/internal/ui/oidc-auth-methods', (api) => api.listOidcMethods),
     get('/v1/acl/replication', (api) => api.readReplication, { answeredBy: 'leader' }),
-    get('/v1/acl/token/self', (api) => api.readOwnToken),
+    get('/v1/acl/token/self', (api) => api.readOwnToken, { isAboutToken: true }),
   ]),
-  post('/v1/acl/logout', (api) => api.logout, { permission: 'by-record' }),
+  post('/v1/acl/logout', (api) => api.logout, { permission: 'by-record', isAboutToken: true }),
   post('/v1/internal/acl/authorize', (api) => api.authorize, question),
   post('/v1/internal/acl/explain', (api) => api.explainAccess, {
     ...question,
@@ -43,6 +43,7 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ 
   get('/v1/internal/acl/rights', (api) => api.readTokenRights, {
     exposes: ['/v1/acl/token/self', '/v1/acl/policy/'],
     permission: 'by-record',
+    isAboutToken: true,
     failsFast: true,
   }),
   get('/v1/internal/acl/records/', (api) => api.readAclRecords, {
