@@ -10,6 +10,7 @@ import { openServerConsumers } from './features/consumers/server.ts'
 import { loadServerFeatures, loadTables, openFeatures, type ServerFeature } from './features/feature.ts'
 import { features } from './features/features.ts'
 import { openNotifications } from './features/notifications/server.ts'
+import { Replication } from './follow/replication.ts'
 import type { Caller } from './ports/access.ts'
 import type { Registry } from './ports/registry.ts'
 import { openServer, type ServerApi } from './server/server.ts'
@@ -48,7 +49,11 @@ async function openApi(
 ): Promise<ServerApi & Pick<Role, 'control' | 'features'>> {
   const { clock, random, log, metrics } = tools
   const tokens = access?.tokens
-  const basics = { config, tools, conditions, registry, tokens }
+  const { datacenter, primaryDatacenter: primary } = config
+  const replication = new Replication({ registry, tokens, tools }, primary)
+  conditions.add(() => replication.conditions())
+  const replicator = primary === datacenter ? undefined : replication
+  const basics = { config, tools, conditions, registry, tokens, replicator }
   const acl = tokens && (await import('./features/acl/on-server.ts')).openServerAccess(basics, tokens)
   const control = acl?.control
   const callerOf = async (secret: string): Promise<Caller | undefined> => control?.callers.of(secret)
@@ -67,7 +72,7 @@ async function openApi(
       ...used.map(({ agentHandlers }) => ({ handlers: agentHandlers })),
       { reconfigure: notifications.reconfigure },
     ],
-    tasks: used,
+    tasks: [...used, replication],
     fromAgents: consumers.fromAgents,
     handler: createRegistryApi(
       {

@@ -177,6 +177,14 @@ export const conditionTable = {
     'A server of this datacenter has the data of another cluster. A single server that has started empty beside an older cluster refuses requests',
     '[Stop the wrong cluster](recovery.md#two-clusters), and keep its data directories',
   ),
+  'replication-stalled': action(
+    'For 30 s, the leader has failed to [copy](datacenters.md#replication) policies, roles, tokens or entries from the primary datacenter. Revoked tokens and new denies have no effect here',
+    'Remove the cause that it names, such as a deleted `acl.tokens.replication`',
+  ),
+  'replication-needs-consent': action(
+    'The datacenter was its own primary, and copying from another would remove or replace its entries or intentions. It copies no entries meanwhile',
+    '[Move the entries, or give them up](datacenters.md#give-a-datacenter-a-primary-later)',
+  ),
   'many-overrides': action(
     'Overrides are at 90 % of their limit, at which only [urgent writes](limits.md#reserves-for-incidents) add more',
     'Remove those that are no longer needed',

@@ -11,6 +11,15 @@ interface Described {
 
 export type MetricTable = Readonly<Record<string, Described>>
 
+const replicationStatus = {
+  kind: 'gauge',
+  help: 'On the leader of a secondary datacenter: 0 while it fails to copy this table, else 1',
+} as const
+const replicationIndex = {
+  kind: 'gauge',
+  help: 'Index of the primary datacenter up to which this table is copied',
+} as const
+
 /**
  * Where Consul has the same one, it has the same name, so that its dashboards and alerts keep
  * working. Durations are in milliseconds unless the name says otherwise.
@@ -179,6 +188,14 @@ export const coreMetrics = {
     kind: 'counter',
     help: 'Time that agents have reported each condition to the leader, so its rate is their number; by code, severity and role',
   },
+  'leader.replication.acl-policies.status': replicationStatus,
+  'leader.replication.acl-policies.index': replicationIndex,
+  'leader.replication.acl-roles.status': replicationStatus,
+  'leader.replication.acl-roles.index': replicationIndex,
+  'leader.replication.acl-tokens.status': replicationStatus,
+  'leader.replication.acl-tokens.index': replicationIndex,
+  'leader.replication.config-entries.status': replicationStatus,
+  'leader.replication.config-entries.index': replicationIndex,
   'agent.tls.cert.expiry': {
     kind: 'gauge',
     help: 'Seconds until the first certificate of this agent or its authority expires; negative afterwards',

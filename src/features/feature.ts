@@ -18,6 +18,7 @@ import type { Caller, Callers } from '../ports/access.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { ConditionSink } from '../ports/conditions.ts'
 import type { Registry } from '../ports/registry.ts'
+import type { Replicator } from '../ports/replication.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { Layer } from '../ports/route.ts'
 import type { TlsSettings } from '../ports/tls.ts'
@@ -113,6 +114,8 @@ export interface ServerPorts extends AgentBasics {
   readonly registry: Registry
   /** Undefined if access control is disabled. */
   readonly tokens: AgentTokens | undefined
+  /** Undefined in the primary datacenter. */
+  readonly replicator?: Replicator | undefined
   /** Resolves a token once the tasks run; with undefined if access control is disabled. Rejects if it is unknown. */
   callerOf(secret: string): Promise<Caller | undefined>
 }

@@ -1,5 +1,6 @@
 /** What the endpoints of access control need to know about their server. */
 import type { UsageRecord } from './access.ts'
+import type { TableStatus } from './replication.ts'
 
 export interface AclSettings {
   /** The datacenter that stores policies, roles and global tokens. */
@@ -16,21 +17,14 @@ export interface AclSettings {
   /** Undefined unless trial mode is on. */
   readonly usage?: UsageRecord | undefined
   /** Undefined in the primary datacenter. */
-  replication?(): Replication
+  readonly replication?: AclReplication | undefined
 }
 
-/** What this server has replicated from the primary datacenter. */
-export interface Replication {
-  readonly isRunning: boolean
-  readonly source: string
-  /** `tokens` includes policies and roles. */
-  readonly kind: 'policies' | 'tokens'
-  readonly policiesIndex: number
-  readonly rolesIndex: number
-  readonly tokensIndex: number
-  readonly succeededAtMs: number | undefined
-  readonly failedAtMs: number | undefined
-  readonly error: string
+/** Has `tokens` only if they are copied too. */
+export interface AclReplication {
+  readonly policies: TableStatus
+  readonly roles: TableStatus
+  readonly tokens?: TableStatus
 }
 
 /** To allow another bootstrap, an operator writes the index of the last one to this file on the leader. */

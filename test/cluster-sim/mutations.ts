@@ -53,9 +53,9 @@ export const mutations: Readonly<Record<string, Mutation>> = {
       'A client agent whose server is cut off from the leader gives old DNS and cached answers for minutes, although it can reach current servers.',
   },
   'full-acl-copy-keeps-deleted': {
-    file: 'src/features/acl/replication.ts',
-    find: `(isWhole ? [...known.keys()] : removed).filter(`,
-    replace: `removed.filter(`,
+    file: 'src/follow/replication.ts',
+    find: `page.isWhole ? table.copies() : page.removed.flatMap(`,
+    replace: `page.removed.flatMap(`,
     effect:
       'A token or policy that is deleted while the secondary datacenter changes its leader, or that a restore removes or brings back, stays valid there for ever.',
   },

@@ -127,6 +127,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     discoveryChainWith: ['a', {}],
     meshGatewayModes: [],
     enableMeshGatewayModes: [],
+    acceptPrimaryEntries: [],
     intentions: [],
     updateIntention: ['a', {}],
     intentionById: ['a'],

@@ -70,6 +70,11 @@ export class Connect extends Endpoints {
     await this.write('PUT', path`/v1/connect/mesh-gateway-modes`, { options, isRepeatable: true })
   }
 
+  /** Lets the entries and intentions of the primary datacenter replace those of one that was its own primary. Not in Consul. */
+  async acceptPrimaryEntries(options?: RequestOptions): Promise<void> {
+    await this.write('PUT', path`/v1/config-accept-primary`, { options, isRepeatable: true })
+  }
+
   /** By precedence, the highest first. */
   intentions(options?: ReadOptions): Read<readonly Intention[]> {
     return this.read(path`/v1/connect/intentions`, options)

@@ -1,19 +1,14 @@
 /** What the endpoints of access control need to know about this server. */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { UsageRecord } from '../../ports/access.ts'
 import type { AclSettings, ResetFile } from '../../ports/acl.ts'
-import type { Replicator } from './replication.ts'
 import type { ConfigWithAcl } from './settings.ts'
 
 type Config = Pick<ConfigWithAcl, 'acl' | 'primaryDatacenter' | 'nodeName' | 'dataDir'>
 
 export function aclSettings(
   { acl, primaryDatacenter, nodeName, dataDir }: Config,
-  {
-    usage,
-    replicator,
-  }: { readonly usage: UsageRecord | undefined; readonly replicator: Replicator | undefined },
+  { usage, replication }: Pick<AclSettings, 'usage' | 'replication'>,
 ): AclSettings {
   const { replicatesTokens, defaultPolicy, downPolicy } = acl
   return {
@@ -23,7 +18,7 @@ export function aclSettings(
     defaultPolicy,
     downPolicy,
     usage,
-    ...(replicator && { replication: () => replicator.status() }),
+    replication,
     resetFile: dataDir === undefined ? noFile : resetFileIn(dataDir),
   }
 }

@@ -96,6 +96,7 @@ export interface SetMetadataCommand {
     | 'quota-floor'
     | 'restored'
     | 'server-secret'
+    | `entries-origin ${number}`
     | `initial-token ${string}`
     | `initial-token-deleted ${string}`
   readonly value: string

@@ -1,8 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Replicator } from '../../../src/features/acl/replication.ts'
-import type { AclConfig } from '../../../src/features/acl/settings.ts'
+import { replicateAccess } from '../../../src/features/acl/replication.ts'
 import { failure } from '../../../src/base/failure.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
 import type { AccessKind, ChangeAccessCommand } from '../../../src/state/index.ts'
 import { aPolicy, aRole, aToken } from '../../state/builders.ts'
 import { tokens } from '../../support/access-control.ts'
@@ -10,6 +8,7 @@ import { registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 import { eventually } from '../../support/eventually.ts'
 import { LocalRegistry } from '../../support/local-registry.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { replicationOf } from '../../support/replication.ts'
 
 let primary: RegistryWorld
 let here: LocalRegistry
@@ -32,7 +31,7 @@ function newPrimary(): RegistryWorld {
 beforeEach(() => {
   primary = newPrimary()
   here = new LocalRegistry()
-  here.others.set('primary', (request) => primary.api(request))
+  here.others.set('west', (request) => primary.api(request))
   here.apply({ type: 'raise-format-level', level: 2 })
   clock = new ManualClock()
   secret = 'copier'
@@ -48,14 +47,11 @@ function changePrimary(set: ChangeAccessCommand['set'], remove: ChangeAccessComm
   primary.registry.apply({ type: 'change-access', set, remove })
 }
 
-function lead(acl: Partial<AclConfig> = {}): Replicator {
-  const parts = { registry: here, tokens: { get: () => secret }, clock, log: silentLogger }
-  const replicator = new Replicator(parts, {
-    primaryDatacenter: 'primary',
-    acl: { replicatesTokens: true, ...acl } as AclConfig,
-  })
-  end = replicator.start()
-  return replicator
+function lead({ replicatesTokens = true } = {}) {
+  const { replication, gauge } = replicationOf({ registry: here, clock }, () => secret)
+  const tables = replicateAccess(replication, here, { replicatesTokens })
+  end = replication.whileLeader()
+  return { ...tables, gauge, conditions: () => replication.conditions() }
 }
 
 const idsOf = (kind: AccessKind): readonly string[] =>
@@ -102,13 +98,12 @@ test('policies, roles and global tokens are copied, and followed from then on', 
     clock.advance(1_000)
     return here.state.access.one('tokens', 'token-1').run().value?.policies.length === 0
   })
-  expect(replicator.status()).toMatchObject({
+  expect(replicator.policies).toMatchObject({
     isRunning: true,
-    source: 'primary',
-    kind: 'tokens',
-    policiesIndex: primary.registry.index,
-    error: '',
+    index: primary.registry.index,
+    failure: undefined,
   })
+  expect(replicator.gauge('acl-policies.index')).toBe(primary.registry.index)
 })
 
 test('global tokens return after an auth method with the name of theirs was deleted here', async () => {
@@ -116,7 +111,7 @@ test('global tokens return after an auth method with the name of theirs was dele
   here.apply({ type: 'change-access', set: { authMethods: [{ ...method, tokenLocality: '' }] }, remove: {} })
   changePrimary({ tokens: [aToken({ authMethod: 'sso' })] })
   const replicator = lead()
-  await eventually('the first round is over', () => replicator.status().tokensIndex > 0)
+  await eventually('the first round is over', () => replicator.tokens?.index)
   here.apply({ type: 'change-access', set: {}, remove: { authMethods: ['sso'] } })
   expect(idsOf('tokens')).toEqual([])
   changePrimary({ tokens: [aToken({ accessorId: 'token-2' })] })
@@ -143,8 +138,7 @@ test('a new leader that finds everything copied writes nothing', async () => {
   const next = lead()
   await eventually('everything was compared', () => {
     clock.advance(1_000)
-    const { policiesIndex, rolesIndex, tokensIndex } = next.status()
-    return Math.min(policiesIndex, rolesIndex, tokensIndex) > 0
+    return [next.policies, next.roles, next.tokens].every((table) => table?.index)
   })
   expect(here.index).toBe(index)
 })
@@ -184,21 +178,36 @@ test('tokens are copied only if that is configured', async () => {
   const replicator = lead({ replicatesTokens: false })
   await copied('roles', 'role-1')
   expect(idsOf('tokens')).toEqual([])
-  expect(replicator.status()).toMatchObject({ kind: 'policies', tokensIndex: 0 })
+  expect(replicator.tokens).toBeUndefined()
 })
 
-test('the status contains the error, and replication continues when it is fixed', async () => {
+test('a table that fails stalls no other, has a condition after 30 s, and continues when that is fixed', async () => {
   secret = 'reader'
-  const replicator = lead()
+  const { tokens: status, gauge, conditions } = lead()
   await eventually('the replication token may not read tokens', () =>
-    replicator.status().error.startsWith("tokens: Permission denied: token with AccessorID 'reader' lacks"),
+    status?.failure?.message.startsWith("Permission denied: token with AccessorID 'reader' lacks"),
   )
+  const failedAtMs = clock.nowMs()
   await copied('policies', 'policy-1', 'policy-2')
   expect(idsOf('tokens')).toEqual([])
+  expect([gauge('acl-tokens.status'), gauge('acl-policies.status')]).toEqual([0, 1])
+  await clock.advanceUntil(() => conditions().length > 0)
+  expect(clock.nowMs() - failedAtMs).toBeGreaterThanOrEqual(30_000)
+  expect(conditions()).toEqual([
+    { code: 'replication-stalled', message: expect.stringMatching(/west .*; acl-tokens: Permission denied/) },
+  ])
   secret = 'copier'
   await copied('tokens', 'token-1')
+  await eventually('the condition ends', () => conditions().length === 0)
+  expect(gauge('acl-tokens.status')).toBe(1)
+})
+
+test('a server that no longer leads reports nothing about replication', async () => {
+  secret = 'unknown'
+  const { policies, gauge, conditions } = lead()
+  await clock.advanceUntil(() => conditions().length > 0)
   end?.()
-  expect(replicator.status().isRunning).toBe(false)
+  expect([conditions(), gauge('acl-policies.status'), policies.isRunning]).toEqual([[], undefined, false])
 })
 
 test('while the quota refuses new records, updates and removals are still copied', async () => {

@@ -36,7 +36,8 @@ import { acceptInSteps } from '../entries/validation/validate.ts'
 import { warnedWrite } from '../writes/warned-write.ts'
 
 export { listExported } from './exported.ts'
-export { readChanges } from './replication.ts'
+export { readChanges } from './changes.ts'
+export { acceptPrimary } from './own-entries.ts'
 
 const trouble = 'Request decoding failed'
 const batchLimits = { changes: 1_000, bytes: 4 * 1_048_576 }

@@ -1,8 +1,11 @@
 /** The endpoints of configuration entries. */
-import { serviceRead } from '../../../api/routing/permissions.ts'
+import { aclWrite, serviceRead } from '../../../api/routing/permissions.ts'
 import { featureRoutes, sharing, type FeatureRoute } from '../../../api/routing/route.ts'
 import type * as handlers from './handlers.ts'
 import type { MeshContext } from '../entries/primary.ts'
+
+export const changesPath = '/v1/internal/config-changes'
+export const consentPath = '/v1/config-accept-primary'
 
 const { get, put, del } = featureRoutes<typeof handlers, MeshContext>()
 
@@ -14,7 +17,13 @@ export const entryRoutes: readonly FeatureRoute<typeof handlers, MeshContext>[] 
     del('/v1/config/', (api) => api.deleteEntry),
     put('/v1/config-batch', (api) => api.applyBatch, { exposes: ['/v1/config', '/v1/config/'] }),
     get('/v1/exported-services', (api) => api.listExported),
-    get('/v1/internal/config-changes', (api) => api.readChanges, { exposes: ['/v1/config/'] }),
+    get(changesPath, (api) => api.readChanges, { exposes: ['/v1/config/'] }),
+    // It can delete any entry and intention.
+    put(consentPath, (api) => api.acceptPrimary, {
+      permission: aclWrite,
+      isRepeatable: true,
+      exposes: ['/v1/config/'],
+    }),
     // Not copied, because it may have private keys.
     get('/v1/internal/mesh/api-gateway/', (api) => api.readApiGateway, {
       permission: serviceRead,

@@ -2,6 +2,7 @@
 import { countConditions } from '../../../api/count-limit.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
+import { stopAll } from '../../../base/stop.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 import { ownDefaultPolicy } from '../intentions/settings.ts'
@@ -9,7 +10,8 @@ import { entriesMax } from '../writes/apply.ts'
 import { bootstrapEntries, usableEntries } from './bootstrap.ts'
 import * as handlers from './handlers.ts'
 import type { MeshContext } from '../entries/primary.ts'
-import { replicateEntries } from './replication.ts'
+import { markOwnEntries } from './own-entries.ts'
+import { replicatedEntries } from './replication.ts'
 import { entryRoutes } from './routes.ts'
 import { entrySettings } from './settings.ts'
 import { entryTable } from '../entries/table.ts'
@@ -54,11 +56,10 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   const unusable = new UnusableEntries(registry.state)
   server.conditions.add(() => unusable.conditions())
   const settings = { defaultPolicy: ownDefaultPolicy(config) ?? 'allow', domain: config.dns.domain }
+  server.replicator?.add(replicatedEntries(registry))
+  const tasks = () => [markOwnEntries(registry), bootstrapEntries({ registry, tools, settings }, entries)]
   return {
     handlers: entryHandlers({ primaryDatacenter: primary, ...settings }),
-    whileLeader: (repeat) =>
-      isPrimary
-        ? repeat(bootstrapEntries({ registry, tools, settings }, entries))
-        : replicateEntries(server, primary),
+    ...(isPrimary && { whileLeader: (repeat) => stopAll(tasks().map(repeat)) }),
   }
 }

@@ -10,7 +10,7 @@ import { Conversion, type Omission } from '../../../../src/archive/consul/index.
 import { inConsulFormat } from '../../../../src/archive/consul/to-consul.ts'
 import { silentLogger, type Logger } from '../../../../src/base/logger.ts'
 import { bootstrapEntries, usableEntries } from '../../../../src/features/mesh/config-api/bootstrap.ts'
-import { replicateEntries } from '../../../../src/features/mesh/config-api/replication.ts'
+import { replicatedEntries } from '../../../../src/features/mesh/config-api/replication.ts'
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import { entryTable } from '../../../../src/features/mesh/entries/table.ts'
 import { changeEntries } from '../../../../src/features/mesh/writes/apply.ts'
@@ -19,6 +19,7 @@ import { tokens } from '../../../support/access-control.ts'
 import { allTables, newStore } from '../../../support/new-store.ts'
 import { OpensslAuthority } from '../../../support/openssl.ts'
 import { routes } from '../../../support/routes.ts'
+import { replicationOf } from '../../../support/replication.ts'
 import { repeatOn } from '../../../support/task-loop.ts'
 import { contentOf, defaults, entryWorld } from '../entries/entry-world.ts'
 import {
@@ -323,9 +324,9 @@ describe('a private key', () => {
       clock.advanceUntil(() => labels.every((label) => secondary.labels().includes(label)))
     await primary.put(certificate, defaults('a'))
     registry.others.set('west', primary.api)
-    onTestFinished(
-      replicateEntries({ registry, tokens: { get: () => 'reader' }, tools: { clock, log } }, 'west'),
-    )
+    const { replication } = replicationOf({ registry, clock, log }, () => 'reader')
+    replication.add(replicatedEntries(registry))
+    onTestFinished(replication.whileLeader())
     await clock.advanceUntil(() => warnings.length > 0)
     expect([secondary.labels(), warnings]).toEqual([
       ['service-defaults/a'],

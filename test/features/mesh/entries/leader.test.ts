@@ -1,11 +1,16 @@
 /** What leaders do by themselves: bootstrap in the primary datacenter, and replication in the others. */
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger, type Logger } from '../../../../src/base/logger.ts'
 import { changeEntries } from '../../../../src/features/mesh/writes/apply.ts'
 import { bootstrapEntries, usableEntries } from '../../../../src/features/mesh/config-api/bootstrap.ts'
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
-import { replicateEntries } from '../../../../src/features/mesh/config-api/replication.ts'
+import { acceptPrimary, markOwnEntries } from '../../../../src/features/mesh/config-api/own-entries.ts'
+import { replicatedEntries } from '../../../../src/features/mesh/config-api/replication.ts'
 import { tokens } from '../../../support/access-control.ts'
+import { apiRequest } from '../../../../src/ports/request.ts'
+import { classify } from '../../../support/routes.ts'
+import { replicationOf } from '../../../support/replication.ts'
 import { repeatOn } from '../../../support/task-loop.ts'
 import { deregister, plain, register } from '../catalog/world.ts'
 import { contentOf, defaults, entryWorld, router } from './entry-world.ts'
@@ -68,15 +73,14 @@ function datacenters(rules: string) {
   const { log, warnings } = warningsLog()
   const { registry, clock } = secondary
   registry.others.set('west', primary.api)
-  const start = (): void =>
-    onTestFinished(
-      replicateEntries({ registry, tokens: { get: () => 'copy' }, tools: { clock, log } }, 'west'),
-    )
+  const { replication } = replicationOf({ registry, clock, log }, () => 'copy')
+  replication.add(replicatedEntries(registry))
+  const start = (): void => onTestFinished(replication.whileLeader())
   const copied = async (): Promise<void> => {
     await clock.advanceUntil(() => secondary.labels().join() === primary.labels().join())
     expect(contentOf(registry.state)).toEqual(contentOf(primary.registry.state))
   }
-  return { primary, secondary, control, warnings, start, copied }
+  return { primary, secondary, control, warnings, start, copied, conditions: () => replication.conditions() }
 }
 
 test('another datacenter copies all kinds, then only the changes, each batch in one step', async () => {
@@ -140,4 +144,55 @@ test('a primary datacenter that has lost its data deletes no copy before its fir
   await primary.send('DELETE /v1/config/service-defaults/web')
   await copied()
   expect(secondary.labels()).toEqual([])
+})
+
+describe('a datacenter that was its own primary', () => {
+  async function merged(...own: readonly object[]) {
+    const both = datacenters('acl = "write"')
+    await both.primary.put(defaults('web'), defaults('db'))
+    await both.secondary.put(...own)
+    const leadAsPrimary = () => markOwnEntries(both.secondary.registry).run(new Cancellation())
+    await leadAsPrimary()
+    both.start()
+    const waits = () => both.secondary.clock.advanceUntil(() => both.conditions().length > 0)
+    return { ...both, leadAsPrimary, waits }
+  }
+
+  test('keeps its entries, and lists those at stake, until an operator agrees', async () => {
+    const { secondary, conditions, copied, waits } = await merged(defaults('pay'), defaults('db', 'tcp'))
+    await waits()
+    const atStake = 'remove service-defaults/pay, and replace service-defaults/db'
+    expect(conditions()).toEqual([
+      { code: 'replication-needs-consent', message: expect.stringContaining(atStake) },
+    ])
+    expect(secondary.labels()).toEqual(['service-defaults/db', 'service-defaults/pay'])
+
+    const request = classify(apiRequest('PUT', '/v1/config-accept-primary'))
+    await acceptPrimary({ registry: secondary.registry, primaryDatacenter: 'west' }, { request })
+    await copied()
+    await secondary.clock.advanceUntil(() => conditions().length === 0)
+  })
+
+  test('goes on by itself once the primary has its entries, and then follows deletions', async () => {
+    const { primary, copied, waits } = await merged(defaults('pay'))
+    await waits()
+    await primary.put(defaults('pay'))
+    await copied()
+    await primary.send('DELETE /v1/config/service-defaults/pay')
+    await copied()
+  })
+
+  test('waits again after another time as its own primary', async () => {
+    const { primary, secondary, copied, leadAsPrimary, waits } = await merged(defaults('db'))
+    await copied()
+    await leadAsPrimary()
+    await primary.send('DELETE /v1/config/service-defaults/db')
+    await waits()
+    expect(secondary.labels()).toContain('service-defaults/db')
+  })
+
+  test('cannot give up its entries while it still is', async () => {
+    const { status, text } = await entryWorld().send('PUT /v1/config-accept-primary')
+    expect([status, text]).toEqual([400, expect.stringContaining('dc1 is the primary datacenter')])
+  })
 })

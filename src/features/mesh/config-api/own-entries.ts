@@ -1,0 +1,77 @@
+/**
+ * Whether the entries were written in this datacenter, or are copies. Metadata cannot change, so each switch is a new key.
+ * Without any, they count as copies, as in release 0.5.0.
+ */
+import type { Call } from '../../../api/call.ts'
+import { refuseForeign } from '../../../api/reading/read-options.ts'
+import { jsonReply } from '../../../api/replies.ts'
+import { badRequest } from '../../../base/failure.ts'
+import type { Registry } from '../../../ports/registry.ts'
+import { NeedsConsent } from '../../../ports/replication.ts'
+import type { ApiReply } from '../../../ports/request.ts'
+import type { LeaderTask } from '../../../server/leader/task-loop.ts'
+import { entryLabel, type ConfigEntry } from '../entries/entry.ts'
+import type { MeshContext } from '../entries/primary.ts'
+import { entryTable } from '../entries/table.ts'
+import { consentPath } from './routes.ts'
+
+type Store = Pick<Registry, 'state' | 'write'>
+type Origin = 'own' | 'copied'
+
+const listedMax = 20
+
+function lastSwitch({ state }: Store): { readonly count: number; readonly origin: string } {
+  let count = 0
+  while (state.metadata(`entries-origin ${count + 1}`) !== undefined) count++
+  return { count, origin: state.metadata(`entries-origin ${count}`) ?? 'copied' }
+}
+
+async function switchTo(registry: Store, value: Origin): Promise<void> {
+  const { count, origin } = lastSwitch(registry)
+  if (origin !== value)
+    await registry.write({ type: 'set-metadata', key: `entries-origin ${count + 1}`, value })
+}
+
+/** For the leader of a primary datacenter. */
+export function markOwnEntries(registry: Store): LeaderTask {
+  const table = () => registry.state.table(entryTable)
+  return {
+    purpose: 'record that the config entries belong to this datacenter',
+    topics: table().all().topics,
+    run: async () => (table().rows().size > 0 ? switchTo(registry, 'own') : undefined),
+  }
+}
+
+/** Runs before each write of copies. Rejects if that would remove or replace own entries. */
+export async function giveUpOwnEntries(
+  registry: Store,
+  { changed, removed }: Readonly<Record<'changed' | 'removed', readonly ConfigEntry[]>>,
+): Promise<void> {
+  if (lastSwitch(registry).origin !== 'own') return
+  const losses = [...listOf('remove', removed), ...listOf('replace', changed)]
+  if (losses.length === 0) return switchTo(registry, 'copied')
+  throw new NeedsConsent(
+    `this datacenter has entries of its own, so it copies none from the primary one. That would ${losses.join(', and ')}. ` +
+      `Write those that you need to the primary datacenter, and send PUT ${consentPath} here to give up the others`,
+  )
+}
+
+function listOf(verb: string, entries: readonly ConfigEntry[]): string[] {
+  const more = entries.length > listedMax ? ` and ${entries.length - listedMax} more` : ''
+  return entries.length > 0
+    ? [`${verb} ${entries.slice(0, listedMax).map(entryLabel).join(', ')}${more}`]
+    : []
+}
+
+export async function acceptPrimary(
+  { registry, primaryDatacenter }: Pick<MeshContext, 'registry' | 'primaryDatacenter'>,
+  { request }: Pick<Call, 'request'>,
+): Promise<ApiReply> {
+  refuseForeign(request, registry.datacenter)
+  if (primaryDatacenter === registry.datacenter)
+    throw badRequest(
+      `${primaryDatacenter} is the primary datacenter; send this to the one whose entries are to be replaced`,
+    )
+  await switchTo(registry, 'copied')
+  return jsonReply(true)
+}

@@ -1,0 +1,190 @@
+/** Copies tables from the primary datacenter while this server leads another one. Each table has a loop of its own. */
+import { Cancellation } from '../base/cancellation.ts'
+import type { Condition } from '../base/condition.ts'
+import { isFailure } from '../base/failure.ts'
+import type { Stop } from '../base/stop.ts'
+import type { AgentTokens } from '../ports/agent-tokens.ts'
+import type { Registry } from '../ports/registry.ts'
+import {
+  NeedsConsent,
+  type Page,
+  type ReplicatedTable,
+  type Replicator,
+  type TableStatus,
+} from '../ports/replication.ts'
+import { apiRequest, indexIn, type ApiReply } from '../ports/request.ts'
+import type { Tools } from '../ports/tools.ts'
+import { createFollow, exponentialBackoff, tokenHeaderOf, type Follow } from './follow.ts'
+
+export interface ReplicationParts {
+  readonly registry: Pick<Registry, 'state' | 'inDatacenter' | 'nowMs'>
+  readonly tokens: Pick<AgentTokens, 'get'> | undefined
+  readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics' | 'followMonitor'>
+}
+
+const waitMs = 60_000
+const backoff = exponentialBackoff({ min: 1_000, max: 10_000 })
+/** While new records exceed the quota, each attempt still copies the revocations. */
+const overQuotaRetryMsMax = 4_000
+/** An election in the primary datacenter takes less. */
+const toleratedMs = 30_000
+
+export class Replication implements Replicator {
+  readonly #parts: ReplicationParts
+  readonly #primary: string
+  readonly #copiers: Pick<TableCopier<unknown>, 'run' | 'name' | 'trouble'>[] = []
+
+  constructor(parts: ReplicationParts, primary: string) {
+    this.#parts = parts
+    this.#primary = primary
+  }
+
+  add<Row>(table: ReplicatedTable<Row>): TableStatus {
+    const copier = new TableCopier(this.#parts, table)
+    const { status } = copier
+    const { metrics } = this.#parts.tools
+    const gauge = (name: 'status' | 'index', read: () => number): void =>
+      metrics.gauge(`leader.replication.${table.name}.${name}`, () => (status.isRunning ? read() : undefined))
+    gauge('status', () => Number(!copier.trouble))
+    gauge('index', () => status.index)
+    this.#copiers.push(copier)
+    return status
+  }
+
+  whileLeader(): Stop {
+    const { registry, tools } = this.#parts
+    const leading = new Cancellation()
+    const follow = createFollow({ ...tools, handler: (asked) => registry.inDatacenter(this.#primary, asked) })
+    for (const copier of this.#copiers) void copier.run(follow, leading)
+    return () => leading.cancel()
+  }
+
+  conditions(): readonly Condition[] {
+    const nowMs = this.#parts.tools.clock.nowMs()
+    const troubles = this.#copiers.flatMap(({ name, trouble }) => (trouble ? { name, ...trouble } : []))
+    const conditions = troubles.flatMap(({ error }): Condition[] =>
+      error instanceof NeedsConsent ? [{ code: 'replication-needs-consent', message: error.message }] : [],
+    )
+    const stalled = troubles.filter(
+      ({ error, sinceMs }) => !(error instanceof NeedsConsent) && nowMs - sinceMs >= toleratedMs,
+    )
+    if (stalled.length === 0) return conditions
+    const reasons = [...Map.groupBy(stalled, ({ error }) => error.message)].map(
+      ([reason, tables]) => `${tables.map(({ name }) => name).join(', ')}: ${reason}`,
+    )
+    const seconds = Math.round((nowMs - Math.min(...stalled.map(({ sinceMs }) => sinceMs))) / 1_000)
+    const problem = `for ${seconds} s, changes in the primary datacenter ${this.#primary} have not arrived, not even denies`
+    const remedy = 'check acl.tokens.replication, and the way to its servers'
+    return [...conditions, { code: 'replication-stalled', message: [problem, ...reasons, remedy].join('; ') }]
+  }
+}
+
+class TableCopier<Row> {
+  readonly name: string
+  readonly status: { -readonly [Key in keyof TableStatus]: TableStatus[Key] } = {
+    isRunning: false,
+    index: 0,
+    succeededAtMs: undefined,
+    failure: undefined,
+  }
+  /** Undefined unless the last round has failed, or has left something out. */
+  trouble: { readonly error: Error; readonly sinceMs: number } | undefined
+  readonly #parts: ReplicationParts
+  readonly #table: ReplicatedTable<Row>
+
+  constructor(parts: ReplicationParts, table: ReplicatedTable<Row>) {
+    this.name = table.name
+    this.#parts = parts
+    this.#table = table
+  }
+
+  async run(follow: Follow, leading: Cancellation): Promise<void> {
+    const { registry, tokens } = this.#parts
+    const [table, status] = [this.#table, this.status]
+    // The previous leader may not have copied everything.
+    Object.assign(status, { isRunning: true, index: 0 })
+    leading.onCancel(() => {
+      status.isRunning = false
+      this.trouble = undefined
+    })
+    const basis = (): string => `${registry.state.restores} ${table.basis?.()}`
+    let copied = { basis: '', cluster: undefined as string | undefined, isComplete: true }
+    let asked = { basis: '', since: 0 }
+    const knownIndex = (): number => (copied.basis === basis() ? status.index : 0)
+    const token = (): string => tokens?.get('replication') ?? ''
+    const target = (): string => {
+      // Only a round with all rows brings again what was left out.
+      asked = { basis: basis(), since: copied.isComplete ? knownIndex() : 0 }
+      return `${table.path}?since=${asked.since}`
+    }
+    const ask = async (query: string): Promise<Page<Row>> => {
+      const request = { ...apiRequest('GET', `${table.path}?${query}`), headers: tokenHeaderOf(token()) }
+      return table.read(await follow.ask(request, leading))
+    }
+    const copy = async (reply: ApiReply) => {
+      const answer = table.read(reply)
+      // A primary datacenter that has started from a backup uses the same indexes for other changes.
+      const first = answer.isWhole || answer.cluster === copied.cluster ? answer : await ask('since=0')
+      const pages = [first]
+      for (let { next } = first; next !== undefined; next = pages.at(-1)?.next)
+        pages.push(await ask(`since=${first.isWhole ? 0 : asked.since}&after=${encodeURIComponent(next)}`))
+      const omission = await this.#store({ ...first, rows: pages.flatMap(({ rows }) => rows) })
+      // The next round includes what changed since the first page.
+      return { index: indexIn(reply), cluster: first.cluster, omission }
+    }
+    const retry = {
+      delayMs: (failures: number, error: Error) =>
+        Math.min(backoff(failures), isFailure(error, 'limits.state-quota') ? overQuotaRetryMsMax : Infinity),
+      onFailure: (error: Error) => this.#note(error),
+      isReported: () => false,
+    }
+    const { name: subject, intervalMs } = table
+    const request = { subject, target, token, knownIndex, waitMs, intervalMs, retry, cancellation: leading }
+    for await (const { index, cluster, omission } of follow(request, copy)) {
+      copied = { basis: asked.basis, cluster, isComplete: !omission }
+      Object.assign(status, { index, succeededAtMs: registry.nowMs() })
+      this.#note(omission ? new Error(omission) : undefined)
+    }
+  }
+
+  #store(page: Page<Row>): Promise<string | void> {
+    const table = this.#table
+    const given = new Map(page.rows.map((row) => [table.keyOf(row), row]))
+    const gone = page.isWhole ? table.copies() : page.removed.flatMap((key) => table.copyOf(key) ?? [])
+    const [added, changed]: [Row[], Row[]] = [[], []]
+    for (const [key, row] of given) {
+      const copy = table.copyOf(key)
+      if (!copy) added.push(row)
+      else if (table.contentOf(copy) !== table.contentOf(row)) changed.push(row)
+    }
+    const removed = [...new Set(gone)].filter((row) => !given.has(table.keyOf(row)))
+    return table.write({ added, changed, removed }, page)
+  }
+
+  #note(error: Error | undefined): void {
+    const { registry, tools } = this.#parts
+    const before = this.trouble
+    this.trouble = error && { error, sinceMs: before?.sinceMs ?? tools.clock.nowMs() }
+    const table = this.name
+    if (!error)
+      return before && tools.log.info('replication from the primary datacenter works again', { table })
+    this.status.failure = { atMs: registry.nowMs(), message: error.message }
+    if (error.message !== before?.error.message)
+      tools.log.warn('replication from the primary datacenter fails; retrying', {
+        table,
+        reason: error.message,
+      })
+  }
+}
+
+/** Splits items into pieces of about this size, for pages and log entries. */
+export function* inPieces<T>(items: readonly T[], pieceBytes: number): Iterable<readonly T[]> {
+  let [start, bytes] = [0, 0]
+  for (const [at, item] of items.entries()) {
+    bytes += JSON.stringify(item).length
+    if (bytes < pieceBytes && at < items.length - 1) continue
+    yield items.slice(start, at + 1)
+    start = at + 1
+    bytes = 0
+  }
+}

@@ -1,0 +1,56 @@
+/** How a feature has a table copied from the primary datacenter. `src/follow/replication.ts` does it. */
+import type { ApiReply } from './request.ts'
+
+export interface Replicator {
+  /** Call it before the server leads. The status stays up to date. */
+  add<Row>(table: ReplicatedTable<Row>): TableStatus
+}
+
+export interface ReplicatedTable<Row> {
+  /** As in Consul's metrics. */
+  readonly name: 'acl-policies' | 'acl-roles' | 'acl-tokens' | 'config-entries'
+  /** Of the endpoint that takes `?since=` and `?after=`, and blocks. */
+  readonly path: string
+  /** Changes within this time are copied together. */
+  readonly intervalMs: number
+  /** Changes when copies may have been lost other than by a restore. All rows are then compared. */
+  basis?(): number
+  /** Throws if the reply is a failure. */
+  read(reply: ApiReply): Page<Row>
+  keyOf(row: Row): string
+  /** Without the indexes, which belong to another log. */
+  contentOf(row: Row): string
+  copyOf(key: string): Row | undefined
+  copies(): readonly Row[]
+  /** Resolves with the reason if it has left out some rows. They are offered again with the next change. */
+  write(
+    difference: Readonly<Record<'added' | 'changed' | 'removed', readonly Row[]>>,
+    page: Page<Row>,
+  ): Promise<string | void>
+}
+
+export interface Page<Row> {
+  /** The ID of the cluster that the index belongs to. Release 0.5.0 does not tell it. */
+  readonly cluster?: string
+  /** The pages have all rows, so others must be deleted. */
+  readonly isWhole: boolean
+  /** Nothing shows that the table has ever had a row. */
+  readonly isBlank?: true
+  readonly rows: readonly Row[]
+  /** The keys of deleted rows. */
+  readonly removed: readonly string[]
+  /** The value of `?after=` for the next page, if there is one. */
+  readonly next?: string | number
+}
+
+export interface TableStatus {
+  readonly isRunning: boolean
+  /** Of the primary datacenter. All changes up to it are copied. */
+  readonly index: number
+  readonly succeededAtMs: number | undefined
+  /** The latest, also if it is over. */
+  readonly failure: { readonly atMs: number; readonly message: string } | undefined
+}
+
+/** `write` would destroy data that never was a copy. Its message lists the data, and says how to agree. */
+export class NeedsConsent extends Error {}
