@@ -1,4 +1,5 @@
 /** What happens to the second datacenter, which has one server. */
+import { expectStalledReplication } from '../users/conditions.ts'
 import { followAnswers } from '../users/readers.ts'
 import { separate } from './network.ts'
 import { drawDuration, fault, reconnectMs, routine, seconds, sustain } from './operation.ts'
@@ -35,6 +36,7 @@ export const datacenterOperations = {
       const { west } = run.cluster
       if (!west) return
       tell(`the datacenters are cut off from each other for ${seconds(forMs)}`)
+      void expectStalledReplication(run, west, forMs)
       await sustain(run, ['wan'], { aftermathMs: wanReconnectMs }, forMs, separate(run, [west]))
     },
   }),

@@ -1,4 +1,4 @@
-/** Judges whether the leader learns the lasting conditions of client agents. */
+/** Judges whether the leader learns the lasting conditions of client agents, and whether stalled replication has one. */
 import type { Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 
@@ -36,6 +36,19 @@ export function watchConditions(run: Run): void {
   run.every(10_000, () => {
     for (const host of run.cluster.hosts) if (!host.isServer) void judge(host)
   })
+}
+
+/** A waiting query fails within 5 s, a new one within 10 s, and the leader tolerates that for 30 s. */
+const stalledMs = 50_000
+
+/** Call it when the secondary datacenter is cut off from the primary. Only with access control does it have one. */
+export async function expectStalledReplication(run: Run, west: Host, cutMs: number): Promise<void> {
+  if (!run.settings.hasAccessControl || cutMs <= stalledMs) return
+  await run.world.sleep(stalledMs)
+  const conditions = await west.conditions()
+  const isJudged = west.release === 'current' && run.disruptions.isCalm(west, stalledMs)
+  if (isJudged && conditions && !conditions['replication-stalled'])
+    run.fail('has-condition', `${west.name} cannot replicate, and has no condition for that`, [west])
 }
 
 /** Empty unless the agent reaches a leader for which its node is alive. */
