@@ -14,6 +14,7 @@ const codesByText: readonly (readonly [RegExp, string])[] = [
   [/Permission denied/, 'access.denied'],
   [/No cluster leader/, 'raft.no-leader'],
   [/No path to datacenter$/, 'dc.unknown'],
+  [/Remote DC has no server currently reachable$/, 'dc.unreachable'],
   [/^Connect must be enabled/, 'mesh.disabled'],
 ]
 

@@ -106,6 +106,15 @@ function isPassedOver(
   return at >= 0 && inFailoverOrder(all.slice(at))[0] !== all[at]
 }
 
+/** The clusters in lost datacenters whose calls a failover takes. */
+export function lostClusters({ chain, targets }: UpstreamState): string[] {
+  return [...(chain ? resolverClusters(chain).values() : [])].flatMap((cluster) =>
+    cluster.members
+      .filter(({ targetId }) => targets.get(targetId)?.isLost && isPassedOver(targetId, cluster, targets))
+      .map(({ name }) => name),
+  )
+}
+
 const withheld = memoized((endpoints: readonly Endpoint[]): readonly Endpoint[] =>
   endpoints.some(({ isHealthy }) => isHealthy)
     ? endpoints.map((each) => ({ ...each, isHealthy: false }))

@@ -97,6 +97,8 @@ export interface TargetFacts {
   readonly gateways?: GatewayFacts | undefined
   /** Only for another datacenter. */
   readonly roots?: Fact<Roots> | undefined
+  /** No server of its datacenter answers now, so the other facts are missing or come from a cache. */
+  readonly isSilent?: boolean
   /** Its default is undefined with agents of Consul, which do not state it. */
   readonly intentions: Fact<{
     readonly list: readonly Intention[]

@@ -12,6 +12,7 @@ import { entryFromJson, type EntryKind, type EntryOf } from '../entries/entry.ts
 import { protocolOf } from '../envoy/settings.ts'
 import { defaultPolicyHeader, matchPath, readMatches } from '../intentions/intention.ts'
 import { gatewaysPath, modesPath } from '../mesh-gateways/routes.ts'
+import { isSilence, probePath } from '../watch/datacenter-loss.ts'
 import type { Stream } from '../xds/status/running.ts'
 import { plainTarget, type Target } from './branches.ts'
 import { callersOf, chainPathsOf, upstreamsOf } from './caller.ts'
@@ -215,19 +216,21 @@ async function readTarget(
   dc: string,
 ): Promise<TargetFacts> {
   const { reader } = source
-  const [selected, intentions, authority] = await Promise.all([
+  const [selected, intentions, authority, probe] = await Promise.all([
     readInstances(source, 'connect', service, { dc, filter }),
     reader.read(stale(matchPath(service), { dc }), (json, { headers }) => ({
       list: readMatches(json, service),
       policy: (['allow', 'deny'] as const).find((policy) => policy === headers[defaultPolicyHeader]),
     })),
     dc ? reader.read(stale('/v1/connect/ca/roots', { dc }), (json) => roots.fromJson(json)) : undefined,
+    dc ? reader.read({ target: probePath(dc), from: 'other-datacenter' }, String) : undefined,
   ])
   const found = valueOf(selected)
   const applications = found?.some(lacksAlias)
     ? await readInstances(source, 'service', service, { dc })
     : undefined
-  const common = { selected, applications, intentions, roots: authority }
+  const isSilent = probe !== undefined && 'problem' in probe && isSilence(probe.code)
+  const common = { selected, applications, intentions, roots: authority, isSilent }
   const names = new Set(
     found?.flatMap(({ kind, service: name }) => (kind === 'terminating-gateway' ? name : [])),
   )

@@ -1,5 +1,6 @@
 /** Whether a target has healthy instances, and if not, why. */
 import { memoized } from '../envoy/memo.ts'
+import { lossMs } from '../watch/datacenter-loss.ts'
 import { nameOf, type Target } from './branches.ts'
 import { about, valueOf, type Finding, type Instance, type TargetFacts } from './facts.ts'
 import { faultOf, isFailing, lacksAlias, sharesOf, type Shares } from './health.ts'
@@ -24,6 +25,19 @@ export function explainInstances(target: Target, facts: TargetFacts | undefined)
   if (selected.isPartial)
     return say('unknown', `${name}: the token sees no healthy instance${reasons}`, hidden)
   return faults.length > 0 ? say('failed', summary, faults[0]?.remedy) : withoutInstances(target, facts)
+}
+
+type Loss = Readonly<Record<'isLost' | 'isSilent', boolean>>
+
+/** Replaces the finding about a target whose datacenter does not answer, or that proxies still take for lost. */
+export function explainLoss(target: Target, finding: Finding, { isLost, isSilent }: Loss): Finding {
+  const time = `${lossMs / 1_000} s`
+  const isOpen = finding.status === 'unknown'
+  const now = isSilent && !isOpen ? `${nameOf(target)}: no server there answers` : finding.message
+  const rule = isLost
+    ? `its datacenter counts as lost, so a healthy failover goes first until it has answered for ${time}`
+    : `proxies keep its last instances, and prefer a healthy failover after ${time}`
+  return say(isSilent || isOpen ? 'unknown' : 'warning', `${now}; ${rule}`, "see 'proconsul members -wan'")
 }
 
 function withoutInstances(target: Target, { unfiltered, plain }: TargetFacts): Finding {

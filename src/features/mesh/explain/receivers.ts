@@ -11,13 +11,21 @@ import {
   explainProtocol,
   type End,
 } from './protocol.ts'
+import { lossProblem } from '../watch/datacenter-loss.ts'
 import { explainAccess, fallbackAt, type Call, type Guard } from './access.ts'
 import { nameOf, type Branch, type Target } from './branches.ts'
 import { explainIdentity, explainTrust } from './certificates.ts'
 import { about, valueOf, type Facts, type Finding, type Instance, type TargetFacts } from './facts.ts'
 import { faultOf, type Shares } from './health.ts'
 import { atHost, whyDenyIsOpen } from './host.ts'
-import { behindGateway, bypassedSidecars, explainAnswering, explainInstances, sharesIn } from './instances.ts'
+import {
+  behindGateway,
+  bypassedSidecars,
+  explainAnswering,
+  explainInstances,
+  explainLoss,
+  sharesIn,
+} from './instances.ts'
 import { allOf, doubted, sharedBy, whichever, type Judgement } from './judgement.ts'
 import { explainPassage } from './mesh-gateways.ts'
 import { partiesOf, type Party } from './parties.ts'
@@ -40,6 +48,8 @@ interface Candidate extends Shares {
   readonly known: TargetFacts | undefined
   readonly finding: Finding
   readonly parties: readonly Party[]
+  /** Proxies on this host report its datacenter as lost. */
+  readonly isLost?: boolean
   /** About the mesh gateways before it. */
   readonly passage?: readonly Finding[]
 }
@@ -80,9 +90,11 @@ export class Receivers {
 
   /** Calls go to the first target that has healthy instances, and its service decides about them. */
   judge(caller: Caller, { targets, request, description }: Branch): Judgement {
-    const all = targets.map((target) => this.#behindGateways(caller, target))
+    const all = targets.map((target) =>
+      this.#withLoss(this.#behindGateways(caller, target), targets.length > 1),
+    )
     const isOpen = ({ finding }: Candidate): boolean => finding.status === 'unknown'
-    const usable = failoverOrder(all, (each) => each.healthy > 0 || isOpen(each)).filter(
+    const usable = failoverOrder(all, (each) => !each.isLost && (each.healthy > 0 || isOpen(each))).filter(
       (each) => each.called.length > 0 || isOpen(each),
     )
     const attempt = (each: Candidate): Attempt =>
@@ -118,6 +130,16 @@ export class Receivers {
       ...moving,
       isDoubtful ? doubted(result.judged) : result.judged,
     ])
+  }
+
+  #withLoss(candidate: Candidate, hasFailover: boolean): Candidate {
+    const { target, known, finding } = candidate
+    const problem = lossProblem(target.datacenter)
+    const streams = hasFailover ? (valueOf(this.#facts.streams) ?? []) : []
+    const isLost = streams.some(({ Missing }) => Missing?.includes(problem))
+    const isSilent = known?.isSilent ?? false
+    if (finding.status === 'failed' || (!isLost && !isSilent)) return candidate
+    return { ...candidate, isLost, finding: explainLoss(target, finding, { isLost, isSilent }) }
   }
 
   /** A gateway that has failed, or of which that is open, stands for the instances behind it. */

@@ -4,6 +4,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
 import { serviceNameProblem } from '../ca/records.ts'
 import { denyAll } from '../envoy/rbac.ts'
+import { lossProblem } from '../watch/datacenter-loss.ts'
 import type { HeldBack, MeshWatch, Registration } from '../watch/proxy-state.ts'
 import type { Resource } from '../envoy/resource.ts'
 import { serverListenerPrefix } from './bootstrap.ts'
@@ -62,7 +63,11 @@ function channel(name: string, { token, service }: Caller, parts: SubjectParts):
         const ignored = upstream.chain ? ignoredSettings(upstream.chain) : []
         const hidden = [...upstream.targets.values()].filter((each) => each.isHidden)
         const distant = [...upstream.targets.values()].filter((each) => each.gatewayMode)
+        const lost = Object.values(upstream.chain?.targets ?? {}).filter(
+          ({ id }) => upstream.targets.get(id)?.isLost,
+        )
         const problems = [
+          ...lost.map(({ datacenter }) => lossProblem(datacenter)),
           ...distant.map(({ id }) => `${id} is behind mesh gateways, which only a proxy can pass`),
           ...hidden.map(
             ({ id }) => `the token may read no instance of ${id}; it needs service:read and node:read`,

@@ -63,7 +63,9 @@ export const proxyMetrics: Readonly<Record<string, ProxyMetric>> = {
     help: 'Healthy instances of an upstream, with those of its failover',
     read: ({ upstreams }) =>
       upstreams.map(({ plan }) => {
-        const healthy = plan.targets.flatMap(({ endpoints }) => endpoints.filter(isReallyHealthy))
+        const healthy = plan.targets.flatMap(({ endpoints, isLost }) =>
+          isLost ? [] : endpoints.filter(isReallyHealthy),
+        )
         return [healthy.length, labelsOf(plan)]
       }),
   },

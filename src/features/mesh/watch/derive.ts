@@ -1,12 +1,22 @@
 /** Computes a value from replicas, and again whenever one of them changes. */
 import { TurnQueue } from '../../../base/steps.ts'
+import type { Stop } from '../../../base/stop.ts'
 import { processLocal } from '../../../base/system/process-local.ts'
-import type { SharedReplicas, Subscription } from '../../../follow/shared-replicas.ts'
+import type { SharedReplicas } from '../../../follow/shared-replicas.ts'
 import { answerOf, replicaQueryOf, type Answer, type Query } from './answers.ts'
+import type { LostDatacenters } from './lost-datacenters.ts'
 import { WatchEnded, type WatchRequest } from './proxy-state.ts'
 
-/** Returns the current answer, and follows the query for as long as each computation reads it. */
-export type Read = <T>(query: Query<T>) => Answer<T>
+/** Follows a query or a datacenter for as long as each computation reads it. */
+export interface Read {
+  <T>(query: Query<T>): Answer<T>
+  isLost(datacenter: string): boolean
+}
+
+export interface Sources {
+  readonly replicas: SharedReplicas
+  readonly lost: LostDatacenters
+}
 
 /** Returns undefined while something is missing, and `previous` if nothing has changed. After a promise, it runs again. */
 export type Compute<T> = (read: Read, previous: T | undefined) => T | undefined | Promise<void>
@@ -19,26 +29,33 @@ const queue = processLocal(() => new TurnQueue(shareOfWait))
 export const untilTurn = (): Promise<void> => queue.wait()
 
 export async function* derive<T>(
-  replicas: SharedReplicas,
+  { replicas, lost }: Sources,
   { token, cancellation }: WatchRequest,
   compute: Compute<T>,
 ): AsyncIterable<T> {
-  const joined = new Map<string, Subscription<unknown>>()
+  const joined = new Map<string, { readonly stop: Stop }>()
   const used = new Set<string>()
   let changed = Promise.withResolvers<void>()
   const wake = (): void => changed.resolve()
-  const read: Read = <V>(query: Query<V>) => {
-    const key = `${query.target} ${query.variant ?? ''}`
-    const subscription = (joined.get(key) ??
-      replicas.subscribe(replicaQueryOf(query, token), wake)) as Subscription<V>
+  const join = <S extends { readonly stop: Stop }>(key: string, subscribe: () => S): S => {
+    const subscription = (joined.get(key) as S | undefined) ?? subscribe()
     joined.set(key, subscription)
     used.add(key)
+    return subscription
+  }
+  const read = <V>(query: Query<V>): Answer<V> => {
+    const key = `${query.target} ${query.variant ?? ''}`
+    const subscription = join(key, () => replicas.subscribe(replicaQueryOf(query, token), wake))
     const { outcome } = subscription.replica
     const answer = answerOf(query, subscription.replica)
     const isTokenGone = outcome.is === 'denied' && outcome.error.isUnknownToken && !query.mayMissToken
     // Any query may learn of it first, and none may take an upstream away for that.
     if (answer.is === 'denied' && isTokenGone) throw new WatchEnded('denied', answer.problem, true)
     return answer
+  }
+  read.isLost = (datacenter: string): boolean => {
+    join(`datacenter ${datacenter}`, () => ({ stop: lost.subscribe(datacenter, wake) }))
+    return lost.has(datacenter)
   }
   const leaveUnused = (): void => {
     for (const [key, { stop }] of joined) {

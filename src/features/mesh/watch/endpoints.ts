@@ -90,5 +90,5 @@ export const isReallyHealthy = ({ isHealthy, isKept }: Endpoint): boolean => isH
 
 /** The targets of a resolver in the order in which calls try them. */
 export function inFailoverOrder(targets: readonly TargetState[]): readonly TargetState[] {
-  return failoverOrder(targets, ({ endpoints }) => endpoints.some(isReallyHealthy))
+  return failoverOrder(targets, ({ endpoints, isLost }) => !isLost && endpoints.some(isReallyHealthy))
 }

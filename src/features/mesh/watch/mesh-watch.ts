@@ -7,6 +7,7 @@ import { parseServiceUri } from '../names.ts'
 import type { readApiGateway } from './api-gateway.ts'
 import { derive, required, type Read } from './derive.ts'
 import { readIngress, readTerminating } from './gateways.ts'
+import { LostDatacenters } from './lost-datacenters.ts'
 import type { readMeshGateway } from './mesh-gateway.ts'
 import {
   WatchEnded,
@@ -43,17 +44,21 @@ export interface WatchParts extends FollowParts {
 }
 
 export function createMeshWatch(parts: WatchParts): MeshWatch {
-  const replicas = new SharedReplicas(createFollow(parts), parts.log)
+  const follow = createFollow(parts)
+  const sources = {
+    replicas: new SharedReplicas(follow, parts.log),
+    lost: new LostDatacenters(follow, parts.log),
+  }
   const { dnsDomains = ['consul'], agentAddress } = parts
   return {
     watchProxy: (request) =>
-      derive<ProxyState>(replicas, request, (read, previous) =>
+      derive<ProxyState>(sources, request, (read, previous) =>
         readProxy(read, { proxy: request.proxy, dnsDomains, agentAddress }, previous),
       ),
     watchUpstream: (request) =>
-      derive<UpstreamState>(replicas, request, (read, previous) => readOne(read, request, previous)),
+      derive<UpstreamState>(sources, request, (read, previous) => readOne(read, request, previous)),
     watchIdentity: (request) =>
-      derive<Identity>(replicas, request, (read, previous) => {
+      derive<Identity>(sources, request, (read, previous) => {
         const [roots, leaf] = [required(read(rootsQuery)), required(read(leafQuery(request.service)))]
         return roots && leaf && keepIfSame(previous, { roots: roots.value, leaf: leaf.value })
       }),

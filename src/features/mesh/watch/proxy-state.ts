@@ -153,6 +153,8 @@ export interface TargetState {
   readonly isHidden?: true
   /** It has no endpoints only because they could not be read in time. */
   readonly isUnknown?: boolean
+  /** No server of its datacenter confirms the endpoints, so a failover to healthy instances goes first. */
+  readonly isLost?: boolean
 }
 
 export interface Endpoint {

@@ -1,5 +1,7 @@
 /** Joins a chain with the endpoints of its targets, so that no change leaves a proxy without endpoints. */
 import type { Chain } from '../chain/chain.ts'
+import { lossProblem } from './datacenter-loss.ts'
+import { isReallyHealthy } from './endpoints.ts'
 import type { Read } from './derive.ts'
 import type { Answer } from './answers.ts'
 import type { HeldBack, TargetState, UpstreamState } from './proxy-state.ts'
@@ -88,6 +90,13 @@ function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamSt
     targets.set(id, known ?? (before?.endpoints.length === 0 ? before : empty()))
   }
   if (isPending) return undefined
+  const contested = contestedTargets(chain, targets, seeker)
+  for (const [id, state] of targets) {
+    const { datacenter = '' } = chain.targets[id] ?? {}
+    const isLost = contested.has(id) && reading.read.isLost(datacenter)
+    if (isLost) reading.problems.add(lossProblem(datacenter))
+    targets.set(id, withLoss(state, isLost))
+  }
   if (previous && previous.chain !== chain && leadsNowhere(chain, unreachable)) {
     reading.holdBack(name, `its new route cannot be followed: ${problem}`)
     return undefined
@@ -97,6 +106,34 @@ function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamSt
   const state = [previous, newest.get(chain)].find(isCurrent) ?? { name, chain, targets }
   newest.set(chain, state)
   return state
+}
+
+/** The IDs of the targets in other datacenters whose loss would change an order. Only those cost probes. */
+function contestedTargets(
+  chain: Chain,
+  targets: UpstreamState['targets'],
+  seeker: Seeker,
+): ReadonlySet<string> {
+  const isRemote = (id: string): boolean => chain.targets[id]?.datacenter !== seeker.datacenter
+  const servesHere = (id: string): boolean =>
+    !isRemote(id) && !!targets.get(id)?.endpoints.some(isReallyHealthy)
+  const ids = Object.values(chain.nodes).flatMap(({ resolver }) => {
+    if (!resolver?.failover?.targets.length) return []
+    const all = [resolver.target, ...resolver.failover.targets]
+    // The last one comes after a healthy local target in any case.
+    return all.some(servesHere) ? all.slice(0, -1) : all
+  })
+  return new Set(ids.filter(isRemote))
+}
+
+/** Each state of a target and its lost form, in both directions, so that both keep their identity. */
+const counterparts = new WeakMap<TargetState, TargetState>()
+
+function withLoss(state: TargetState, isLost: boolean): TargetState {
+  if ((state.isLost ?? false) === isLost) return state
+  const other = counterparts.get(state) ?? { ...state, isLost }
+  counterparts.set(state, other).set(other, state)
+  return other
 }
 
 /** Whether a resolver has only targets that cannot be read. */

@@ -2,6 +2,7 @@
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { pause } from '../../../base/pause.ts'
+import { isLossProblem } from '../watch/datacenter-loss.ts'
 import { WatchEnded } from '../watch/proxy-state.ts'
 import type { Resource, ResourceType } from '../envoy/resource.ts'
 import { StreamError, type Client, type Configuration, type Feed, type ResourceSource } from './source.ts'
@@ -106,6 +107,9 @@ class GrpcFeed implements Feed {
         isServer: [...this.#listeners.keys()].some((name) => name.startsWith(serverListenerPrefix)),
         refusal: listeners.find(({ refusal }) => refusal)?.refusal,
         heldBack: listeners.flatMap(({ update }) => update?.heldBack ?? []),
+        missing: [
+          ...new Set(listeners.flatMap(({ update }) => update?.problems.filter(isLossProblem) ?? [])),
+        ],
         resources: () => resources,
         isLoading: absentIn(resources),
       }

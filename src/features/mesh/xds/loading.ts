@@ -1,11 +1,17 @@
 /** After a restart of the agent, Envoy may know more than the agent can read. It keeps that, and only that. */
-import type { ProxyState } from '../watch/proxy-state.ts'
+import type { ProxyState, UpstreamState } from '../watch/proxy-state.ts'
 import type { ResourceType } from '../envoy/resource.ts'
 import { envoyResources } from '../envoy/resources.ts'
 import { upstreamLabel } from '../envoy/sidecar.ts'
+import { lostClusters } from '../envoy/upstream.ts'
 
 /** Whether a cluster has the gateways of another datacenter, and not the instances of a service. */
 const isOfDatacenter = (cluster: string): boolean => /^[^.]+\.internal\.[^.]+\.consul$/.test(cluster)
+
+function upstreamsOf(state: ProxyState): readonly UpstreamState[] {
+  if (state.kind === 'connect-proxy') return state.upstreams.map((each) => each.state)
+  return 'upstreams' in state ? [...state.upstreams.values()] : []
+}
 
 /** Tells whether a resource of a partial state may be absent or incomplete only because its data cannot be read. */
 export function loadingIn(state: ProxyState): (type: ResourceType, name: string) => boolean {
@@ -16,6 +22,8 @@ export function loadingIn(state: ProxyState): (type: ResourceType, name: string)
       .filter(({ type, json }) => type === 'endpoints' && (json['endpoints'] as unknown[]).length === 0)
       .map(({ name }) => name),
   )
+  // Envoy would keep their old instances, and never fail over.
+  for (const name of upstreamsOf(state).flatMap(lostClusters)) empty.delete(name)
   const lacksServices = state.lacksServices ?? false
   const labels = state.registration.proxy.upstreams.map(upstreamLabel)
   const lacksDatacenters = state.kind === 'mesh-gateway' && state.datacenters.size === 0

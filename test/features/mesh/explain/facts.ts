@@ -53,6 +53,7 @@ export function chainWith(
   start?: object,
   Protocol = start ? 'http' : 'tcp',
   Failover?: object,
+  datacenterOfDb = 'dc1',
 ): Facts['chains'] {
   const each = (make: (name: string) => object) => ({ db: make('db'), next: make('next') })
   const Nodes = {
@@ -63,7 +64,7 @@ export function chainWith(
     ...(start && { start }),
   }
   if (Failover) Reflect.deleteProperty(Nodes, 'next')
-  const Targets = each((ID) => ({ ID, Service: ID, Datacenter: 'dc1' }))
+  const Targets = each((ID) => ({ ID, Service: ID, Datacenter: ID === 'db' ? datacenterOfDb : 'dc1' }))
   const value = chain.fromJson({
     ServiceName: 'db',
     Default: !start && !Failover,

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { roots } from '../../../../src/features/mesh/ca/records.ts'
 import { gatewayService } from '../../../../src/features/mesh/catalog/gateway-service.ts'
 import { entryFromJson } from '../../../../src/features/mesh/entries/entry.ts'
+import { lossProblem } from '../../../../src/features/mesh/watch/datacenter-loss.ts'
 import type { Facts, Instance } from '../../../../src/features/mesh/explain/facts.ts'
 import {
   asking,
@@ -38,6 +39,11 @@ describe('routes', () => {
     stream('web', { Missing: ['cannot read the instances of "next" in dc9: No path'] }),
     stream('db'),
   )
+  const silent = { ...target([sidecar('db')]), isSilent: true }
+  const lost = {
+    chains: chainWith(undefined, 'tcp', { Targets: ['next'] }, 'dc2'),
+    ...running(stream('web', { Missing: [lossProblem('dc2')] }), stream('db'), stream('next')),
+  }
   const foreign = (TrustDomain: string, ID: string): Partial<Facts> =>
     db({
       ...target([sidecar('db')]),
@@ -75,6 +81,25 @@ describe('routes', () => {
       { ...failover, ...denying(sidecar('db')), ...running(builtIn('web'), stream('db')) },
       'no',
       'denies it',
+    ],
+    [
+      'a datacenter that has just stopped answering, although the cache has its instances',
+      { ...failover, ...db(silent) },
+      'unknown',
+      'no server there answers; proxies keep its last instances, and prefer a healthy failover after 30 s',
+    ],
+    ['a lost datacenter', { ...lost, ...db(silent) }, 'yes', 'calls fail over to next'],
+    [
+      'one that has not answered for long enough',
+      { ...lost, ...db(target([sidecar('db')], deny)) },
+      'yes',
+      'its datacenter counts as lost',
+    ],
+    [
+      'one without a healthy failover',
+      { ...lost, ...db(silent, target([])) },
+      'unknown',
+      'unknown: db in dc2: no server there answers',
     ],
     ['one that is needed', { ...failover, ...db(target([]), unread) }, 'unknown', 'No path'],
     [

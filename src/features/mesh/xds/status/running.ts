@@ -1,5 +1,6 @@
 /** What runs as an instance, and whether it follows its agent. */
 import { codeOfText } from '../../../../base/reply-error.ts'
+import { isLossProblem } from '../../watch/datacenter-loss.ts'
 import type { StreamJson } from '../handlers.ts'
 
 /** A row of `/v1/agent/connect/xds?all`. */
@@ -40,6 +41,7 @@ export function streamsOf({ id, kind, service }: Registered, all: readonly Strea
 /** Whoever explains a call cannot read these instances either, or sees the same gateways, and judges what follows from that. */
 export const isUnreachableTarget = (missing: string): boolean =>
   (missing.startsWith('cannot read the instances of') && !codeOfText(missing)?.startsWith('access.')) ||
+  isLossProblem(missing) ||
   missing.includes(' is behind mesh gateways, ')
 
 /** The services for which it keeps an older route, if that is all that it lacks. */
