@@ -55,10 +55,9 @@ export async function startHost(parts: HostParts, shutdown: Shutdown): Promise<H
 function openLocal(parts: HostParts): Promise<LocalServices> {
   const { config, nodeId, pool, catalog, tokens } = parts
   const clusterSize = (): number => pool.members().length
-  const fileToken = (): string => tokens?.get('config_file_service_registration') ?? ''
   const ownTls = parts.certificates.forChecks
   return openLocalAgent(
-    { ...parts.tools, wallNowMs: Date.now, boot: currentBoot(), catalog, clusterSize, ownTls, fileToken },
+    { ...parts.tools, wallNowMs: Date.now, boot: currentBoot(), catalog, clusterSize, ownTls, tokens },
     { ...config, nodeId, address: config.advertiseHost, taggedAddresses: taggedAddressesOf(config) },
   )
 }

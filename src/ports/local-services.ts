@@ -128,6 +128,8 @@ export interface LocalAgent {
   ): Promise<void>
   /** Only an agent has this. */
   readonly table?: ProxyProgress
+  /** Only an agent has this. A heartbeat offers its token, for a registration whose own is refused. */
+  readonly tokens?: { offer(check: CheckData, secret: string): void }
   /** Also removes its sidecar. Resolves with false if the service does not exist. The history of health shows `ending`. */
   deregisterService(id: string, ending?: Ending): Promise<boolean>
   registerCheck(check: CheckDefinition, token?: string): Promise<void>

@@ -401,6 +401,14 @@ test('a service can be read, changed and sent back', async () => {
   expect([...local.checks().keys()]).toEqual(['service:web-1'])
 })
 
+test('a tagged address of one family must be an address of that family', async () => {
+  const service = { Name: 'web', TaggedAddresses: { lan_ipv4: { Address: '::1' } } }
+  expect(await put('service/register', service)).toEqual([
+    400,
+    expect.stringContaining('"lan_ipv4" must be a valid ipv4'),
+  ])
+})
+
 test('the default namespace and partition may be named', async () => {
   const there = { Namespace: 'default', Partition: '' }
   const check = { Name: 'c', TTL: '1m', ...there }

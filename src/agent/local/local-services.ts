@@ -63,7 +63,7 @@ export class LocalServices implements LocalAgent {
   readonly #entropy: AntiEntropy
   readonly catalogSync: CatalogSync
   readonly witness: Witness
-  readonly #tokens: RegistrationTokens
+  readonly tokens: RegistrationTokens
   readonly #sidecarPorts: LocalAgentSettings['sidecarPorts']
   readonly table = new ServiceTable(() => this.#changed())
   readonly #services = this.table.shown
@@ -80,9 +80,19 @@ export class LocalServices implements LocalAgent {
     this.#sidecarPorts = settings.sidecarPorts
     this.#files = files
     this.#states = new SavedStates(files?.states, parts)
-    const { clock, random, log, catalog, clusterSize, fileToken = () => '' } = parts
-    const isDefined = (kind: 'service' | 'check', id: string): boolean => this.#defined[`${kind}s`].has(id)
-    this.#tokens = new RegistrationTokens({ isDefined, ofFiles: fileToken }, registered?.tokens)
+    const { clock, random, log, catalog, clusterSize } = parts
+    this.tokens = new RegistrationTokens(
+      {
+        isDefined: (kind, id) => this.#defined[`${kind}s`].has(id),
+        agentToken: (purpose) => parts.tokens?.get(purpose) ?? '',
+        denials: () => this.#entropy.denials(),
+        onChange: (kind, id) => {
+          this.#changed()
+          this.#inBackground(this.#saver.save({ [`${kind}s`]: [id] }))
+        },
+      },
+      registered?.tokens,
+    )
     this.#saver = new RegistrationSaver({ clock, files, compose: (kind, id) => this.#recordOf(kind, id) })
     this.#node = nodeOf(settings)
     this.catalogSync = this.#entropy = new AntiEntropy({
@@ -91,7 +101,7 @@ export class LocalServices implements LocalAgent {
       log,
       clusterSize,
       outputsEveryMs: settings.checks.outputsEveryMs,
-      tokens: this.#tokens,
+      tokens: this.tokens,
       files: files?.removals,
       catalog: new NodeCatalog({ clock, catalog, node: this.#node, datacenter: settings.datacenter }),
       local: () => ({ node: this.#node, services: this.#services, checks: this.#checks }),
@@ -102,7 +112,7 @@ export class LocalServices implements LocalAgent {
       onTagsOverridden: (id, tags) => this.table.setTags(id, tags),
     })
     this.witness = new Witness({ clock, live: this.#live, sync: this.#entropy })
-    const tokenOf = (id: string): string => this.#tokens.forCheck(this.#checks.get(id))
+    const tokenOf = (id: string): string => this.tokens.forCheck(this.#checks.get(id))
     this.#aliases = new Aliases({ ...parts, local: this, nodeName: settings.nodeName, tokenOf })
     this.#restore(registered ?? nothingRegistered, settings.definitions)
   }
@@ -126,7 +136,7 @@ export class LocalServices implements LocalAgent {
     this.#settings = checks
     this.#node = { ...this.#node, meta: nodeMeta }
     this.#defined = idsOf(next)
-    this.#tokens.define(definitions)
+    this.tokens.define(definitions)
     for (const service of next.services.values()) this.table.set(service)
     for (const check of next.checks.values()) this.#hold(check)
     this.#changed()
@@ -147,6 +157,7 @@ export class LocalServices implements LocalAgent {
     for (const [id, check] of this.#live) check.start(this.#statusOf(id), this.#states.ttlLeftMs.get(id))
     this.#states.ttlLeftMs.clear()
     this.#entropy.start()
+    this.tokens.recognizeDefault()
   }
 
   /** Resolves when the last change is on disk. Registrations stay in the catalog. */
@@ -169,6 +180,7 @@ export class LocalServices implements LocalAgent {
 
   /** Compares everything soon. Call when the catalog may differ from what it has acknowledged. */
   syncSoon(): void {
+    this.tokens.recognizeDefault()
     this.#entropy.syncSoon()
   }
 
@@ -183,11 +195,6 @@ export class LocalServices implements LocalAgent {
 
   denials(): ReadonlyMap<string, string> {
     return new Map([...this.#entropy.denials(), ...this.table.reasons()])
-  }
-
-  /** The secret with which a service is sent to the catalog. Empty for that of the agent. */
-  tokenOf(serviceId: string): string {
-    return this.#tokens.forService(serviceId)
   }
 
   heldChecksOf(serviceId: string): HeldCheck[] {
@@ -223,9 +230,9 @@ export class LocalServices implements LocalAgent {
     const kept = new Set(checks.map(({ data }) => data.id))
     adviseOnService(this.#parts.log, service, this.#services.get(service.id))
     if (!this.#services.has(service.id)) this.#parts.log.info('service registered', { service: service.id })
-    this.#tokens.set('service', service.id, token)
+    this.tokens.set('service', service.id, token)
     this.table.set(service)
-    for (const id of kept) this.#tokens.set('check', id, '')
+    for (const id of kept) this.tokens.set('check', id, '')
     this.#changed()
     this.table.notify()
     for (const check of checks) this.#hold(check)
@@ -253,7 +260,7 @@ export class LocalServices implements LocalAgent {
     const ending = this.witness.endingOf(id, given)
     if (!this.table.delete(id)) return
     this.#entropy.removed({ kind: 'service', id, ending })
-    this.#tokens.set('service', id, '')
+    this.tokens.set('service', id, '')
     this.#parts.log.info('service deregistered', { service: id })
     const checks = this.#checksOf(id)
     for (const check of checks) this.#drop(check)
@@ -271,7 +278,7 @@ export class LocalServices implements LocalAgent {
     refuseScripts(this.#settings, [definition])
     const [check] = this.#withOwnIds([definition], [holdCheck(definition)]) as [HeldCheck]
     this.#defined.checks.delete(check.data.id)
-    this.#tokens.set('check', check.data.id, token)
+    this.tokens.set('check', check.data.id, token)
     await this.#add(check)
   }
 
@@ -372,7 +379,7 @@ export class LocalServices implements LocalAgent {
     if (!check) return
     this.#shared.remove(check)
     this.#entropy.removed({ kind: 'check', id, serviceId: check.serviceId })
-    this.#tokens.set('check', id, '')
+    this.tokens.set('check', id, '')
     this.#live.get(id)?.stop()
     this.#live.delete(id)
     this.#checks.delete(id)
@@ -413,13 +420,12 @@ export class LocalServices implements LocalAgent {
     this.#inBackground(this.deregisterService(service, givenUp))
   }
 
-  /** For removals without a request, where no caller can receive the error. */
-  #inBackground(removal: Promise<unknown>): void {
-    removal.catch((error: unknown) => {
-      this.#parts.log.error(
-        'could not save a removal; until that succeeds, a restart would restore the registration',
-        { error },
-      )
+  /** For changes without a request, where no caller can receive the error. */
+  #inBackground(change: Promise<unknown>): void {
+    change.catch((error: unknown) => {
+      this.#parts.log.error('could not save a change; until that succeeds, a restart would undo it', {
+        error,
+      })
     })
   }
 
@@ -442,7 +448,7 @@ export class LocalServices implements LocalAgent {
   }
 
   #recordOf(kind: Kind, id: string): unknown {
-    const token = this.#tokens.own(kind, id)
+    const token = this.tokens.saved(kind, id)
     if (kind === 'service') {
       const service = this.#defined.services.has(id) ? undefined : this.table.registered.get(id)
       return service && serviceRecord(service, token)
@@ -460,8 +466,8 @@ export class LocalServices implements LocalAgent {
     for (const service of services) this.table.set(service)
     const definitions = withSidecars(inFiles, this.#services, this.#sidecarPorts)
     const defined = hold(definitions, new Map(checks.map(({ data }) => [data.id, data])))
-    this.#tokens.define(definitions)
     this.#defined = idsOf(defined)
+    this.tokens.define(definitions)
     for (const service of defined.services.values()) this.table.set(service)
     const reason = definitionFault(defined, new Set(this.#services.keys()), this.#settings)
     if (reason !== undefined) throw failure('agent.cannot-start', { reason })

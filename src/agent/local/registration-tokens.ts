@@ -2,30 +2,43 @@
 import type { CheckData } from '../../state/records.ts'
 import type { Definitions } from '../../config/definitions.ts'
 import { membersOf, text } from '../../records/decode.ts'
-
-/** For registrations without a token. */
-interface Fallback {
-  readonly isDefined: (kind: Kind, id: string) => boolean
-  /** For services and checks in configuration files. */
-  readonly ofFiles: () => string
-}
+import { sidecarSuffix } from '../../records/proxy.ts'
 
 export type Kind = 'service' | 'check'
 
+export interface SavedToken {
+  readonly secret: string
+  /** It was the agent's default token, so the registration follows that. */
+  readonly isDefault: boolean
+}
+
+interface TokenParts {
+  readonly isDefined: (kind: Kind, id: string) => boolean
+  /** The agent's present token for this purpose. Empty if it has none. */
+  readonly agentToken: (purpose: 'default' | 'config_file_service_registration') => string
+  /** What the catalog refuses, by `keyOf`. */
+  readonly denials: () => ReadonlyMap<string, string>
+  /** The registration has another token, which must be saved and sent. */
+  readonly onChange: (kind: Kind, id: string) => void
+}
+
+type Check = Pick<CheckData, 'id' | 'serviceId'>
+
 export class RegistrationTokens {
-  readonly #fallback: Fallback
-  readonly #secrets: Map<string, string>
+  readonly #parts: TokenParts
+  readonly #saved: Map<string, SavedToken>
 
   /** `known`: the tokens from before a restart, by `keyOf`. */
-  constructor(fallback: Fallback, known: ReadonlyMap<string, string> = new Map()) {
-    this.#fallback = fallback
-    this.#secrets = new Map(known)
+  constructor(parts: TokenParts, known: ReadonlyMap<string, SavedToken> = new Map()) {
+    this.#parts = parts
+    this.#saved = new Map(known)
   }
 
-  /** If the secret is empty, the token of the agent is used. */
+  /** If the secret is empty, the token of the agent is used. A request without a token arrives with the default token. */
   set(kind: Kind, id: string, secret: string): void {
-    if (secret === '') this.#secrets.delete(keyOf(kind, id))
-    else this.#secrets.set(keyOf(kind, id), secret)
+    const isDefault = secret === this.#parts.agentToken('default') && !this.#parts.isDefined(kind, id)
+    if (secret === '') this.#saved.delete(keyOf(kind, id))
+    else this.#saved.set(keyOf(kind, id), { secret, isDefault })
   }
 
   define({ services, checks }: Definitions): void {
@@ -33,33 +46,90 @@ export class RegistrationTokens {
     for (const { id, name, token = '' } of checks) this.set('check', id || name, token)
   }
 
-  /** The secret in the registration, or an empty text. */
-  own(kind: Kind, id: string): string {
-    return this.#secrets.get(keyOf(kind, id)) ?? ''
+  /** Release 0.5.0 and Consul saved the default token like any other. Call it at the start, and when the default token changes. */
+  recognizeDefault(): void {
+    const current = this.#parts.agentToken('default')
+    for (const [key, { secret, isDefault }] of this.#saved) {
+      const [kind, id] = partsOf(key)
+      if (secret === current && !isDefault && !this.#parts.isDefined(kind, id))
+        this.#replace(kind, id, secret)
+    }
+  }
+
+  /**
+   * A heartbeat for this check has come with a token that may write it. That replaces a refused one, so a program that renews its
+   * login need not register again.
+   */
+  offer({ id, serviceId }: Check, secret: string): void {
+    const used = this.forCheck({ id, serviceId })
+    if (secret === '' || secret === used) return
+    const denials = this.#parts.denials()
+    const sharers = serviceId === '' ? [] : [serviceId, serviceId + sidecarSuffix]
+    for (const key of [keyOf('check', id), ...sharers.map((each) => keyOf('service', each))]) {
+      const [kind, own] = partsOf(key)
+      if (
+        denials.has(key) &&
+        this.#inUse(kind, own) === used &&
+        used !== '' &&
+        !this.#parts.isDefined(kind, own)
+      )
+        this.#replace(kind, own, secret)
+    }
+  }
+
+  /** For the file of the registration. */
+  saved(kind: Kind, id: string): SavedToken | undefined {
+    return this.#saved.get(keyOf(kind, id))
   }
 
   forService(id: string): string {
-    return this.own('service', id) || this.#ofFiles('service', id)
+    return this.#inUse('service', id) || this.#ofFiles('service', id)
   }
 
   /** Uses the token of the service, unless the check was registered later with its own. */
-  forCheck(check: Pick<CheckData, 'id' | 'serviceId'> | undefined): string {
+  forCheck(check: Check | undefined): string {
     if (!check) return ''
     const { id, serviceId } = check
-    const own = this.own('check', id)
+    const own = this.#inUse('check', id)
     if (own !== '') return own
     return serviceId === '' ? this.#ofFiles('check', id) : this.forService(serviceId)
   }
 
+  /** The default token that a registration came with. It may still work where the present one does not. */
+  formerOf(kind: Kind, id: string): string | undefined {
+    const secret = this.saved(kind, id)?.secret
+    return secret === this.#inUse(kind, id) ? undefined : secret
+  }
+
+  #inUse(kind: Kind, id: string): string {
+    const { secret = '', isDefault = false } = this.saved(kind, id) ?? {}
+    return (isDefault && this.#parts.agentToken('default')) || secret
+  }
+
   #ofFiles(kind: Kind, id: string): string {
-    return this.#fallback.isDefined(kind, id) ? this.#fallback.ofFiles() : ''
+    return this.#parts.isDefined(kind, id) ? this.#parts.agentToken('config_file_service_registration') : ''
+  }
+
+  #replace(kind: Kind, id: string, secret: string): void {
+    this.set(kind, id, secret)
+    this.#parts.onChange(kind, id)
   }
 }
 
 export const keyOf = (kind: Kind, id: string): string => `${kind} ${id}`
 
+function partsOf(key: string): readonly [Kind, string] {
+  const at = key.indexOf(' ')
+  return [key.slice(0, at) as Kind, key.slice(at + 1)]
+}
+
+/** The fields of a saved registration. Release 0.5.0 ignores the second. */
+export const tokenFields = (token: SavedToken | undefined): object =>
+  token ? { Token: token.secret, ...(token.isDefault && { IsDefaultToken: true }) } : {}
+
 /** Reads a saved registration. Files of Consul have the same field. */
-export function noteToken(tokens: Map<string, string>, key: string, json: unknown): void {
-  const token = text(membersOf(json)['Token'])
-  if (token !== '') tokens.set(key, token)
+export function noteToken(tokens: Map<string, SavedToken>, key: string, json: unknown): void {
+  const { Token, IsDefaultToken } = membersOf(json)
+  const secret = text(Token)
+  if (secret !== '') tokens.set(key, { secret, isDefault: IsDefaultToken === true })
 }

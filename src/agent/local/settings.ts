@@ -1,4 +1,5 @@
 /** What the local services and checks of an agent are made from. */
+import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
@@ -26,8 +27,8 @@ export interface LocalAgentParts {
   readonly clusterSize: () => number
   /** For checks over TLS; undefined: the system's authorities and no certificate. */
   readonly ownTls?: OwnTls
-  /** The token for services and checks in configuration files that name none. Undefined: that of the agent. */
-  readonly fileToken?: () => string
+  /** The agent's tokens for registrations that name none. Undefined without access control. */
+  readonly tokens?: Pick<AgentTokens, 'get'> | undefined
 }
 
 /** Settings that may change at run time. */

@@ -147,6 +147,8 @@ async function setStatus(
   if (outcome === 'not-ttl') {
     throw failure('api.failed', { reason: `CheckID ${JSON.stringify(id)} does not have associated TTL` })
   }
+  for (const check of only?.flatMap((each) => local.checks().get(each) ?? []) ?? [])
+    local.tokens?.offer(check, tokenOf(call.request))
   // Clients with many checks must be able to renew them in time even if the cluster does not respond.
   if (outcome === 'updated') await local.settled()
   return emptyReply

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { isIP } from 'node:net'
 import { compareKeys } from '../../base/order.ts'
 import type { LocalAgent, ServiceOwner } from '../../ports/local-services.ts'
 import type { ApiReply } from '../../ports/request.ts'
@@ -109,6 +110,16 @@ export const serviceChecksMax = 1_024
 const hasTooManyChecks = (body?: { readonly Checks: readonly unknown[] }): boolean =>
   body !== undefined && body.Checks.length > serviceChecksMax
 
+/** DNS answers with these. Stored registrations and files are not checked, so that they keep loading. */
+function taggedAddressFault({ taggedAddresses = {} }: ServiceData): string | undefined {
+  for (const [name, { address }] of Object.entries(taggedAddresses)) {
+    const family = /^[lw]an_ipv([46])$/.exec(name)?.[1]
+    if (family !== undefined && isIP(address) !== Number(family))
+      return `Service tagged address "${name}" must be a valid ipv${family} address, got ${JSON.stringify(address)}`
+  }
+  return undefined
+}
+
 export async function register(context: OwnerContext, { request, query, rights }: Call): Promise<ApiReply> {
   const { local } = context
   const body = decodeBody(request.body, readServiceBody)
@@ -121,7 +132,7 @@ export async function register(context: OwnerContext, { request, query, rights }
   const { service, checks, sidecar } = registration
   for (const each of sidecar ? [registration, sidecar] : [registration]) {
     requireOwnNames(rights, each.service)
-    const fault = listenerFault(each.service)
+    const fault = listenerFault(each.service) ?? taggedAddressFault(each.service)
     if (fault !== undefined) throw failure('api.bad-request', { reason: `Validation failed: ${fault}` })
     const before = local.services().get(each.service.id)
     if (before) rights.require('service', 'write', before.name)

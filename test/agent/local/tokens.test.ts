@@ -162,7 +162,7 @@ test('a service in a configuration file has the token that it names, or the one 
   control.set('files', 'service "db" { policy = "write" }')
   const { agent } = await agentWith({
     definitions: { ...nothingDefined, services },
-    fileToken: () => 'files',
+    tokens: { get: (purpose) => (purpose === 'default' ? '' : 'files') },
   })
   await agent.syncAll()
   expect(await servicesInCatalog()).toEqual(['db', 'web'])
@@ -201,3 +201,52 @@ test.each(['node', ''])(
     expect([await servicesInCatalog(), readdirSync(join(folder, 'endings'))]).toEqual([[], []])
   },
 )
+
+async function loseServices({ agent }: World): Promise<string[]> {
+  registry.registry.apply({ type: 'deregister', node: 'web-1', serviceId: '', checkId: '' })
+  await agent.syncAll()
+  return servicesInCatalog()
+}
+
+test.each([
+  ['as the default token', 'web'],
+  ['by release 0.5.0', ''],
+])('a registration that was saved %s follows that token, also after a restart', async (_, atRegistration) => {
+  const dataDir = memoryFolder('tokens')
+  onTestFinished(() => rmSync(dataDir, { recursive: true }))
+  const start = (secret: string) => agentWith({ tokens: { get: () => secret } }, dataDir)
+  const first = await start(atRegistration)
+  await first.agent.registerService(aService('web'), [], false, 'web')
+  await first.agent.stop()
+  await (await start('web')).agent.stop()
+  control.set('web', undefined)
+  control.set('rotated', ofWeb)
+  const last = await start('rotated')
+  expect(await loseServices(last)).toEqual(['web'])
+  await last.agent.stop()
+})
+
+test('a registration keeps working with the former default token while the present one is refused', async () => {
+  let secret = 'web'
+  const world = await agentWith({ tokens: { get: () => secret } })
+  await world.agent.registerService(aService('web'), [], false, 'web')
+  secret = 'node'
+  expect(await loseServices(world)).toEqual(['web'])
+  await world.agent.stop()
+})
+
+test('a heartbeat replaces the token of a service only when the catalog refuses that', async () => {
+  const world = await agentWith()
+  const { agent } = world
+  await agent.registerService(aService('web'), [aDefinition(ttl(10_000))], false, 'web')
+  control.set('renewed', ofWeb)
+  const heartbeat = (): void => agent.tokens.offer({ id: 'service:web', serviceId: 'web' }, 'renewed')
+  heartbeat()
+  expect(agent.tokens.forService('web')).toBe('web')
+  control.set('web', undefined)
+  expect(await loseServices(world)).toEqual([])
+  heartbeat()
+  await agent.settled()
+  expect([await servicesInCatalog(), agent.denials().size]).toEqual([['web'], 0])
+  await agent.stop()
+})

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Logger } from '../../../base/logger.ts'
 import { readConsulCheck, readConsulService, readConsulState } from './consul-records.ts'
 import { membersOf, text } from '../../../records/decode.ts'
-import { keyOf, noteToken } from '../registration-tokens.ts'
+import { keyOf, noteToken, type SavedToken } from '../registration-tokens.ts'
 import type { Registered } from './registration-files.ts'
 import { replaceFile } from '../../../base/files/replace-file.ts'
 
@@ -90,7 +90,7 @@ export class ConsulFiles {
     })
     const states = files.states.filter(({ isNew }) => isNew).map(({ json }) => readConsulState(json))
     this.#report(services, checks)
-    const tokens = new Map<string, string>()
+    const tokens = new Map<string, SavedToken>()
     for (const { json } of files.services) noteToken(tokens, keyOf('service', idOf(json)), json)
     for (const { json } of files.checks) noteToken(tokens, keyOf('check', idOf(json)), json)
     return { services, checks, states, tokens }

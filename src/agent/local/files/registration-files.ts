@@ -9,7 +9,7 @@ import { membersOf, text } from '../../../records/decode.ts'
 import { ConsulFiles } from './consul-files.ts'
 import { type HeldCheck, noRules, rulesOf } from '../checks/held-check.ts'
 import type { CheckAction, CheckRules } from '../../../ports/local-services.ts'
-import { keyOf, type Kind, noteToken } from '../registration-tokens.ts'
+import { keyOf, type Kind, noteToken, type SavedToken, tokenFields } from '../registration-tokens.ts'
 import { RemovalFiles } from '../sync/removal-files.ts'
 import { RecordFolder } from './record-folder.ts'
 import { type CheckState, StateJournal } from './state-journal.ts'
@@ -19,7 +19,7 @@ export interface Registered {
   readonly checks: readonly HeldCheck[]
   readonly states: readonly CheckState[]
   /** The secrets of the tokens that were used, by `keyOf`. */
-  readonly tokens: ReadonlyMap<string, string>
+  readonly tokens: ReadonlyMap<string, SavedToken>
 }
 
 /** Both are undefined for an agent that saves nothing. */
@@ -60,7 +60,7 @@ export class RegistrationFiles {
     const consuls = await this.#consul.load()
     this.wereAbsent = this.services.wasAbsent && !consuls
     if (!consuls) return own
-    const tokenOf = (kind: Kind, id: string): string => consuls.tokens.get(keyOf(kind, id)) ?? ''
+    const tokenOf = (kind: Kind, id: string): SavedToken | undefined => consuls.tokens.get(keyOf(kind, id))
     const saves = [
       ...consuls.checks.map((check) => () => {
         const { id } = check.data
@@ -82,7 +82,7 @@ export class RegistrationFiles {
   }
 
   async #read(): Promise<Registered> {
-    const tokens = new Map<string, string>()
+    const tokens = new Map<string, SavedToken>()
     const services = await this.services.load((json) => {
       const service = readSavedService(membersOf(json))
       if (service) noteToken(tokens, keyOf('service', service.id), json)
@@ -104,16 +104,16 @@ export class RegistrationFiles {
   }
 }
 
-export function serviceRecord(service: LocalService, token: string): unknown {
+export function serviceRecord(service: LocalService, token?: SavedToken): unknown {
   return {
     Service: serviceJson(service),
     LocallyRegisteredAsSidecar: service.isSidecar,
-    ...(token !== '' && { Token: token }),
+    ...tokenFields(token),
   }
 }
 
-export function checkRecord({ data, action, ...rules }: HeldCheck, token: string): unknown {
-  return { Check: checkDataJson(data), action, rules, ...(token !== '' && { Token: token }) }
+export function checkRecord({ data, action, ...rules }: HeldCheck, token?: SavedToken): unknown {
+  return { Check: checkDataJson(data), action, rules, ...tokenFields(token) }
 }
 
 function readHeldCheck(value: unknown): HeldCheck | undefined {

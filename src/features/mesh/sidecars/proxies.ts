@@ -100,7 +100,7 @@ export class Proxies implements Completer {
 
   #follow(id: string, path: string): Followed {
     const { local, replicas } = this.#parts
-    const token = local.tokenOf(id)
+    const token = local.tokens.forService(id)
     const before = this.#followed.get(id)
     if (before?.path === path && before.token === token) return before
     before?.stop()

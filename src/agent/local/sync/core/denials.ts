@@ -7,14 +7,26 @@ import { type ChangeTokens, isDenial, type Refusal, type SentChange, type SyncLo
 
 /** Services are updated with the token of their registration, and removed with the token of the agent. */
 export function withTokens(changes: readonly CatalogChange[], tokens: ChangeTokens): SentChange[] {
+  const former = (formerToken: string | undefined): Pick<SentChange, 'formerToken'> =>
+    formerToken ? { formerToken } : {}
+  const formerOfCheck = ({ id = '', serviceId = '' } = {}): Pick<SentChange, 'formerToken'> =>
+    former(tokens.formerOf?.('check', id) ?? tokens.formerOf?.('service', serviceId))
   return changes.flatMap((change) => {
     if (change.kind !== 'register') return { change, token: '' }
     const { service, checks } = change
     const byToken = Map.groupBy(checks, (check) => tokens.forCheck(check))
     if (!service)
-      return Array.from(byToken, ([token, some]) => ({ change: { ...change, checks: some }, token }))
+      return Array.from(byToken, ([token, some]) => ({
+        change: { ...change, checks: some },
+        token,
+        ...formerOfCheck(some[0]),
+      }))
     // A service must not be in the catalog without its checks, or it would count as healthy.
-    return { change, token: tokens.forService(service.id) }
+    return {
+      change,
+      token: tokens.forService(service.id),
+      ...former(tokens.formerOf?.('service', service.id)),
+    }
   })
 }
 

@@ -27,6 +27,8 @@ export interface SyncInputs {
 export interface ChangeTokens {
   forService(id: string): string
   forCheck(check: CheckData): string
+  /** Another token to try if the catalog refuses the usual one. */
+  formerOf?(kind: 'service' | 'check', id: string): string | undefined
 }
 
 export type SyncEvent =
@@ -111,6 +113,7 @@ export interface SentChange {
   readonly change: CatalogChange
   /** If empty, the token of the agent. */
   readonly token: string
+  readonly formerToken?: string
   /** It only has new results of checks, for which the right to the node is enough. */
   readonly isResults?: boolean
 }

@@ -94,6 +94,7 @@ function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write |
   }
   if (!isDenial(refusal)) return undefined
   const denial = write.denial ?? refusal
+  if (sent.formerToken) return { ...write, sent: { change, token: sent.formerToken }, denial }
   // The anonymous token has allowed a registration without a token, and may have more rights than that of the agent.
   if (refusal.code === 'forbidden' && sent.token === '')
     return { ...write, sent: { ...sent, token: anonymousSecret }, denial }
