@@ -115,7 +115,7 @@ export class Losses {
   }
 }
 
-/** A deployment that stops its instances roughly loses many, but all of one generation. */
+/** A deployment that stops its instances roughly loses many, but all of one generation. An autoscaler may switch off each host that it adds. */
 function noteLoss(service: ServiceLosses, key: string, loss: Entry): void {
   const { vacancies, generations } = service
   const { time } = loss
@@ -123,6 +123,7 @@ function noteLoss(service: ServiceLosses, key: string, loss: Entry): void {
   if (vacancy) vacancies.set(key, { ...vacancy, loss })
   const own = generations.get(key)
   generations.delete(key)
+  if (loss.cause === 'node-failed') return
   const number = own && time - own.time < flappingWindow / 2 ? own.number : 1
   service.next = { number: number + 1, time }
   const loop = loopOf(service, time)

@@ -121,7 +121,20 @@ test.each<[string, readonly (Command | number)[]]>([
     'a deployment that stops its instances roughly',
     times(6, (at) => [up(at + 10), 5, down(at), 3, leave(at)]),
   ],
-  ['one that stops them first', times(6, (at) => [down(at), 3, leave(at), 5, up(at + 10)])],
+  [
+    'an autoscaler that switches off the hosts that it has added',
+    times(4, (at) => [
+      up(at + 10, `h${at}`),
+      60,
+      node('critical', `h${at}`),
+      10,
+      removal({ node: `h${at}` }),
+    ]),
+  ],
+  [
+    'a rough deployment that stops its instances first',
+    times(6, (at) => [down(at), 3, leave(at), 5, up(at + 10)]),
+  ],
 ])('%s sends nothing', async (_what, steps) => {
   expect(await during(new World(), ...times(6, (id) => [up(id)]), 5, ...steps, 100)).toEqual([])
 })
