@@ -14,8 +14,11 @@ const { residents } = (await load('catalog/residents.js')) as {
 const { listedServices } = (await load('catalog/listed.js')) as {
   listedServices: (summaries: Rows, timelines: Rows, failing: Rows) => Rows
 }
-const { concerning, groupConditions, outdatedNodes } = (await load('catalog/condition-groups.js')) as {
+const { concerning, groupConditions, outdatedNodes, withEarlierOfClients } = (await load(
+  'catalog/condition-groups.js',
+)) as {
   groupConditions: (rows: Rows) => Rows
+  withEarlierOfClients: (rows: Rows, earlier: Rows) => Rows
   concerning: (groups: Rows, nodes: readonly string[]) => Rows
   outdatedNodes: (groups: Rows) => ReadonlySet<string>
 }
@@ -84,4 +87,11 @@ test('an old health concerns the nodes that any server names, and not those serv
   const groups = groupConditions([outdated('s', ['a']), outdated('t', ['a', 'b']), ofClients])
   expect([...outdatedNodes(groups)]).toEqual(['a', 'b'])
   expect(concerning(groups, ['s'])).toEqual([])
+})
+
+test('an incomplete answer ends the conditions of servers, but none of client agents', () => {
+  const ofServer = { Node: 's', Code: 'disk-full', Role: 'server' }
+  const newer = { ...ofClients, Count: 1 }
+  expect(withEarlierOfClients([], [ofServer, ofClients])).toEqual([ofClients])
+  expect(withEarlierOfClients([newer], [ofClients])).toEqual([newer])
 })

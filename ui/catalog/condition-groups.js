@@ -30,6 +30,16 @@ export const isOfInstances = ({ code }) => freezing.has(code) || /^(?:docker|pro
 export const outdatedNodes = (groups) =>
   new Set(groups.flatMap(({ code, nodes }) => (freezing.has(code) ? nodes : [])))
 
+/**
+ * A new leader has not heard all client agents yet, so a code that an incomplete answer lacks has not ended.
+ *
+ * @param {readonly ConditionRow[]} rows @param {readonly ConditionRow[]} earlier @returns {readonly ConditionRow[]}
+ */
+export function withEarlierOfClients(rows, earlier) {
+  const codes = new Set(rows.filter(({ Role }) => Role === 'client').map(({ Code }) => Code))
+  return [...rows, ...earlier.filter(({ Role, Code }) => Role === 'client' && !codes.has(Code))]
+}
+
 /** Those that need action come first. @param {readonly ConditionRow[]} rows @returns {readonly ConditionGroup[]} */
 export function groupConditions(rows) {
   const groups = [...Map.groupBy(rows, ({ Code }) => Code)].map(([code, alike]) => groupOf(code, alike))

@@ -1,5 +1,5 @@
 /** The conditions of the datacenter, and those of the agent that serves the page. */
-import { groupConditions } from '../catalog/condition-groups.js'
+import { groupConditions, withEarlierOfClients } from '../catalog/condition-groups.js'
 import { conditionNotice, conditionsPath } from '../catalog/condition-notices.js'
 import { otherDatacenter } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
@@ -19,6 +19,8 @@ export class Warnings {
   reported
   /** @type {Live<Record<string, LocalService>>} */
   #local
+  /** @type {readonly ConditionRow[]} */
+  #rows = []
 
   /** @param {Page} page */
   constructor(page) {
@@ -27,14 +29,20 @@ export class Warnings {
     this.#local = new Live('/v1/agent/services', page, 5_000)
   }
 
+  #listed() {
+    const { value = [], isIncomplete } = this.reported
+    this.#rows = isIncomplete ? withEarlierOfClients(value, this.#rows) : value
+    return this.#rows
+  }
+
   get #all() {
-    const listed = this.reported.value ?? []
+    const listed = this.#listed()
     return groupConditions([...listed, ...ownConditions(this.own.value, listed)])
   }
 
   /** The agent that serves the page says nothing about another datacenter. */
   get ofDatacenter() {
-    return otherDatacenter() === '' ? this.#all : groupConditions(this.reported.value ?? [])
+    return otherDatacenter() === '' ? this.#all : groupConditions(this.#listed())
   }
 
   draw() {

@@ -32,6 +32,7 @@ interface Shown {
   readonly headers: ApiReply['headers']
 }
 
+const incomplete = 'X-Proconsul-Incomplete'
 const namesMax = 100
 /** The page of a service needs them all. */
 const affectedMax = 5_000
@@ -65,7 +66,12 @@ export async function listConditions(
     .toSorted((a, b) => a.Node.localeCompare(b.Node))
   const omits = ({ headers }: Pick<ApiReply, 'headers'>): boolean =>
     Object.keys(rights.omissionHeader).some((name) => name in headers)
-  return jsonReply(rows, 200, [...own, ...answers].some(omits) ? rights.omissionHeader : {})
+  const isComplete =
+    registry.reportedConditions.isComplete() || answers.some(({ headers }) => !headers[incomplete])
+  return jsonReply(rows, 200, {
+    ...([...own, ...answers].some(omits) && rights.omissionHeader),
+    ...(!isComplete && { [incomplete]: 'true' }),
+  })
 }
 
 function completed(row: BasicRow): Row {

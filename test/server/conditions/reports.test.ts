@@ -106,15 +106,17 @@ test('the leader groups conditions by code after 30 s, from agents without a tok
 })
 
 test('a new leader learns them again, and says when it has heard all agents', async () => {
-  const { reports, a, after, loseLeader, elect } = aCluster()
+  const { world, reports, a, after, loseLeader, elect } = aCluster()
+  const flag = async (): Promise<unknown> => (await world.ask(list)).headers['X-Proconsul-Incomplete']
   a.codes = ['token-refused', 'copy-outdated']
   await after(40)
   loseLeader()
   expect(await after(12)).toEqual([])
   elect()
   expect([await after(12), reports.isComplete()]).toEqual([['copy-outdated: a', 'token-refused: a'], false])
+  expect(await flag()).toBe('true')
   await after(30)
-  expect(reports.isComplete()).toBe(true)
+  expect([reports.isComplete(), await flag()]).toEqual([true, undefined])
 })
 
 test('what an outage of the servers has caused is only reported if it outlasts the outage by 30 s', async () => {
