@@ -488,7 +488,7 @@ export class LocalServices implements LocalAgent {
 
   #revive(held: HeldCheck, saved: CheckState | undefined): void {
     const { id } = held.data
-    const state = this.#states.afterBoot(held, saved)
+    const state = this.#states.afterBoot(held, saved, this.#services.get(held.data.serviceId))
     const live = this.#liveCheck(held)
     this.#live.set(id, live)
     live.resume(state?.status)

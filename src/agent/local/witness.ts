@@ -44,13 +44,19 @@ export class Witness {
     return { isNew: sync.knownForMs() < newMs, registered, healthy: this.healthy() }
   }
 
+  /** The running agent is witness enough for its host, so a check of the node only counts if it fails. */
   healthy(): ReadonlySet<string> {
-    const { services, checks } = this.#parts.sync.registrations()
+    const { live, sync } = this.#parts
+    const { services, checks } = sync.registrations()
     const healthy = new Set(services.keys())
     for (const { id, serviceId, status } of checks.values()) {
-      if (status !== 'critical' && this.#parts.live.get(id)?.isConfirmed) continue
-      if (serviceId === '') return new Set()
-      healthy.delete(serviceId)
+      if (status === 'critical' && serviceId === '') return new Set()
+      if (status === 'critical' || !this.#hasResult(id)) healthy.delete(serviceId)
+    }
+    // The alias of a sidecar repeats the results of its service, however old they are.
+    for (const { action, data } of Array.from(live.values(), ({ held }) => held)) {
+      const isLocal = action?.kind === 'alias' && action.node === '' && services.has(action.service)
+      if (isLocal && !healthy.has(action.service)) healthy.delete(data.serviceId)
     }
     return healthy
   }

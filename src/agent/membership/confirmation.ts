@@ -18,7 +18,7 @@ export interface Confirmation<List extends Ids = Ids> {
   readonly healthy: List
 }
 
-/** With 100 instances, one in 10,000 others is a false positive. */
+/** With 100 instances, one test in 100,000 is a false positive; with 1,000, one in 30. */
 const bytesMax = 900
 const hashes = 4
 
@@ -37,9 +37,10 @@ export function encodeConfirmation(
 ): Buffer {
   const payload = Buffer.alloc(bytes)
   payload[0] = Number(confirmation.isNew)
-  for (const list of ['registered', 'healthy'] as const)
-    for (const id of confirmation[list])
-      for (const [at, mask] of bitsOf(list, id, bytes)) payload.writeUInt8(payload.readUInt8(at) | mask, at)
+  for (const id of confirmation.registered) {
+    const list = confirmation.healthy.has(id) ? 'healthy' : 'other'
+    for (const [at, mask] of bitsOf(list, id, bytes)) payload.writeUInt8(payload.readUInt8(at) | mask, at)
+  }
   return payload
 }
 
@@ -49,7 +50,8 @@ export function decodeConfirmation(payload: Buffer): Confirmation | undefined {
   const idsOf = (list: string): Ids => ({
     has: (id) => bitsOf(list, id, payload.length).every(([at, mask]) => payload.readUInt8(at) & mask),
   })
-  return { isNew: payload[0] === 1, registered: idsOf('registered'), healthy: idsOf('healthy') }
+  const [healthy, other] = [idsOf('healthy'), idsOf('other')]
+  return { isNew: payload[0] === 1, registered: { has: (id) => healthy.has(id) || other.has(id) }, healthy }
 }
 
 function bitsOf(list: string, id: string, bytes: number): (readonly [at: number, mask: number])[] {

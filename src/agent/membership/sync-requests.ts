@@ -51,6 +51,10 @@ export class AgentQueries {
     this.#enqueue(node, attemptsMax)
   }
 
+  delete(node: string): void {
+    this.#waiting.delete(node)
+  }
+
   stop(): void {
     this.#isStopped = true
     this.#cancelPause?.()

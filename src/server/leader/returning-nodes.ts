@@ -22,11 +22,15 @@ interface Inquiry {
   /** Of the node's services when the agent was asked. It may not have known later ones. */
   readonly index: number
   readonly round: number
-  /** `silence`: every attempt was lost. */
+  /** `silence`: every attempt was lost, or the time is up. */
   answer?: Confirmation | 'silence'
-  cancelNext?: Stop
+  readonly isPaused: boolean
+  /** Cancels the timeout or the pause. */
+  readonly cancel: Stop
 }
 
+/** Gossip carries a few dozen names a second, so thousands of nodes that return together would wait for minutes. */
+const timeoutMs = 15_000
 /** The pause between two questions about unconfirmed instances grows up to this. */
 const pauseMsMax = 8_000
 const pauseMsMin = 1_000
@@ -46,12 +50,7 @@ export class ReturningNodes {
 
   constructor(parts: Parts) {
     this.#parts = parts
-    this.#queries = new AgentQueries(parts, confirmationQuery, (name, payload) => {
-      const inquiry = this.#inquiries.get(name)
-      if (!inquiry || inquiry.cancelNext) return
-      inquiry.answer = (payload && decodeConfirmation(payload)) ?? 'silence'
-      parts.onDue(name)
-    })
+    this.#queries = new AgentQueries(parts, confirmationQuery, (name, payload) => this.#settle(name, payload))
   }
 
   stop(): void {
@@ -96,22 +95,33 @@ export class ReturningNodes {
   }
 
   #ask(name: string, round: number): void {
-    this.#inquiries.set(name, { index: this.#parts.state().registeredNode(name).run().index, round })
+    const { index } = this.#parts.state().registeredNode(name).run()
+    const cancel = this.#parts.clock.after(timeoutMs, () => this.#settle(name, undefined))
+    this.#inquiries.set(name, { index, round, isPaused: false, cancel })
     this.#queries.add(name)
   }
 
+  #settle(name: string, payload: Buffer | undefined): void {
+    const inquiry = this.#inquiries.get(name)
+    if (!inquiry || inquiry.isPaused) return
+    inquiry.cancel()
+    this.#queries.delete(name)
+    inquiry.answer = (payload && decodeConfirmation(payload)) ?? inquiry.answer ?? 'silence'
+    this.#parts.onDue(name)
+  }
+
   #pause(name: string, round: number): void {
-    const cancelNext = this.#parts.clock.after(Math.min(pauseMsMax, pauseMsMin * 1.2 ** round), () => {
+    const cancel = this.#parts.clock.after(Math.min(pauseMsMax, pauseMsMin * 1.2 ** round), () => {
       const state = this.#parts.state()
       const isOpen = state.catalog.check(name, serfHealth)?.status === 'critical'
       if (isOpen || state.registeredChecks(name).run().value.some(isMark)) this.#ask(name, round + 1)
       else this.#close(name)
     })
-    this.#inquiries.set(name, { index: 0, round, cancelNext })
+    this.#inquiries.set(name, { index: 0, round, isPaused: true, cancel })
   }
 
   #close(name: string): void {
-    this.#inquiries.get(name)?.cancelNext?.()
+    this.#inquiries.get(name)?.cancel()
     this.#inquiries.delete(name)
     this.#replaced.delete(name)
   }

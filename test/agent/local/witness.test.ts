@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { bootOf, type Boot } from '../../../src/base/system/boot.ts'
 import type { CheckAction } from '../../../src/ports/local-services.ts'
+import { ownerKey } from '../../../src/state/container-marks.ts'
 import { aDefinition, aService, aWorld, ttl, type World } from './builders.ts'
 import { MemoryCatalog } from './memory-catalog.ts'
 
@@ -62,6 +63,39 @@ test.each([
   expect(agent.witness.healthy().has('web')).toBe(isConfirmed)
   agent.updateCheck('service:web', 'passing', '')
   expect(agent.witness.healthy().has('web')).toBe(true)
+  await agent.stop()
+})
+
+test('a heartbeat of the node holds back no instance, unless it fails', async () => {
+  const before = await running(ttl(7_200_000))
+  await before.agent.registerCheck(aDefinition(ttl(240_000), { id: 'cron', status: 'passing' }))
+  const { agent } = await restarted(before)
+  expect(agent.witness.healthy()).toEqual(new Set(['db', 'web']))
+  agent.updateCheck('cron', 'critical', '')
+  expect(agent.witness.healthy().size).toBe(0)
+  await agent.stop()
+})
+
+test('an alias, as of a sidecar, is confirmed with its service', async () => {
+  const before = await running(ttl(30_000))
+  const alias = aDefinition({ kind: 'alias', node: '', service: 'web' })
+  await before.agent.registerService(aService('proxy'), [alias], false)
+  const { agent } = await restarted(before)
+  expect(agent.checks().get('service:proxy')?.status).toBe('passing')
+  expect(agent.witness.healthy()).toEqual(new Set(['db']))
+  agent.updateCheck('service:web', 'passing', '')
+  expect(agent.witness.healthy()).toEqual(new Set(['db', 'web', 'proxy']))
+  await agent.stop()
+})
+
+test.each([
+  ['a program outlives', {}, 'passing'],
+  ["a container, such as Docker's HEALTHCHECK, does not outlive", { [ownerKey]: 'c1' }, 'critical'],
+])('the TTL result of %s a reboot', async (_, meta, status) => {
+  const before = await running(ttl(86_400_000), { boot: boot('one') })
+  await before.agent.registerService({ ...aService('web'), meta }, [], false)
+  const { agent, catalog } = await restarted(before, { boot: boot('two') })
+  expect(statusIn(catalog)).toBe(status)
   await agent.stop()
 })
 

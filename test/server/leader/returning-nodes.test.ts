@@ -143,6 +143,23 @@ test('an agent that never answers gets its traffic after three questions', async
   expect(await world.offeredAfter(3)).toEqual(['db', 'web'])
 })
 
+test('no node waits longer than 15 s, however many return at once', async () => {
+  const world = failedNode()
+  const names = Array.from({ length: 400 }, (_, at) => `ip-10-0-0-${at}.eu-central-1.compute.internal`)
+  for (const name of names) {
+    const checks = [aCheck({ id: 'serfHealth', status: 'critical' })]
+    world.log.register({ node: aNode({ id: name, name }), service: aService({ id: 'x', name: 'x' }), checks })
+    world.pool.members.push({
+      ...serverMember(name, 'dc1'),
+      tags: { role: 'node', id: name, proconsul: '0.6.0' },
+    })
+  }
+  await world.offeredAfter(16)
+  const isFailed = (name: string): boolean =>
+    world.log.store.catalog.check(name, 'serfHealth')?.status === 'critical'
+  expect(names.filter(isFailed).length).toBe(0)
+})
+
 test.each([
   [10, 'deregister-with-cause'],
   [80, 'deregister'],
@@ -153,6 +170,13 @@ test.each([
   world.leave()
   await world.offeredAfter(1)
   expect(world.commands.at(-1)?.type).toBe(type)
+})
+
+test('an answer about 1,000 instances confirms few by mistake', () => {
+  const ids = Array.from({ length: 1_000 }, (_, at) => `web-${at}`)
+  const confirmation = { isNew: true, registered: new Set(ids), healthy: new Set(ids.slice(0, 700)) }
+  const decoded = decodeConfirmation(encodeConfirmation(confirmation))
+  expect(ids.slice(700).filter((id) => decoded?.healthy.has(id)).length).toBeLessThan(18)
 })
 
 test('an answer about thousands of instances fits into a packet, and omits none', () => {

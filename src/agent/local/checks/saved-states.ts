@@ -1,5 +1,6 @@
 /** Carries the results of checks, and the time that their TTLs have left, over a restart of the agent. */
-import type { CheckData } from '../../../state/records.ts'
+import { ownerOf } from '../../../state/container-marks.ts'
+import type { CheckData, ServiceData } from '../../../state/records.ts'
 import type { CheckState, StateJournal } from '../files/state-journal.ts'
 import type { LocalAgentParts } from '../settings.ts'
 import { expiredOutput } from './check-output.ts'
@@ -30,9 +31,10 @@ export class SavedStates {
     return bootId === this.#boot?.id
   }
 
-  /** A reboot has ended the programs that were probed, so their checks start again. Release 0.5.0 saved no boot. */
-  afterBoot({ action }: HeldCheck, state: CheckState | undefined): CheckState | undefined {
-    if (!state?.bootId || state.status === 'critical' || action?.kind === 'ttl') return state
+  /** A reboot has ended containers and the programs that were probed, so their checks start again. Release 0.5.0 saved no boot. */
+  afterBoot({ action }: HeldCheck, state?: CheckState, service?: ServiceData): CheckState | undefined {
+    const lasts = action?.kind === 'ttl' && !(service && ownerOf(service))
+    if (!state?.bootId || state.status === 'critical' || lasts) return state
     return this.#boot?.isLaterThan(state.bootId) ? { ...state, status: 'critical', output: '' } : state
   }
 
