@@ -12,9 +12,9 @@ import {
   type Replicator,
   type TableStatus,
 } from '../ports/replication.ts'
-import { apiRequest, indexIn, type ApiReply } from '../ports/request.ts'
+import { apiRequest, indexIn, type ApiHandler, type ApiReply } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
-import { createFollow, exponentialBackoff, tokenHeaderOf, type Follow } from './follow.ts'
+import { createFollow, exponentialBackoff, tokenHeaderOf } from './follow.ts'
 
 export interface ReplicationParts {
   readonly registry: Pick<Registry, 'state' | 'inDatacenter' | 'nowMs'>
@@ -52,10 +52,10 @@ export class Replication implements Replicator {
   }
 
   whileLeader(): Stop {
-    const { registry, tools } = this.#parts
+    const { registry } = this.#parts
     const leading = new Cancellation()
-    const follow = createFollow({ ...tools, handler: (asked) => registry.inDatacenter(this.#primary, asked) })
-    for (const copier of this.#copiers) void copier.run(follow, leading)
+    const handler: ApiHandler = (request) => registry.inDatacenter(this.#primary, request)
+    for (const copier of this.#copiers) void copier.run(handler, leading)
     return () => leading.cancel()
   }
 
@@ -98,8 +98,8 @@ class TableCopier<Row> {
     this.#table = table
   }
 
-  async run(follow: Follow, leading: Cancellation): Promise<void> {
-    const { registry, tokens } = this.#parts
+  async run(handler: ApiHandler, leading: Cancellation): Promise<void> {
+    const { registry, tokens, tools } = this.#parts
     const [table, status] = [this.#table, this.status]
     // The previous leader may not have copied everything.
     Object.assign(status, { isRunning: true, index: 0 })
@@ -119,7 +119,8 @@ class TableCopier<Row> {
     }
     const ask = async (query: string): Promise<Page<Row>> => {
       const request = { ...apiRequest('GET', `${table.path}?${query}`), headers: tokenHeaderOf(token()) }
-      return table.read(await follow.ask(request, leading))
+      // Without a timeout, because a page may take long on a slow line.
+      return table.read(await handler({ ...request, cancellation: leading }))
     }
     const copy = async (reply: ApiReply) => {
       const answer = table.read(reply)
@@ -140,6 +141,7 @@ class TableCopier<Row> {
     }
     const { name: subject, intervalMs } = table
     const request = { subject, target, token, knownIndex, waitMs, intervalMs, retry, cancellation: leading }
+    const follow = createFollow({ ...tools, handler })
     for await (const { index, cluster, omission } of follow(request, copy)) {
       copied = { basis: asked.basis, cluster, isComplete: !omission }
       Object.assign(status, { index, succeededAtMs: registry.nowMs() })

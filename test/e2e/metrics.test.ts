@@ -47,7 +47,7 @@ const clientGauges = ['client.rpc.kept_bytes', ...cacheGauges.map((name) => `cac
 
 test('a server reports every documented metric when it becomes the leader', async () => {
   onTestFailed(() => console.log(agent.output))
-  // A dev agent keeps its log in memory, and this one has no container engine.
+  // A dev agent keeps its log in memory, and this one has no container engine and no other primary.
   const absent = [
     'raft.disk_free_bytes',
     'docker.containers',
@@ -55,6 +55,7 @@ test('a server reports every documented metric when it becomes the leader', asyn
     'kubernetes.locks',
     'kubernetes.instances',
     'kubernetes.problems',
+    ...Object.keys(metricTable).filter((name) => name.startsWith('leader.replication.')),
     ...proxyGauges,
     ...clientGauges,
   ]
