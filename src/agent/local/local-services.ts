@@ -46,8 +46,6 @@ import { sidecarOf, withSidecar } from './sidecars.ts'
 import { type LocalAgentParts, type LocalAgentSettings, type LocalAgentTerms, nodeOf } from './settings.ts'
 import { Witness } from './witness.ts'
 
-export type { LocalAgentParts, LocalAgentSettings }
-
 /**
  * Changes apply to memory first. Files and the catalog follow: each write contains what is in memory at that moment,
  * so that overtaking changes leave nothing stale behind.
@@ -87,8 +85,8 @@ export class LocalServices implements LocalAgent {
         agentToken: (purpose) => parts.tokens?.get(purpose) ?? '',
         denials: () => this.#entropy.denials(),
         onChange: (kind, id) => {
+          this.#saver.saveLater(kind, id)
           this.#changed()
-          this.#inBackground(this.#saver.save({ [`${kind}s`]: [id] }))
         },
       },
       registered?.tokens,
@@ -109,7 +107,10 @@ export class LocalServices implements LocalAgent {
       confirmed: () => this.witness.healthy(),
       hasLostData: files?.wereAbsent ?? false,
       onEarlierResult: (check) => this.#states.mayInherit && this.#live.get(check.id)?.inherit(check),
-      onTagsOverridden: (id, tags) => this.table.setTags(id, tags),
+      onTagsOverridden: (id, tags) => {
+        this.table.setTags(id, tags)
+        this.#saver.saveLater('service', id)
+      },
     })
     this.witness = new Witness({ clock, live: this.#live, sync: this.#entropy })
     const tokenOf = (id: string): string => this.tokens.forCheck(this.#checks.get(id))

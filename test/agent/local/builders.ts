@@ -1,4 +1,5 @@
-import type { LocalAgentParts, LocalServices } from '../../../src/agent/local/local-services.ts'
+import type { LocalServices } from '../../../src/agent/local/local-services.ts'
+import type { LocalAgentParts } from '../../../src/agent/local/settings.ts'
 import { openLocalAgent } from '../../../src/agent/local/open.ts'
 import type { ChecksConfig } from '../../../src/config/checks.ts'
 import type { Definitions } from '../../../src/config/definitions.ts'

@@ -250,3 +250,24 @@ test('a heartbeat replaces the token of a service only when the catalog refuses 
   expect([await servicesInCatalog(), agent.denials().size]).toEqual([['web'], 0])
   await agent.stop()
 })
+
+test('tags that others have set outlast a restart with an agent token that is revoked', async () => {
+  const dataDir = memoryFolder('tokens')
+  onTestFinished(() => rmSync(dataDir, { recursive: true }))
+  const first = await agentWith({}, dataDir)
+  await first.agent.registerService(
+    aService('web', { tags: ['ours'], enableTagOverride: true }),
+    [],
+    false,
+    'web',
+  )
+  const Service = { Service: 'web', Tags: ['theirs'], EnableTagOverride: true }
+  const body = JSON.stringify({ Node: 'web-1', SkipNodeUpdate: true, Service })
+  await ask(registry.api, 'PUT /v1/catalog/register', { body, headers: { 'x-consul-token': 'web' } })
+  await first.agent.syncAll()
+  await first.agent.stop()
+  control.set('agent', undefined)
+  const { agent } = await agentWith({}, dataDir)
+  expect(agent.services().get('web')?.tags).toEqual(['theirs'])
+  await agent.stop()
+})

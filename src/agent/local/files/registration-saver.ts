@@ -48,6 +48,11 @@ export class RegistrationSaver {
     }
   }
 
+  /** For a change that nobody waits for. A failed write is repeated. */
+  saveLater(kind: Kind, id: string): void {
+    this.save({ [`${kind}s`]: [id] }).catch(() => {})
+  }
+
   /** Makes a last attempt at what is unsaved. */
   async stop(): Promise<void> {
     this.#isStopped = true
