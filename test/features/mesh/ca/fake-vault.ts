@@ -50,6 +50,7 @@ export class FakeVault {
   readonly revoked = new Set<string>()
   address = ''
   isSealed = false
+  isRateLimited = false
   /** What the policy lacks. */
   forbidden: RegExp | undefined
   /** It is added to every leaf, as if somebody had changed the role. */
@@ -109,6 +110,7 @@ export class FakeVault {
   }
 
   #answer(line: string, body: Body, secret: string): Answer {
+    if (this.isRateLimited) return [429, { errors: ['rate limit quota exceeded'] }]
     if (this.isSealed) return [503, { errors: ['Vault is sealed'] }]
     if (line.endsWith('/login')) {
       if (this.forbidden?.test(line)) return [400, { errors: [`invalid secret_id "${body['secret_id']}"`] }]

@@ -62,6 +62,18 @@ test('the way back needs the right to cross-sign, or force', async () => {
   expect(issuerOf(await world.identity('db'))).not.toContain('Vault')
 })
 
+test("at Vault's rate limit, the agent backs off, and the leader keeps its issuer and role", async () => {
+  const { world, vault } = await withVault()
+  await world.leaf('web')
+  const [roles, signed] = [vault.count('roles/'), vault.count('/sign/')]
+  vault.isRateLimited = true
+  const waiting = world.leaf('db')
+  await world.until(() => vault.count('/sign/') > signed)
+  vault.isRateLimited = false
+  expect((await world.waitFor(waiting, 10)).service).toBe('db')
+  expect(vault.count('roles/')).toBe(roles)
+})
+
 test('while Vault is sealed, agents serve their leaves, and the leader warns long before they expire', async () => {
   const { world, vault } = await withVault()
   const web = await world.leaf('web')

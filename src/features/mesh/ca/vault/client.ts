@@ -51,8 +51,8 @@ export class VaultClient {
   }
 
   /** `what` completes "Vault at ADDRESS …". */
-  failure(what: string): Error {
-    return failure('api.failed', { reason: `Vault at ${this.#settings.Address} ${what}` })
+  failure(what: string, code: 'api.failed' | 'api.busy' = 'api.failed'): Error {
+    return failure(code, { reason: `Vault at ${this.#settings.Address} ${what}` })
   }
 
   /** Resolves with any status. */
@@ -87,7 +87,8 @@ export class VaultClient {
     if (status === 503 && errors.includes('sealed')) throw this.failure('is sealed; unseal it')
     const remedy = status === 403 ? '; check that the token is valid, and that its policy allows this' : ''
     const asked = `${methodOf(request)} ${request.target}`
-    throw this.failure(`answers ${asked} with status ${status}${errors && `: ${errors}`}${remedy}`)
+    const what = `answers ${asked} with status ${status}${errors && `: ${errors}`}${remedy}`
+    throw this.failure(what, status === 429 ? 'api.busy' : 'api.failed')
   }
 
   #sendTo(url: URL, request: VaultRequest, token: string | undefined): Promise<HttpResponse> {

@@ -1,7 +1,7 @@
 /** What Vault does for the authority. It has all keys: that of the root in one engine, and those of intermediates in another. */
 import { randomBytes, X509Certificate } from 'node:crypto'
 import type { Clock } from '../../../../base/clock.ts'
-import { failure } from '../../../../base/failure.ts'
+import { failure, isFailure } from '../../../../base/failure.ts'
 import type { Listeners } from '../../../../base/listeners.ts'
 import { newKeyPair } from '../../../../base/tls/keys.ts'
 import { alternativeNamesOf, asSelfIssued } from '../../../../rpc/certificate.ts'
@@ -46,7 +46,7 @@ export class Vault {
   readonly #settings: Settings
   readonly #clock: Clock
   readonly #failures: Listeners
-  /** The intermediate that signed last. Any failure drops it, so that it is looked up and tried again. */
+  /** The intermediate that signed last. Any failure but Vault's rate limit drops it, so that it is looked up and tried again. */
   #issuer: { readonly fingerprint: string; readonly id: Promise<string | undefined> } | undefined
   #isTried = false
   #signing = 0
@@ -146,7 +146,7 @@ export class Vault {
       this.#isTried = true
       return true
     } catch (error) {
-      this.#issuer = undefined
+      if (!isFailure(error, 'api.busy')) this.#issuer = undefined
       throw error
     }
   }
@@ -157,6 +157,8 @@ export class Vault {
     try {
       return await this.#leaf(intermediate, request)
     } catch (error) {
+      // Agents back off at this error, and those of Consul know no other.
+      if (isFailure(error, 'api.busy')) throw failure('mesh.sign-rate')
       this.#issuer = undefined
       this.#failures.notify()
       throw error
@@ -207,9 +209,12 @@ export class Vault {
       this.#issuer = { fingerprint, id: this.#prepare(intermediate) }
       this.#isTried = false
     }
-    const id = await this.#issuer.id
-    if (id === undefined) this.#issuer = undefined
-    return id
+    let id: string | undefined
+    try {
+      return (id = await this.#issuer.id)
+    } finally {
+      if (id === undefined) this.#issuer = undefined
+    }
   }
 
   async #prepare(intermediate: X509Certificate): Promise<string | undefined> {
