@@ -305,6 +305,10 @@ export const conditionTable = {
     'The root expires in 90 days, or in a third of a shorter life',
     '[Rotate the root](mesh/certificates.md#rotate-the-root); that never happens by itself',
   ),
+  'mesh-certificate-expiring': action(
+    '[A certificate that you supply](mesh/certificates.md#before-something-expires), such as that of a gateway, expires in 30 days, or in a fifth of a shorter life',
+    'Renew the entry or the file that it names',
+  ),
   'mesh-root-not-valid': action(
     'The root is not valid yet, because its leader had a wrong clock',
     'Correct the clock, and [rotate the root](mesh/certificates.md#rotate-the-root)',
@@ -320,6 +324,10 @@ export const conditionTable = {
   'mesh-vault-unused': action(
     'The file of this server names Vault, but the cluster has another authority',
     '[Switch to Vault](mesh/vault.md#set-it-up), or correct the file',
+  ),
+  'mesh-route-unserved': action(
+    'An API gateway does not serve a route that names it, or [a rule of that route](mesh/api-gateway.md#status)',
+    'Remove the cause that it names, such as the protocol of a service, or delete the route',
   ),
   'proxy-rejected': action(
     '[A proxy](mesh/proxy-status.md) has rejected an update. A service is closed if its rules for access or TLS were rejected',

@@ -5,6 +5,7 @@ import { builtInProvider, settingsIn, type Settings } from './configuration.ts'
 import { certificatesIn } from './pem.ts'
 import { configurationTable, keyTable, rootTable, tables, versionOf } from './tables.ts'
 import type { Authority, StoredConfiguration, StoredKey, StoredRoot } from './tables.ts'
+import { removalMsOf } from './validity.ts'
 
 export interface StoredAuthority extends Authority {
   readonly configuration: StoredConfiguration
@@ -171,14 +172,16 @@ export function withActiveRoot(
   return { configuration, roots: [...others, root], keys: key ? [key] : [] }
 }
 
-/** Removes the roots whose leaves have all expired. Returns the same object if there are none. */
+/** Removes the earlier roots that have expired, or whose leaves all have. Returns the same object if there are none. */
 export function withoutOldRoots(authority: Authority, nowMs: number): Authority {
   const { config, earlierLeavesEndMs } = authority.configuration
   const keptMs = 2 * settingsIn(config).LeafCertTTL
-  const roots = authority.roots.filter(
-    ({ active, rotatedOutAtMs = 0 }) =>
-      active || nowMs < Math.max(rotatedOutAtMs + keptMs, earlierLeavesEndMs),
-  )
+  const roots = authority.roots
+    .filter((root) => nowMs < removalMsOf(root))
+    .filter(
+      ({ active, rotatedOutAtMs = 0 }) =>
+        active || nowMs < Math.max(rotatedOutAtMs + keptMs, earlierLeavesEndMs),
+    )
   if (roots.length === authority.roots.length) return authority
   if (roots.some(({ active }) => !active)) return { ...authority, roots }
   // No proxy trusts only an earlier root any more, so leaves need no cross-signed certificate.

@@ -2,13 +2,21 @@
 import { X509Certificate } from 'node:crypto'
 import type { Condition } from '../../../base/condition.ts'
 import { activeRootOf, crossCertsOf, issuerOf } from './authority.ts'
+import type { CertificateFiles } from './certificate-files.ts'
 import { builtInProvider, settingsIn } from './configuration.ts'
 import type { Keeper } from './keeper.ts'
 import { vaultRootName } from './records.ts'
 import type { Authority } from './tables.ts'
-import { vaultProvider } from './vault-configuration.ts'
+import {
+  appendedTo,
+  endText,
+  isIntermediateOverdue,
+  isRootExpiring,
+  validityOf,
+  type Supplied,
+} from './validity.ts'
+import { vaultProvider, vaultSettingsIn } from './vault-configuration.ts'
 
-const rootWarningMs = 90 * 24 * 3_600_000
 const whileVaultFails = '. Calls go on until leaves expire, but without Vault none is signed or renewed'
 
 export function lacksKey({ configuration: { provider, usesVault } }: Authority): string {
@@ -62,32 +70,38 @@ export function conditionsOf(
     found.push({ code: 'mesh-root-unusable', message })
   }
   found.push(...notValidYet(root, nowMs))
-  const ends = (endMs: number): string =>
-    `${endMs > nowMs ? 'expires' : 'expired'} at ${new Date(endMs).toISOString()}`
-  const { LeafCertTTL } = settingsIn(authority.configuration.config)
-  const lifetimeMs = root.notAfterMs - root.notBeforeMs
-  if (root.notAfterMs - nowMs < Math.min(lifetimeMs / 3, Math.max(rootWarningMs, 2 * LeafCertTTL))) {
+  if (isRootExpiring(root, nowMs, settingsIn(authority.configuration.config).LeafCertTTL)) {
     const change = root.name === vaultRootName ? 'RootPKIPath' : 'key or type of key'
     const remedy = `rotate it in the primary datacenter: give proconsul connect ca set-config another ${change}`
     found.push({
       code: 'mesh-root-expiring',
-      message: `the root of the service mesh ${ends(root.notAfterMs)}; ${remedy}`,
+      message: `the root of the service mesh ${endText(root.notAfterMs, nowMs)}; ${remedy}`,
     })
   }
   if (!signer || signer.isRoot) return found
-  const [fromMs, toMs] = [
-    signer.certificate.validFromDate.getTime(),
-    signer.certificate.validToDate.getTime(),
-  ]
-  // It is renewed after half of its life, unless it ends with the root.
-  if (toMs - nowMs < 0.4 * (toMs - fromMs) && toMs < root.notAfterMs) {
+  const intermediate = validityOf(signer.certificate)
+  if (isIntermediateOverdue(intermediate, root, nowMs)) {
     const remedy = authority.configuration.usesVault
       ? 'the condition mesh-authority on the leader says why'
       : 'check that the leader reaches the primary datacenter, and that its replication token has operator = "write"'
     found.push({
       code: 'mesh-intermediate-expiring',
-      message: `the intermediate of the service mesh was not renewed and ${ends(toMs)}; ${remedy}`,
+      message: `the intermediate of the service mesh was not renewed and ${endText(intermediate.notAfterMs, nowMs)}; ${remedy}`,
     })
   }
   return found
+}
+
+/** The other certificates that the authority depends on. */
+export function suppliedTo(authority: Authority | undefined, files: CertificateFiles): Supplied[] {
+  const root = activeRootOf(authority)
+  const appended = root ? appendedTo(root) : []
+  if (!authority?.configuration.usesVault) return appended
+  const { CertFile, CAFile } = vaultSettingsIn(authority.configuration.config)
+  const remedy = 'renew the file on every server'
+  const forVault = [
+    { path: CertFile, subject: 'the client certificate for Vault', remedy },
+    { path: CAFile, subject: 'the authority that verifies Vault', remedy, isBundle: true },
+  ]
+  return [...appended, ...files.datesOf(forVault.filter(({ path }) => path !== ''))]
 }

@@ -28,6 +28,7 @@ import { roots, type Roots } from './records.ts'
 import { configured, type Place } from './rotation.ts'
 import { agentRootsPath, intermediatePath } from './routes.ts'
 import { rootTable, tables, type Authority } from './tables.ts'
+import { untilRemovalMs } from './validity.ts'
 import { vaultProvider } from './vault-configuration.ts'
 import type { Vault } from './vault/vault.ts'
 import type { Vaults } from './vaults.ts'
@@ -110,8 +111,9 @@ export class Keeper {
       run: async (leading) => {
         await this.#pass(leading)
         if (leading.cancelled) this.#vault = undefined
-        if (!this.#vault) return passMs
-        return Math.min(Math.max(this.#vault.session.dueInMs, vaultPassMs.min), vaultPassMs.max)
+        const removalMs = untilRemovalMs(authorityIn(registry.state)?.roots ?? [], registry.nowMs())
+        if (!this.#vault) return Math.min(passMs, removalMs)
+        return Math.min(Math.max(this.#vault.session.dueInMs, vaultPassMs.min), vaultPassMs.max, removalMs)
       },
       report: (problem) => (this.problem = problem),
     }

@@ -11,11 +11,13 @@ import { meshSettings } from '../settings.ts'
 import { activeRootOf, authorityIn, issuerOf } from './authority.ts'
 import { settingsIn } from './configuration.ts'
 import type { CaSettings } from './api/context.ts'
-import { conditionsOf } from './expiry.ts'
+import { CertificateFiles } from './certificate-files.ts'
+import { conditionsOf, suppliedTo } from './expiry.ts'
 import * as handlers from './api/handlers.ts'
 import { Keeper } from './keeper.ts'
 import { listMeshRoots } from './api/roots.ts'
 import { agentRootsPath, agentRoutes, serverRoutes } from './routes.ts'
+import { expiryConditions } from './validity.ts'
 import { vaultLevel } from './vault-configuration.ts'
 import { Vaults } from './vaults.ts'
 
@@ -83,6 +85,8 @@ export async function open({
     secondsUntil(issuerOf(authorityIn(registry.state))?.certificate.validToDate.getTime()),
   )
   conditions.add(() => conditionsOf(authorityIn(registry.state), keeper, registry.nowMs()))
+  const files = new CertificateFiles(clock)
+  conditions.add(() => expiryConditions(suppliedTo(authorityIn(registry.state), files), registry.nowMs()))
   return {
     handlers: caHandlers(ca, metrics),
     whileServer(ports) {

@@ -1,10 +1,14 @@
 /** The agent's copy of the roots. It follows the servers from the first request on, and answers without them. */
+import type { Clock } from '../../../../base/clock.ts'
 import { Listeners } from '../../../../base/listeners.ts'
+import type { Stop } from '../../../../base/stop.ts'
+import { encodeJson } from '../../../../consul-json/encode.ts'
 import { createFollow, decodeJson, type FollowParts } from '../../../../follow/follow.ts'
 import { Replica, type ReplicaQuery } from '../../../../follow/replica.ts'
 import { indexIn, type ApiReply } from '../../../../ports/request.ts'
 import { roots, type Roots } from '../records.ts'
 import { agentRootsPath } from '../routes.ts'
+import { currentRoots, untilRemovalMs } from '../validity.ts'
 
 export interface RootsCopy {
   readonly index: number
@@ -22,14 +26,34 @@ const query: ReplicaQuery<RootsCopy> = {
   },
 }
 
+/** Timers do not run while a machine sleeps, and the wall clock may jump. */
+const recheckMs = 60_000
+
+/** Each root that has expired raises the index, as on servers, so blocking readers learn of it without them. */
+function withCurrentRoots(given: RootsCopy, nowMs: number): RootsCopy {
+  const all = given.roots.roots
+  const current = { ...given.roots, roots: currentRoots(all, nowMs) }
+  if (all.every((root, at) => root === current.roots[at])) return given
+  const index = given.index + all.length - current.roots.length
+  const headers = { ...given.reply.headers, 'X-Consul-Index': String(index) }
+  return { index, roots: current, reply: { status: 200, headers, body: encodeJson(roots.toJson(current)) } }
+}
+
+type Parts = FollowParts & { readonly clock: Clock; readonly wallNowMs: () => number }
+
 export class KnownRoots {
   readonly changes = new Listeners()
   /** Roots are public, so they also stay in use while the agent's token is refused. */
   copy: RootsCopy | undefined
+  readonly #parts: Parts
   readonly #replica: Replica<RootsCopy>
+  /** As the servers sent it. */
+  #given: RootsCopy | undefined
   #fetching: Promise<ApiReply> | undefined
+  #cancelTimer: Stop | undefined
 
-  constructor(parts: FollowParts) {
+  constructor(parts: Parts) {
+    this.#parts = parts
     this.#replica = new Replica(createFollow(parts), query, () => this.#update())
   }
 
@@ -40,13 +64,26 @@ export class KnownRoots {
 
   stop(): void {
     this.#replica.stop()
+    this.#cancelTimer?.()
   }
 
   #update(): void {
     const { outcome } = this.#replica
-    if (outcome.is !== 'known' || outcome.value === this.copy) return
-    if (!this.copy) this.#replica.start()
-    this.copy = outcome.value
-    this.changes.notify()
+    if (outcome.is !== 'known' || outcome.value === this.#given) return
+    if (!this.#given) this.#replica.start()
+    this.#given = outcome.value
+    this.#publish(outcome.value)
+  }
+
+  #publish(given: RootsCopy): void {
+    const { clock, wallNowMs } = this.#parts
+    const [before, nowMs] = [this.copy, wallNowMs()]
+    const next = (this.copy = withCurrentRoots(given, nowMs))
+    this.#cancelTimer?.()
+    if (given.roots.roots.length > 1) {
+      const delayMs = Math.min(untilRemovalMs(given.roots.roots, nowMs), recheckMs)
+      this.#cancelTimer = clock.after(delayMs, () => this.#publish(given))
+    }
+    if (next.index !== before?.index || !next.reply.body.equals(before.reply.body)) this.changes.notify()
   }
 }

@@ -15,6 +15,7 @@ import { requireMesh, type CaContext } from './context.ts'
 import { normalPem } from '../pem.ts'
 import { joinPem, roots, type Root, type Roots } from '../records.ts'
 import { rootTable } from '../tables.ts'
+import { currentRoots } from '../validity.ts'
 
 /** Also lists the authority of `auto_encrypt`, with which programs verify the HTTPS ports of client agents. */
 export const listAllRoots = (context: CaContext, call: Call): Promise<ApiReply> =>
@@ -27,7 +28,8 @@ export const listMeshRoots = (context: CaContext, call: Call): Promise<ApiReply>
 type Extent = 'all' | 'mesh'
 
 async function listRoots(context: CaContext, call: Call, extent: Extent): Promise<ApiReply> {
-  const { state } = context.registry
+  const { registry } = context
+  const { state } = registry
   if (extent === 'mesh' || !readClientAuthority(state)) requireMesh(context)
   const isPem = parseFlag(call.query.first('pem')?.toLowerCase() || 'false')
   if (isPem === undefined)
@@ -38,7 +40,9 @@ async function listRoots(context: CaContext, call: Call, extent: Extent): Promis
     return Buffer.from(joinPem(found.roots.flatMap((root) => [root.rootCert, ...root.intermediateCerts])))
   }
   const topics = [metadataTopic, ...state.table(rootTable).all().topics]
-  const query = { key: `ca-roots ${extent}`, topics, run: () => rootsIn(state, extent) }
+  const run = (): Answer<Roots | undefined> =>
+    rootsIn(state, extent, registry.isClockTrusted() ? registry.nowMs() : 0)
+  const query = { key: `ca-roots ${extent}`, topics, run }
   const reply = await read(context, call, {
     query,
     form: isPem ? 'pem' : '',
@@ -51,7 +55,7 @@ async function listRoots(context: CaContext, call: Call, extent: Extent): Promis
     : reply
 }
 
-function rootsIn(state: StateReader, extent: Extent): Answer<Roots | undefined> {
+function rootsIn(state: StateReader, extent: Extent, nowMs: number): Answer<Roots | undefined> {
   const authority = authorityIn(state)
   const active = activeRootOf(authority)
   const clients = readClientAuthority(state)?.certificate
@@ -61,13 +65,14 @@ function rootsIn(state: StateReader, extent: Extent): Answer<Roots | undefined> 
     extent === 'all' && clients
       ? [{ ...rootOf(clients, authority.configuration.clusterId), name: clientAuthorityName, active: false }]
       : []
+  const current = currentRoots(authority.roots, nowMs)
   return {
-    // Metadata has no index, and the authority of clients is written only once.
-    index: index + others.length,
+    // Metadata has no index, and the authority of clients is written only once. An expiry needs no write either.
+    index: index + others.length + authority.roots.length - current.length,
     value: {
       activeRootId: active.id,
       trustDomain: trustDomainOf(authority),
-      roots: [...authority.roots.map(inNormalForm), ...others],
+      roots: [...current.map(inNormalForm), ...others],
     },
   }
 }
