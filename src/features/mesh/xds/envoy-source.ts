@@ -2,6 +2,8 @@
 import { tokenHeader } from '../../../api/rights.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
+import type { CertificateFile } from '../ca/certificate-files.ts'
+import { entryLabel } from '../entries/entry.ts'
 import { loadingIn } from './loading.ts'
 import { envoyResources, loadGatewayResources } from '../envoy/resources.ts'
 import { WatchEnded, type MeshWatch, type ProxyState } from '../watch/proxy-state.ts'
@@ -67,7 +69,25 @@ function configurationOf(state: ProxyState): Configuration {
     missing: state.problems,
     heldBack: state.heldBack,
     validUntilMs: lastExpiryIn(state),
+    files: filesIn(state),
   }
+}
+
+function filesIn(state: ProxyState): CertificateFile[] {
+  if (state.kind === 'api-gateway') {
+    const remedy = 'move new files to its paths'
+    return state.bound.certificates
+      .filter(({ kind }) => kind === 'file-system-certificate')
+      .map((each) => ({ path: each.certificate, subject: entryLabel(each).slice(0, 100), remedy }))
+  }
+  if (state.kind !== 'terminating-gateway') return []
+  const remedy = 'renew the file, and restart the gateway'
+  return state.services
+    .flatMap(({ link: { certFile, caFile } }) => [
+      { path: certFile, subject: 'the CertFile of a terminating gateway', remedy },
+      { path: caFile, subject: 'the CAFile of a terminating gateway', remedy, isBundle: true },
+    ])
+    .filter(({ path }) => path !== '')
 }
 
 function lastExpiryIn(state: ProxyState): number | undefined {

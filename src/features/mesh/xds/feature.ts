@@ -1,4 +1,5 @@
 /** The xDS server for Envoy and gRPC. */
+import type { Condition } from '../../../base/condition.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { ConditionSource } from '../../../ports/conditions.ts'
 import type { AgentSelf } from '../../../ports/self.ts'
@@ -44,6 +45,7 @@ export function openXds(
       ]),
     start(ports) {
       started.resolve(ports)
+      if (plain.port > 0) agent.conditions.add(() => portConditions(listeners, ports))
       return () => proxies?.stop()
     },
     stats() {
@@ -62,4 +64,13 @@ export function openXds(
     },
     reconfigure: (next) => listeners?.reconfigure(next),
   }
+}
+
+/** Proxies that cannot connect have no row, so nothing else would miss them. */
+function portConditions(listeners: XdsListeners | undefined, { local }: AgentPorts): Condition[] {
+  if (!listeners || Math.max(listeners.ports.Plaintext, listeners.ports.TLS) > 0) return []
+  if (![...local.services().values()].some(({ kind, connect }) => kind || connect?.native)) return []
+  const message =
+    'no gRPC port could be opened, so Envoy and gRPC programs learn of no change; free ports.grpc, and restart the agent'
+  return [{ code: 'proxy-outdated', message }]
 }

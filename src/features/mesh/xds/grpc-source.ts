@@ -67,6 +67,12 @@ class GrpcFeed implements Feed {
     return this.#listeners.size * listenerBytes
   }
 
+  get server(): Feed['server'] {
+    const own = [...this.#listeners].filter(([name]) => name.startsWith(serverListenerPrefix))
+    if (own.length === 0) return undefined
+    return { service: this.#caller.service ?? '', isLoading: own.some(([, { update }]) => !update) }
+  }
+
   subscribe(type: ResourceType, names: ReadonlySet<string>): void {
     if (type !== 'listener') return
     if (names.size > listenersMax) {
@@ -104,7 +110,6 @@ class GrpcFeed implements Feed {
       yield {
         service: this.#caller.service ?? '',
         isAuthorized: this.#isAuthorized,
-        isServer: [...this.#listeners.keys()].some((name) => name.startsWith(serverListenerPrefix)),
         refusal: listeners.find(({ refusal }) => refusal)?.refusal,
         heldBack: listeners.flatMap(({ update }) => update?.heldBack ?? []),
         missing: [

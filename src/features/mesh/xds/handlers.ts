@@ -4,6 +4,7 @@ import { tokenOf } from '../../../api/rights.ts'
 import { failure } from '../../../base/failure.ts'
 import { decodeBody } from '../../../records/decode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
+import type { CertificateFiles } from '../ca/certificate-files.ts'
 import { proxyReport } from '../proxy/report.ts'
 import type { ProxyRow, ProxyStateName, ProxyStatus } from './status/proxy-status.ts'
 import type { Reports } from './status/reports.ts'
@@ -13,6 +14,7 @@ export interface XdsContext {
   readonly nodeName: string
   readonly roster: Pick<Roster, 'rows'>
   readonly reports: Pick<Reports, 'take'>
+  readonly files?: CertificateFiles
 }
 
 /** One row of `GET /v1/agent/connect/xds`. */
@@ -48,10 +50,14 @@ export interface StreamJson {
   readonly HeldBack: readonly { readonly Service: string; readonly Reason: string }[]
   /** Only for a gRPC program that is an xDS server. */
   readonly Serves?: true
+  /** The certificates in files of a gateway that the agent can read. Absent if there are none. */
+  readonly CertificateFiles?: readonly Readonly<
+    Record<'Subject' | 'NotBefore' | 'NotAfter' | 'Remedy', string>
+  >[]
 }
 
 export function listStreams(
-  { nodeName, roster }: Omit<XdsContext, 'reports'>,
+  { nodeName, roster, files }: Omit<XdsContext, 'reports'>,
   { rights, query }: Call,
 ): ApiReply {
   const all = query.has('all') ? roster.rows() : roster.rows().flatMap(asStream)
@@ -60,7 +66,21 @@ export function listStreams(
       ? { resource: 'agent', access: 'read', name: nodeName }
       : { resource: 'service', access: 'read', name: service },
   )
-  return jsonReply(rows.map(streamJson), 200, headers)
+  return jsonReply(
+    rows.map((row) => ({ ...streamJson(row), ...filesJson(row, files) })),
+    200,
+    headers,
+  )
+}
+
+function filesJson({ status }: ProxyRow, files: XdsContext['files']): Pick<StreamJson, 'CertificateFiles'> {
+  const CertificateFiles = (files?.datesOf(status.files ?? []) ?? []).map((each) => ({
+    Subject: each.subject,
+    NotBefore: new Date(each.notBeforeMs).toISOString(),
+    NotAfter: new Date(each.notAfterMs).toISOString(),
+    Remedy: each.remedy,
+  }))
+  return CertificateFiles.length > 0 ? { CertificateFiles } : {}
 }
 
 /** Programs for 0.4.0 take each row for an open stream of xDS, which has a service only with its configuration. */

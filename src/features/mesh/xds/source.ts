@@ -1,6 +1,7 @@
 /** Where the resources of a stream come from. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Permission } from '../../../ports/access.ts'
+import type { CertificateFile } from '../ca/certificate-files.ts'
 import type { HeldBack } from '../watch/proxy-state.ts'
 import type { ClientNode } from './messages.ts'
 import type { Snapshot } from './protocol.ts'
@@ -26,6 +27,8 @@ export interface Feed {
   readonly configurations: AsyncIterable<Configuration>
   /** The memory that following the client's names takes. */
   readonly heldBytes?: number
+  /** Set while the client asks for the listener of a gRPC server. `service` is only its claim. */
+  readonly server?: { readonly service: string; readonly isLoading: boolean } | undefined
   /** Called after each request with all names of its type that the client wants. They may be unchanged. */
   subscribe?(type: ResourceType, names: ReadonlySet<string>): void
 }
@@ -42,8 +45,8 @@ export interface Configuration extends Pick<Snapshot, 'isLoading'> {
   readonly heldBack?: readonly HeldBack[] | undefined
   /** Why the token no longer gets something that it got before. */
   readonly refusal?: string | undefined
-  /** The client is a gRPC server. */
-  readonly isServer?: boolean
+  /** What a gateway reads from its host. */
+  readonly files?: readonly CertificateFile[]
   /** When the certificate of the client expires. */
   readonly validUntilMs?: number | undefined
   /** If it throws, the client keeps what it has, but closes its services. A resource that is the same object as before costs nothing. */

@@ -124,7 +124,7 @@ export class Stream {
 
   /** Undefined before the first request. */
   get status(): ProxyStatus | undefined {
-    const admitted = this.#admitted
+    const [admitted, server] = [this.#admitted, this.#feed?.server]
     return (
       this.#node && {
         node: this.#node,
@@ -133,12 +133,14 @@ export class Stream {
         tokenHash: this.#tokenHash,
         isIdentified: this.#isAssigned,
         isAuthorized: Boolean(admitted?.permission ?? admitted?.isAuthorized),
-        service: admitted?.service ?? '',
-        isServer: admitted?.isServer ?? false,
-        isConfigured: this.#snapshot !== undefined,
+        service: admitted?.service ?? server?.service ?? '',
+        isServer: server !== undefined,
+        // A server that lacks its own listener learns of no deny, whatever its channels have.
+        isConfigured: this.#snapshot !== undefined && !server?.isLoading,
         isResumed: this.#isResumed,
         validUntilMs: admitted?.validUntilMs,
         missing: admitted?.missing ?? [],
+        files: admitted?.files ?? [],
         refused: this.#refused,
         ...this.#progress.status(admitted?.heldBack ?? []),
       }

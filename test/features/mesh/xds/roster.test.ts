@@ -36,7 +36,7 @@ function world() {
     callers: { of },
     clock,
     wallNowMs,
-    onEnd: (status, reason) => roster.noteEnd(status, { cause: 'closed', reason }),
+    onEnd: (status, ending) => roster.noteEnd(status, ending),
   })
   const roster = new Roster({
     connected: () => [...connected, ...reports.statuses()],
@@ -146,7 +146,7 @@ test('after a restart of the agent, a deregistered Envoy still has its service',
   expect(roster.rows()).toMatchObject([{ state: 'deregistered', status: { service: 'web' } }])
 })
 
-test("a stranger's refused streams raise nothing, and take no place of a real proxy", () => {
+test("a stranger's refused streams raise nothing at first, and take no place of a real proxy", () => {
   const { roster, proxy, waiting, seen } = world()
   for (const id of ['db-proxy', 'db-proxy', 'other'])
     roster.noteEnd(waiting({ tokenHash: 'foreign' }, id), refused)
@@ -158,6 +158,53 @@ test("a stranger's refused streams raise nothing, and take no place of a real pr
   expect(proxyConditions(roster.rows())).toMatchObject([
     { message: expect.stringMatching(/"db-proxy".*real/) },
   ])
+})
+
+test('after a restart of the agent, a registered proxy that keeps being refused raises a condition, until one follows', () => {
+  const { roster, proxy, waiting, connected, clock, seen } = world()
+  roster.noteEnd(waiting(), refused)
+  clock.advance(waitingMsMax)
+  expect(seen()).toEqual(['refused'])
+  roster.noteEnd(waiting(), refused)
+  expect(seen()).toEqual(['refused', 'proxy-refused'])
+  connected.add(proxy({ tokenHash: 'new' }))
+  roster.noteEnd(waiting(), refused)
+  expect(seen()).toEqual(['following'])
+})
+
+test('so does a gRPC server of a native service that is refused, or never gets its listener', () => {
+  const { roster, proxy, connected, registered, clock, seen } = world()
+  const unserved = { isServer: true, isAuthorized: false, isConfigured: false }
+  const tryTwice = (service: string): void => {
+    roster.noteEnd(proxy({ ...unserved, service }, 'any', 'gRPC Go'), refused)
+    clock.advance(waitingMsMax)
+    roster.noteEnd(proxy({ ...unserved, service }, 'any', 'gRPC Go'), refused)
+  }
+  registered.add('db')
+  tryTwice('unregistered')
+  expect(seen()).toEqual([])
+  tryTwice('db')
+  expect(seen()).toEqual(['refused', 'proxy-refused'])
+  connected.add(proxy({ isServer: true, tokenHash: 'new' }, 'db-grpc', 'gRPC Go'))
+  expect(seen()).toEqual(['following'])
+  connected.clear()
+  connected.add(proxy(unserved, 'db-grpc', 'gRPC Go'))
+  connected.add(proxy({ ...unserved, isServer: false, isResumed: true }, 'grpc', 'gRPC Go'))
+  clock.advance(graceMs)
+  expect(proxyConditions(roster.rows())).toEqual([
+    { code: 'proxy-outdated', message: expect.stringMatching(/"db-grpc".*cannot be read; [^.]*$/) },
+  ])
+})
+
+test('so does a built-in proxy whose token was deleted before the agent restarted', async () => {
+  const { reports, clock, seen } = world()
+  const base = { instance: 'one', proxyId: 'db-proxy', service: 'db', version: '', refusal: '' }
+  const report = { ...base, validUntilMs: hourMs, missing: [], heldBack: [] }
+  for (const pauseMs of [0, waitingMsMax]) {
+    clock.advance(pauseMs)
+    await expect(reports.take(report, 'deleted', new Cancellation())).rejects.toThrow('ACL not found')
+  }
+  expect(seen()).toEqual(['refused', 'proxy-refused'])
 })
 
 test('of gRPC programs, only a registered server is missed, and a refused one until it stops trying', () => {

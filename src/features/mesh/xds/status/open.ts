@@ -3,6 +3,8 @@ import { serverOf } from '../../../../agent/membership/tags.ts'
 import type { ConditionSource } from '../../../../ports/conditions.ts'
 import type { ServiceData } from '../../../../records/service.ts'
 import type { AgentBasics, AgentPorts } from '../../../feature.ts'
+import { CertificateFiles } from '../../ca/certificate-files.ts'
+import { expiryConditions } from '../../ca/validity.ts'
 import { startReporter } from './reporter.ts'
 import { ownDefaultPolicy } from '../../intentions/settings.ts'
 import { streamJson } from '../handlers.ts'
@@ -14,6 +16,7 @@ import { Roster } from './roster.ts'
 export interface Proxies {
   readonly roster: Roster
   readonly reports: Reports
+  readonly files: CertificateFiles
   /** The number of proxies in each state that occurs. */
   counts(): Readonly<Record<string, string>>
   stop(): void
@@ -30,7 +33,7 @@ export function openProxies(
     callers,
     clock,
     wallNowMs,
-    onEnd: (status, reason) => roster.noteEnd(status, { cause: 'closed', reason }),
+    onEnd: (status, ending) => roster.noteEnd(status, ending),
   })
   const roster = new Roster({
     connected: () => [...streams(), ...reports.statuses()],
@@ -41,6 +44,10 @@ export function openProxies(
   })
   const count = (state: ProxyStateName): number => roster.rows().filter((row) => row.state === state).length
   conditions.add(() => proxyConditions(roster.rows()))
+  const files = new CertificateFiles(clock)
+  conditions.add(() =>
+    expiryConditions(files.datesOf(streams().flatMap((each) => each.files ?? [])), wallNowMs()),
+  )
   for (const state of proxyStates) metrics.gauge(`mesh.proxies.${state}`, () => count(state))
   const counts = (): Record<string, string> => {
     const byState = Map.groupBy(roster.rows(), ({ state }) => state)
@@ -66,7 +73,7 @@ export function openProxies(
     stopReporter()
     reports.stop()
   }
-  return { roster, reports, counts, stop }
+  return { roster, reports, files, counts, stop }
 }
 
 /** Other hosts do not see the leaves of this one. */

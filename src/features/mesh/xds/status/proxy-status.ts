@@ -1,4 +1,5 @@
 /** What an agent knows about one of its proxies: a stream of Envoy or gRPC, or the reports of a built-in proxy. */
+import type { CertificateFile } from '../../ca/certificate-files.ts'
 import type { HeldBack } from '../../watch/proxy-state.ts'
 import type { ClientNode } from '../messages.ts'
 import type { Dialect, Rejection } from '../protocol.ts'
@@ -28,6 +29,7 @@ export interface ProxyStatus {
   readonly isResumed: boolean
   /** When its certificate expires, and it can carry no more calls. */
   readonly validUntilMs: number | undefined
+  readonly files?: readonly CertificateFile[]
   /** Why the newest configuration could not be built. */
   readonly problem: string | undefined
   readonly missing: readonly string[]

@@ -6,13 +6,14 @@ import { failure, isFailure } from '../../../../base/failure.ts'
 import type { Callers } from '../../../../ports/access.ts'
 import type { ProxyReport } from '../../proxy/report.ts'
 import { continued, whyHeldBack, type ProxyStatus } from './proxy-status.ts'
+import type { Ending } from './roster.ts'
 
 interface Parts {
   /** Undefined if access control is disabled. */
   readonly callers: Callers | undefined
   readonly clock: Pick<Clock, 'after'>
   wallNowMs(): number
-  onEnd(status: ProxyStatus, reason: string): void
+  onEnd(status: ProxyStatus, ending: Ending): void
 }
 
 interface Reporter {
@@ -46,8 +47,16 @@ export class Reports {
     const refusal = await this.#refusalOf(token, report.service)
     const known = this.#reporters.get(instance)
     const isSame = known?.status.service === report.service && known.status.node.id === report.proxyId
-    if (refusal && !isSame) throw refusal
     const tokenHash = known?.status.tokenHash ?? hash('sha256', token, 'base64')
+    if (refusal && !isSame) {
+      const stranger = {
+        ...statusOf(report, undefined, tokenHash, this.#parts.wallNowMs()),
+        isAuthorized: false,
+      }
+      if (!isFailure(refusal, 'access.unresolved'))
+        this.#parts.onEnd(stranger, { cause: 'refused', reason: `its token is refused: ${refusal.message}` })
+      throw refusal
+    }
     if (!known) this.#requireRoom(tokenHash)
     const reason = refusal && !isFailure(refusal, 'access.unresolved') ? refusal.message : report.refusal
     const status = statusOf({ ...report, refusal: reason }, known?.status, tokenHash, this.#parts.wallNowMs())
@@ -90,7 +99,7 @@ export class Reports {
     const end = (reason: string): void => {
       release()
       this.#reporters.delete(instance)
-      this.#parts.onEnd(status, reason)
+      this.#parts.onEnd(status, { cause: 'closed', reason })
     }
     const answer = (): void => {
       release()

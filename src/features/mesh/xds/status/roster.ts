@@ -26,7 +26,7 @@ interface Lost extends Trouble {
 
 /** A deployment stops and deregisters a proxy, in either order, within this time. */
 export const graceMs = 60_000
-/** How long a proxy may wait for its first configuration. */
+/** How long a proxy may wait for its first configuration, or be refused it. */
 export const waitingMsMax = 30_000
 /** A proxy that runs tries again within this time: Envoy pauses for at most 30 s, and gRPC for about two minutes. */
 export const silenceMsMax = { envoy: 60_000, grpc: 180_000 } as const
@@ -64,8 +64,8 @@ export class Roster {
       known.seenMs = nowMs
     }
     // A stranger gets a row only in the place of a registered proxy about which nothing is known.
-    const service = known || isGrpc(status) ? undefined : this.#parts.serviceOf(status.node.id)
-    if (cause !== 'refused' || service === undefined || this.#lost.size >= lostMax) return
+    if (known || cause !== 'refused' || !this.#isRegistered(status) || this.#lost.size >= lostMax) return
+    const service = isGrpc(status) ? status.service : (this.#parts.serviceOf(status.node.id) ?? '')
     const stranger = remembered({ ...status, service })
     this.#add(key, { status: stranger, cause, reason, sinceMs: nowMs, seenMs: nowMs })
   }
@@ -75,13 +75,19 @@ export class Roster {
     const nowMs = this.#parts.wallNowMs()
     const connected = this.#parts.connected()
     const byId = Map.groupBy(connected, ({ node }) => node.id)
+    const servers = Map.groupBy(
+      connected.filter(({ isServer }) => isServer),
+      ({ service }) => service,
+    )
     const returned = new Map<ProxyStatus, ProxyRow>()
     const absent: ProxyRow[] = []
     for (const [key, lost] of this.#lost) {
       const namesakes = byId.get(lost.status.node.id) ?? []
       const again = namesakes.find((each) => !each.isAuthorized && each.tokenHash === lost.status.tokenHash)
       if (again) lost.seenMs = nowMs
-      const row = namesakes
+      // A stranger with gRPC chooses its ID, so any server of the service takes its place.
+      const isByService = isGrpc(lost.status) && !lost.status.isAuthorized
+      const row = (isByService ? (servers.get(lost.status.service) ?? []) : namesakes)
         .filter((each) => replaces(each, lost))
         .reduce((last, each) => last && besideSuccessor(last, lost, each), this.#lostRow(lost, nowMs))
       if (!row) this.#lost.delete(key)
@@ -114,8 +120,10 @@ export class Roster {
     const base = { status, isConnected: false }
     const isRegistered = this.#isRegistered(status)
     const isRunning = nowMs - seenMs < silenceMsMax[isGrpc(status) ? 'grpc' : 'envoy']
-    if (isRunning && cause === 'refused' && (isRegistered || isGrpc(status)))
-      return { ...base, state: 'refused', trouble: { reason, sinceMs }, isAlarming: status.isAuthorized }
+    // Whoever a stranger is, the registered proxy in whose place it keeps trying does not follow.
+    const isAlarming = status.isAuthorized || seenMs - sinceMs >= waitingMsMax
+    if (isRunning && cause === 'refused' && (isRegistered || (isGrpc(status) && status.isAuthorized)))
+      return { ...base, state: 'refused', trouble: { reason, sinceMs }, isAlarming }
     if (!status.isAuthorized) return undefined
     if (isRunning && !isRegistered && (cause === 'refused' || cause === 'deregistered')) {
       const trouble = { reason: notRegistered, sinceMs }
@@ -135,7 +143,7 @@ export class Roster {
       return { ...base, state: 'following', trouble: undefined, isAlarming: false }
     if (status.isConfigured) return { ...base, state: 'outdated', trouble: outdated }
     const waiting: ProxyRow = { ...base, state: 'waiting', trouble: undefined, isAlarming: false }
-    if (isGrpc(status) || !isIdentified) return waiting
+    if (!isIdentified) return waiting
     const waitedMs = nowMs - startMs
     if (this.#isRegistered(status)) {
       const reason =
@@ -145,7 +153,7 @@ export class Roster {
         : { ...waiting, trouble: { reason, sinceMs: startMs }, isAlarming: true }
     }
     // After a restart of the agent, only the resources that it holds show that it was registered once.
-    if (!status.isResumed) return waiting
+    if (isGrpc(status) || !status.isResumed) return waiting
     const trouble = { reason: notRegistered, sinceMs: startMs }
     // The bootstrap of Envoy has its service as the name of its cluster.
     const named = { ...status, service: status.service || (status.node.cluster ?? '').slice(0, 1_024) }
@@ -163,7 +171,7 @@ const keyOf = (status: ProxyStatus): string =>
 
 function replaces(successor: ProxyStatus, { status, cause }: Lost): boolean {
   if (!successor.isAuthorized || isGrpc(successor) !== isGrpc(status)) return false
-  if (!isGrpc(status)) return true
+  if (!isGrpc(status) || !status.isAuthorized) return true
   return cause === 'refused' ? successor.tokenHash === status.tokenHash : successor.isServer
 }
 
@@ -188,6 +196,7 @@ function remembered(status: ProxyStatus): ProxyStatus {
     ...status,
     node: { id: short(id, 1_024), userAgent: short(userAgent), version: short(version) },
     service: short(status.service, 1_024),
+    files: [],
     problem: undefined,
     missing: [],
     heldBack: [],
