@@ -90,6 +90,7 @@ export const remove = agentCommand({
     if (api.read(response.body) === false)
       throw new Refusal(`Config entry not deleted: ${labelOf(only)}; ${casRemedy(cas)}`)
     for (const entry of entries) world.print(`Config entry deleted: ${labelOf(entry)}\n`)
+    printWarnings(world, response)
   },
 })
 

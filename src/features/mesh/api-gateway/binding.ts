@@ -14,6 +14,7 @@ import {
   routedServices,
   type ApiRoute,
   type HttpRoute,
+  type HttpRule,
   type RoutedService,
 } from '../entries/kinds/api-routes.ts'
 import { toGateway } from '../entries/references.ts'
@@ -54,6 +55,11 @@ export class Bindings {
     return remembered(this.#refusals, route, () => refusalOf(route, this.#entries))
   }
 
+  /** Why some rules of a route that is not refused answer 503. */
+  ruleFaultOf(route: ApiRoute): Fault | undefined {
+    return this.refusalOf(route) ? undefined : protocolFault(route, this.#entries)
+  }
+
   /** Why the route gets no calls through this one of its parents. */
   faultAt(route: ApiRoute, parent: EntryReference): Fault | undefined {
     const gateway = this.#entries.get('api-gateway', parent.name)
@@ -71,16 +77,34 @@ export class Bindings {
     const gateway = this.#entries.get('api-gateway', name)
     const ports = gateway ? this.#openPorts(gateway) : []
     const references = ports.flatMap(({ listener }) => listener.tls.certificates)
-    const unbound = this.#routesOf(name).flatMap((route) =>
-      parentsNamed(route, name).flatMap((parent) => {
-        const fault = this.faultAt(route, parent)
-        if (!fault) return []
-        const services = [...new Set(routedServices(route).map((service) => service.name))]
-        return { label: entryLabel(route), services, reason: fault.message }
-      }),
-    )
+    const unbound = this.#routesOf(name).flatMap((route) => this.unserved(route, name))
     const certificates = this.#existing(references)
     return { hasEntry: gateway !== undefined, defaults: gateway?.defaults, ports, certificates, unbound }
+  }
+
+  /** What the gateway does not serve of a route that names it. */
+  unserved(route: ApiRoute, gateway: string): BoundGateway['unbound'] {
+    const row = (label: string, services: readonly RoutedService[], { message: reason }: Fault) => ({
+      label,
+      services: [...new Set(services.map(({ name }) => name))],
+      reason,
+    })
+    const whole = parentsNamed(route, gateway)
+      .flatMap((parent) => this.faultAt(route, parent) ?? [])
+      .map((fault) => row(entryLabel(route), routedServices(route), fault))
+    const fault = this.ruleFaultOf(route)
+    if (!fault || route.kind !== 'http-route') return whole
+    const services = route.rules
+      .filter((rule) => isBroken(rule, this.#entries))
+      .flatMap((rule) => rule.services)
+    return [...whole, row(`a rule of ${entryLabel(route)}`, services, fault)]
+  }
+
+  /** A rule without services answers 503, so its requests reach no rule that was not meant for them. */
+  #asServed(route: HttpRoute): HttpRoute {
+    const isClosed = (rule: HttpRule): boolean =>
+      Boolean(this.refusalOf(route)) || isBroken(rule, this.#entries)
+    return { ...route, rules: route.rules.map((rule) => (isClosed(rule) ? { ...rule, services: [] } : rule)) }
   }
 
   #existing(references: readonly EntryReference[]): CertificateEntry[] {
@@ -100,7 +124,7 @@ export class Bindings {
         listener: { ...first, tls: { ...first.tls, certificates } },
         httpRoutes: routes
           .filter((route) => route.kind === 'http-route')
-          .map((route) => (this.refusalOf(route) ? withoutServices(route) : route)),
+          .map((route) => this.#asServed(route)),
         tcpRoutes: routes.filter((route) => route.kind === 'tcp-route'),
       }
     })
@@ -169,11 +193,6 @@ function remembered<Key, Value>(known: Map<Key, Value>, key: Key, compute: () =>
   return known.get(key) as Value
 }
 
-const withoutServices = (route: HttpRoute): HttpRoute => ({
-  ...route,
-  rules: route.rules.map((rule) => ({ ...rule, services: [] })),
-})
-
 const fitsProtocol = ({ kind }: ApiRoute, protocol: string): boolean =>
   isHttpLike(protocol) === (kind === 'http-route')
 
@@ -186,6 +205,9 @@ const listenersOf = ({ listeners }: ApiGateway, { sectionName }: EntryReference)
 export const withOtherProtocol = (route: ApiRoute, entries: Entries): RoutedService[] =>
   routedServices(route).filter(({ name }) => !fitsProtocol(route, protocolOf(entries, name)))
 
+const isBroken = ({ services }: HttpRule, entries: Entries): boolean =>
+  services.some(({ name }) => !isHttpLike(protocolOf(entries, name)))
+
 /** Writes keep every chain valid, so its protocol is all that is left to check. */
 function refusalOf(route: ApiRoute, entries: Entries): Fault | undefined {
   const services = routedServices(route)
@@ -193,6 +215,11 @@ function refusalOf(route: ApiRoute, entries: Entries): Fault | undefined {
     return { reason: 'NoUpstreamServicesTargeted', message: 'the route names no service' }
   const [unsupported] = unsupportedIn(route)
   if (unsupported !== undefined) return { reason: 'UnsupportedValue', message: unsupported }
+  const isServed = (rule: HttpRule): boolean => rule.services.length > 0 && !isBroken(rule, entries)
+  return route.kind === 'http-route' && route.rules.some(isServed) ? undefined : protocolFault(route, entries)
+}
+
+function protocolFault(route: ApiRoute, entries: Entries): Fault | undefined {
   const [other] = withOtherProtocol(route, entries)
   if (!other) return undefined
   const wanted = route.kind === 'http-route' ? 'http, http2 or grpc' : 'tcp'

@@ -35,7 +35,7 @@ export const boundGateway = record({
   defaults: field('Defaults', orNil(serviceLimits)),
   ports: field('Ports', list(openPort)),
   certificates: field('Certificates', list(servedCertificate)),
-  /** One for each parent that names the gateway in vain. */
+  /** One for each parent that names the gateway in vain, and one for a route with broken rules. */
   unbound: field('Unbound', list(unboundRoute)),
 })
 export type BoundGateway = TypeOf<typeof boundGateway>

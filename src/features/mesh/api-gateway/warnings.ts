@@ -1,29 +1,47 @@
-/** What a write of gateways, routes and certificates tells its author. */
+/** What a write or deletion of gateways, routes and certificates tells its author. */
 import { foldCase } from '../../../state/topics.ts'
-import { entryLabel, type ConfigEntry, type Entries, type EntryData } from '../entries/entry.ts'
+import { endText, isExpiring } from '../ca/validity.ts'
+import { entryLabel, type ConfigEntry, type Entries, type EntryId } from '../entries/entry.ts'
 import { isApiGatewayKind, tlsOf, type ApiListener } from '../entries/kinds/api-gateway.ts'
 import type { HttpRule } from '../entries/kinds/api-routes.ts'
-import { firstCertificate } from '../entries/validation/api-gateway.ts'
+import { toGateway } from '../entries/references.ts'
 import { inEach, quoted, type Problems } from '../entries/validation/rules.ts'
-import { Bindings, withOtherProtocol } from './binding.ts'
+import { Bindings, isRoute, withOtherProtocol } from './binding.ts'
+import { inlineDates } from './conditions.ts'
 import { isFault, withStatus } from './status.ts'
 
-/** `entries` are those after the write. */
-export function gatewayWarnings(written: readonly EntryData[], entries: Entries, nowMs: number): string[] {
+/** `changed` were written or deleted, and `entries` are those afterwards. The author may not be allowed to read routes, so no other is named. */
+export function gatewayWarnings(changed: readonly EntryId[], entries: Entries, nowMs: number): string[] {
   const bindings = new Bindings(entries)
   const mismatches = mismatchesIn(entries)
-  return written.flatMap(({ kind, name }) => {
+  return changed.flatMap(({ kind, name }) => {
     const stored: ConfigEntry | undefined = isApiGatewayKind(kind) ? entries.get(kind, name) : undefined
     const warnings = new Set(stored ? warningsAbout(withStatus(stored, bindings), nowMs) : [])
     const isAbout = (service: string): boolean =>
       kind === 'proxy-defaults' || (kind === 'service-defaults' && foldCase(service) === foldCase(name))
-    // The author may not be allowed to read routes, so it names none.
     for (const [service, route] of mismatches.filter(([each]) => isAbout(each)))
       warnings.add(
-        `the protocol of ${quoted(service)} does not fit its ${route}, so API gateways do NOT serve that route`,
+        `the protocol of ${quoted(service)} does not fit its ${route}, so API gateways do NOT serve it`,
       )
+    if (kind === 'api-gateway' && hasUnservedRoute(name, entries, bindings))
+      warnings.add('a route that names this gateway is NOT served; the Status of the route says why')
+    if (!stored && isApiGatewayKind(kind) && isNamedByListener({ kind, name }, entries))
+      warnings.add('a listener still names it, and is CLOSED unless it has another certificate')
     return [...warnings].map((warning) => `${entryLabel({ kind, name }).slice(0, 100)}: ${warning}`)
   })
+}
+
+function hasUnservedRoute(gateway: string, entries: Entries, bindings: Bindings): boolean {
+  const routes = entries.referring(toGateway(gateway)).filter(isRoute)
+  return routes.some((route) => bindings.unserved(route, gateway).length > 0)
+}
+
+function isNamedByListener(certificate: EntryId, entries: Entries): boolean {
+  const label = foldCase(entryLabel(certificate))
+  return entries
+    .list('api-gateway')
+    .flatMap(({ listeners }) => listeners.flatMap(({ tls }) => tls.certificates))
+    .some((each) => foldCase(entryLabel(each)) === label)
 }
 
 function mismatchesIn(entries: Entries): (readonly [service: string, kindOfRoute: string])[] {
@@ -37,8 +55,9 @@ function* warningsAbout(entry: ConfigEntry, nowMs: number): Problems {
   if ('parents' in entry && entry.parents.length === 0) yield 'Parents is empty, so no gateway serves it'
   if (entry.kind === 'api-gateway') yield* inEach('Listeners', entry.listeners, listenerWarnings)
   if (entry.kind === 'http-route') yield* inEach('Rules', entry.rules, ruleWarnings)
-  const end = entry.kind === 'inline-certificate' && firstCertificate(entry.certificate)?.validToDate
-  if (end && end.getTime() < nowMs) yield `it expired at ${end.toISOString()}, so callers that verify it fail`
+  const [dates] = entry.kind === 'inline-certificate' ? inlineDates(entry) : []
+  if (dates && isExpiring(dates, nowMs))
+    yield `it ${endText(dates.notAfterMs, nowMs)}, after which callers that verify it fail`
 }
 
 function* listenerWarnings(listener: ApiListener): Problems {

@@ -220,7 +220,8 @@ async function applyChanges(
   const written = changes.flatMap((change) => ('put' in change ? [change.put] : []))
   if (context.registry.state.formatLevel < meshGatewaysLevel)
     for (const entry of written) refuseGatewayModes(entry)
-  const reply = await warnedWrite(context, { rights, written }, () =>
+  const deleted = changes.flatMap((change) => ('delete' in change ? [change.delete] : []))
+  const reply = await warnedWrite(context, { rights, written, deleted }, () =>
     write(context, changeEntries(changes, countMax), rights.author),
   )
   // The commands of release 0.4.0 derive a warning from this header.

@@ -4,7 +4,9 @@ import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import { stopAll } from '../../../base/stop.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
+import type { ConditionSource } from '../../../ports/conditions.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
+import type { GatewayConditions } from '../api-gateway/conditions.ts'
 import { ownDefaultPolicy } from '../intentions/settings.ts'
 import { entriesMax } from '../writes/apply.ts'
 import { bootstrapEntries, usableEntries } from './bootstrap.ts'
@@ -14,7 +16,7 @@ import { markOwnEntries } from './own-entries.ts'
 import { replicatedEntries } from './replication.ts'
 import { entryRoutes } from './routes.ts'
 import { entrySettings } from './settings.ts'
-import { entryTable } from '../entries/table.ts'
+import { entriesOf, entryTable } from '../entries/table.ts'
 import { UnusableEntries } from './unusable.ts'
 
 export { entryMethods as consulMethods } from './consul/methods.ts'
@@ -55,11 +57,25 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   )
   const unusable = new UnusableEntries(registry.state)
   server.conditions.add(() => unusable.conditions())
+  server.conditions.add(gatewayConditions(registry))
   const settings = { defaultPolicy: ownDefaultPolicy(config) ?? 'allow', domain: config.dns.domain }
   server.replicator?.add(replicatedEntries(registry))
   const tasks = () => [markOwnEntries(registry), bootstrapEntries({ registry, tools, settings }, entries)]
   return {
     handlers: entryHandlers({ primaryDatacenter: primary, ...settings }),
     ...(isPrimary && { whileLeader: (repeat) => stopAll(tasks().map(repeat)) }),
+  }
+}
+
+/** Loaded with the first API gateway. */
+function gatewayConditions(registry: ServerPorts['registry']): ConditionSource {
+  let gateways: GatewayConditions | undefined
+  let loading: Promise<unknown> | undefined
+  return () => {
+    if (entriesOf(registry.state).list('api-gateway').length === 0) return []
+    loading ??= import('../api-gateway/conditions.ts').then(
+      (loaded) => (gateways = new loaded.GatewayConditions(registry.state)),
+    )
+    return gateways?.conditions(registry.nowMs()) ?? []
   }
 }

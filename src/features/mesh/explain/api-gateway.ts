@@ -1,12 +1,13 @@
 /** Through which listeners and rules an API gateway leads to the destination, and what they do with a request. */
 import { foldCase } from '../../../state/topics.ts'
 import { serviceNamesOn, type BoundGateway, type OpenPort } from '../api-gateway/bound.ts'
+import { inlineDates } from '../api-gateway/conditions.ts'
 import { pathOf, rulesByHost, type Rule, type Share } from '../api-gateway/rules.ts'
 import { hostOf } from '../ca/api/dns-names.ts'
 import { entryLabel } from '../entries/entry.ts'
 import { tlsOf } from '../entries/kinds/api-gateway.ts'
-import { firstCertificate } from '../entries/validation/api-gateway.ts'
 import { matches, unstatedHeader, withHeaders, type Step } from './branches.ts'
+import { explainSupplied } from './certificates.ts'
 import { about, valueOf, type CallerFacts, type Facts, type Finding, type Request } from './facts.ts'
 import { isNormalizedFirst } from './protocol.ts'
 import { some } from './words.ts'
@@ -155,13 +156,7 @@ function rewritten(path: string, { match, destination: { prefixRewrite } }: Rule
 function explainPort({ listener }: OpenPort, { certificates }: BoundGateway, { nowMs }: Facts): Finding[] {
   if (!tlsOf(listener)) return []
   const labels = new Set(listener.tls.certificates.map(entryLabel))
-  const expired = certificates
-    .filter((each) => each.kind === 'inline-certificate' && labels.has(entryLabel(each)))
-    .filter((each) => (firstCertificate(each.certificate)?.validToDate.getTime() ?? Infinity) < nowMs)
-    .map((each) => `${entryLabel(each)} has expired, so callers that verify it fail`)
+  const own = certificates.filter((each) => labels.has(entryLabel(each))).flatMap(inlineDates)
   const assumed = `assumed is that callers on port ${listener.port} get the gateway's certificate and accept its TLS`
-  return [
-    ...expired.map((message) => about('certificates')('unknown', message, 'write a new one')),
-    about('tls')('unchecked', assumed),
-  ]
+  return [...explainSupplied(own, nowMs), about('tls')('unchecked', assumed)]
 }

@@ -1,12 +1,33 @@
 /** Whether both ends have certificates that the other accepts. */
-import { vaultRootName, type Roots } from '../ca/records.ts'
+import { certificatesIn } from '../ca/pem.ts'
+import { vaultRootName, type Root, type Roots } from '../ca/records.ts'
+import {
+  appendedTo,
+  endText,
+  isExpiring,
+  isIntermediateOverdue,
+  isRootExpiring,
+  validityOf,
+  type Supplied,
+} from '../ca/validity.ts'
 import type { Target } from './branches.ts'
 import { about, valueOf, type Fact, type Facts, type Finding, type Instance } from './facts.ts'
 import { oneLine, placeOf, roughly } from './words.ts'
 
 const certificates = about('certificates')
 
-export function explainAuthority({ roots, nowMs }: Facts): Finding {
+export function explainAuthority(facts: Facts): Finding[] {
+  const root = valueOf(facts.roots)?.roots.find(({ active }) => active)
+  if (!root) return [explainRoot(facts)]
+  const { nowMs } = facts
+  return [
+    explainRoot(facts),
+    ...explainIntermediate(root, nowMs, 'this datacenter'),
+    ...explainSupplied(appendedTo(root), nowMs),
+  ]
+}
+
+function explainRoot({ roots, nowMs }: Facts): Finding {
   if ('problem' in roots) {
     if (roots.code !== 'mesh.disabled') return certificates('unknown', `the authority: ${roots.problem}`)
     return certificates(
@@ -27,8 +48,34 @@ export function explainAuthority({ roots, nowMs }: Facts): Finding {
   const remedy = "rotate it with 'proconsul connect ca set-config'"
   if (leftMs <= 0) return certificates('failed', `the root expired ${roughly(-leftMs)} ago`, remedy)
   const message = `the root${root.name === vaultRootName ? ' in Vault' : ''} is valid for ${roughly(leftMs)}`
-  const isSoon = leftMs < Math.min(90 * 86_400_000, (root.notAfterMs - root.notBeforeMs) / 3)
-  return isSoon ? certificates('warning', message, remedy) : certificates('ok', message)
+  return isRootExpiring(root, nowMs) ? certificates('warning', message, remedy) : certificates('ok', message)
+}
+
+/** The last certificate signs the leaves of `place`, unless it has the key of the root, as a cross-signed one does. */
+function explainIntermediate(root: Root, nowMs: number, place: string): Finding[] {
+  const [[last], [anchor]] = [
+    certificatesIn(root.intermediateCerts.at(-1) ?? ''),
+    certificatesIn(root.rootCert),
+  ]
+  if (!last || !anchor || last.publicKey.equals(anchor.publicKey)) return []
+  const own = validityOf(last)
+  if (!isIntermediateOverdue(own, root, nowMs)) return []
+  const message = `the intermediate of ${place} was not renewed and ${endText(own.notAfterMs, nowMs)}`
+  const remedy = "'proconsul info' on its leader says why"
+  return [certificates(own.notAfterMs <= nowMs ? 'failed' : 'warning', message, remedy)]
+}
+
+/** Whether an expired one fails the call depends on the program that verifies it. */
+export function explainSupplied(all: readonly Supplied[], nowMs: number): Finding[] {
+  return all
+    .filter((each) => isExpiring(each, nowMs))
+    .map(({ subject, notAfterMs, remedy }) =>
+      certificates(
+        notAfterMs <= nowMs ? 'unknown' : 'warning',
+        `${subject} ${endText(notAfterMs, nowMs)}`,
+        remedy,
+      ),
+    )
 }
 
 /** Only for a service on this host. */
@@ -63,7 +110,7 @@ export function explainLeaf({ leaves, roots, nowMs }: Facts, service: string, is
 
 /** `theirs` are the roots of the target's datacenter, if that is another one. */
 export function explainTrust(
-  { roots }: Facts,
+  { roots, nowMs }: Facts,
   { datacenter }: Target,
   theirs: Fact<Roots> | undefined,
 ): Finding[] {
@@ -80,7 +127,8 @@ export function explainTrust(
   }
   const knows = (one: Roots, { activeRootId }: Roots): boolean =>
     one.roots.some(({ id }) => id === activeRootId)
-  if (knows(own, other) && knows(other, own)) return []
+  if (knows(own, other) && knows(other, own))
+    return other.roots.flatMap((root) => (root.active ? explainIntermediate(root, nowMs, datacenter) : []))
   const remedy = "'proconsul info' on the leaders says why one does not follow the primary datacenter"
   return [certificates('unknown', `${datacenter} and this datacenter have different roots`, remedy)]
 }

@@ -1,6 +1,6 @@
 /** Whether the proxies at one end of a call run, and have what their agents know. */
 import { foldCase } from '../../../state/topics.ts'
-import { explainLeaf } from './certificates.ts'
+import { explainLeaf, explainSupplied } from './certificates.ts'
 import { about, valueOf, type Facts, type Finding, type Instance } from './facts.ts'
 import { faultOf, lacksAgent } from './health.ts'
 import { allOf, doubted, type Judgement } from './judgement.ts'
@@ -51,11 +51,15 @@ function explainListening({ role, instance, instances, running }: Party): Findin
   return [say('failed', fault.message + more, fault.remedy)]
 }
 
-function explainLocal({ streams }: Facts, { instance }: Party, use: Use): Finding[] {
+function explainLocal({ streams, nowMs }: Facts, { instance }: Party, use: Use): Finding[] {
   if ('problem' in streams) return [envoy('unknown', `what runs as ${instance.id}: ${streams.problem}`)]
   const own = streamsOf(instance, streams.value)
   if (own.length === 0) return instance.kind === '' ? [] : [withoutStream(instance, streams.isPartial)]
-  const findings = own.flatMap((stream) => [ofStream(stream, use), ...missingIn(stream, use)])
+  const findings = own.flatMap((stream) => [
+    ofStream(stream, use),
+    ...missingIn(stream, use),
+    ...filesOf(stream, nowMs),
+  ])
   // Of several programs with one ID, any may be the one that carries the call.
   return own.length > 1 ? [...doubted(allOf(findings)).findings] : findings
 }
@@ -108,6 +112,17 @@ function isPortInUse({ LastRejection }: Stream, listener: string): boolean {
   if (!LastRejection?.Current || !/bind|in use/i.test(LastRejection.Message)) return false
   const starts = listener === '' ? ['public_listener:', 'default:'] : [listener]
   return LastRejection.Message.split(/[\s']/).some((word) => starts.some((start) => word.startsWith(start)))
+}
+
+/** The call may use none of these certificates, so even an expired one is only a warning. */
+function filesOf({ CertificateFiles = [] }: Stream, nowMs: number): Finding[] {
+  const dates = CertificateFiles.map((each) => ({
+    subject: each.Subject,
+    remedy: each.Remedy,
+    notBeforeMs: Date.parse(each.NotBefore),
+    notAfterMs: Date.parse(each.NotAfter),
+  }))
+  return explainSupplied(dates, nowMs).map((finding) => ({ ...finding, status: 'warning' }))
 }
 
 /** The proxy's own token may read less than that of the question. */

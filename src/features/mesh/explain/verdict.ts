@@ -46,7 +46,7 @@ const worstFirst: readonly Status[] = ['failed', 'partly', 'unknown', 'warning',
 
 export function explain(facts: Facts): Explanation {
   const { verdict, findings } = allOf([
-    explainAuthority(facts),
+    ...explainAuthority(facts),
     ...explainServers(facts),
     judgeCallers(facts),
   ])

@@ -5,7 +5,7 @@ import { runSteps, type Steps } from '../../../base/steps.ts'
 import { warningsHeaders } from '../../../base/warnings-header.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { activeRootOf, authorityIn } from '../ca/authority.ts'
-import type { Entries, EntryData } from '../entries/entry.ts'
+import type { Entries, EntryData, EntryId } from '../entries/entry.ts'
 import { isApiGatewayKind } from '../entries/kinds/api-gateway.ts'
 import type { MeshContext } from '../entries/primary.ts'
 import { entriesOf } from '../entries/table.ts'
@@ -31,19 +31,26 @@ export function logWarnings(log: Logger, warnings: readonly string[]): void {
 }
 
 /** A new protocol may unbind a route. */
-function concernsApiGateways({ kind }: EntryData, entries: Entries): boolean {
+function concernsApiGateways({ kind }: EntryId, entries: Entries): boolean {
   const setsProtocol = kind === 'service-defaults' || kind === 'proxy-defaults'
   return isApiGatewayKind(kind) || (setsProtocol && entries.list('api-gateway').length > 0)
 }
 
-/** `written` are the entries, or the parts of them, that `write` stores. */
+interface Changes {
+  readonly rights: Rights
+  /** The entries, or the parts of them, that the write stores. */
+  readonly written: readonly EntryData[]
+  readonly deleted?: readonly EntryId[]
+}
+
 export async function warnedWrite(
   { registry, log, domain, defaultPolicy }: MeshContext,
-  { rights, written }: { readonly rights: Rights; readonly written: readonly EntryData[] },
+  { rights, written, deleted = [] }: Changes,
   write: () => Promise<ApiReply>,
 ): Promise<ApiReply> {
   const { state } = registry
-  const stored = (): unknown[] => written.map(({ kind, name }) => entriesOf(state).get(kind, name))
+  const changed = [...written, ...deleted]
+  const stored = (): unknown[] => changed.map(({ kind, name }) => entriesOf(state).get(kind, name))
   const before = stored()
   const reply = await write()
   if (reply.body.toString() === 'false') return reply
@@ -53,9 +60,9 @@ export async function warnedWrite(
   const rootPermits = root ? (await import('../ca/constraints.ts')).hostFilterOf(root.rootCert) : undefined
   const around = { state, datacenters: registry.datacenters(), domain, defaultPolicy, mayRead, rootPermits }
   const warnings = await runSteps(findWarnings(written, around), 1)
-  if (written.some((entry) => concernsApiGateways(entry, entriesOf(state)))) {
+  if (changed.some((entry) => concernsApiGateways(entry, entriesOf(state)))) {
     const { gatewayWarnings } = await import('../api-gateway/warnings.ts')
-    for (const warning of gatewayWarnings(written, entriesOf(state), Date.now())) warnings.push(warning)
+    for (const warning of gatewayWarnings(changed, entriesOf(state), Date.now())) warnings.push(warning)
   }
   // Controllers write the same entries again and again.
   if (hasChanged) logWarnings(log, warnings)

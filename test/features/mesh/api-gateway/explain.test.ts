@@ -2,8 +2,19 @@
 import { Bindings } from '../../../../src/features/mesh/api-gateway/binding.ts'
 import type { Facts } from '../../../../src/features/mesh/explain/facts.ts'
 import { normalEntries } from '../envoy/states.ts'
-import { asking, denied, guarded, http, known, routed, rows, sidecar } from '../explain/facts.ts'
-import { allHttp, gateway, httpRoute, rule, sql, tcpRoute, web } from './written.ts'
+import {
+  asking,
+  denied,
+  guarded,
+  http,
+  known,
+  routed,
+  rows,
+  running,
+  sidecar,
+  stream,
+} from '../explain/facts.ts'
+import { allHttp, gateway, httpRoute, rule, speaksTcp, sql, tcpRoute, web } from './written.ts'
 
 const named = known([sidecar('web', { kind: 'api-gateway' })])
 
@@ -19,6 +30,7 @@ const withRules = (...Rules: readonly object[]): Partial<Facts> => ({
 const plain = withRules(rule('/', 'next'), rule('/db', 'db'))
 const rewriting = withRules(rule('/open', 'db', { Filters: { URLRewrite: { Path: '/admin' } } }))
 const byAgent = { Matches: [{ Headers: [{ Name: 'User-Agent', Match: 'present' }] }] }
+const inFile = { Subject: 'shop.pem', NotBefore: '2029-01-01', NotAfter: '2030-01-03', Remedy: 'renew it' }
 
 rows([
   ['a TCP route leads there', through(gateway(sql), tcpRoute('db')), 'yes', 'offers db on port 5432'],
@@ -26,6 +38,23 @@ rows([
   ['the gateway has no entry', through(), 'no', 'has no entry'],
   ['no route names the service', through(gateway(sql)), 'no', 'no route of the API gateway'],
   ['the route is not bound', through(gateway(web()), httpRoute('db')), 'no', 'http-route/db is not bound'],
+  [
+    'its rule is broken',
+    through(
+      speaksTcp('db'),
+      allHttp,
+      gateway(web()),
+      httpRoute('shop', { Rules: [rule('/', 'next'), rule('/db', 'db')] }),
+    ),
+    'no',
+    'a rule of http-route/shop is not bound: the service "db"',
+  ],
+  [
+    'a certificate in a file of the gateway expires soon',
+    { ...plain, ...running(stream('web', { CertificateFiles: [inFile] }), stream('db')) },
+    'yes',
+    'warning: shop.pem expires at 2030-01-03',
+  ],
   ['a rule leads there', plain, 'yes', 'for the host a.example and the path /db'],
   ['the request takes that rule', { ...plain, ...asking({ path: '/db/1' }) }, 'yes', 'http-route/shop to db'],
   ['the request takes another', { ...plain, ...asking({ path: '/' }) }, 'no', 'does not lead there'],
