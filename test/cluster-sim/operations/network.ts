@@ -128,13 +128,13 @@ export const networkOperations = {
       tell(`large packets to ${agent.name} are lost for ${seconds(forMs)}`, agent)
       // TCP repeats a lost segment with growing pauses.
       const aftermathMs = Math.max(reconnectMs, forMs)
-      await sustain(
-        run,
-        [agent],
-        { aftermathMs, mayShow: whileSilent(run, forMs) },
-        forMs,
-        run.world.network.dropLargePackets(agent.machine),
-      )
+      const undo = run.world.network.dropLargePackets(agent.machine)
+      const lasting = sustain(run, [agent], { aftermathMs, mayShow: whileSilent(run, forMs) }, forMs, undo)
+      // A leader goes on leading, because the answers of its followers are small. But no large write reaches it.
+      const leads = agent.isServer && (await run.cluster.find('leader')) === agent
+      const end = leads ? run.disruptions.begin(['all'], { aftermathMs }) : undefined
+      await lasting
+      end?.()
     },
   }),
 
