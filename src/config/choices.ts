@@ -31,6 +31,7 @@ export class Choices {
   /** A file could not be read, so settings that seem to be missing may be in it. */
   isIncomplete = false
   readonly #values = new Map<Setting, Value>()
+  readonly #written = new Map<string, unknown>()
   readonly #files = new WeakMap<Block, string>()
 
   constructor(schema: Schema) {
@@ -43,6 +44,11 @@ export class Choices {
 
   get<K extends Kind>(setting: Setting<K>): ValueOf[K] | undefined {
     return this.#values.get(setting) as ValueOf[K] | undefined
+  }
+
+  /** The last value that files give under exactly this name, which may be an older one. */
+  writtenAs(name: string): unknown {
+    return this.#written.get(name)
   }
 
   /** The file in which a block, such as a service, is defined. */
@@ -72,6 +78,7 @@ export class Choices {
       const setting = settings.get(key)
       const parts = (blocks.has(key) || foreignBlocks.has(key)) && blocksOf(value)
       const foreign = foreignSettings.get(key) ?? foreignAround(key, this.schema)
+      this.#written.set(folded, value)
       if (setting) this.#takeJson(file, setting, value)
       else if (parts) for (const part of parts) this.takeFile(file, part, `${key}.`)
       else if (foreign) this.#judge(foreign, value, `${key} in ${file}`)

@@ -13,6 +13,7 @@ export function resolveConfig(resolver: Resolver): AgentConfig {
   checkTls(resolver, config)
   checkPorts(resolver, config)
   warnOfOtherRole(resolver, config)
+  warnOfContradictions(resolver)
   resolver.warnings.push(...dangersOf(config))
   return config
 }
@@ -22,6 +23,23 @@ function warnOfOtherRole({ choices, warnings }: Resolver, { server }: AgentConfi
   for (const [{ key, entry }, value] of choices.given) {
     if (entry.only === other && !asksNothing(value))
       warnings.push(`${key} is for ${other} and has no effect on a ${agent}; remove it`)
+  }
+}
+
+/** These older names are settings of their own, because each also enables something. */
+const enablingNames = [
+  ['acl_datacenter', 'primary_datacenter'],
+  ['acl_replication_token', 'acl.tokens.replication'],
+] as const
+
+/** Across files, Consul does not always choose the same one of two names as we do. */
+function warnOfContradictions({ choices, warnings }: Resolver): void {
+  for (const [older, key] of [...choices.schema.olderNames, ...enablingNames]) {
+    const [one, other] = [choices.writtenAs(older), choices.writtenAs(key)]
+    if (one === undefined || other === undefined || typeof one === 'object' || one === other) continue
+    warnings.push(
+      `${older} is an older name of ${key}, but their values differ and only one counts; make them agree`,
+    )
   }
 }
 

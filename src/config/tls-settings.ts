@@ -89,16 +89,20 @@ interface BlockOptions {
   readonly purpose: string
   readonly without?: readonly (keyof Defaults)[]
   readonly olderNames?: Readonly<Partial<Record<keyof Defaults, string>>>
+  readonly inherits?: (resolver: Resolver, field: keyof Defaults) => boolean
 }
 
 /** Declares a block whose settings inherit from `tls.defaults`. */
-function block(name: string, { purpose, without = [], olderNames = {} }: BlockOptions): TlsBlock {
+function block(
+  name: string,
+  { purpose, without = [], olderNames = {}, inherits = () => true }: BlockOptions,
+): TlsBlock {
   const fields = (Object.keys(defaults) as (keyof Defaults)[]).filter((field) => !without.includes(field))
   const declare = (field: keyof Defaults): Setting => {
     const inherited: Setting<'text' | 'boolean', string | boolean | undefined> = defaults[field]
     return setting(`tls.${name}.${field}`, {
       kind: inherited.kind,
-      default: (resolver: Resolver) => resolver.get(inherited),
+      default: (resolver: Resolver) => (inherits(resolver, field) ? resolver.get(inherited) : undefined),
       defaultMeans: 'as in tls.defaults',
       help: `${field} ${purpose}`,
       example: inherited.entry.example ?? 'true',
@@ -124,7 +128,22 @@ const httpsBlock = block('https', {
 export const grpcTlsSettings = block('grpc', {
   purpose: 'on the gRPC port',
   without: ['verify_outgoing', 'verify_server_hostname'],
+  inherits: (resolver, field) => field !== 'verify_incoming' || !hasOlderVerifyIncoming(resolver),
 })
+
+/** Consul exempts the gRPC port then: files with that name were written when Envoy needed no certificate. */
+const hasOlderVerifyIncoming = ({ choices }: Resolver): boolean =>
+  choices.writtenAs('verify_incoming') !== undefined
+
+/** For an open gRPC port with TLS. Release 0.5.0 did not exempt it, and its users may rely on that. */
+export function warnOfGrpcExemption(resolver: Resolver): void {
+  const isDecided = resolver.given(grpcTlsSettings.verify_incoming) !== undefined
+  if (isDecided || !hasOlderVerifyIncoming(resolver) || !resolver.get(defaults.verify_incoming)) return
+  resolver.warnings.push(
+    'ports.grpc_tls accepts clients WITHOUT a certificate, because verify_incoming at the top level exempts it, as in ' +
+      'Consul. Set tls.grpc.verify_incoming to true to require one, as release 0.5.0 did, or to false to confirm this',
+  )
+}
 
 export const grpcRules = (resolver: Resolver): TlsRules => resolveRules(resolver, grpcTlsSettings, defaults)
 

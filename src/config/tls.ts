@@ -79,9 +79,11 @@ export function resolveRules(resolver: Resolver, own: TlsBlock, defaults: TlsBlo
   const verifyServerHostname = values.verify_server_hostname ?? false
   const minVersion = readVersion(resolver, source('tls_min_version'))
   const ciphers = readCiphers(resolver, source('tls_cipher_suites'), minVersion)
+  warnOfIgnoredValues(resolver, own, defaults)
   const isOld = minVersion === 'TLSv1' || minVersion === 'TLSv1.1'
   return {
-    caFile: values.ca_file,
+    // An empty `ca_file` is the only way for a section to trust `ca_path` instead of the inherited file.
+    caFile: resolver.given(own.ca_file) === '' && values.ca_path ? undefined : values.ca_file,
     caPath: values.ca_path,
     certFile: values.cert_file,
     keyFile: values.key_file,
@@ -93,6 +95,21 @@ export function resolveRules(resolver: Resolver, own: TlsBlock, defaults: TlsBlo
     verifyOutgoing: values.verify_outgoing || verifyServerHostname,
     verifyServerHostname,
   }
+}
+
+/** Consul refuses or obeys these values. Earlier releases started with them, so they keep their meaning. */
+function warnOfIgnoredValues(resolver: Resolver, own: TlsBlock, defaults: TlsBlock): void {
+  const warn = (text: string): void => addOnce(resolver.warnings, text)
+  const { tls_cipher_suites: ciphers, tls_min_version: version } = resolver.get(defaults)
+  if (ciphers && versions[version.trim()] === 'TLSv1.3')
+    warn(
+      `${defaults.tls_cipher_suites.key}: TLS 1.3 cipher suites are not configurable; remove it, or move it to a section with a lower tls_min_version`,
+    )
+  const inherited = resolver.get(defaults.cert_file)
+  if (inherited && resolver.given(own.cert_file) === '')
+    warn(
+      `${own.cert_file.key} is empty, but "${inherited}" is inherited; to use no certificate there, move it from tls.defaults to the other sections`,
+    )
 }
 
 /** A value, and the setting that it comes from. */
@@ -163,10 +180,12 @@ function readCurves(resolver: Resolver, { key, text }: Source): string | undefin
   return undefined
 }
 
-/** Reports each problem once, because an invalid default affects several sections. */
-function report({ problems }: Resolver, problem: string): void {
-  if (!problems.includes(problem)) problems.push(problem)
+/** A default affects several sections, but is reported once. */
+function addOnce(texts: string[], text: string): void {
+  if (!texts.includes(text)) texts.push(text)
 }
+
+const report = ({ problems }: Resolver, problem: string): void => addOnce(problems, problem)
 
 /** Verifying others needs an authority, and being verified needs a certificate. */
 function checkTrust(

@@ -7,7 +7,13 @@ import { featureSettings, settingsOf } from '../../../config/feature-settings.ts
 import { clientListeners } from '../../../config/listeners.ts'
 import type { Resolver } from '../../../config/resolver.ts'
 import { rule, setting, type Setting } from '../../../config/setting.ts'
-import { grpcRules, grpcTlsSettings, tlsSettings, useAutoCert } from '../../../config/tls-settings.ts'
+import {
+  grpcRules,
+  grpcTlsSettings,
+  tlsSettings,
+  useAutoCert,
+  warnOfGrpcExemption,
+} from '../../../config/tls-settings.ts'
 import type { TlsRules } from '../../../config/tls.ts'
 
 export interface GrpcPort {
@@ -113,7 +119,10 @@ function securePort(resolver: Resolver): GrpcPort {
       : rules.verifyIncoming && !rules.caFile && !rules.caPath
         ? 'verify_incoming needs ca_file or ca_path in tls.grpc or tls.defaults'
         : undefined
-  if (missing === undefined) return port
+  if (missing === undefined) {
+    warnOfGrpcExemption(resolver)
+    return port
+  }
   if (resolver.given(secure.port) !== undefined)
     resolver.warnings.push(`ports.grpc_tls stays closed: ${missing}`)
   return disabled
