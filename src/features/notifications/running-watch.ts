@@ -24,6 +24,8 @@ export interface WatchParts extends SenderParts {
 export const limits = { announced: 20_000, queuedMessages: 200, queuedChanges: 20_000 }
 
 const sightMs = 5_000
+/** The report of a condition outlasts its cause by less. */
+const reportLagMs = 60_000
 /** A token may be late after a start or a restore. */
 const blockedMs = { first: 60_000, repeat: 3_600_000 }
 
@@ -38,6 +40,7 @@ export class RunningWatch {
   #sight = { warnings: [] as readonly string[], untilMs: 0 }
   #viewer: Authorizer | undefined = denied
   #tellBlockedAtMs: number | undefined
+  #failedAtMs = -Infinity
   #isStopped = false
 
   constructor(watch: HealthWatch, parts: WatchParts, restoredMs: number) {
@@ -108,7 +111,8 @@ export class RunningWatch {
   }
 
   *#plan(troubles: Troubles): Steps<readonly Draft[]> {
-    const { registry, ledger } = this.#parts
+    const { registry, ledger, clock } = this.#parts
+    if (this.sender.error) this.#failedAtMs = clock.nowMs()
     const announced = ledger.announced.where('watch', this.watch.name)
     const standpoint = {
       state: registry.state,
@@ -117,6 +121,7 @@ export class RunningWatch {
       viewer: this.#viewer,
       announced,
       forMs: this.watch.forMs,
+      hasFailedLately: clock.nowMs() < this.#failedAtMs + reportLagMs,
       conditions:
         this.watch.hasConditions && seesConditions(this.#viewer) ? registry.reportedConditions : undefined,
     }

@@ -23,7 +23,16 @@ import { endingOf, isFailing, isHeld, isLeftOver, type Troubles } from './failur
 import type { WatchFilter } from './filter.ts'
 import { loopOf, lostAmong, suddenCrashes, type Losses, type ServiceLosses } from './losses.ts'
 import type { Ending, Return, Situation } from './planner.ts'
-import { factsLevel, failureKey, isCondition, isWhole, ownerKey, serviceOf, wholeChecks } from './records.ts'
+import {
+  conditionPrefix,
+  factsLevel,
+  failureKey,
+  isCondition,
+  isWhole,
+  ownerKey,
+  serviceOf,
+  wholeChecks,
+} from './records.ts'
 import type { Announced, Failure, WholeKind } from './records.ts'
 import { isSilenced } from './silences/table.ts'
 import { counted } from './text.ts'
@@ -38,6 +47,8 @@ export interface Standpoint {
   readonly viewer: Authorizer | undefined
   readonly announced: readonly Announced[]
   readonly forMs: number
+  /** Its receiver would hear of its own outage only when that is over. */
+  readonly hasFailedLately: boolean
   /** Undefined unless the watch asks for them and may read them. */
   readonly conditions: ReportedConditions | undefined
 }
@@ -251,9 +262,10 @@ export class Selection {
   }
 
   #selectConditions(): void {
-    const { state, conditions, viewer, nowMs } = this.#at
+    const { state, conditions, viewer, nowMs, hasFailedLately } = this.#at
     for (const { row, nodes } of conditionRows(conditions?.groups() ?? [], viewer)) {
       const known = this.#announced.get(failureKey(row))
+      if (!known && hasFailedLately && row.checkId === `${conditionPrefix}notifications-failing`) continue
       if (known || nodes.some((node) => !isSilenced(state, { node, service: '' }, nowMs)))
         this.#failing.push(known ?? row)
     }

@@ -168,6 +168,16 @@ test('a watch that asks for conditions gets one message for each code that needs
   expect(await world.read(40)).toEqual([expect.stringMatching(/^\[RESOLVED\].*\n.* has ended$/)])
 })
 
+test('a receiver that returns is not told that it had failed', async () => {
+  const world = new World({ conditions: true, for: '5s' })
+  world.isReceiverDown = true
+  await during(world, down(1), 40)
+  world.conditions = [group('notifications-failing', 1)]
+  await world.after(60)
+  world.isReceiverDown = false
+  expect(await world.after(45)).toEqual(['failure: web-1 critical'])
+})
+
 test('conditions need operator:read, and their details agent:read', async () => {
   const world = new World({ conditions: true })
   const readable = new Set(['node', 'service'])
