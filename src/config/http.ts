@@ -82,6 +82,11 @@ export const httpSettings = {
     help: 'Maximum size of the headers of a request, in bytes',
     example: '65536',
   }),
+  isHttp2Enabled: setting('http_config.enable_http2', {
+    kind: 'boolean',
+    default: true,
+    help: 'Offer HTTP/2 on the HTTPS port',
+  }),
   refuseUnprintable: setting('disable_http_unprintable_char_filter', {
     kind: 'boolean',
     help: 'Accept paths with unprintable characters',

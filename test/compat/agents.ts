@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ApiClient, type ApiResponse } from '../../src/api/client/client.ts'
 import { eventually } from '../support/eventually.ts'
+import { Http2Client } from '../support/http2-client.ts'
 import { httpsSettings } from '../support/https-settings.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { Program } from '../interop/program.ts'
@@ -25,6 +26,7 @@ export const withThreads: readonly string[] = ['-hcl=performance { http_threads 
 /** How the cases are sent. */
 export interface Manner {
   readonly usesTls?: boolean
+  readonly usesHttp2?: boolean
   /** Reads that a thread can repeat. The second answer counts. */
   readonly readsTwice?: boolean
 }
@@ -59,7 +61,7 @@ export function clientOf(servers: Product, dataDir: string, settings: readonly s
 export class Agent {
   readonly host: string
   readonly #program: Program
-  readonly #api: ApiClient
+  readonly #api: ApiClient | Http2Client
   readonly #manner: Manner
   /** Of the certificate. */
   readonly #folder: string | undefined
@@ -81,11 +83,13 @@ export class Agent {
     const https = this.#folder === undefined ? undefined : httpsSettings(this.host, this.#folder)
     const flags = [...addresses, ...place.flags, ...settings, ...(https ? [`-hcl=${https.hcl}`] : [])]
     this.#program = new Program(product, ['agent', ...flags])
-    this.#api = new ApiClient(
-      https
-        ? { address: `https://${this.host}:8501`, tls: { ca: https.ca } }
-        : { address: `http://${this.host}:8500` },
-    )
+    this.#api = manner.usesHttp2
+      ? new Http2Client(`https://${this.host}:8501`, { ca: https?.ca })
+      : new ApiClient(
+          https
+            ? { address: `https://${this.host}:8501`, tls: { ca: https.ca } }
+            : { address: `http://${this.host}:8500` },
+        )
     this.#known.set(this.host, 'HOST')
     if (place.server !== undefined) this.#known.set(place.server, 'SERVER')
   }
@@ -125,6 +129,7 @@ export class Agent {
   }
 
   async stop(): Promise<void> {
+    if (this.#api instanceof Http2Client) this.#api.close()
     await this.#program.stop()
     if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
   }

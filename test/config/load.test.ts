@@ -67,6 +67,7 @@ describe('defaults', () => {
           blockedPaths: [],
           writersFrom: [],
           headerBytesMax: 1_048_576,
+          isHttp2Enabled: true,
           refuseUnprintable: true,
           threads: 0,
           dashboards: {},

@@ -3,18 +3,10 @@ import type { EventEmitter } from 'node:events'
 import type { Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { Cancellation } from '../../base/cancellation.ts'
 import { descriptors, shortageText } from '../../base/files/descriptors.ts'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
 import type { Caller } from '../../ports/request.ts'
-
-/** `long`: a blocking query or an endless stream. */
-type Kind = 'read' | 'write' | 'long'
-
-export interface PendingRequest {
-  readonly cancellation: Cancellation
-  kind: Kind
-}
+import type { Kind, PendingRequest } from './exchange.ts'
 
 /** The pending requests of a connection: nearly always one, and never many. */
 export class UnderWay {
@@ -38,7 +30,7 @@ export class UnderWay {
 }
 
 /** Time for a client to read why its connection is closed. */
-const closeDelayMs = 2_000
+export const closeDelayMs = 2_000
 
 export class Connections {
   readonly #clients: ClientConnections | undefined

@@ -30,6 +30,9 @@ export const usualRules: HttpRules = {
   uiPath: '/ui/',
 }
 
+export const headersTooLarge = (bytesMax: number): string =>
+  `the address and headers of a request are limited to ${bytesMax} bytes (http_config.max_header_bytes)`
+
 interface Caller {
   readonly method: string
   readonly path: string

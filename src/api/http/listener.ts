@@ -1,47 +1,23 @@
-/** Converts HTTP requests to API requests, and replies to responses. */
+/** Accepts the connections of one address, and ends them in order. */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Server as SocketServer, type AddressInfo, type Socket } from 'node:net'
-import { peerAddress, isStreamedText, type ApiReply, type ApiRequest } from '../../ports/request.ts'
-import {
-  socketHeader,
-  type ClassifiedHandler,
-  type ClassifiedRequest,
-  type RouteFacts,
-} from '../../ports/route.ts'
 import type { Address } from '../../base/net/address.ts'
-import { heldRequests, parsedFactor } from '../../base/system/held-requests.ts'
-import { Cancellation } from '../../base/cancellation.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
-import { RegistryError, failure, failures } from '../../base/failure.ts'
-import { ownPart } from '../../base/own-text.ts'
+import { failure } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
-import { isApiPath } from '../routing/classify.ts'
-import { scopeOf } from '../routing/scope.ts'
-import type { RouteIndex } from '../routing/route-index.ts'
 import { endHead, watchHeads } from './arriving-heads.ts'
-import type { Audit } from './audit.ts'
-import { takeToken } from './caller-token.ts'
-import { closeWith, Connections, offerFirst, type PendingRequest, type UnderWay } from './connections.ts'
-import { guard, usualRules, type Guard, type HttpRules } from './http-rules.ts'
+import { closeWith, Connections, offerFirst } from './connections.ts'
+import { headersTooLarge, usualRules, type HttpRules } from './http-rules.ts'
+import { Http1Exchange } from './http1.ts'
+import { Http2Connections } from './http2.ts'
 import { cannotListen, type Place } from './place.ts'
-import { BodyReader, incomingFile, repliedTo } from './request-body.ts'
-import { cleanPath, isUnprintable, refuseLostName } from './request-path.ts'
-import { emptyReply, errorReply, movedReply } from '../replies.ts'
-import { sendReply, turnOf } from './send-reply.ts'
-import { tokenHeader } from '../rights.ts'
+import { Responder, type ListenerParts } from './responder.ts'
 import { clearSocketFile, giveRights } from './socket-file.ts'
 import { stalledMsMax } from './stalled.ts'
 import { TlsFront, type TlsFrontParts } from './tls-front.ts'
-import { isOfPage, uiReply, type UiFiles } from './ui-files.ts'
 
-export interface ListenerParts {
-  /** Handles everything under `/v1/`. */
-  readonly handler: ClassifiedHandler
-  readonly routes: RouteIndex
-  readonly ui?: UiFiles
-  readonly audit?: Audit | undefined
-}
+export type { ListenerParts }
 
 export type ListenerSettings = Place & ConnectionSettings
 
@@ -55,6 +31,8 @@ export interface ConnectionSettings {
   readonly clients?: ClientConnections
   /** For HTTPS. */
   readonly tls?: TlsFrontParts
+  /** With `tls`. */
+  readonly offersHttp2?: boolean
   readonly timeLimits?: TimeLimits
   /** Gets each connection before anything is read from it. True if it has taken the connection. */
   readonly handOver?: ((socket: Socket) => boolean | Promise<boolean>) | undefined
@@ -84,9 +62,6 @@ const keepAliveMs = 30_000
 const graceMs = 2_000
 const usualBodyBytesMax = 4 * 1_048_576
 export const usualArrivingBytesMax = 256 * 1_048_576
-/** Maximum number of pipelined requests. No real client sends more. */
-const pipelinedMax = 64
-const noHeaders: ApiRequest['headers'] = {}
 
 /** Rejects with `agent.cannot-start` if the address is not available. */
 export async function startListener(parts: ListenerParts, settings: ListenerSettings): Promise<Listener> {
@@ -109,37 +84,31 @@ export function adoptingListener(
 
 class HttpListener implements Listener {
   readonly #parts: ListenerParts
-  readonly #bodies: BodyReader
-  readonly #timeLimits: TimeLimits
+  readonly #responder: Responder
   readonly #rules: HttpRules
-  readonly #guard: Guard | undefined
-  /** Sent with every response; undefined if there are none. Headers of the handler take precedence. */
-  readonly #headers: ApiReply['headers'] | undefined
   readonly #server: Server
   readonly #connections: Connections
-  readonly #isFile: boolean
+  readonly #http2: Http2Connections | undefined
   readonly #tls: TlsFront | undefined
   /** The server only waits for connections that it has accepted itself. */
   readonly #adopted = new Set<Socket>()
   #stopping: Promise<void> | undefined
-  /**
-   * The responses that wait for the end of this turn of the event loop. They are sent together, so that their clients
-   * wake up once. This saves a third of the time per response.
-   */
-  #batch: Batch | undefined
 
   constructor(parts: ListenerParts, settings: ConnectionSettings, clients: ClientConnections | undefined) {
     const { rules = usualRules, timeLimits = usualPatience } = settings
     const { bodyBytesMax = usualBodyBytesMax, arrivingBytesMax = usualArrivingBytesMax } = settings
     this.#parts = parts
-    this.#isFile = 'file' in settings
-    this.#timeLimits = timeLimits
-    this.#bodies = new BodyReader({ bodyBytesMax, arrivingBytesMax, stalledMs: timeLimits.stalledMs })
-    const { tls, handOver } = settings
+    const { tls, handOver, offersHttp2 } = settings
+    const { stalledMs } = timeLimits
+    const isFile = 'file' in settings
+    const responder = new Responder(parts, { rules, stalledMs, isFile, bodyBytesMax, arrivingBytesMax })
+    this.#responder = responder
     this.#connections = new Connections(tls ? undefined : clients)
     this.#rules = rules
-    this.#guard = guard(rules)
-    this.#headers = Object.keys(rules.headers).length > 0 ? rules.headers : undefined
+    const ofHttp2 = { ...timeLimits, idleMs: idleMsMax, headerBytesMax: rules.headerBytesMax }
+    this.#http2 = offersHttp2
+      ? new Http2Connections((exchange) => responder.answer(exchange), ofHttp2)
+      : undefined
     this.#server = createServer(
       {
         keepAliveTimeout: idleMsMax,
@@ -149,7 +118,7 @@ class HttpListener implements Listener {
         keepAlive: true,
         keepAliveInitialDelay: keepAliveMs,
         maxHeaderSize: rules.headerBytesMax,
-        // `#refusal` checks it, so that the audit log has these requests.
+        // The exchange checks it, so that the audit log has these requests.
         requireHostHeader: false,
         // Requests without a body skip the life cycle of a stream, and emit no `end`.
         optimizeEmptyRequests: true,
@@ -167,7 +136,7 @@ class HttpListener implements Listener {
     this.#server.on('error', (error) => lacksDescriptor(error) && descriptors.noteRefusal())
     this.#server.on('clientError', (error, socket) => this.#refuse(error, socket as Socket))
     // It counts the connections of each client itself, starting before the handshake.
-    this.#tls = tls && new TlsFront(this.#server, tls, clients)
+    this.#tls = tls && new TlsFront(this.#server, tls, clients, this.#http2)
     if (handOver) offerFirst(this.#server, handOver)
   }
 
@@ -202,6 +171,7 @@ class HttpListener implements Listener {
   }
 
   stop(): Promise<void> {
+    this.#responder.isStopping = true
     return (this.#stopping ??= new Promise((resolve) => {
       const impatient = setTimeout(() => {
         this.#server.closeAllConnections()
@@ -216,79 +186,15 @@ class HttpListener implements Listener {
         resolve()
       })
       this.#connections.cancelWaiting()
+      this.#http2?.stop()
       void this.#connections.answersLeft().then(() => this.#server.close())
     }))
   }
 
-  /** Uses callbacks, so that a plain read creates only one promise here. */
   #answer(incoming: IncomingMessage, response: ServerResponse): void {
     const underWay = this.#connections.requestsOn(incoming.socket)
     if (!endHead(incoming.socket) || !underWay) return void incoming.resume()
-    underWay.lastAnswer = response
-    const target = incoming.url?.startsWith('/') ? incoming.url : originForm(incoming.url ?? '/')
-    const mark = target.indexOf('?')
-    const path = mark < 0 ? target : ownPart(target.slice(0, mark), target)
-    const query = mark < 0 ? '' : target.slice(mark + 1)
-    const cancellation = new Cancellation()
-    const route = isApiPath(path)
-      ? this.#parts.routes.routeOf({ method: incoming.method ?? 'GET', path })
-      : undefined
-    const asked: Asked = { incoming, response, path, route, query, underWay, cancellation, kind: 'read' }
-    const batch = (this.#batch ??= this.#newBatch())
-    if (this.#parts.audit) asked.record = this.#parts.audit(auditedOf(asked))
-    const noRoom = hold(asked)
-    const finish = (answer: ApiReply): void => {
-      // If the client can still read this, the request was cancelled because the agent stops.
-      const reply =
-        this.#stopping && answer.status === failures['api.cancelled'].status ? stoppingReply : answer
-      // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
-      if (reply.stream) asked.kind = route?.isFile || isStreamedText(reply) ? 'read' : 'long'
-      else underWay.remove(asked)
-      // A batch would keep all refused requests of this turn in memory.
-      if (batch === this.#batch && !noRoom) batch.push({ asked, reply })
-      else this.#send(asked, reply)
-    }
-    const reply = noRoom ?? this.#refusal(asked) ?? this.#reply(asked)
-    if (reply instanceof Promise) void reply.then(finish)
-    else finish(reply)
-  }
-
-  #newBatch(): Batch {
-    const batch: Batch = []
-    setImmediate(() => {
-      this.#batch = undefined
-      for (const { asked, reply } of batch) this.#send(asked, reply)
-      // A blocking query of this turn keeps the batch, but must not keep the responses of others.
-      batch.length = 0
-    })
-    return batch
-  }
-
-  #send(asked: Asked, reply: ApiReply): void {
-    const { incoming, response, query } = asked
-    if (this.#stopping) response.shouldKeepAlive = false
-    const sending = sendReply(
-      response,
-      this.#headers ? { ...reply, headers: { ...this.#headers, ...reply.headers } } : reply,
-      {
-        query,
-        acceptEncoding: incoming.headers['accept-encoding'],
-        stalledMs: this.#timeLimits.stalledMs,
-        defaultPolicy: this.#rules.defaultPolicy ?? 'allow',
-        onStatus: asked.record,
-      },
-    )
-    if (sending) void sending.then(() => this.#sent(asked))
-    else this.#sent(asked)
-  }
-
-  #sent(asked: Asked): void {
-    const { incoming, response, underWay } = asked
-    underWay.remove(asked)
-    // The headers may have been created before the stop, and promised to keep the connection open.
-    if (this.#stopping && response.shouldKeepAlive) incoming.socket.end()
-    // Otherwise thousands of idle connections would each keep their last response in memory.
-    if (response.writableLength === 0 && underWay.lastAnswer === response) underWay.lastAnswer = undefined
+    this.#responder.answer(new Http1Exchange(response, underWay, this.#responder))
   }
 
   /** Complete requests are answered first. Otherwise the client would take the error for one of those answers. */
@@ -298,7 +204,7 @@ class HttpListener implements Listener {
     const refuse = (): void => {
       if (!socket.writable) return void socket.destroy()
       const [status, text] = refusalOfMalformed(error, this.#rules)
-      this.#parts.audit?.({ method: '', path: '', query: '', headers: noHeaders, caller: socket })(
+      this.#parts.audit?.({ method: '', path: '', query: '', headers: {}, caller: socket })(
         parseInt(status, 10),
       )
       closeWith(socket, status, text)
@@ -307,172 +213,6 @@ class HttpListener implements Listener {
     if (!underWay.isMalformed) answer.once('close', refuse)
     underWay.isMalformed = true
   }
-
-  /** Rejections that do not depend on the endpoint. */
-  #refusal({ incoming, path, route, query }: Asked): ApiReply | undefined {
-    const { method = 'GET', socket } = incoming
-    if (incoming.headers.host === undefined && incoming.httpVersion === '1.1') return missingHost
-    try {
-      const clean = cleanPath(path)
-      // The page reads its own URLs, which contain names as they are. It may be at `/`, and `//v1/kv/a` is no view of it.
-      const isPage = !isApiPath(clean) && isOfPage(this.#parts.ui, path, this.#rules.uiPath)
-      if (!isPage && this.#rules.refuseUnprintable && isUnprintable(path))
-        return { ...emptyReply, status: 400 }
-      if (!isPage && clean !== path) {
-        refuseLostName(this.#parts.routes, { method, path }, clean)
-        return movedReply(clean, query)
-      }
-      if (!this.#guard) return undefined
-      // A disconnected client has no address any more, but its request may still take effect.
-      const from = this.#isFile ? undefined : (socket.remoteAddress ?? '')
-      return this.#guard({ method, path, route, from })
-    } catch (error) {
-      if (error instanceof RegistryError) return errorReply(error)
-      throw error
-    }
-  }
-
-  #reply(asked: Asked): ApiReply | Promise<ApiReply> {
-    const { response, path, route, query, underWay } = asked
-    if (!route) return uiReply(this.#parts.ui, path, this.#rules.uiPath)
-    if (underWay.requests.length >= pipelinedMax) return tooManyAtOnce
-    // Only reads may be processed out of order: a key that is written and then deleted must be gone.
-    const isOrdered = route.isWrite || underWay.has('write')
-    asked.kind = route.isWrite ? 'write' : query.includes('=') && waitsForNews.test(query) ? 'long' : 'read'
-    underWay.requests.push(asked)
-    if (isOrdered && !response.socket) return turnOf(response).then(() => this.#handle(asked, route))
-    return this.#handle(asked, route)
-  }
-
-  #handle(asked: Asked, route: RouteFacts): Promise<ApiReply> {
-    if (!route.isWrite) return this.#parts.handler(requestOf(asked, route, emptyReply.body))
-    return route.isFile ? this.#handleFile(asked, route) : this.#handleBody(asked, route)
-  }
-
-  async #handleBody(asked: Asked, route: RouteFacts): Promise<ApiReply> {
-    const body = await this.#bodies.read(asked.incoming)
-    return Buffer.isBuffer(body) ? await this.#parts.handler(requestOf(asked, route, body)) : body
-  }
-
-  async #handleFile(asked: Asked, route: RouteFacts): Promise<ApiReply> {
-    const file = incomingFile(asked.incoming, this.#timeLimits.stalledMs)
-    const answer = await this.#parts.handler({ ...requestOf(asked, route, emptyReply.body), stream: file })
-    const reply = repliedTo(file, answer)
-    // The rest is read and discarded, so that the client receives the reason. An unfinished iterator would prevent that.
-    asked.incoming.removeAllListeners('readable').resume()
-    return reply
-  }
-}
-
-/** Counts a long address and long headers until the response has left. Returns the refusal if too many are in progress. */
-function hold({ incoming, response, path, query }: Asked): ApiReply | undefined {
-  let bytes = path.length + parsedFactor * query.length
-  for (const text of incoming.rawHeaders) bytes += text.length
-  const held = heldRequests.hold(bytes)
-  if (!held) return undefined
-  const { socket } = incoming
-  if (held instanceof Error) {
-    // The refusal would wait behind another response, and keep its request as long.
-    if (!response.socket) socket.destroy()
-    return errorReply(held)
-  }
-  // A response that waits for its turn is not notified when its connection closes.
-  socket.setMaxListeners(0).once('close', held)
-  response.once('close', () => {
-    socket.off('close', held)
-    held()
-  })
-  return undefined
-}
-
-function requestOf(
-  { incoming, path, query: sent, cancellation }: Asked,
-  route: RouteFacts,
-  body: Buffer,
-): ClassifiedRequest {
-  const { method = 'GET', socket: caller } = incoming
-  const { token, query } = takeToken(sent, incoming.headers)
-  const headers = headersRead(incoming, route, token)
-  return {
-    method,
-    path,
-    route,
-    scope: scopeOf({ query, headers }),
-    query,
-    headers,
-    body,
-    cancellation,
-    caller,
-  }
-}
-
-const waitsForNews = /(^|&)(index|hash)=/
-
-/** The headers that handlers use. */
-const readNames = new Set([
-  'accept',
-  'cache-control',
-  'last-event-id',
-  'x-consul-namespace',
-  'x-consul-partition',
-  'x-proconsul-observer',
-])
-
-function headersRead(
-  { headers, socket }: IncomingMessage,
-  { wantsCallerAddress, wantsSocketAddress }: RouteFacts,
-  token: string,
-): ApiRequest['headers'] {
-  const found: Record<string, string> = {}
-  if (token !== '') found[tokenHeader] = token
-  if (wantsCallerAddress) {
-    found['x-forwarded-for'] = String(
-      headers['x-forwarded-for'] ?? socket.remoteAddress?.replace(/^::ffff:/, '') ?? '',
-    )
-  }
-  if (wantsSocketAddress) found[socketHeader] = peerAddress(socket.remoteAddress, { hasPort: false })
-  for (const name in headers) if (readNames.has(name)) found[name] = String(headers[name])
-  return found
-}
-
-type Batch = { readonly asked: Asked; readonly reply: ApiReply }[]
-
-interface Asked extends PendingRequest {
-  readonly incoming: IncomingMessage
-  readonly response: ServerResponse
-  readonly path: string
-  /** Undefined for the web page. */
-  readonly route: RouteFacts | undefined
-  readonly query: string
-  /** On the same connection. */
-  readonly underWay: UnderWay
-  /** Writes the audit log. */
-  record?: ReturnType<Audit>
-}
-
-function auditedOf(asked: Asked): Parameters<Audit>[0] {
-  const { method = 'GET', headers, socket } = asked.incoming
-  const { token, query } = takeToken(asked.query, headers)
-  return { method, path: asked.path, query, headers: { [tokenHeader]: token }, caller: socket }
-}
-
-const missingHost = errorReply(
-  failure('api.bad-request', { reason: '400 Bad Request: missing required Host header' }),
-)
-
-const stoppingReply = errorReply(failure('agent.stopping'))
-
-const tooManyAtOnce = errorReply(
-  new RegistryError(
-    'api.busy',
-    429,
-    `${pipelinedMax} requests of this connection are already waiting for their responses; open another connection`,
-  ),
-)
-
-/** Requests through a proxy contain the whole URL. */
-function originForm(url: string): string {
-  return url.replace(/^https?:\/\/[^/?]*/i, '') || '/'
 }
 
 type ClientError = NodeJS.ErrnoException & { readonly reason?: string }
@@ -484,9 +224,7 @@ function refusalOfMalformed(
   const { code, reason = error.message } = error
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT')
     return ['408 Request Timeout', 'the request took too long to arrive']
-  if (code === 'HPE_HEADER_OVERFLOW') {
-    const text = `the address and headers of a request are limited to ${headerBytesMax} bytes (http_config.max_header_bytes)`
-    return ['431 Request Header Fields Too Large', text]
-  }
+  if (code === 'HPE_HEADER_OVERFLOW')
+    return ['431 Request Header Fields Too Large', headersTooLarge(headerBytesMax)]
   return ['400 Bad Request', `400 Bad Request: ${reason}`]
 }

@@ -37,9 +37,11 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
   const clients = new ClientConnections(parts.connectionsPerClient)
   const tls = { source: parts.tls, handshakeMs: limits.httpsHandshakeMs, log: log.child({ area: 'tls' }) }
   const rules = { ...http, defaultPolicy: config.acl.defaultPolicy }
+  // Threads count and hand over connections with one request at a time.
+  const offersHttp2 = http.isHttp2Enabled && !(config.server && http.threads > 0)
   const places = [
     ...clientHosts.map((host) => ({ host, port: ports.http })),
-    ...httpsHosts.map((host) => ({ host, port: ports.https, tls })),
+    ...httpsHosts.map((host) => ({ host, port: ports.https, tls, offersHttp2 })),
     ...http.sockets.map((file) => ({ file, rights: http.socketRights })),
   ]
   const listeners: Listener[] = []

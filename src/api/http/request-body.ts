@@ -1,10 +1,9 @@
-import type { IncomingMessage } from 'node:http'
 import { type ApiReply, type BodyStream, hadNoEffect } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { Body, type Arriving } from '../../base/body.ts'
 import { RepeatableBody, keptBytesMax } from '../../ports/repeatable-body.ts'
 import { errorReply } from '../replies.ts'
-import { endIfStalled } from './stalled.ts'
+import type { Exchange } from './exchange.ts'
 
 const noBody = Buffer.alloc(0)
 
@@ -12,7 +11,6 @@ export interface BodyLimits {
   readonly bodyBytesMax: number
   /** Total size of all bodies being received, so that many slow clients cannot fill the memory. */
   readonly arrivingBytesMax: number
-  readonly stalledMs: number
 }
 
 /** Reads the request bodies of one listener. */
@@ -27,11 +25,11 @@ export class BodyReader {
   /**
    * Returns an error if the body is too large. The rest is read and discarded, so that the client receives the reason.
    */
-  read(incoming: IncomingMessage): Promise<Buffer | ApiReply> | Buffer {
-    const { 'content-length': announced, 'transfer-encoding': encoding } = incoming.headers
-    if (encoding === undefined && (announced === undefined || announced === '0')) return noBody
-    const { bodyBytesMax, arrivingBytesMax, stalledMs } = this.#limits
-    const arrived = endIfStalled(incoming.socket, stalledMs)
+  read(exchange: Exchange): Promise<Buffer | ApiReply> | Buffer {
+    if (!exchange.hasBody) return noBody
+    const { body: incoming, headers } = exchange
+    const { bodyBytesMax, arrivingBytesMax } = this.#limits
+    const arrived = exchange.watchBody()
     return new Promise((resolve) => {
       const body = new Body(bodyBytesMax, this.#arriving)
       const refuse = (error: RegistryError): void => {
@@ -43,11 +41,11 @@ export class BodyReader {
         if (!body.add(chunk)) refuse(tooLarge(bodyBytesMax))
         else if (this.#arriving.bytes > arrivingBytesMax) refuse(tooMany(arrivingBytesMax))
       }
-      const end = (): void => resolve(body.join())
+      const end = (): void => (exchange.isBodyComplete ? resolve(body.join()) : body.drop())
       incoming.on('data', take).on('end', end).on('end', arrived)
       // Also for an interrupted body, which makes the request invalid and needs no response.
       incoming.on('close', () => body.drop())
-      if (Number(announced) > bodyBytesMax) refuse(tooLarge(bodyBytesMax))
+      if (Number(headers['content-length']) > bodyBytesMax) refuse(tooLarge(bodyBytesMax))
     })
   }
 }
@@ -58,10 +56,15 @@ const tooMany = (bytesMax: number): RegistryError =>
   failure('api.busy', { reason: `${bytesMax} bytes of requests are already being received by this agent` })
 
 /** Limits the time without progress, not the total time, which would interrupt long files. */
-export function incomingFile(incoming: IncomingMessage, stalledMs: number): BodyStream {
-  if (!incoming.readableEnded) incoming.once('end', endIfStalled(incoming.socket, stalledMs))
-  // The connection stays open for the response after the body was read partially.
-  return new RepeatableBody(incoming.iterator({ destroyOnReturn: false }), keptBytesMax)
+export function incomingFile(exchange: Exchange): BodyStream {
+  const { body } = exchange
+  if (!body.readableEnded) body.once('end', exchange.watchBody())
+  async function* chunks(): AsyncGenerator<Buffer> {
+    // The connection stays open for the response after the body was read partially.
+    yield* body.iterator({ destroyOnReturn: false })
+    if (!exchange.isBodyComplete) throw new Error('aborted')
+  }
+  return new RepeatableBody(chunks(), keptBytesMax)
 }
 
 /** The client has the whole file, so it can do what this agent cannot. */

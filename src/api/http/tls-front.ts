@@ -11,6 +11,7 @@ import { HandshakeQueue } from '../../rpc/handshake-queue.ts'
 import { causeOf, clientOf, rawSocketOf, Refusals } from '../../rpc/refusals.ts'
 import { contextOptions } from '../../rpc/tls-options.ts'
 import { admit, closeWith, type ConnectionRefusal } from './connections.ts'
+import type { Http2Connections } from './http2.ts'
 
 export interface TlsFrontParts {
   /** Listeners with the same `ticketKeys` resume each other's sessions. The keys must change with the settings. */
@@ -29,6 +30,7 @@ type TakeConnection = (this: HttpServer, socket: Socket) => void
 export class TlsFront {
   readonly #parts: TlsFrontParts
   readonly #clients: ClientConnections | undefined
+  readonly #offersHttp2: boolean
   readonly #refusals: Refusals
   /** Includes connections during the handshake. */
   readonly #open = new Set<Socket>()
@@ -41,8 +43,14 @@ export class TlsFront {
   #tls: TlsServer | undefined
 
   /** From now on, `server` only receives connections after a successful handshake. Without `clients`, it applies no limits. */
-  constructor(server: HttpServer, parts: TlsFrontParts, clients: ClientConnections | undefined) {
+  constructor(
+    server: HttpServer,
+    parts: TlsFrontParts,
+    clients: ClientConnections | undefined,
+    http2?: Http2Connections,
+  ) {
     this.#parts = parts
+    this.#offersHttp2 = http2 !== undefined
     this.#clients = clients
     this.#refusals = new Refusals(parts.log, 'the HTTPS port')
     const takers = server.listeners('connection') as TakeConnection[]
@@ -51,7 +59,8 @@ export class TlsFront {
       socket.on('error', () => {})
       const refusal = this.#refused.get(rawSocketOf(socket))
       this.#handshakes.finish(socket, () => {
-        if (refusal) closeWith(socket.resume(), refusal.status, refusal.text)
+        if (socket.alpnProtocol === 'h2') http2?.add(socket, refusal)
+        else if (refusal) closeWith(socket.resume(), refusal.status, refusal.text)
         else for (const take of takers) take.call(server, socket)
       })
     }
@@ -75,7 +84,7 @@ export class TlsFront {
     const { source, handshakeMs } = this.#parts
     if (source.current?.certificate === undefined) return void (this.#tls = undefined)
     const options = {
-      ...optionsFor(source.current),
+      ...optionsFor(source.current, this.#offersHttp2),
       handshakeTimeout: handshakeMs,
       ticketKeys: source.ticketKeys,
     }
@@ -143,12 +152,14 @@ function readNextTurn(socket: Socket): void {
   setImmediate(() => socket.destroyed || handle?.readStart())
 }
 
-function optionsFor(settings: TlsSettings): TlsOptions {
-  const { verifyIncoming } = settings
+function optionsFor(settings: TlsSettings, offersHttp2: boolean): TlsOptions {
+  const { verifyIncoming, ciphers } = settings
+  // Browsers end a connection of HTTP/2 that has another kind of cipher suite (RFC 9113, section 9.2.2).
+  const hasOnlyAead = ciphers?.split(':').every((name) => /GCM|CHACHA20/.test(name)) ?? true
   return {
     ...contextOptions(settings),
     requestCert: verifyIncoming,
     rejectUnauthorized: verifyIncoming,
-    ALPNProtocols: ['http/1.1'],
+    ALPNProtocols: offersHttp2 && hasOnlyAead ? ['h2', 'http/1.1'] : ['http/1.1'],
   }
 }

@@ -1,9 +1,9 @@
 /** Bounds the memory of large answers that clients have not read yet. */
-import type { ServerResponse } from 'node:http'
 import { getHeapStatistics } from 'node:v8'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { formatBytes, MiB } from '../../base/syntax/bytes.ts'
 import { processLocal } from '../../base/system/process-local.ts'
+import type { Exchange } from './exchange.ts'
 
 export const countedBytesMin: number = MiB
 
@@ -22,10 +22,8 @@ export class UnreadAnswers {
    * Counts the body until it has left, or returns the refusal. A client without unread answers is never refused, so slow
    * ones cannot lock it out.
    */
-  hold(response: ServerResponse, body: Buffer): RegistryError | undefined {
-    const { socket } = response.req
-    if (socket.destroyed) return undefined
-    const client = socket.remoteAddress ?? ''
+  hold(exchange: Pick<Exchange, 'caller' | 'onClose'>, body: Buffer): RegistryError | undefined {
+    const client = exchange.caller.remoteAddress ?? ''
     if (!this.#byBody.has(body) && this.#bytes + body.length > this.#bytesMax && this.#byClient.has(client)) {
       const reason = `clients have not yet read ${formatBytes(this.#bytes)} of large answers, some of them at this address`
       return failure('api.busy', { reason })
@@ -33,18 +31,12 @@ export class UnreadAnswers {
     if (count(this.#byBody, body, 1) === 1) this.#bytes += body.length
     count(this.#byClient, client, 1)
     let isHeld = true
-    const release = (): void => {
+    exchange.onClose(() => {
       if (!isHeld) return
       isHeld = false
-      response.off('finish', release)
-      socket.off('close', release)
       if (count(this.#byBody, body, -1) === 0) this.#bytes -= body.length
       count(this.#byClient, client, -1)
-    }
-    // A response that waits behind others emits nothing when its connection closes.
-    if (!response.socket) socket.setMaxListeners(0)
-    socket.on('close', release)
-    response.on('finish', release)
+    })
     return undefined
   }
 }

@@ -34,12 +34,12 @@ export class HeldRequests {
     this.#bytesMax = bytesMax
   }
 
-  /** Returns the refusal, or what ends the hold, which may be called again. Undefined for an ordinary request. */
-  hold(memoryBytes: number): RegistryError | (() => void) | undefined {
-    let bytes = memoryBytes - freeBytes
+  /** Returns the refusal, or what ends the hold, which may be called again. Undefined for an ordinary request without `extraBytes`. */
+  hold(memoryBytes: number, extraBytes = 0): RegistryError | (() => void) | undefined {
+    let bytes = Math.max(0, memoryBytes - freeBytes) + extraBytes
     if (bytes <= 0) return undefined
     if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) {
-      const reason = `requests with long addresses or headers already take ${this.#bytes} bytes of this agent's memory`
+      const reason = `requests with long addresses or headers, or many on one connection, already take ${this.#bytes} bytes of this agent's memory`
       return failure('api.busy', { reason })
     }
     this.#bytes += bytes

@@ -1,0 +1,86 @@
+/** One request and its response, whichever version of HTTP carries them. */
+import type { IncomingHttpHeaders } from 'node:http'
+import type { Readable, Writable } from 'node:stream'
+import type { Cancellation } from '../../base/cancellation.ts'
+import type { ApiReply, Caller } from '../../ports/request.ts'
+
+/** `long`: a blocking query or an endless stream. */
+export type Kind = 'read' | 'write' | 'long'
+
+export interface PendingRequest {
+  readonly cancellation: Cancellation
+  kind: Kind
+}
+
+/** name, value, name, value, … */
+export type Head = string[]
+
+/** The exchange ends by itself after the timeout. */
+export type Sink = Writable & { setTimeout(ms: number): unknown }
+
+export interface Exchange extends PendingRequest {
+  readonly method: string
+  /** The path and the query. */
+  readonly target: string
+  readonly headers: IncomingHttpHeaders
+  readonly caller: Caller
+  /** Why the protocol refuses the request. */
+  readonly fault: ApiReply | undefined
+  /** The length of its headers. */
+  readonly headBytes: number
+  /** What it takes beyond a connection with one request. */
+  readonly extraBytes: number
+  readonly hasBody: boolean
+  readonly body: Readable
+  /** False after the end of a body that the client has aborted. */
+  readonly isBodyComplete: boolean
+
+  /** From now on, it is cancelled if the client leaves. Returns a refusal, or a promise if it must wait for earlier requests. */
+  begin(): ApiReply | Promise<unknown> | undefined
+  /** Nothing is left to cancel. */
+  settle(): void
+  /** Until the result is called, the exchange ends if its body makes no progress. */
+  watchBody(): () => void
+  /** Calls `run`, perhaps twice, when the response has left or the client is gone. */
+  onClose(run: () => void): void
+  /** It was refused for its memory, so it must not wait behind other responses. */
+  dropIfWaiting(): void
+  /** Returns a promise only if the response cannot be handed over at once. */
+  send(status: number, head: Head, body: Buffer): Promise<void> | undefined
+  /** Sends the head at once, and resolves when the body may follow. */
+  open(status: number, head: Head): Promise<Sink>
+  /** Shows the client that the response is incomplete. */
+  abort(): void
+  /** The response has been handed over. */
+  finish(): void
+}
+
+/** Writes the chunks as fast as the client reads them. */
+export async function pump(
+  exchange: Exchange,
+  sink: Sink,
+  chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
+  stalledMs: number,
+): Promise<void> {
+  try {
+    for await (const chunk of chunks) {
+      if (sink.destroyed || sink.writableEnded) return
+      if (!sink.write(chunk)) await roomIn(sink, stalledMs)
+    }
+    sink.end()
+  } catch {
+    exchange.abort()
+  }
+}
+
+/** Resolves when more can be written, or when the client is gone. */
+function roomIn(sink: Sink, stalledMs: number): Promise<void> {
+  sink.setTimeout(stalledMs)
+  return new Promise((resolve) => {
+    const done = (): void => {
+      sink.off('drain', done).off('close', done).setTimeout(0)
+      resolve()
+    }
+    sink.on('drain', done).on('close', done)
+  })
+}

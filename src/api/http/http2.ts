@@ -1,0 +1,218 @@
+/** The connections of HTTP/2 on the HTTPS port, and their streams as exchanges. */
+import { constants, performServerHandshake } from 'node:http2'
+import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
+import type { Socket } from 'node:net'
+import { Cancellation } from '../../base/cancellation.ts'
+import { MiB } from '../../base/syntax/bytes.ts'
+import type { ApiReply, Caller } from '../../ports/request.ts'
+import { textReply } from '../replies.ts'
+import { closeDelayMs, type ConnectionRefusal } from './connections.ts'
+import { pump, type Exchange, type Head, type Kind, type Sink } from './exchange.ts'
+import { headersTooLarge } from './http-rules.ts'
+
+export interface Http2Settings {
+  /** Until the first request, and between requests. */
+  readonly headMs: number
+  readonly idleMs: number
+  readonly stalledMs: number
+  readonly headerBytesMax: number
+}
+
+/** Of one connection. A client that needs more opens another. */
+export const streamsMax = 1_000
+/** Further streams of a connection count towards the memory of requests. */
+const freeStreams = 8
+const streamBytes = 8_192
+/** A body is written in slices, so that it counts little in its connection, and a slow client shows progress. */
+const sliceBytes = 65_536
+
+const options = {
+  settings: { maxConcurrentStreams: streamsMax, initialWindowSize: 4 * sliceBytes, maxHeaderListSize: MiB },
+  maxHeaderListPairs: 2_000,
+  maxSessionMemory: (2 * streamsMax * sliceBytes) / 1_000_000,
+  // Clients cancel blocking queries by resetting their streams. Beyond this, the connection ends.
+  streamResetBurst: 10 * streamsMax,
+  streamResetRate: streamsMax,
+}
+
+interface Connection {
+  readonly caller: Caller
+  readonly exchanges: Set<Http2Exchange>
+  readonly settings: Http2Settings
+  /** The answer to all its requests. */
+  readonly refusal: ApiReply | undefined
+}
+
+export class Http2Connections {
+  readonly #answer: (exchange: Exchange) => void
+  readonly #settings: Http2Settings
+  readonly #open = new Map<ServerHttp2Session, Connection>()
+  #isStopping = false
+
+  constructor(answer: (exchange: Exchange) => void, settings: Http2Settings) {
+    this.#answer = answer
+    this.#settings = settings
+  }
+
+  add(socket: Socket, refused: ConnectionRefusal | undefined): void {
+    const settings = this.#settings
+    const caller = { remoteAddress: socket.remoteAddress, remotePort: socket.remotePort }
+    const refusal = refused && textReply(parseInt(refused.status, 10), refused.text)
+    const exchanges = new Set<Http2Exchange>()
+    const connection = { caller, exchanges, settings, refusal }
+    socket.allowHalfOpen = false
+    const session = performServerHandshake(socket, options)
+    // A client that reads nothing would never learn of the end.
+    const close = (): void => {
+      session.close()
+      setTimeout(() => socket.destroy(), closeDelayMs).unref()
+    }
+    let idle = setTimeout(close, refusal ? closeDelayMs : settings.headMs)
+    this.#open.set(session, connection)
+    session.on('error', () => socket.destroy())
+    session.once('connect', () => session.destroyed || session.setLocalWindowSize(MiB))
+    session.on('close', () => {
+      clearTimeout(idle)
+      this.#open.delete(session)
+    })
+    session.on('stream', (stream, headers) => {
+      const exchange = new Http2Exchange(stream, headers, connection)
+      if (exchanges.size === 0 && !refusal) clearTimeout(idle)
+      exchanges.add(exchange)
+      stream.on('close', () => {
+        exchanges.delete(exchange)
+        if (exchange.isPending) exchange.cancellation.cancel()
+        if (exchanges.size === 0 && !refusal && !session.destroyed)
+          idle = setTimeout(close, settings.idleMs).unref()
+      })
+      this.#answer(exchange)
+    })
+    if (this.#isStopping) session.close()
+  }
+
+  /** Clients send further requests elsewhere, and blocking queries return the current state. */
+  stop(): void {
+    this.#isStopping = true
+    for (const [session, { exchanges }] of this.#open) {
+      session.close()
+      for (const { kind, cancellation } of exchanges) if (kind === 'long') cancellation.cancel()
+    }
+  }
+}
+
+/** They describe a connection of HTTP/1.1, and are an error here. An operator may have configured one. */
+const hopByHop = new Set(['connection', 'keep-alive', 'proxy-connection', 'upgrade', 'te', 'http2-settings'])
+
+class Http2Exchange implements Exchange {
+  readonly cancellation = new Cancellation()
+  kind: Kind = 'read'
+  isPending = false
+  readonly body: ServerHttp2Stream
+  readonly headers: IncomingHttpHeaders
+  readonly headBytes: number = 0
+  readonly extraBytes: number
+  readonly #connection: Connection
+
+  constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, connection: Connection) {
+    this.body = stream.on('error', () => {}).on('timeout', () => this.abort())
+    this.headers = headers
+    this.#connection = connection
+    for (const name in headers) this.headBytes += name.length + String(headers[name]).length
+    this.extraBytes = connection.exchanges.size < freeStreams ? 0 : streamBytes
+  }
+
+  get method(): string {
+    return this.headers[':method'] ?? 'GET'
+  }
+
+  get target(): string {
+    return this.headers[':path'] ?? '/'
+  }
+
+  get caller(): Caller {
+    return this.#connection.caller
+  }
+
+  get fault(): ApiReply | undefined {
+    const { refusal, settings } = this.#connection
+    const { headerBytesMax } = settings
+    return this.headBytes > headerBytesMax ? textReply(431, headersTooLarge(headerBytesMax)) : refusal
+  }
+
+  /** No header need announce it. */
+  get hasBody(): boolean {
+    return !this.body.endAfterHeaders
+  }
+
+  /** The body of a stream that the client has reset ends like any other. */
+  get isBodyComplete(): boolean {
+    return !this.body.closed && !this.body.destroyed
+  }
+
+  begin(): undefined {
+    this.isPending = true
+    if (this.kind !== 'write') this.body.resume()
+    else if (this.headers.expect?.toLowerCase() === '100-continue' && this.isBodyComplete)
+      this.body.additionalHeaders({ ':status': constants.HTTP_STATUS_CONTINUE })
+  }
+
+  settle(): void {
+    this.isPending = false
+  }
+
+  watchBody(): () => void {
+    this.body.setTimeout(this.#connection.settings.stalledMs)
+    return () => {
+      if (!this.body.headersSent) this.body.setTimeout(0)
+    }
+  }
+
+  onClose(run: () => void): void {
+    if (this.body.destroyed) run()
+    else this.body.once('close', run)
+  }
+
+  dropIfWaiting(): void {}
+
+  send(status: number, head: Head, body: Buffer): Promise<void> | undefined {
+    const { stalledMs } = this.#connection.settings
+    if (!this.#respond(status, head)) return undefined
+    if (body.length > sliceBytes) return pump(this, this.body, slicesOf(body), stalledMs)
+    this.body.end(body)
+    return undefined
+  }
+
+  open(status: number, head: Head): Promise<Sink> {
+    this.#respond(status, head)
+    this.body.setTimeout(0)
+    return Promise.resolve(this.body)
+  }
+
+  abort(): void {
+    this.body.destroy(new Error('the response is incomplete'))
+  }
+
+  /** The client may leave its window closed, or its own side of the stream open. */
+  finish(): void {
+    this.settle()
+    this.body.resume().setTimeout(this.#connection.settings.stalledMs)
+  }
+
+  /** False if no body can follow. */
+  #respond(status: number, head: Head): boolean {
+    const stream = this.body
+    if (stream.closed || stream.destroyed) return false
+    const headers: Record<string, string | number> = { ':status': status }
+    for (let at = 0; at < head.length; at += 2) {
+      const [name, value] = [(head[at] as string).toLowerCase(), head[at + 1] as string]
+      if (!hopByHop.has(name))
+        headers[name] = name === 'vary' && name in headers ? `${headers[name]}, ${value}` : value
+    }
+    stream.respond(headers)
+    return !stream.writableEnded
+  }
+}
+
+function* slicesOf(body: Buffer): Generator<Buffer> {
+  for (let at = 0; at < body.length; at += sliceBytes) yield body.subarray(at, at + sliceBytes)
+}

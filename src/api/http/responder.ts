@@ -1,0 +1,261 @@
+/** Converts HTTP requests to API requests, and replies to responses, for all versions of HTTP. */
+import { peerAddress, isStreamedText, type ApiReply, type ApiRequest } from '../../ports/request.ts'
+import {
+  socketHeader,
+  type ClassifiedHandler,
+  type ClassifiedRequest,
+  type RouteFacts,
+} from '../../ports/route.ts'
+import { heldRequests, parsedFactor } from '../../base/system/held-requests.ts'
+import { RegistryError, failure, failures } from '../../base/failure.ts'
+import { ownPart } from '../../base/own-text.ts'
+import { isApiPath } from '../routing/classify.ts'
+import { scopeOf } from '../routing/scope.ts'
+import type { RouteIndex } from '../routing/route-index.ts'
+import type { Audit } from './audit.ts'
+import { takeToken } from './caller-token.ts'
+import type { Exchange } from './exchange.ts'
+import { guard, type Guard, type HttpRules } from './http-rules.ts'
+import { BodyReader, incomingFile, repliedTo, type BodyLimits } from './request-body.ts'
+import { cleanPath, isUnprintable, refuseLostName } from './request-path.ts'
+import { emptyReply, errorReply, movedReply } from '../replies.ts'
+import { sendReply } from './send-reply.ts'
+import { tokenHeader } from '../rights.ts'
+import { isOfPage, uiReply, type UiFiles } from './ui-files.ts'
+
+export interface ListenerParts {
+  /** Handles everything under `/v1/`. */
+  readonly handler: ClassifiedHandler
+  readonly routes: RouteIndex
+  readonly ui?: UiFiles
+  readonly audit?: Audit | undefined
+}
+
+interface ResponderSettings extends BodyLimits {
+  readonly rules: HttpRules
+  readonly stalledMs: number
+  /** Clients come through a Unix domain socket. */
+  readonly isFile: boolean
+}
+
+interface Asked {
+  readonly exchange: Exchange
+  readonly path: string
+  /** Undefined for the web page. */
+  readonly route: RouteFacts | undefined
+  readonly query: string
+  /** Writes the audit log. */
+  record?: ReturnType<Audit>
+}
+
+type Batch = { readonly asked: Asked; readonly reply: ApiReply }[]
+
+export class Responder {
+  isStopping = false
+  readonly stalledMs: number
+  readonly #parts: ListenerParts
+  readonly #bodies: BodyReader
+  readonly #rules: HttpRules
+  readonly #guard: Guard | undefined
+  /** Sent with every response; undefined if there are none. Headers of the handler take precedence. */
+  readonly #headers: ApiReply['headers'] | undefined
+  readonly #isFile: boolean
+  /**
+   * The responses that wait for the end of this turn of the event loop. They are sent together, so that their clients
+   * wake up once. This saves a third of the time per response.
+   */
+  #batch: Batch | undefined
+
+  constructor(parts: ListenerParts, settings: ResponderSettings) {
+    const { rules } = settings
+    this.#parts = parts
+    this.stalledMs = settings.stalledMs
+    this.#isFile = settings.isFile
+    this.#bodies = new BodyReader(settings)
+    this.#rules = rules
+    this.#guard = guard(rules)
+    this.#headers = Object.keys(rules.headers).length > 0 ? rules.headers : undefined
+  }
+
+  /** Uses callbacks, so that a plain read creates only one promise here. */
+  answer(exchange: Exchange): void {
+    const { method, target } = exchange
+    const mark = target.indexOf('?')
+    const path = mark < 0 ? target : ownPart(target.slice(0, mark), target)
+    const query = mark < 0 ? '' : target.slice(mark + 1)
+    const route = isApiPath(path) ? this.#parts.routes.routeOf({ method, path }) : undefined
+    const asked: Asked = { exchange, path, route, query }
+    const batch = (this.#batch ??= this.#newBatch())
+    if (this.#parts.audit) asked.record = this.#parts.audit(auditedOf(asked))
+    const noRoom = hold(asked)
+    const finish = (answer: ApiReply): void => {
+      // If the client can still read this, the request was cancelled because the agent stops.
+      const reply =
+        this.isStopping && answer.status === failures['api.cancelled'].status ? stoppingReply : answer
+      // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
+      if (reply.stream) exchange.kind = route?.isFile || isStreamedText(reply) ? 'read' : 'long'
+      else exchange.settle()
+      // A batch would keep all refused requests of this turn in memory.
+      if (batch === this.#batch && !noRoom) batch.push({ asked, reply })
+      else this.#send(asked, reply)
+    }
+    const reply = noRoom ?? exchange.fault ?? this.#refusal(asked) ?? this.#reply(asked)
+    if (reply instanceof Promise) void reply.then(finish)
+    else finish(reply)
+  }
+
+  #newBatch(): Batch {
+    const batch: Batch = []
+    setImmediate(() => {
+      this.#batch = undefined
+      for (const { asked, reply } of batch) this.#send(asked, reply)
+      // A blocking query of this turn keeps the batch, but must not keep the responses of others.
+      batch.length = 0
+    })
+    return batch
+  }
+
+  #send({ exchange, query, record }: Asked, reply: ApiReply): void {
+    const sending = sendReply(
+      exchange,
+      this.#headers ? { ...reply, headers: { ...this.#headers, ...reply.headers } } : reply,
+      {
+        query,
+        stalledMs: this.stalledMs,
+        defaultPolicy: this.#rules.defaultPolicy ?? 'allow',
+        onStatus: record,
+      },
+    )
+    if (sending) void sending.then(() => exchange.finish())
+    else exchange.finish()
+  }
+
+  /** Rejections that do not depend on the endpoint. */
+  #refusal({ exchange: { method, caller }, path, route, query }: Asked): ApiReply | undefined {
+    try {
+      const clean = cleanPath(path)
+      // The page reads its own URLs, which contain names as they are. It may be at `/`, and `//v1/kv/a` is no view of it.
+      const isPage = !isApiPath(clean) && isOfPage(this.#parts.ui, path, this.#rules.uiPath)
+      if (!isPage && this.#rules.refuseUnprintable && isUnprintable(path))
+        return { ...emptyReply, status: 400 }
+      if (!isPage && clean !== path) {
+        refuseLostName(this.#parts.routes, { method, path }, clean)
+        return movedReply(clean, query)
+      }
+      if (!this.#guard) return undefined
+      // A disconnected client has no address any more, but its request may still take effect.
+      const from = this.#isFile ? undefined : (caller.remoteAddress ?? '')
+      return this.#guard({ method, path, route, from })
+    } catch (error) {
+      if (error instanceof RegistryError) return errorReply(error)
+      throw error
+    }
+  }
+
+  #reply(asked: Asked): ApiReply | Promise<ApiReply> {
+    const { exchange, path, route, query } = asked
+    if (!route) return uiReply(this.#parts.ui, path, this.#rules.uiPath)
+    exchange.kind = route.isWrite
+      ? 'write'
+      : query.includes('=') && waitsForNews.test(query)
+        ? 'long'
+        : 'read'
+    const obstacle = exchange.begin()
+    if (obstacle instanceof Promise) return obstacle.then(() => this.#handle(asked, route))
+    return obstacle ?? this.#handle(asked, route)
+  }
+
+  #handle(asked: Asked, route: RouteFacts): Promise<ApiReply> {
+    if (!route.isWrite) return this.#parts.handler(requestOf(asked, route, emptyReply.body))
+    return route.isFile ? this.#handleFile(asked, route) : this.#handleBody(asked, route)
+  }
+
+  async #handleBody(asked: Asked, route: RouteFacts): Promise<ApiReply> {
+    const body = await this.#bodies.read(asked.exchange)
+    return Buffer.isBuffer(body) ? await this.#parts.handler(requestOf(asked, route, body)) : body
+  }
+
+  async #handleFile(asked: Asked, route: RouteFacts): Promise<ApiReply> {
+    const file = incomingFile(asked.exchange)
+    const answer = await this.#parts.handler({ ...requestOf(asked, route, emptyReply.body), stream: file })
+    const reply = repliedTo(file, answer)
+    // The rest is read and discarded, so that the client receives the reason. An unfinished iterator would prevent that.
+    asked.exchange.body.removeAllListeners('readable').resume()
+    return reply
+  }
+}
+
+/** Counts a long address and long headers until the response has left. Returns the refusal if too many are in progress. */
+function hold({ exchange, path, query }: Asked): ApiReply | undefined {
+  const held = heldRequests.hold(
+    path.length + parsedFactor * query.length + exchange.headBytes,
+    exchange.extraBytes,
+  )
+  if (held instanceof Error) {
+    exchange.dropIfWaiting()
+    return errorReply(held)
+  }
+  if (held) exchange.onClose(held)
+  return undefined
+}
+
+function requestOf(
+  { exchange, path, query: sent }: Asked,
+  route: RouteFacts,
+  body: Buffer,
+): ClassifiedRequest {
+  const { method, caller, cancellation } = exchange
+  const { token, query } = takeToken(sent, exchange.headers)
+  const headers = headersRead(exchange, route, token)
+  return {
+    method,
+    path,
+    route,
+    scope: scopeOf({ query, headers }),
+    query,
+    headers,
+    body,
+    cancellation,
+    caller,
+  }
+}
+
+const waitsForNews = /(^|&)(index|hash)=/
+
+/** The headers that handlers use. */
+const readNames = new Set([
+  'accept',
+  'cache-control',
+  'last-event-id',
+  'x-consul-namespace',
+  'x-consul-partition',
+  'x-proconsul-observer',
+])
+
+function headersRead(
+  { headers, caller }: Exchange,
+  { wantsCallerAddress, wantsSocketAddress }: RouteFacts,
+  token: string,
+): ApiRequest['headers'] {
+  const found: Record<string, string> = {}
+  if (token !== '') found[tokenHeader] = token
+  if (wantsCallerAddress) {
+    found['x-forwarded-for'] = String(
+      headers['x-forwarded-for'] ?? caller.remoteAddress?.replace(/^::ffff:/, '') ?? '',
+    )
+  }
+  if (wantsSocketAddress) found[socketHeader] = peerAddress(caller.remoteAddress, { hasPort: false })
+  for (const name in headers) if (readNames.has(name)) found[name] = String(headers[name])
+  return found
+}
+
+function auditedOf({
+  exchange: { method, headers, caller },
+  path,
+  query: sent,
+}: Asked): Parameters<Audit>[0] {
+  const { token, query } = takeToken(sent, headers)
+  return { method, path, query, headers: { [tokenHeader]: token }, caller }
+}
+
+const stoppingReply = errorReply(failure('agent.stopping'))
