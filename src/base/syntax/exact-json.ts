@@ -9,13 +9,25 @@ const json = JSON as unknown as {
 }
 
 export function parseExact(text: string): unknown {
-  // The common case without long numbers is much faster.
-  if (!/\d{16}/.test(text)) return JSON.parse(text)
+  // The common case without long numbers is much faster. Long runs of digits are usually inside strings.
+  const rounded: unknown = JSON.parse(text)
+  if (!/\d{16}/.test(text) || !hasLargeNumber(rounded)) return rounded
   return json.parse(text, (_, value, { source = '' }) =>
     typeof value === 'number' && !Number.isSafeInteger(value) && /^\d+$/.test(source)
       ? BigInt(source)
       : value,
   )
+}
+
+function hasLargeNumber(root: unknown): boolean {
+  const pending = [root]
+  while (pending.length > 0) {
+    const value = pending.pop()
+    if (typeof value === 'number' && value > Number.MAX_SAFE_INTEGER) return true
+    if (typeof value === 'object' && value !== null)
+      for (const each of Object.values(value)) pending.push(each)
+  }
+  return false
 }
 
 /** `indent` has the same meaning as for `JSON.stringify`. */

@@ -104,6 +104,15 @@ const remove =
     return nothing
   }
 
+/** They return no error, whatever the state is. */
+export const infallibleVerbs: ReadonlySet<string> = new Set([
+  'set',
+  'delete',
+  'delete-tree',
+  'get-or-empty',
+  'get-tree',
+])
+
 const verbs: ReadonlyMap<string, Run> = new Map<string, Run>([
   ['get', get],
   ['get-or-empty', getOrEmpty],

@@ -2,7 +2,7 @@
 import { checkKind, nodeKind, runOnCatalog, serviceKind } from './catalog-operations.ts'
 import { branchCatalog } from '../catalog/branch.ts'
 import { Changes } from '../changes.ts'
-import { runOnKey } from './key-operations.ts'
+import { infallibleVerbs, runOnKey } from './key-operations.ts'
 import type {
   KeyTree,
   Operation,
@@ -18,14 +18,15 @@ import { Watchers } from '../watchers.ts'
 /** Operations see no declared table, and no hook can make one fail. */
 const noTables = new Schema([])
 
-/** Tries the operations on a copy first, so that nothing ever has to be undone. */
+/** Tries the operations on a copy first, up to the last one that can fail, so that nothing ever has to be undone. */
 export function transact(
   tables: Tables,
   operations: readonly Operation[],
   index: number,
 ): TransactionOutcome {
-  const tried = tryOperations(tables, operations, index)
-  return 'errors' in tried ? tried : runOperations(tables, operations, index)
+  const count = operations.findLastIndex(({ on, verb }) => on !== 'key' || !infallibleVerbs.has(verb)) + 1
+  const tried = count > 0 ? tryOperations(tables, operations.slice(0, count), index) : undefined
+  return tried && 'errors' in tried ? tried : runOperations(tables, operations, index)
 }
 
 export function tryOperations(
