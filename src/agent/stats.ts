@@ -79,6 +79,9 @@ function agentSection(local: StatsSources['local']): Section {
 
 function raftSection(status: ServerStatus): Section {
   const { sinceLeaderMs } = status
+  const servers = status.servers.map(
+    ({ id, address, voter }) => `{Suffrage:${voter ? 'Voter' : 'Nonvoter'} ID:${id} Address:${address}}`,
+  )
   return {
     applied_index: String(status.applied),
     commit_index: String(status.commit),
@@ -86,6 +89,7 @@ function raftSection(status: ServerStatus): Section {
     last_contact: sinceLeaderMs === undefined ? 'never' : `${Math.round(sinceLeaderMs)}ms`,
     last_log_index: String(status.lastIndex),
     last_log_term: String(status.lastTerm),
+    latest_configuration: `[${servers.join(' ')}]`,
     num_peers: String(status.peers),
     state: status.role,
     term: String(status.term),

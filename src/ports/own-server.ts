@@ -37,6 +37,8 @@ export interface ServerStatus {
   readonly sinceLeaderMs: number | undefined
   /** The voters besides this server. */
   readonly peers: number
+  /** The Raft group, with this server. */
+  readonly servers: readonly { readonly id: string; readonly address: string; readonly voter: boolean }[]
   readonly term: number
   readonly applied: number
   readonly commit: number

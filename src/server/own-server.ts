@@ -45,6 +45,7 @@ function statusOf(raft: RaftServer, { formatLevel }: StateReader): ServerStatus 
     leaderAddress,
     sinceLeaderMs,
     peers: configuration.servers.filter((server) => server.voter && server.id !== id).length,
+    servers: configuration.servers,
     term,
     applied,
     commit,

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
+import type { AgentSelf } from '../../src/cli/migrate/agent-status.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
@@ -43,6 +44,13 @@ const have = (...names: readonly string[]) =>
 test('its services are in the catalog, with the health defined in the file', async () => {
   await have('consul', 'web')
   expect(await agent.get('/v1/health/service/web?passing')).toMatchObject([{ Service: { Port: 80 } }])
+})
+
+test('the statistics list the Raft group in the form of Consul', async () => {
+  const { Config, Stats } = await agent.get<AgentSelf>('/v1/agent/self')
+  expect(Stats['raft']?.['latest_configuration']).toBe(
+    `[{Suffrage:Voter ID:${Config.NodeID} Address:${agent.host}:8300}]`,
+  )
 })
 
 test('a changed file takes effect without a restart, and registrations of clients stay', async () => {
