@@ -55,7 +55,7 @@ test.each([
     400,
     /^Error parsing autopilot config: MinQuorum: expected a whole number/,
   ],
-  // Whatever is left out is switched off, so a slip of the pen must not pass.
+  // Whatever is left out is reset, so a slip of the pen must not pass.
   [
     `PUT ${path}`,
     { CleanupDeadServer: true },

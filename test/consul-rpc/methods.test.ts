@@ -92,3 +92,14 @@ test('the page of an agent shows all services, or those of one kind', async () =
   ])
   expect(await shown({ UseServiceKind: true, ServiceKind: 'connect-proxy' })).toEqual([['dc1', 'page-proxy']])
 })
+
+test('settings of autopilot that an agent sends as false or 0 do not get their defaults', async () => {
+  const Config = {
+    CleanupDeadServers: false,
+    MaxTrailingLogs: 0,
+    LastContactThreshold: 3e9,
+    ServerStabilizationTime: 0,
+  }
+  await call('Operator.AutopilotSetConfiguration', { Config })
+  expect((await call('Operator.AutopilotGetConfiguration', {})).result).toMatchObject(Config)
+})

@@ -5,7 +5,7 @@ import { formatDurationMs } from '../../base/duration.ts'
 import { badRequest, failure } from '../../base/failure.ts'
 import type { AutopilotRecord } from '../../state/records.ts'
 import type { Call } from '../call.ts'
-import { count, decodeBody, duration, flag, ignored, object, text } from '../../records/decode.ts'
+import { count, decodeBody, duration, flag, ignored, object, optional, text } from '../../records/decode.ts'
 import { encodeJson } from '../../consul-json/encode.ts'
 import { refuseForeign } from '../reading/read-options.ts'
 import { read, write, type RegistryContext } from '../reading/registry-context.ts'
@@ -13,11 +13,11 @@ import { visibleToAll } from '../reading/visibility.ts'
 import { emptyReply, jsonReply } from '../replies.ts'
 
 const readSettings = object({
-  CleanupDeadServers: flag,
-  LastContactThreshold: duration,
-  MaxTrailingLogs: count,
+  CleanupDeadServers: optional(flag),
+  LastContactThreshold: optional(duration),
+  MaxTrailingLogs: optional(count),
   MinQuorum: count,
-  ServerStabilizationTime: duration,
+  ServerStabilizationTime: optional(duration),
   RedundancyZoneTag: text,
   DisableUpgradeMigration: flag,
   UpgradeVersionTag: text,
@@ -45,7 +45,7 @@ export function readAutopilot(context: RegistryContext, call: Call): Promise<Api
   return read(context, call, { query, form: '', visible: visibleToAll, encode: settingsJson })
 }
 
-/** Replaces all settings. As in Consul, omitted ones become false or 0. */
+/** Replaces all settings. Omitted ones get Consul's defaults, whatever they were before. */
 export async function writeAutopilot(context: RegistryContext, { query, request }: Call): Promise<ApiReply> {
   refuseForeign(request, context.registry.datacenter)
   const cas = query.first('cas')
@@ -58,11 +58,11 @@ export async function writeAutopilot(context: RegistryContext, { query, request 
   return write(context, {
     type: 'set-autopilot',
     settings: {
-      cleanupDeadServers: body.CleanupDeadServers,
-      lastContactThresholdMs: body.LastContactThreshold,
-      maxTrailingLogs: body.MaxTrailingLogs,
+      cleanupDeadServers: body.CleanupDeadServers ?? true,
+      lastContactThresholdMs: body.LastContactThreshold ?? 200,
+      maxTrailingLogs: body.MaxTrailingLogs ?? 250,
       minQuorum: body.MinQuorum,
-      serverStabilizationMs: body.ServerStabilizationTime,
+      serverStabilizationMs: body.ServerStabilizationTime ?? 10_000,
       redundancyZoneTag: body.RedundancyZoneTag,
       disableUpgradeMigration: body.DisableUpgradeMigration,
       upgradeVersionTag: body.UpgradeVersionTag,

@@ -3,7 +3,6 @@ import { fieldsOf, numberOf, textOf, type Fields } from '../../base/msgpack/valu
 import {
   bodyOf,
   done,
-  givenOf,
   jsonValueOf,
   put,
   queryOf,
@@ -123,7 +122,7 @@ export const administrationMethods: Methods = {
   },
   'Operator.AutopilotSetConfiguration': {
     request: ({ Datacenter, Config, CAS }) => ({
-      ...put('/v1/operator/autopilot/configuration', givenOf(Config) ?? {}),
+      ...put('/v1/operator/autopilot/configuration', jsonValueOf(fieldsOf(Config))),
       query: queryOf({
         dc: textOf(Datacenter),
         cas: CAS === true && String(numberOf(fieldsOf(Config)['ModifyIndex'])),
