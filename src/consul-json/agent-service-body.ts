@@ -81,7 +81,7 @@ function withDefaults(sidecar: SidecarBody, service: ServiceData): ServiceBody {
     Address: sidecar.Address || service.address,
     Tags: sidecar.Tags ?? service.tags,
     Meta: Object.keys(sidecar.Meta ?? {}).length > 0 ? sidecar.Meta : service.meta,
-    Weights: sidecar.Weights ?? service.weights,
+    Weights: sidecar.Weights?.passing === 0 ? undefined : (sidecar.Weights ?? service.weights),
     Locality: sidecar.Locality ?? service.locality,
     Connect: sidecar.Connect && { ...sidecar.Connect, SidecarService: undefined },
     Proxy: {

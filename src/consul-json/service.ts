@@ -9,6 +9,7 @@ import {
   object,
   onlyDefault,
   optional,
+  small,
   unsupported,
   type WholeJson,
 } from '../records/decode.ts'
@@ -24,7 +25,6 @@ import {
 import { bodyFields, fromBody, type BodyOf, type ReadBody } from '../records/record.ts'
 import {
   serviceFields,
-  weights,
   withDefaultPort,
   type NamedPort,
   type ServiceAddress,
@@ -47,11 +47,19 @@ const inCatalog: typeof serviceFields.connect.type.fromJson = (value, at) => {
   return serviceFields.connect.type.fromJson(value, at)
 }
 
+const readWeights = object({ Passing: optional(small), Warning: small })
+
+/** Without `Passing`, they count as not set. Its zero value would take the instance out of the traffic. */
+function givenWeights(value: unknown, at?: string): ServiceData['weights'] {
+  const { Passing: passing, Warning: warning } = readWeights(value, at)
+  return passing === undefined ? { passing: 0, warning: 0 } : { passing, warning }
+}
+
 /** The fields of a service in a request or a file. */
 export const serviceBodyFields = {
   ...bodyFields(serviceFields),
   // Agents refuse a weight of 0, but not absent weights.
-  Weights: optional(weights.fromJson),
+  Weights: optional(givenWeights),
   Connect: inCatalog,
   ...each(onlyDefault, 'Namespace', 'Partition'),
   AI: unsupported,

@@ -162,6 +162,7 @@ function onService({ Verb, Node: node, Service: body }: NonNullable<Body['Servic
 
 function onCheck({ Verb, Check: body }: NonNullable<Body['Check']>): Operation {
   const { Node: node, ModifyIndex: index } = body
+  if (node === '' && Verb === 'delete') throw refusal('Must provide node')
   return { on: 'check', verb: Verb, node, check: checkOfNode(body, node), index }
 }
 
