@@ -109,18 +109,17 @@ export class Agent {
 
   /** Undefined for what is only waited for. */
   async ask(asked: Case): Promise<Picture | undefined> {
-    const { until, name, line } = asked
+    const { until, line } = asked
     if (until !== undefined) {
       await eventually(line, async () => {
-        const { body } = await this.#send(asked)
+        const { body } = await this.send(asked)
         return body.includes(until) || body.includes('not a recognized HTTP API endpoint')
       })
       return undefined
     }
     if (this.#manner.readsTwice && asked.method === 'GET' && repeatable.test(asked.target))
-      await this.#send(asked)
-    const response = await this.#send(asked)
-    if (name !== undefined) this.#answers.set(name, response)
+      await this.send(asked)
+    const response = await this.send(asked)
     return pictureOf(response, asked, this.#known)
   }
 
@@ -134,11 +133,13 @@ export class Agent {
     if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
   }
 
-  #send({ method, target, body, header }: Case): Promise<ApiResponse> {
-    return this.#api.request(method, this.#filled(target), {
+  async send({ method, target, body, header, name }: Case): Promise<ApiResponse> {
+    const response = await this.#api.request(method, this.#filled(target), {
       ...((body !== '' || method === 'PUT' || method === 'POST') && { body: this.#filled(body) }),
       ...(header && { headers: { [header[0]]: this.#filled(header[1]) } }),
     })
+    if (name !== undefined) this.#answers.set(name, response)
+    return response
   }
 
   /** `{first.ModifyIndex}` is that member, or that header, of the answer named `first`; `absent` without one. */

@@ -37,7 +37,7 @@ export interface Case {
 const pattern =
   /^(?:(?<name>\w+) = )?(?<line>(?:until "(?<until>[^"]*)" |only (?<only>[\w,-]+) |(?<shape>shape) )?(?:\[(?<header>[\w-]+): (?<value>[^\]]*)\] )?(?<method>[A-Z]+) (?<target>\/\S*)(?: (?<body>.*))?)$/
 
-function parse(text: string, place: { readonly area: string; readonly heading: string }): Case {
+export function parseCase(text: string, place: { readonly area: string; readonly heading: string }): Case {
   const found = pattern.exec(text)?.groups
   if (!found) throw new Error(`${place.area}: this is no case: ${text}`)
   const { line = '', method = '', target = '', body = '', name, until, only, header, value = '' } = found
@@ -64,7 +64,7 @@ export function readCases(file: string): Case[] {
     .split('\n')
     .flatMap((text) => {
       if (text.startsWith('#')) heading = text.slice(1).trim()
-      return text === '' || text.startsWith('#') ? [] : [parse(text, { area, heading })]
+      return text === '' || text.startsWith('#') ? [] : [parseCase(text, { area, heading })]
     })
 }
 

@@ -6,6 +6,7 @@ import { Agent, withAccessControl } from './agents.ts'
 import { aclCases, cases, placesOf, type Case } from './case.ts'
 import { askCommands } from './mesh/commands.ts'
 import { askWithTokens } from './mesh/rights.ts'
+import { askOmissions, omissionSettings } from './omissions/ask.ts'
 import type { Picture } from './picture.ts'
 import { readRecording, writeRecording } from './recorded.ts'
 import { askRights } from './rights.ts'
@@ -27,6 +28,7 @@ const recordings = [
   { name: 'acl', settings: withAccessControl, ask: asking(aclCases) },
   { name: 'rights', settings: withAccessControl, ask: askRights },
   { name: 'mesh-rights', settings: withAccessControl, ask: askWithTokens },
+  { name: 'omissions', settings: omissionSettings, ask: askOmissions },
   { name: 'mesh-commands', settings: [], ask: () => askCommands('consul') },
 ]
 
