@@ -55,7 +55,7 @@ export class Bindings {
     return remembered(this.#refusals, route, () => refusalOf(route, this.#entries))
   }
 
-  /** Why some rules of a route that is not refused answer 503. */
+  /** Why some rules or shares of a route that is not refused answer 503. */
   ruleFaultOf(route: ApiRoute): Fault | undefined {
     return this.refusalOf(route) ? undefined : protocolFault(route, this.#entries)
   }
@@ -93,17 +93,14 @@ export class Bindings {
       .flatMap((parent) => this.faultAt(route, parent) ?? [])
       .map((fault) => row(entryLabel(route), routedServices(route), fault))
     const fault = this.ruleFaultOf(route)
-    if (!fault || route.kind !== 'http-route') return whole
-    const services = route.rules
-      .filter((rule) => isBroken(rule, this.#entries))
-      .flatMap((rule) => rule.services)
-    return [...whole, row(`a rule of ${entryLabel(route)}`, services, fault)]
+    if (!fault) return whole
+    return [...whole, row(`a part of ${entryLabel(route)}`, withOtherProtocol(route, this.#entries), fault)]
   }
 
   /** A rule without services answers 503, so its requests reach no rule that was not meant for them. */
   #asServed(route: HttpRoute): HttpRoute {
     const isClosed = (rule: HttpRule): boolean =>
-      Boolean(this.refusalOf(route)) || isBroken(rule, this.#entries)
+      Boolean(this.refusalOf(route)) || !isServed(rule, this.#entries)
     return { ...route, rules: route.rules.map((rule) => (isClosed(rule) ? { ...rule, services: [] } : rule)) }
   }
 
@@ -120,11 +117,14 @@ export class Bindings {
       if (first.protocol === 'tcp' && routes.length !== 1) return []
       const existing = this.#existing(sharing.flatMap(({ tls }) => tls.certificates))
       const certificates = existing.map(({ kind, name }) => ({ kind, name, sectionName: '' }))
+      const httpRoutes = routes
+        .filter((route) => route.kind === 'http-route')
+        .map((route) => this.#asServed(route))
+      const broken = httpRoutes.flatMap((route) => withOtherProtocol(route, this.#entries))
       return {
         listener: { ...first, tls: { ...first.tls, certificates } },
-        httpRoutes: routes
-          .filter((route) => route.kind === 'http-route')
-          .map((route) => this.#asServed(route)),
+        httpRoutes,
+        closed: [...new Set(broken.map(({ name }) => name))],
         tcpRoutes: routes.filter((route) => route.kind === 'tcp-route'),
       }
     })
@@ -205,8 +205,8 @@ const listenersOf = ({ listeners }: ApiGateway, { sectionName }: EntryReference)
 export const withOtherProtocol = (route: ApiRoute, entries: Entries): RoutedService[] =>
   routedServices(route).filter(({ name }) => !fitsProtocol(route, protocolOf(entries, name)))
 
-const isBroken = ({ services }: HttpRule, entries: Entries): boolean =>
-  services.some(({ name }) => !isHttpLike(protocolOf(entries, name)))
+const isServed = ({ services }: HttpRule, entries: Entries): boolean =>
+  services.some(({ name }) => isHttpLike(protocolOf(entries, name)))
 
 /** Writes keep every chain valid, so its protocol is all that is left to check. */
 function refusalOf(route: ApiRoute, entries: Entries): Fault | undefined {
@@ -215,8 +215,8 @@ function refusalOf(route: ApiRoute, entries: Entries): Fault | undefined {
     return { reason: 'NoUpstreamServicesTargeted', message: 'the route names no service' }
   const [unsupported] = unsupportedIn(route)
   if (unsupported !== undefined) return { reason: 'UnsupportedValue', message: unsupported }
-  const isServed = (rule: HttpRule): boolean => rule.services.length > 0 && !isBroken(rule, entries)
-  return route.kind === 'http-route' && route.rules.some(isServed) ? undefined : protocolFault(route, entries)
+  const isPartlyServed = route.kind === 'http-route' && route.rules.some((rule) => isServed(rule, entries))
+  return isPartlyServed ? undefined : protocolFault(route, entries)
 }
 
 function protocolFault(route: ApiRoute, entries: Entries): Fault | undefined {

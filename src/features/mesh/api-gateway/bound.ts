@@ -11,6 +11,8 @@ const openPort = record({
   httpRoutes: field('HTTPRoutes', list(httpRoute)),
   /** Exactly one if the protocol is `tcp`. */
   tcpRoutes: field('TCPRoutes', list(tcpRoute)),
+  /** The services of weighted rules whose share answers 503, because they have another protocol. */
+  closed: field('Closed', texts),
 })
 export type OpenPort = TypeOf<typeof openPort>
 
@@ -44,8 +46,8 @@ export type BoundGateway = TypeOf<typeof boundGateway>
 export const boundPath = (gateway: string): string =>
   `/v1/internal/mesh/api-gateway/${encodeURIComponent(gateway.toWellFormed())}`
 
-export function servicesOn({ httpRoutes, tcpRoutes }: OpenPort): readonly RoutedService[] {
-  return [...httpRoutes, ...tcpRoutes].flatMap(routedServices)
+export function servicesOn({ httpRoutes, tcpRoutes, closed }: OpenPort): readonly RoutedService[] {
+  return [...httpRoutes, ...tcpRoutes].flatMap(routedServices).filter(({ name }) => !closed.includes(name))
 }
 
 /** Each once, as the routes spell it. */

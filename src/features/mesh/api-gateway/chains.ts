@@ -25,11 +25,7 @@ export function withoutRouter(chain: Chain): Chain {
 /** `chains` are by service, and without routers. */
 type Chains = ReadonlyMap<string, Chain>
 
-/** Its other services must not get the share of one that is unknown. */
-export const isServed = ({ shares }: Rule, chains: Chains): boolean =>
-  shares.length > 0 && shares.every(({ service }) => chains.has(service))
-
-/** Has one route for each rule, and none for other requests. That of a rule which is not served leads nowhere. */
+/** Has one route for each rule, and none for other requests. That of a rule without shares leads nowhere. */
 export function chainOfRules(rules: readonly Rule[], chains: Chains): Chain {
   const names = new Set(rules.flatMap(({ shares }) => shares.map(({ service }) => service)))
   const used = [...names].flatMap((name) => chains.get(name) ?? [])
@@ -38,7 +34,7 @@ export function chainOfRules(rules: readonly Rule[], chains: Chains): Chain {
     const { destination, shares } = rule
     const match = { http: rule.match }
     const [first] = shares
-    if (!first || !isServed(rule, chains)) return { definition: { match }, nextNode: '' }
+    if (!first) return { definition: { match }, nextNode: '' }
     if (shares.length > 1) {
       nodes.set(`rule:${at}`, splitterOf(shares, chains))
       return { definition: { match, destination }, nextNode: `rule:${at}` }

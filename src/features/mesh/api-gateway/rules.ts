@@ -14,6 +14,8 @@ export interface Rule {
   /** The new path, the timeouts and the retries. It names no service. */
   readonly destination: RouteDestination
   readonly shares: readonly Share[]
+  /** The part of its requests that answers 503, because the other services must not get them. */
+  readonly closedPercent: number
 }
 
 export interface Share extends ReturnType<typeof headersOf> {
@@ -33,9 +35,15 @@ export function hostsOf({ hostnames }: HttpRoute, listener: ApiListener): readon
 }
 
 /** In the order in which they are tried. A rule with the same match as an earlier one is left out. */
-export function rulesByHost({ listener, httpRoutes }: OpenPort): ReadonlyMap<string, readonly Rule[]> {
+export function rulesByHost({
+  listener,
+  httpRoutes,
+  closed,
+}: OpenPort): ReadonlyMap<string, readonly Rule[]> {
   const all = httpRoutes.flatMap((route) => {
-    const rules = route.rules.flatMap((rule) => rulesOf(rule, route.name))
+    const rules = route.rules
+      .flatMap((rule) => rulesOf(rule, route.name))
+      .map((rule) => closing(rule, (service) => closed.includes(service)))
     return hostsOf(route, listener).map((host) => ({ host, rules }))
   })
   const inOrder = (rules: readonly Rule[]): Rule[] => {
@@ -47,6 +55,13 @@ export function rulesByHost({ listener, httpRoutes }: OpenPort): ReadonlyMap<str
   }
   const byHost = [...Map.groupBy(all, ({ host }) => host)]
   return new Map(byHost.map(([host, parts]) => [host, inOrder(parts.flatMap(({ rules }) => rules))]))
+}
+
+/** The rule without the shares of these services. */
+export function closing(rule: Rule, isClosed: (service: string) => boolean): Rule {
+  const closed = rule.shares.filter(({ service }) => isClosed(service))
+  const closedPercent = closed.reduce((sum, { percent }) => sum + percent, rule.closedPercent)
+  return { ...rule, shares: rule.shares.filter((share) => !closed.includes(share)), closedPercent }
 }
 
 /** If `/cart` is rewritten to `/`, then `/cart/7` becomes `/7`, and not `//7`. */
@@ -81,7 +96,7 @@ function rulesOf(rule: HttpRule, route: string): Rule[] {
   }))
   const destination = destinationOf(rule)
   const matches = rule.matches.length > 0 ? rule.matches : [everything]
-  return matches.map((match) => ({ route, match: matchOf(match), destination, shares }))
+  return matches.map((match) => ({ route, match: matchOf(match), destination, shares, closedPercent: 0 }))
 }
 
 /** Envoy decides these before it chooses among several services. */

@@ -37,7 +37,7 @@ export function withStatus(entry: ConfigEntry, bindings: Bindings): ConfigEntry 
 
 function ofRoute(route: ApiRoute, bindings: Bindings): StatusCondition[] {
   const broken = bindings.ruleFaultOf(route)
-  const closed = broken && { ...broken, message: `some rules answer 503, because ${broken.message}` }
+  const closed = broken && { ...broken, message: `some requests get 503, because ${broken.message}` }
   return [
     condition('Accepted', bindings.refusalOf(route)),
     ...route.parents.map((parent) => condition('Bound', bindings.faultAt(route, parent), parent)),

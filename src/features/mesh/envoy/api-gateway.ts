@@ -1,8 +1,8 @@
 /** An API gateway: like an ingress gateway, but with routes and certificates of its own. */
 import { serviceNamesOn, servicesOn } from '../api-gateway/bound.ts'
 import type { BoundGateway, OpenPort, ServedCertificate } from '../api-gateway/bound.ts'
-import { chainOfRules, isServed } from '../api-gateway/chains.ts'
-import { rulesByHost, type Rule } from '../api-gateway/rules.ts'
+import { chainOfRules } from '../api-gateway/chains.ts'
+import { closing, rulesByHost, type Rule } from '../api-gateway/rules.ts'
 import { isHttpLike, type Chain } from '../chain/chain.ts'
 import { entryLabel } from '../entries/entry.ts'
 import { tlsOf, type ApiListener, type ServiceLimits } from '../entries/kinds/api-gateway.ts'
@@ -137,9 +137,15 @@ const routesOf = memoizedList(
   },
 )
 
-/** A rule that cannot be served still takes its requests, because a later rule was not meant for them. */
-function hostRoutes(rules: readonly Rule[], chains: ReadonlyMap<string, Chain>): EnvoyJson[] {
-  return chainRoutes(chainOfRules(rules, chains)).map((route, at) =>
-    isServed(rules[at] as Rule, chains) ? route : { match: route['match'], direct_response: { status: 503 } },
-  )
+/** A rule or share that cannot be served still takes its requests, because no other was meant for them. */
+function hostRoutes(all: readonly Rule[], chains: ReadonlyMap<string, Chain>): EnvoyJson[] {
+  const rules = all.map((rule) => closing(rule, (service) => !chains.has(service)))
+  return chainRoutes(chainOfRules(rules, chains)).flatMap((route, at): EnvoyJson[] => {
+    const { shares, closedPercent } = rules[at] as Rule
+    const [match, direct_response] = [route['match'] as EnvoyJson, { status: 503 }]
+    if (shares.length === 0) return [{ match, direct_response }]
+    if (closedPercent === 0) return [route]
+    const default_value = { numerator: Math.round(closedPercent * 100), denominator: 'TEN_THOUSAND' }
+    return [{ match: { ...match, runtime_fraction: { default_value } }, direct_response }, route]
+  })
 }

@@ -136,14 +136,14 @@ interface Place {
 }
 
 function entranceOf(rule: Rule, share: Share, { host, place, request }: Place): Entrance {
-  const steps = [`http-route/${rule.route}`, ...(rule.shares.length > 1 ? [`${share.percent} %`] : [])]
+  const steps = [`http-route/${rule.route}`, ...(share.percent < 100 ? [`${share.percent} %`] : [])]
   const changed =
     request && withHeaders({ ...request, path: rewritten(request.path, rule) }, share.requestHeaders)
   return {
     service: share.service,
     findings: [say('ok', `${place} and the path ${pathOf(rule.match) || '/'}`)],
     step: { steps, request: changed, timeoutMs: rule.destination.requestTimeoutMs, origin: 'http-route' },
-    names: [host, ...rule.shares.map(({ service }) => service)],
+    names: [host, share.service],
   }
 }
 

@@ -47,7 +47,18 @@ rows([
       httpRoute('shop', { Rules: [rule('/', 'next'), rule('/db', 'db')] }),
     ),
     'no',
-    'a rule of http-route/shop is not bound: the service "db"',
+    'a part of http-route/shop is not bound: the service "db"',
+  ],
+  [
+    'another service of its rule is broken',
+    through(
+      speaksTcp('next'),
+      allHttp,
+      gateway(web()),
+      httpRoute('shop', { Rules: [{ Services: [{ Name: 'db', Weight: 9 }, { Name: 'next' }] }] }),
+    ),
+    'yes',
+    '90 %',
   ],
   [
     'a certificate in a file of the gateway expires soon',

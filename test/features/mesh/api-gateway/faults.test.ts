@@ -48,7 +48,7 @@ test('a service with another protocol closes only its rule, and the status and a
   expect(conditions()).toEqual([
     {
       code: 'mesh-route-unserved',
-      message: expect.stringContaining('a rule of http-route/shop: the service "cart"'),
+      message: expect.stringContaining('a part of http-route/shop: the service "cart"'),
     },
   ])
   await put(defaults('cart'))

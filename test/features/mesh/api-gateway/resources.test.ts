@@ -149,6 +149,17 @@ test('a rule without a readable service answers 503, and no later rule gets its 
   expect(overview({ ...state, upstreams })).toEqual(['*/admin 503', '*/no 503', '*/ shop'])
 })
 
+test('a service that has another protocol or cannot be read closes only its share of a rule', () => {
+  const Services = [{ Name: 'shop', Weight: 7 }, { Name: 'hidden', Weight: 2 }, { Name: 'next' }]
+  const state = serving(speaksTcp('next'), httpRoute('shop', { Rules: [{ Services }] }))
+  const upstreams = new Map([...state.upstreams].filter(([name]) => name !== 'hidden'))
+  expect(Object.keys(built(state, 'cluster')).toSorted()).toEqual(['hidden', 'shop'])
+  expect(overview({ ...state, upstreams })).toEqual(['*/ 503', '*/ shop'])
+  expect(hostsOf({ ...state, upstreams })[0]?.routes[0]?.match['runtime_fraction']).toEqual({
+    default_value: { numerator: 3_000, denominator: 'TEN_THOUSAND' },
+  })
+})
+
 test('only the listener with a fault stays closed', () => {
   const listenersWith = (...entries: readonly object[]): string[] =>
     Object.keys(built(apiGateway([gateway(web(), secure('shop'), sql), ...entries]), 'listener'))
