@@ -9,8 +9,10 @@ import { silentLogger, type Logger } from '../../../../src/base/logger.ts'
 import { silentMetrics } from '../../../../src/base/metrics.ts'
 import type { AgentConfig } from '../../../../src/config/config.ts'
 import type { Proxies } from '../../../../src/features/mesh/xds/status/open.ts'
-import type { AgentBasics } from '../../../../src/features/feature.ts'
+import type { AgentBasics, AgentPorts, ServingPorts } from '../../../../src/features/feature.ts'
+import { openXds } from '../../../../src/features/mesh/xds/feature.ts'
 import { openListeners } from '../../../../src/features/mesh/xds/listeners.ts'
+import type { ConditionSource } from '../../../../src/ports/conditions.ts'
 import { client, load, write } from '../../../config/loading.ts'
 import { claimNet } from '../../../support/loopback-net.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
@@ -111,4 +113,25 @@ test('use_auto_cert serves the certificate of auto_encrypt', async () => {
   expect(config.tls.autoEncrypt.forHttps).toBe(true)
   await open(config)
   expect(await nameAt(host)).toBe('second')
+})
+
+test('an agent with proxies that can open no gRPC port has a condition', async () => {
+  const other = createServer().listen(0, `${net}.5`)
+  await once(other, 'listening')
+  onTestFinished(() => void other.close())
+  const config = configOf(`${net}.5`, { ports: { grpc: (other.address() as AddressInfo).port } })
+  const sources: ConditionSource[] = []
+  const conditions = { add: (source: ConditionSource) => sources.push(source) }
+  const feature = openXds(
+    { config, tools: { log: silentLogger }, conditions } as unknown as AgentBasics,
+    () => [],
+  )
+  const services = new Map([['web', { kind: '' }]])
+  const ports = { local: { services: () => services } } as unknown as AgentPorts & ServingPorts
+  feature.start?.(ports)
+  await feature.serve?.(ports)
+  const codes = (): string[] => sources.flatMap((source) => source()).map(({ code }) => code)
+  expect(codes()).toEqual([])
+  services.set('web-sidecar-proxy', { kind: 'connect-proxy' })
+  expect(codes()).toEqual(['proxy-outdated'])
 })
