@@ -85,6 +85,7 @@ export class LocalServices implements LocalAgent {
         agentToken: (purpose) => parts.tokens?.get(purpose) ?? '',
         denials: () => this.#entropy.denials(),
         onChange: (kind, id) => {
+          if (kind === 'service') this.table.refresh(id)
           this.#saver.saveLater(kind, id)
           this.#changed()
         },
@@ -113,8 +114,7 @@ export class LocalServices implements LocalAgent {
       },
     })
     this.witness = new Witness({ clock, live: this.#live, sync: this.#entropy })
-    const tokenOf = (id: string): string => this.tokens.forCheck(this.#checks.get(id))
-    this.#aliases = new Aliases({ ...parts, local: this, nodeName: settings.nodeName, tokenOf })
+    this.#aliases = new Aliases({ ...parts, local: this, nodeName: settings.nodeName })
     this.#restore(registered ?? nothingRegistered, settings.definitions)
   }
 

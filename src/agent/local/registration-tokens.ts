@@ -27,6 +27,8 @@ type Check = Pick<CheckData, 'id' | 'serviceId'>
 export class RegistrationTokens {
   readonly #parts: TokenParts
   readonly #saved: Map<string, SavedToken>
+  /** Those that no longer exist. */
+  readonly #unknown = new WeakSet<SavedToken>()
 
   /** `known`: the tokens from before a restart, by `keyOf`. */
   constructor(parts: TokenParts, known: ReadonlyMap<string, SavedToken> = new Map()) {
@@ -46,14 +48,28 @@ export class RegistrationTokens {
     for (const { id, name, token = '' } of checks) this.set('check', id || name, token)
   }
 
-  /** Release 0.5.0 and Consul saved the default token like any other. Call it at the start, and when the default token changes. */
+  /** Call it at the start, and when the default token changes. */
   recognizeDefault(): void {
     const current = this.#parts.agentToken('default')
-    for (const [key, { secret, isDefault }] of this.#saved) {
+    for (const [key, token] of this.#saved) {
       const [kind, id] = partsOf(key)
-      if (secret === current && !isDefault && !this.#parts.isDefined(kind, id))
-        this.#replace(kind, id, secret)
+      // Release 0.5.0 and Consul saved the default token like any other.
+      const isUnmarked = !token.isDefault && token.secret === current && !this.#parts.isDefined(kind, id)
+      const isOutdated = token.isDefault && token.secret !== current && this.#unknown.has(token)
+      if (isUnmarked || (isOutdated && current !== '')) this.#replace(kind, id, current)
     }
+  }
+
+  /** A read has found that this token does not exist. */
+  noteUnknown(secret: string): void {
+    for (const token of this.#saved.values()) if (token.secret === secret) this.#unknown.add(token)
+    this.recognizeDefault()
+  }
+
+  /** A former default token counts for as long as it exists, because a narrower one would hide rows without an error. */
+  forReading(kind: Kind, id: string, serviceId = ''): string {
+    const saved = this.saved(kind, id) ?? this.saved('service', serviceId)
+    return saved?.secret ?? (kind === 'service' ? this.forService(id) : this.forCheck({ id, serviceId }))
   }
 
   /**

@@ -1,7 +1,7 @@
 /** With which tokens an agent keeps the catalog up to date. */
 import { readFileSync, readdirSync, statSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { withToken } from '../../../src/api/with-token.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -233,6 +233,30 @@ test('a registration keeps working with the former default token while the prese
   secret = 'node'
   expect(await loseServices(world)).toEqual(['web'])
   await world.agent.stop()
+})
+
+test('an alias reads with the former default token for as long as that exists', async () => {
+  control.set('wide', 'node_prefix "" { policy = "write" }')
+  control.set('rotated', 'node_prefix "" { policy = "write" }')
+  let secret = 'wide'
+  const { agent, clock } = await agentWith({ tokens: { get: () => secret } })
+  const expectStatus = async (Status: string): Promise<void> => {
+    const Check = { CheckID: 'disk', Name: 'disk', Status }
+    const body = JSON.stringify({ Node: 'db-1', Address: '10.0.0.2', Check })
+    await ask(registry.api, 'PUT /v1/catalog/register', { body, headers: { 'x-consul-token': 'rotated' } })
+    await vi.waitFor(() => {
+      clock.advance(5_000)
+      expect(agent.checks().get('db')?.status).toBe(Status)
+    })
+  }
+  await agent.registerCheck(aDefinition({ kind: 'alias', node: 'db-1', service: '' }, { name: 'db' }), 'wide')
+  await expectStatus('passing')
+  secret = 'node'
+  await expectStatus('warning')
+  secret = 'rotated'
+  control.set('wide', undefined)
+  await expectStatus('passing')
+  await agent.stop()
 })
 
 test('a heartbeat replaces the token of a service only when the catalog refuses that', async () => {

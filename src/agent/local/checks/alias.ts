@@ -3,6 +3,7 @@ import type { Clock } from '../../../base/clock.ts'
 import { createFollow, type Follow, type FollowParts } from '../../../follow/follow.ts'
 import type { CheckData } from '../../../state/records.ts'
 import type { ApiHandler } from '../../../ports/request.ts'
+import type { RegistrationTokens } from '../registration-tokens.ts'
 import { type Alias, type Report, aliasResult } from './alias-result.ts'
 import { followRemoteAlias } from './remote-alias.ts'
 
@@ -12,11 +13,10 @@ export interface AliasParts extends Omit<FollowParts, 'handler'> {
   readonly local: {
     services(): { has(id: string): boolean }
     checks(): ReadonlyMap<string, CheckData>
+    readonly tokens: Pick<RegistrationTokens, 'forReading' | 'noteUnknown'>
   }
   /** Name of this agent's node. */
   readonly nodeName: string
-  /** The secret with which a check may read the catalog. */
-  readonly tokenOf: (checkId: string) => string
 }
 
 /** Updates alias checks whenever the checks they depend on may have changed. */
@@ -34,10 +34,12 @@ export class Aliases {
   /** The returned function stops following. `checkId` is the alias itself, which must not depend on itself. */
   follow(checkId: string, alias: Alias, report: Report): () => void {
     const isRemote = alias.node !== '' && alias.node.toLowerCase() !== this.#parts.nodeName.toLowerCase()
-    const token = (): string => this.#parts.tokenOf(checkId)
-    if (isRemote) return followRemoteAlias(this.#follow, alias, token, report)
+    const { local } = this.#parts
+    const secret = (): string =>
+      local.tokens.forReading('check', checkId, local.checks().get(checkId)?.serviceId)
+    const onUnknown = (): void => local.tokens.noteUnknown(secret())
+    if (isRemote) return followRemoteAlias(this.#follow, alias, { secret, onUnknown }, report)
     const look = (): void => {
-      const { local } = this.#parts
       // Also ignores aliases of the node itself. They would wait for each other to pass, and they affect the node
       // anyway.
       const others = [...local.checks().values()].filter(

@@ -13,16 +13,20 @@ const retryMs = exponentialBackoff({ min: 1_000, max: 10_000 })
 /** Refusals in a row that change nothing, because the token may be about to be replaced. */
 const toleratedRefusals = 3
 
-/**
- * Reports at the start and after every change. `secret` is that of the registration, which must not see more than its
- * caller. If it is empty, the token of the agent applies.
- */
-export function followRemoteAlias(follow: Follow, alias: Alias, secret: () => string, report: Report): Stop {
+interface Token {
+  /** That of the registration, which must not see more than its caller. If it is empty, the token of the agent applies. */
+  readonly secret: () => string
+  readonly onUnknown: () => void
+}
+
+/** Reports at the start and after every change. */
+export function followRemoteAlias(follow: Follow, alias: Alias, token: Token, report: Report): Stop {
   let refusals = 0
-  const replica: Replica<ProbeResult> = new Replica(follow, queryOf(alias, secret), () => {
+  const replica: Replica<ProbeResult> = new Replica(follow, queryOf(alias, token.secret), () => {
     const { outcome } = replica
     // An outage of the servers says nothing about the service, so the check keeps its status.
     if (outcome.is === 'unknown') return
+    if (outcome.is === 'denied' && outcome.error.isUnknownToken) token.onUnknown()
     refusals = outcome.is === 'known' ? 0 : refusals + 1
     if (outcome.is === 'known') report(outcome.value)
     else if (refusals > toleratedRefusals)

@@ -100,11 +100,15 @@ export class Proxies implements Completer {
 
   #follow(id: string, path: string): Followed {
     const { local, replicas } = this.#parts
-    const token = local.tokens.forService(id)
+    const token = local.tokens.forReading('service', id)
     const before = this.#followed.get(id)
     if (before?.path === path && before.token === token) return before
     before?.stop()
-    const subscription = replicas.subscribe(defaultsQuery(path, token), () => local.table.refresh(id))
+    const subscription = replicas.subscribe(defaultsQuery(path, token), () => {
+      const { outcome } = subscription.replica
+      if (outcome.is === 'denied' && outcome.error.isUnknownToken) local.tokens.noteUnknown(token)
+      local.table.refresh(id)
+    })
     const followed = { ...subscription, path, token }
     if (this.#isStopped) followed.stop()
     else this.#followed.set(id, followed)
