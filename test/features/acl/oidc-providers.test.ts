@@ -134,6 +134,19 @@ test.each([[['["sales","ops"]']], [null], [[]], [[{ id: 1 }]]])(
   },
 )
 
+test.each([
+  [{ email: 'other@example.com', email_verified: true }, 'value.verified == true', false],
+  [{ email: 'boss@example.com', email_verified: true }, 'value.verified == true', true],
+  [{ email: ['["boss@example.com"]'] }, 'value.email == "boss@example.com"', true],
+])('with the user info %j beside an address in the ID token, %s: %s', async (info, Selector, matches) => {
+  provider.alterIdTokens({ email: 'boss@example.com' })
+  const alterToken = provider.intercept
+  provider.intercept = (context) =>
+    context.path === '/me' ? Object.assign(context.body as object, info) : alterToken(context)
+  const ClaimMappings = { email: 'email', email_verified: 'verified' }
+  expect(await logIn({ ClaimMappings }, { Selector })).toContain(matches ? 'SecretID' : 'no binding rule')
+})
+
 test('the user info adds groups to those of the ID token', async () => {
   provider.alterIdTokens({ groups: 'sales' })
   expect(await logIn(withGroups, { Selector: 'sales in list.groups and staff in list.groups' })).toContain(

@@ -1,6 +1,6 @@
 /** What a provider has disclosed about a person, and what it may have kept back. Pure. */
 import { isObject } from '../../../../config/values.ts'
-import { isBlank, type Claims, type IsWithheld } from '../claims.ts'
+import { isBlank, type Claims, type IsWithheld, type Mappings } from '../claims.ts'
 
 /** They carry no claims, and some providers never list them. */
 const withoutClaims = new Set(['openid', 'offline_access'])
@@ -17,7 +17,18 @@ export function withholdingOf(requested: readonly string[], granted: unknown): I
 }
 
 /** The user info adds claims, and values to lists. It replaces and removes nothing, because some providers garble it. */
-export function withUserInfo(token: Claims, info: Claims): Claims {
+export function withUserInfo(token: Claims, info: Claims, singles: Mappings = {}): Claims {
+  const differs = (name: string): boolean =>
+    !isBlank(token[name]) && token[name] !== (info[name] ?? token[name])
+  const isUsable = (name: string): boolean => {
+    // `email_verified` is about the address beside it, and a single value must not become a list.
+    if (name.endsWith('_verified')) return !differs(name.slice(0, -'_verified'.length))
+    return !(Object.hasOwn(singles, name) && differs(name))
+  }
+  return mergedClaims(token, Object.fromEntries(Object.entries(info).filter(([name]) => isUsable(name))))
+}
+
+function mergedClaims(token: Claims, info: Claims): Claims {
   const names = new Set([...Object.keys(token), ...Object.keys(info)])
   const own = (claims: Claims, name: string): unknown =>
     Object.hasOwn(claims, name) ? claims[name] : undefined
@@ -26,7 +37,7 @@ export function withUserInfo(token: Claims, info: Claims): Claims {
 
 function merged(signed: unknown, added: unknown): unknown {
   if (isBlank(signed)) return added ?? signed
-  if (isObject(signed)) return isObject(added) ? withUserInfo(signed, added) : signed
+  if (isObject(signed)) return isObject(added) ? mergedClaims(signed, added) : signed
   if (!Array.isArray(signed) && !Array.isArray(added)) return signed
   const more = [added].flat().filter((each) => typeof each !== 'object' && !isBlank(each))
   const all = [...new Set([signed, more].flat())]

@@ -88,7 +88,7 @@ export class Provider {
       .catch((error: unknown) =>
         Promise.reject(authFailure(`error fetching the user info: ${reasonOf(error)}; ${userInfoRemedy}`)),
       )
-    return { claims: withUserInfo(claims, info), isWithheld }
+    return { claims: withUserInfo(claims, info, this.#settings.ClaimMappings), isWithheld }
   }
 
   /** A provider does not say how one client must send its secret, so a refusal leads to the other way. */
