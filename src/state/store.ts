@@ -22,6 +22,8 @@ import { Watchers } from './watchers.ts'
 export class StateStore extends StateQueries implements StateReader {
   #restores = 0
   #settled = 0
+  /** The quota asks at every write, and many share one state. */
+  #usage: { readonly restores: number; readonly applied: number; readonly value: StateUsage } | undefined
   #undone = { after: 0, before: 0 }
 
   /** `declared` are the tables of all features. Throws if their numbers clash. */
@@ -125,7 +127,10 @@ export class StateStore extends StateQueries implements StateReader {
   }
 
   usage(): StateUsage {
-    return this.tables.usage()
+    const { tables, restores } = this
+    if (this.#usage?.restores !== restores || this.#usage.applied !== tables.applied)
+      this.#usage = { restores, applied: tables.applied, value: tables.usage() }
+    return this.#usage.value
   }
 
   growth(command: Command, roomBytes = 0): number {
@@ -147,6 +152,7 @@ export class StateStore extends StateQueries implements StateReader {
   /** Frees some of the keys that large deletes have left in memory. No answer changes. */
   reclaim(): void {
     for (let step = 0; step < sweepStepsMax; step++) this.tables.kv.sweep()
+    this.#usage = undefined
   }
 
   get catalog(): CatalogLookup {
