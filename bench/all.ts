@@ -104,6 +104,12 @@ const benchmarks: readonly Benchmark[] = [
     seconds: 50,
   },
   {
+    name: 'Many programs on one host',
+    command: 'host-watchers.ts --changes=20 --rounds=3',
+    smoke: '--programs=5 --changes=1 --rounds=1',
+    seconds: 80,
+  },
+  {
     name: 'Many registrations at once',
     command: 'burst.ts',
     smoke: '--services=10 --agents=10',

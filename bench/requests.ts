@@ -1,5 +1,6 @@
 /** Measures the scenarios of the HTTP API on running clusters, and prints their table. */
 import type { BenchCluster } from './clusters.ts'
+import { goLoad } from './go-load.ts'
 import { handshakes } from './handshakes.ts'
 import { load, type Load } from './load.ts'
 import { median } from './median.ts'
@@ -27,7 +28,7 @@ export async function measureRun(
   const url = (scenario.tls ? `https://${agent.host}:${httpsPort}` : agent.url) + path
   const request = { url, seconds, connections: scenario.connections ?? 64, ...(script && { script }) }
   const [allBefore, mainBefore] = [cluster.processorSeconds(), threadTime(pid)]
-  const run = await (scenario.tls === 'handshakes' ? handshakes : load)(request)
+  const run = await { kept: load, handshakes, go: goLoad }[scenario.tls ?? 'kept'](request)
   const usOf = (usedSeconds: number): number => (1e6 * usedSeconds) / run.requests
   return {
     ...run,

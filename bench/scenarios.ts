@@ -11,8 +11,8 @@ export interface Scenario {
   readonly script?: string
   /** The equivalent for etcd, if there is one. */
   readonly etcdScript?: string
-  /** Over HTTPS: on connections that stay open, or on a new one for each request. */
-  readonly tls?: 'kept' | 'handshakes'
+  /** Over HTTPS: on connections that stay open, on a new one for each request, or from a program in Go. */
+  readonly tls?: 'kept' | 'handshakes' | 'go'
 }
 
 export const scenarios: readonly Scenario[] = [
@@ -43,6 +43,7 @@ export const scenarios: readonly Scenario[] = [
   },
   { name: 'Get, stale, follower', at: 'follower', path: '/v1/kv/read?stale' },
   { name: 'Get, consistent, leader', at: 'leader', path: '/v1/kv/read?consistent' },
+  { name: 'Get, consistent, one connection', at: 'leader', connections: 1, path: '/v1/kv/read?consistent' },
   { name: 'Health, 10 instances, leader', at: 'leader', path: '/v1/health/service/ten?passing' },
   { name: 'Health, 50 instances, leader', at: 'leader', path: '/v1/health/service/fifty?passing' },
   { name: 'Catalog, list of 1,000 services', at: 'leader', path: '/v1/catalog/services' },
@@ -50,6 +51,7 @@ export const scenarios: readonly Scenario[] = [
   { name: 'Register with a check', at: 'leader', script: 'register-check.lua' },
   { name: 'Register through a client agent', at: 'client', script: 'register.lua' },
   { name: 'TLS, stale key', at: 'follower', path: '/v1/kv/read?stale', tls: 'kept' },
+  { name: 'TLS, stale key, from Go', at: 'follower', path: '/v1/kv/read?stale', tls: 'go' },
   { name: 'TLS, 50 instances', at: 'leader', path: '/v1/health/service/fifty?passing', tls: 'kept' },
   {
     name: 'TLS, handshake and stale key, 8 at a time',

@@ -9,7 +9,7 @@ import type { BenchAgent } from './clusters.ts'
 const lastChunk = Buffer.from('0\r\n\r\n')
 
 /** A connection that repeats a blocking query for one service, with minimal overhead. */
-class Watcher {
+export class Watcher {
   readonly #socket: Socket
   readonly #head: string
   /**
