@@ -1,28 +1,26 @@
-/**
- * Number of bytes in all incomplete bodies that share this object, so
- * that many slow senders cannot fill the memory.
- */
-export interface Arriving {
-  bytes: number
-}
+import type { MemoryPool } from './system/memory.ts'
 
 /** Collects the chunks of a request or reply. */
 export class Body {
   readonly #bytesMax: number
-  readonly #arriving: Arriving
+  readonly #arriving: MemoryPool | undefined
   readonly #chunks: Buffer[] = []
   #bytes = 0
 
-  constructor(bytesMax: number, arriving: Arriving = { bytes: 0 }) {
+  constructor(bytesMax: number, arriving?: MemoryPool) {
     this.#bytesMax = bytesMax
     this.#arriving = arriving
+  }
+
+  get bytes(): number {
+    return this.#bytes
   }
 
   /** Returns false if the body is longer than allowed. */
   add(chunk: Buffer | undefined): boolean {
     if (!chunk) return true
     this.#bytes += chunk.length
-    this.#arriving.bytes += chunk.length
+    this.#arriving?.add(chunk.length)
     this.#chunks.push(chunk)
     return this.#bytes <= this.#bytesMax
   }
@@ -35,7 +33,7 @@ export class Body {
   }
 
   drop(): void {
-    this.#arriving.bytes -= this.#bytes
+    this.#arriving?.add(-this.#bytes)
     this.#bytes = 0
     this.#chunks.length = 0
   }

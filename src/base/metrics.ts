@@ -201,6 +201,14 @@ export const coreMetrics = {
     help: 'Seconds until the first certificate of this agent or its authority expires; negative afterwards',
   },
 
+  'memory.total_bytes': { kind: 'gauge', help: 'Memory that the state leaves for requests and caches' },
+  'memory.caches_bytes': { kind: 'gauge', help: 'The part of it in cached answers of HTTP and DNS' },
+  'memory.requests_bytes': { kind: 'gauge', help: 'The part of it in long requests that are in progress' },
+  'memory.incoming_bytes': { kind: 'gauge', help: 'The part of it in requests that are being received' },
+  'memory.lists_bytes': { kind: 'gauge', help: 'The part of it in lists that are being encoded' },
+  'memory.answers_bytes': { kind: 'gauge', help: 'The part of it in answers that clients have not read yet' },
+  'memory.proxies_bytes': { kind: 'gauge', help: 'The part of it in xDS streams' },
+
   'runtime.alloc_bytes': { kind: 'gauge', help: 'Memory in use by objects' },
   'runtime.external_bytes': {
     kind: 'gauge',

@@ -1,6 +1,6 @@
-import { SharedRoom } from '../base/shared-room.ts'
 import { forEachInSteps, isShort, TimeSlice } from '../base/steps.ts'
-import { processLocal } from '../base/system/process-local.ts'
+import { growList, releaseList } from '../base/system/growing-lists.ts'
+import { memory } from '../base/system/memory.ts'
 
 export function encodeJson(value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value))
@@ -15,11 +15,8 @@ export type Encoded = Buffer | LongText
 const wholeBytesMax = 16_777_216
 /** In characters. A list is encoded and sent in pieces of about this length. */
 const pieceLength = 262_144
-
-/** Shorter lists never wait for others. */
-const uncountedBytesMax = 1_048_576
-/** The pieces of all lists that are being encoded. */
-const collecting = processLocal(() => new SharedRoom(2 * wholeBytesMax))
+/** A list of few rows with less text does not wait for memory. */
+const smallLengthMax = 65_536
 
 /** Returns undefined to omit the row. It may run again later, with the same result. */
 type RowText<Row> = (row: Row) => string | undefined
@@ -32,7 +29,10 @@ export function encodeRows<Row>(rows: readonly Row[], rowText: RowText<Row>): En
   let next = 0
   while (next < rows.length) {
     if (next > 0 && (text.length >= pieceLength || slice.isUsedUp)) {
-      return collect(() => piecesOf([rows.slice(next)], rowText, text))
+      // A list that has to wait begins again, so that it holds no text meanwhile.
+      if (text.length >= smallLengthMax && !memory.hasRoom('lists', text.length))
+        return encodePages([rows], rowText)
+      return collect(fromStart([rows], rowText), piecesOf([rows.slice(next)], rowText, text), text.length)
     }
     text += withComma(rowText(rows[next++] as Row))
   }
@@ -53,7 +53,14 @@ export function encodeKept<Row>(
 
 /** The same for a list in pages, which may be read several times. */
 export function encodePages<Row>(pages: Iterable<readonly Row[]>, rowText: RowText<Row>): Promise<Encoded> {
-  return collect(() => piecesOf(pages, rowText, ''))
+  return collect(fromStart(pages, rowText))
+}
+
+function fromStart<Row>(
+  pages: Iterable<readonly Row[]>,
+  rowText: RowText<Row>,
+): () => AsyncGenerator<Buffer> {
+  return () => piecesOf(pages, rowText, '')
 }
 
 /** Puts a text before and after another. */
@@ -117,21 +124,26 @@ async function* piecesOf<Row>(
 
 /**
  * Joins the pieces unless they are too long. A long text does not keep its beginning for the readers, because each stalled
- * client would hold a copy of it.
+ * client would hold a copy of it. `first` may continue a text of `begunLength`.
  */
-async function collect(encode: () => AsyncGenerator<Buffer>): Promise<Encoded> {
+async function collect(
+  encode: () => AsyncGenerator<Buffer>,
+  first = encode(),
+  begunLength = pieceLength,
+): Promise<Encoded> {
   const pieces: Buffer[] = []
   let bytes = 0
   try {
-    for await (const piece of encode()) {
+    if (begunLength >= smallLengthMax) await growList(pieces, begunLength)
+    for await (const piece of first) {
       bytes += piece.length
       if (bytes > wholeBytesMax) return { [Symbol.asyncIterator]: encode }
       pieces.push(piece)
-      if (bytes > uncountedBytesMax) await collecting.grow(pieces, bytes)
+      if (piece.length >= pieceLength) await growList(pieces, piece.length)
     }
     return await joined(pieces)
   } finally {
-    collecting.release(pieces)
+    releaseList(pieces)
   }
 }
 

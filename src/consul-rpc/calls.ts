@@ -10,9 +10,10 @@ import {
   type Fields,
   type Value,
 } from '../base/msgpack/value.ts'
-import type { Arriving } from '../base/body.ts'
 import type { TurnQueue } from '../base/steps.ts'
-import { heldRequests, parsedFactor } from '../base/system/held-requests.ts'
+import { holdRequest, parsedFactor } from '../base/system/held-requests.ts'
+import type { MemoryPool } from '../base/system/memory.ts'
+import { countedBytesMin } from '../base/system/unread-answers.ts'
 import type { Peer } from '../ports/request.ts'
 import { ValueReader } from './value-reader.ts'
 import type { ConsulLimits } from './limits.ts'
@@ -43,7 +44,7 @@ interface CallParts {
   readonly answer: Answer
   readonly limits: ConsulLimits
   /** Shared by all connections. */
-  readonly arriving: Arriving
+  readonly arriving: MemoryPool
   readonly turns: TurnQueue
   readonly refuse: (reason: string) => void
 }
@@ -69,7 +70,7 @@ export class Calls implements StreamUser {
 
   data(bytes: Buffer): void {
     this.#reader.add(bytes)
-    this.#parts.arriving.bytes += bytes.length
+    this.#parts.arriving.add(bytes.length)
     if (this.#isAnswering) {
       this.#held += bytes.length
       this.#checkArriving()
@@ -81,7 +82,7 @@ export class Calls implements StreamUser {
 
   end(): void {
     clearTimeout(this.#timer)
-    this.#parts.arriving.bytes -= this.#reader.rest.length
+    this.#parts.arriving.add(-this.#reader.rest.length)
     this.#cancellation.cancel()
   }
 
@@ -90,7 +91,7 @@ export class Calls implements StreamUser {
     try {
       const values = this.#reader.next()
       const bytes = before - this.#reader.rest.length
-      this.#parts.arriving.bytes -= bytes
+      this.#parts.arriving.add(-bytes)
       if (values) void this.#answer(callOf(values), bytes)
       else this.#checkLimits()
     } catch (error) {
@@ -103,7 +104,7 @@ export class Calls implements StreamUser {
     const { callBytesMax, callMs } = this.#parts.limits
     if (this.#reader.rest.length > callBytesMax)
       this.#refuse(`it sent a call of more than ${callBytesMax} bytes`)
-    else if (this.#checkArriving() && this.#reader.rest.length > 0) {
+    else if (this.#reader.rest.length > 0 && this.#checkArriving()) {
       const refuse = (): void => this.#refuse(`it did not complete a call within ${callMs / 1_000} s`)
       this.#timer ??= setTimeout(refuse, callMs).unref()
     }
@@ -111,10 +112,9 @@ export class Calls implements StreamUser {
 
   /** Returns false if the stream was closed. */
   #checkArriving(): boolean {
-    const { limits, arriving } = this.#parts
-    if (arriving.bytes <= limits.arrivingBytesMax) return true
-    this.#refuse(`${limits.arrivingBytesMax} bytes of incomplete calls are already being received`)
-    return false
+    const refusal = this.#parts.arriving.refusal()
+    if (refusal) this.#refuse(refusal.message)
+    return !refusal
   }
 
   async #answer(call: Call, bytes: number): Promise<void> {
@@ -122,8 +122,7 @@ export class Calls implements StreamUser {
     this.#timer = undefined
     this.#isAnswering = true
     // A blocking query keeps its arguments for minutes.
-    const held =
-      numberOf(call.args['MinQueryIndex']) > 0 ? heldRequests.hold(parsedFactor * bytes) : undefined
+    const held = numberOf(call.args['MinQueryIndex']) > 0 ? holdRequest(parsedFactor * bytes) : undefined
     const outcome =
       held instanceof Error
         ? { error: `${tooMuch}: ${held.message}` }
@@ -148,9 +147,9 @@ export class Calls implements StreamUser {
   #reply({ method, sequence }: Call, { error = '', result }: Outcome): void {
     const head = { Error: error, Seq: sequence, ServiceMethod: method }
     const bytes = encodeValues(head, error === '' ? result : {})
-    const limit = this.#stream.backlog.limitBelow(bytes.length)
-    if (limit === undefined) return this.#stream.write(bytes)
-    this.#stream.write(encodeValues({ ...head, Error: `${tooMuch}: ${limit} bytes of replies wait` }, {}))
+    const refusal = this.#stream.backlog.refusal(bytes.length, bytes.length < countedBytesMin)
+    if (!refusal) return this.#stream.write(bytes)
+    this.#stream.write(encodeValues({ ...head, Error: `${tooMuch}: ${refusal.message}` }, {}))
   }
 
   #refuse(reason: string): void {

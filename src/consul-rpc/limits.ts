@@ -7,14 +7,10 @@ export interface ConsulLimits {
   /** Of all connections together, besides the first ones of each. */
   readonly allStreamsMax: number
   readonly callBytesMax: number
-  /** Incomplete calls of all agents together, so that they cannot fill the memory. */
-  readonly arrivingBytesMax: number
   /** Time from the first byte of a call to the last. */
   readonly callMs: number
   /** Replies that a connection is too slow to receive. */
   readonly queueBytesMax: number
-  /** The same of all connections together. A thousand agents can wait for half a megabyte each. */
-  readonly allQueuesBytesMax: number
   /** Agents send something every 30 s. Those that stopped do not, and their calls and replies only use memory. */
   readonly silentMs: number
 }
@@ -26,9 +22,7 @@ export const consulLimits: ConsulLimits = {
   streamsMax: 4_096,
   allStreamsMax: Math.floor(heapShare(1 / 4) / streamBytes),
   callBytesMax: 8 * 1_048_576,
-  arrivingBytesMax: 268_435_456,
   callMs: 60_000,
   queueBytesMax: 134_217_728,
-  allQueuesBytesMax: 536_870_912,
   silentMs: 100_000,
 }

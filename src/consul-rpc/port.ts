@@ -1,9 +1,9 @@
 /** The connections of Consul's client agents to the server port. Their first byte selects the protocol. */
 import type { Socket } from 'node:net'
 import { Server as GrpcServer } from '@grpc/grpc-js'
-import type { Arriving } from '../base/body.ts'
 import type { Logger } from '../base/logger.ts'
 import { TurnQueue } from '../base/steps.ts'
+import { MemoryPool } from '../base/system/memory.ts'
 import { plainServer } from '../base/tls/grpc.ts'
 import { isTlsSocket } from '../base/tls/sockets.ts'
 import { peerAddress, type ApiHandler } from '../ports/request.ts'
@@ -18,7 +18,6 @@ import type { Methods } from './methods/method.ts'
 import { relay } from './relay.ts'
 import { serveSnapshot } from './snapshots.ts'
 import { StoppableAnswers } from './stopping.ts'
-import { Backlog } from './yamux/backlog.ts'
 import { addUnaryMethods } from './unary.ts'
 import { Session } from './yamux/session.ts'
 import type { Stream, StreamUser } from './yamux/stream.ts'
@@ -54,8 +53,7 @@ export class ConsulPort implements OtherProtocol {
   readonly #answers: StoppableAnswers
   readonly #entrance: Entrance
   readonly #admitGrpc: (socket: Socket) => void
-  readonly #arriving: Arriving = { bytes: 0 }
-  readonly #backlog: Backlog
+  readonly #arriving = new MemoryPool('incoming')
   readonly #room: { streams: number }
   /** Apart, so that calls that were sent ahead do not delay the chunks of other agents. */
   readonly #turns = { chunks: new TurnQueue(), calls: new TurnQueue() }
@@ -65,7 +63,6 @@ export class ConsulPort implements OtherProtocol {
   constructor(parts: ConsulPortParts) {
     this.#parts = parts
     this.#limits = parts.limits ?? consulLimits
-    this.#backlog = new Backlog(this.#limits.allQueuesBytesMax)
     this.#room = { streams: this.#limits.allStreamsMax }
     this.grpc = new GrpcServer({
       ...serverOptions({
@@ -124,7 +121,7 @@ export class ConsulPort implements OtherProtocol {
     const use = (stream: Stream): StreamUser => new Calls(stream, parts)
     const { silentMs, streamsMax, queueBytesMax } = this.#limits
     socket.setTimeout(silentMs, () => socket.destroy())
-    const backlog = new Backlog(queueBytesMax, this.#backlog)
+    const backlog = new MemoryPool('answers', queueBytesMax)
     new Session(socket, { use, streamsMax, room: this.#room, turns: this.#turns.chunks, backlog, refuse })
     socket.resume()
   }

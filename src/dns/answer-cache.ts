@@ -1,5 +1,6 @@
 /** Caches answers until the data changes that they were made from. */
 import { heapShare } from '../base/system/heap-share.ts'
+import { memory, type Cache } from '../base/system/memory.ts'
 import type { Answer } from './answer/answer.ts'
 import type { Directory } from './directory/directory.ts'
 import type { Found, Lookup } from './answer/lookup.ts'
@@ -14,7 +15,7 @@ interface CachedAnswer {
 /** Per record type. Queries for random names must not fill the memory. */
 const answersMax = 2_048
 
-export class AnswerCache {
+export class AnswerCache implements Cache {
   readonly #lookup: Lookup
   readonly #directory: Directory
   /** By type and name, oldest first. */
@@ -32,6 +33,15 @@ export class AnswerCache {
     this.#bytesMax = bytesMax
     this.#lookup = lookup
     this.#directory = directory
+    memory.addCache(this)
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  shrinkTo(bytes: number): void {
+    while (this.#all.size > 0 && this.#bytes > bytes) this.#all.values().next().value?.drop()
   }
 
   clear(): void {
@@ -56,7 +66,8 @@ export class AnswerCache {
     if (!found.answer || found.topics.length === 0) return found
     const bytes = memoryOf(found.answer)
     if (answers.size >= answersMax) answers.values().next().value?.drop()
-    while (this.#all.size > 0 && this.#bytes + bytes > this.#bytesMax) this.#all.values().next().value?.drop()
+    this.shrinkTo(this.#bytesMax - bytes)
+    memory.noteGrowth(bytes)
     const forget = (): void => {
       if (!this.#all.delete(kept)) return
       answers.delete(name)

@@ -1,10 +1,13 @@
 /** Many different large answers at once. */
 import { expect, test } from 'vitest'
-import { UnreadAnswers } from '../../src/api/http/unread-answers.ts'
 import { MiB } from '../../src/base/syntax/bytes.ts'
+import { memory, type Release } from '../../src/base/system/memory.ts'
+import { holdAnswer } from '../../src/base/system/unread-answers.ts'
 import { encodeRows } from '../../src/consul-json/encode.ts'
+import { exhaustMemory } from '../support/memory-account.ts'
 
-test('lists that are encoded at the same time hold a limited sum', async () => {
+test('without memory, lists are encoded one after the other, and short ones do not wait', async () => {
+  exhaustMemory('lists')
   const [row, rows] = [`"${'x'.repeat(4_093)}"`, Array.from({ length: 2_048 }, () => 0)]
   let [held, most] = [0, 0]
   const rowText = (): string => {
@@ -16,24 +19,31 @@ test('lists that are encoded at the same time hold a limited sum', async () => {
     held -= length - 1
     return length
   }
-  expect(new Set(await Promise.all(Array.from({ length: 20 }, encode)))).toEqual(new Set([8 * MiB + 1]))
-  expect(most).toBeLessThan(80 * MiB)
+  const lengths = Promise.all(Array.from({ length: 5 }, encode))
+  expect(encodeRows([1, 2], String)).toEqual(Buffer.from('[1,2]'))
+  expect(new Set(await lengths)).toEqual(new Set([8 * MiB + 1]))
+  expect(most).toBeLessThan(9 * MiB)
 })
 
-test('beyond the limit, only a client with unread answers gets no other one', () => {
-  const closings: (() => void)[] = []
-  const from = (remoteAddress: string) => ({
-    caller: { remoteAddress },
-    onClose: (run: () => void) => void closings.push(run),
-  })
-  const [unread, body] = [new UnreadAnswers(15), Buffer.alloc(10)]
-  const [first, second, third, other] = [from('a'), from('a'), from('a'), from('b')]
-  expect([unread.hold(first, body), unread.hold(second, body)]).toEqual([undefined, undefined])
-  expect(unread.hold(third, Buffer.alloc(10))).toMatchObject({ status: 429 })
-  expect(unread.hold(other, Buffer.alloc(10))).toBeUndefined()
-  for (const close of closings) close()
-  expect([unread.hold(third, Buffer.alloc(7)), unread.hold(third, Buffer.alloc(8))]).toEqual([
-    undefined,
-    undefined,
-  ])
+test('a body counts once, however many read it, and further readers of it are never refused', () => {
+  const [body, before] = [Buffer.alloc(MiB), memory.heldBy('answers')]
+  const first = holdAnswer('a', body) as Release
+  const relieve = exhaustMemory('answers')
+  const second = holdAnswer('a', body) as Release
+  expect(holdAnswer('a', Buffer.alloc(MiB))).toMatchObject({ status: 429 })
+  relieve()
+  first()
+  first()
+  expect(memory.heldBy('answers')).toBe(before + MiB)
+  second()
+  expect(memory.heldBy('answers')).toBe(before)
+})
+
+test('slow clients do not lock out one that holds nothing', () => {
+  const body = Buffer.alloc(MiB)
+  const releases = [holdAnswer('slow', body) as Release]
+  releases.push(memory.reserve('answers', Math.floor(0.8 * memory.totalBytes), true) as Release)
+  const [ofSlow, ofOther] = [holdAnswer('slow', Buffer.alloc(MiB)), holdAnswer('other', Buffer.alloc(MiB))]
+  for (const release of [...releases, ofOther as Release]) release()
+  expect(ofSlow).toMatchObject({ status: 429 })
 })

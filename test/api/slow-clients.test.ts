@@ -9,6 +9,8 @@ import { startListener, type Listener } from '../../src/api/index.ts'
 import { usualRules } from '../../src/api/http/http-rules.ts'
 import type { ListenerSettings } from '../../src/api/http/listener.ts'
 import { ClientConnections } from '../../src/base/net/client-connections.ts'
+import { memory } from '../../src/base/system/memory.ts'
+import { exhaustMemory } from '../support/memory-account.ts'
 import { eventually } from '../support/eventually.ts'
 import { routes } from '../support/routes.ts'
 
@@ -204,20 +206,22 @@ test('headers that are too long cause an error with the limit', async () => {
   expect(told).toContain('limited to 1000 bytes (http_config.max_header_bytes)')
 })
 
-test('bodies on their way share a limit; one that breaks off gives its part back', async () => {
-  const listener = await serve(answerOk, { arrivingBytesMax: 1_000 })
-  const put = (sent: number): string =>
-    `PUT /v1/a HTTP/1.1\r\nHost: x\r\nContent-Length: 900\r\n\r\n${'x'.repeat(sent)}`
-  const statusOf = async (): Promise<string> => {
+test('a body that breaks off gives its memory back, and only large ones are refused for memory', async () => {
+  const listener = await serve(answerOk)
+  const put = (sent: number, length = sent): string =>
+    `PUT /v1/a HTTP/1.1\r\nHost: x\r\nContent-Length: ${length}\r\n\r\n${'x'.repeat(sent)}`
+  const statusOf = async (length: number): Promise<string> => {
     const socket = await dial(listener)
-    socket.write(put(900))
+    socket.write(put(length))
     const [answer] = await once(socket, 'data')
     socket.destroy()
     return String(answer).slice(9, 12)
   }
   const slow = await dial(listener)
-  slow.write(put(800))
-  await eventually('there is no room', async () => (await statusOf()) === '429')
+  slow.write(put(800, 900))
+  await eventually('it is counted', () => memory.heldBy('incoming') === 800)
   slow.destroy()
-  await eventually('there is room again', async () => (await statusOf()) === '200')
+  await eventually('it is released', () => memory.heldBy('incoming') === 0)
+  exhaustMemory('incoming')
+  expect([await statusOf(100_000), await statusOf(60_000)]).toEqual(['429', '200'])
 })

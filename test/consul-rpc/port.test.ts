@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect as connectHttp2 } from 'node:http2'
 import { connect, createServer, type Server } from 'node:net'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
 import { ConsulPort } from '../../src/consul-rpc/index.ts'
 import { consulLimits, type ConsulLimits } from '../../src/consul-rpc/limits.ts'
@@ -12,6 +12,8 @@ import { relay } from '../../src/consul-rpc/relay.ts'
 import { flags, kinds, windowBytes } from '../../src/consul-rpc/yamux/frames.ts'
 import type { TlsSettings } from '../../src/ports/tls.ts'
 import type { ApiHandler, ApiRequest } from '../../src/ports/request.ts'
+import { memory } from '../../src/base/system/memory.ts'
+import { exhaustMemory } from '../support/memory-account.ts'
 import { eventually } from '../support/eventually.ts'
 import { credentialsOf, TestAuthority, TestCertificates } from '../rpc/secured.ts'
 import { Caller } from './caller.ts'
@@ -339,29 +341,34 @@ const isReset = (caller: Caller, stream: number) => () =>
   caller.frames.find((frame) => frame.stream === stream && frame.flags & flags.reset)
 
 test('bytes that arrive during a call count towards the limit for all agents', async () => {
-  const caller = await serve(() => new Promise(() => {}), { limits: { arrivingBytesMax: 10_000 } })
+  const caller = await serve(() => new Promise(() => {}))
+  exhaustMemory('incoming')
   const stream = caller.openStream()
   caller.data(stream, encodeValues({ ServiceMethod: 'Status.Leader', Seq: 1 }, {}))
   caller.data(stream, Buffer.alloc(20_000))
   await caller.until(isReset(caller, stream))
-  expect(lines.join()).toContain('10000 bytes of incomplete calls')
+  expect(lines.join()).toContain('requests that are being received take')
 })
 
 test('a call that is refused while its stream ends is subtracted only once', async () => {
-  const caller = await serve(answering(null), { limits: { arrivingBytesMax: 10_000 } })
+  const caller = await serve(answering(null))
+  const before = memory.heldBy('incoming')
   const invalid = Buffer.alloc(9_000, 0xc1)
   caller.send(kinds.data, flags.open | flags.end, 101, invalid.length, invalid)
   const incomplete = Buffer.concat([Buffer.of(0xc6, 0, 1, 0, 0), Buffer.alloc(12_000)])
   caller.send(kinds.data, flags.open, 103, incomplete.length, incomplete)
-  await caller.until(isReset(caller, 103))
+  await eventually('only the second counts', () => memory.heldBy('incoming') === before + incomplete.length)
 })
 
 const tooMuch = 'rate limit exceeded, try again later or against a different server'
 
 /** An agent that asks for a long reply and receives only its beginning. The port holds one such reply, but not two. */
 async function slowCaller(): Promise<{ readonly slow: Caller; readonly readAll: () => Promise<unknown> }> {
-  const limits = { allQueuesBytesMax: 4 * windowBytes }
-  const slow = await serve(answering('x'.repeat(3 * windowBytes)), { limits })
+  // Replies may take three quarters of the total.
+  const takenBytes = 0.75 * memory.totalBytes - 4 * windowBytes
+  memory.add('answers', takenBytes)
+  onTestFinished(() => memory.add('answers', -takenBytes))
+  const slow = await serve(answering('x'.repeat(3 * windowBytes)))
   const stream = slow.openStream()
   slow.data(stream, encodeValues({ ServiceMethod: 'Status.Leader', Seq: 1 }, {}))
   await slow.until(() => slow.bytesOf(stream).length === windowBytes || undefined)
@@ -384,7 +391,7 @@ async function errorForOther(): Promise<string> {
 
 test('while too many replies wait for slow agents, others are sent to another server', async () => {
   const { readAll } = await slowCaller()
-  expect(await errorForOther()).toBe(`${tooMuch}: ${4 * windowBytes} bytes of replies wait`)
+  expect(await errorForOther()).toContain(`${tooMuch}: large answers that clients have not read yet`)
   await readAll()
   await eventually('others are answered again', async () => (await errorForOther()) === '')
 })

@@ -6,8 +6,8 @@ export interface LinkLimits {
   /** Concurrent requests. A client agent has one for each blocking query. */
   readonly requestsMax: number
   readonly bodyBytesMax: number
-  /** Incomplete requests of all agents together, so that they cannot fill the memory. */
-  readonly arrivingBytesMax: number
+  /** Incomplete requests of all agents together, if they get less than the memory account allows. */
+  readonly arrivingBytesMax?: number
   /** Bytes waiting to be sent because the receiver is too slow. */
   readonly queueBytesMax: number
   /** An idle connection is closed after this time, or up to twice as long. */
@@ -17,7 +17,6 @@ export interface LinkLimits {
 export const linkLimits: LinkLimits = {
   requestsMax: 16_384,
   bodyBytesMax: 67_108_864,
-  arrivingBytesMax: 268_435_456,
   queueBytesMax: 268_435_456,
   unusedMs: 60_000,
 }

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Metadata, status, type Server } from '@grpc/grpc-js'
-import type { Arriving } from '../../base/body.ts'
+import { MemoryPool } from '../../base/system/memory.ts'
 import { levelMetadata } from '../../rpc/stream-level.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import { linkLimits, type LinkLimits } from './limits.ts'
@@ -16,7 +16,7 @@ export class LinkService {
   readonly #datacenter: string
   readonly #limits: LinkLimits
   readonly #sessions = new Set<LinkSession>()
-  readonly #arriving: Arriving = { bytes: 0 }
+  readonly #arriving: MemoryPool
   #draining = false
 
   /** Rejects streams for a server of another `datacenter`. */
@@ -24,6 +24,7 @@ export class LinkService {
     this.#handler = handler
     this.#datacenter = datacenter
     this.#limits = limits
+    this.#arriving = new MemoryPool('incoming', limits.arrivingBytesMax)
   }
 
   addTo(server: Server): void {

@@ -1,13 +1,22 @@
 import type { ServerDuplexStream } from '@grpc/grpc-js'
-import { Body, type Arriving } from '../../base/body.ts'
+import { Body } from '../../base/body.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { failure } from '../../base/failure.ts'
-import { heldRequests, memoryOf } from '../../base/system/held-requests.ts'
+import { holdRequest, memoryOf } from '../../base/system/held-requests.ts'
+import type { MemoryPool } from '../../base/system/memory.ts'
+import { holdAnswer } from '../../base/system/unread-answers.ts'
 import type { Frame__Output } from '../../gen/proconsul/agent/v1/Frame.ts'
 import type { Frames, Frames__Output } from '../../gen/proconsul/agent/v1/Frames.ts'
 import type { ReplyHead } from '../../gen/proconsul/agent/v1/ReplyHead.ts'
 import type { RequestHead__Output } from '../../gen/proconsul/agent/v1/RequestHead.ts'
-import { type ApiHandler, type ApiReply, type Peer, peerAddress, replyOf } from '../../ports/request.ts'
+import {
+  isStreamedText,
+  type ApiHandler,
+  type ApiReply,
+  type Peer,
+  peerAddress,
+  replyOf,
+} from '../../ports/request.ts'
 import { isWriteMethod } from '../../ports/route.ts'
 import type { LinkLimits } from './limits.ts'
 import { Outbox } from './outbox.ts'
@@ -31,7 +40,7 @@ export class LinkSession {
   readonly #handler: ApiHandler
   readonly #peer: Peer
   readonly #limits: LinkLimits
-  readonly #arriving: Arriving
+  readonly #arriving: MemoryPool
   readonly #outbox: Outbox
   readonly #bodies: StreamedBodies
   readonly #requests = new Map<number, Incoming>()
@@ -39,7 +48,7 @@ export class LinkSession {
   #draining = false
 
   /** `arriving` is shared by all sessions. */
-  constructor(stream: IncomingStream, handler: ApiHandler, limits: LinkLimits, arriving: Arriving) {
+  constructor(stream: IncomingStream, handler: ApiHandler, limits: LinkLimits, arriving: MemoryPool) {
     this.#stream = stream
     this.#handler = handler
     const address = peerAddress(stream.getPeer(), { hasPort: true })
@@ -78,14 +87,14 @@ export class LinkSession {
     const incoming = this.#requests.get(id)
     // More of the body arrived after the request was rejected or its handler gave up.
     if (!incoming || incoming.isComplete) return
-    const { bodyBytesMax, arrivingBytesMax } = this.#limits
+    const { bodyBytesMax } = this.#limits
     if (!incoming.body.add(body)) {
       const reason = `the body is longer than ${bodyBytesMax} bytes`
       this.#reply(id, replyOf(failure('api.too-large', { reason })))
     } else if (end || incoming.head.streamed) this.#handle(id, incoming)
-    else if (this.#arriving.bytes > arrivingBytesMax) {
-      const reason = `${arrivingBytesMax} bytes of incomplete requests are already being received`
-      this.#reply(id, replyOf(failure('link.busy', { reason })))
+    else {
+      const refusal = this.#arriving.refusal()
+      if (refusal) this.#reply(id, replyOf(refusal))
     }
   }
 
@@ -94,7 +103,7 @@ export class LinkSession {
     // Only a faulty agent reuses an ID. The size of its earlier data must not be counted forever.
     if (this.#requests.has(id)) this.#forget(id)
     const body = new Body(bodyBytesMax, this.#arriving)
-    const held = heldRequests.hold(memoryOf(head))
+    const held = holdRequest(memoryOf(head))
     const release = held instanceof Error ? undefined : held
     const cancellation = new Cancellation()
     if (release) cancellation.onCancel(release)
@@ -113,11 +122,24 @@ export class LinkSession {
     const request = { method, path, query, body: body.join(), cancellation, ...readRelayMark(headers) }
     const stream = streamed && { stream: this.#bodies.expect(id, () => {}) }
     const answered = this.#handler({ ...request, peer: this.#peer, ...stream }).then((reply) =>
-      this.#reply(id, request.caller ? streamedIfLong(reply) : reply),
+      this.#reply(id, request.caller ? this.#relayed(incoming, reply) : reply),
     )
     if (isRead(head)) return
     this.#writes.add(answered)
     void answered.then(() => this.#writes.delete(answered))
+  }
+
+  /** A streamed answer stays in memory for as long as the HTTP client of the other agent takes to read it. */
+  #relayed({ head, cancellation }: Incoming, whole: ApiReply): ApiReply {
+    const reply = streamedIfLong(whole)
+    if (!reply.stream || !isRead(head) || !isStreamedText(reply) || cancellation.cancelled) return reply
+    const held = holdAnswer(this.#peer.address, whole.stream ?? whole.body)
+    if (held instanceof Error) {
+      cancellation.cancel()
+      return replyOf(held)
+    }
+    cancellation.onCancel(held)
+    return { ...reply, stream: until(reply.stream, held) }
   }
 
   #decline(id: number): void {

@@ -1,5 +1,4 @@
 /** Warns before V8 ends this process because its objects need more memory than V8 may use. */
-import { totalmem } from 'node:os'
 import { PerformanceObserver, constants, type PerformanceEntry } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
 import { defaultHeapOption, inheritedHeapOptions } from '../../base/application-variables.ts'
@@ -25,14 +24,6 @@ export interface HeapUse {
 const useNow = (): HeapUse => {
   const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = getHeapStatistics()
   return { usedBytes, limitBytes }
-}
-
-/**
- * The memory that objects and values may take together. A heap limit set by hand may exceed the memory of the container or
- * host, of which a quarter stays free for the code, buffers and the system.
- */
-export function memoryLimitBytes(): number {
-  return Math.min(useNow().limitBytes, 0.75 * Math.min(process.constrainedMemory() || Infinity, totalmem()))
 }
 
 const inMegabytes = (bytes: number): string => `${Math.round(bytes / 1_048_576)} MB`

@@ -1,5 +1,6 @@
 /** Watches what an agent can run out of: memory, disk space and file descriptors. */
 import type { Shutdown } from '../../base/shutdown.ts'
+import { memory, memoryOwners } from '../../base/system/memory.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { conditions as ofProcess } from '../process-conditions.ts'
@@ -22,6 +23,9 @@ export function watchResources(
   conditions.add(ofProcess)
   shutdown.push(conditions.start(tools))
   warnOfInheritedLimit(tools.log)
+  tools.metrics.gauge('memory.total_bytes', () => memory.totalBytes)
+  tools.metrics.gauge('memory.caches_bytes', () => memory.cacheBytes)
+  for (const owner of memoryOwners) tools.metrics.gauge(`memory.${owner}_bytes`, () => memory.heldBy(owner))
   if (server) shutdown.push(watchHeapLimit(tools.metrics, tools.log))
   const disk = server && dataDir !== undefined ? new DiskWatch(dataDir, tools.log) : undefined
   if (disk) shutdown.push(watchDisk(disk, tools))

@@ -4,9 +4,7 @@
  * look into it.
  */
 import type { Socket } from 'node:net'
-import { getHeapStatistics } from 'node:v8'
-import { MiB } from '../../base/syntax/bytes.ts'
-import { HeldRequests, heldRequests } from '../../base/system/held-requests.ts'
+import { holdRequest } from '../../base/system/held-requests.ts'
 import { processLocal } from '../../base/system/process-local.ts'
 
 type Callback = (this: Parser, ...values: never[]) => void
@@ -22,11 +20,6 @@ interface Head {
   bytes: number
   release?: (() => void) | undefined
 }
-
-/** The longest head of each open connection. */
-export const headBuffers = processLocal(
-  () => new HeldRequests(Math.min(256 * MiB, getHeapStatistics().heap_size_limit / 4)),
-)
 
 /** About the read that is being parsed. */
 const reading = processLocal(() => ({ hasEndedHead: false }))
@@ -70,7 +63,7 @@ function countReads(socket: Socket, parser: Parser): void {
     if (bytes <= longestBytes || socket.destroyed) return
     if (longestBytes === 0) socket.once('close', () => release?.())
     release?.()
-    const held = headBuffers.hold((longestBytes = bytes))
+    const held = holdRequest((longestBytes = bytes), 0, 'incoming')
     if (held instanceof Error) socket.destroy()
     else release = held
   }
@@ -91,7 +84,7 @@ function fits(socket: Socket, texts: readonly string[]): boolean {
   if (socket.destroyed) return false
   for (const text of texts) head.bytes += text.length
   head.release?.()
-  const held = heldRequests.hold(head.bytes)
+  const held = holdRequest(head.bytes)
   head.release = held instanceof Error ? undefined : held
   if (held instanceof Error) socket.destroy()
   return !socket.destroyed

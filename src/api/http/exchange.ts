@@ -2,6 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable, Writable } from 'node:stream'
 import type { Cancellation } from '../../base/cancellation.ts'
+import { memory } from '../../base/system/memory.ts'
 import type { ApiReply, Caller } from '../../ports/request.ts'
 
 /** `long`: a blocking query or an endless stream. */
@@ -55,7 +56,10 @@ export interface Exchange extends PendingRequest {
   finish(): void
 }
 
-/** Writes the chunks as fast as the client reads them. */
+/** How long a stream may make no progress while there is no memory for the chunk that waits. */
+const stalledWithoutMemoryMs = 2_000
+
+/** Writes the chunks as fast as the client reads them. Those that are not streamed are slices of a body, which is reserved already. */
 export async function pump(
   exchange: Exchange,
   sink: Sink,
@@ -65,7 +69,13 @@ export async function pump(
   try {
     for await (const chunk of chunks) {
       if (sink.destroyed || sink.writableEnded) return
-      if (!sink.write(chunk)) await roomIn(sink, stalledMs)
+      if (sink.write(chunk)) continue
+      // The source usually still has the text from which it made the chunk.
+      const bytes = Symbol.asyncIterator in chunks ? 2 * chunk.length : 0
+      const fits = bytes === 0 || memory.hasRoom('answers', bytes, true)
+      memory.add('answers', bytes)
+      await roomIn(sink, fits ? stalledMs : Math.min(stalledMs, stalledWithoutMemoryMs))
+      memory.add('answers', -bytes)
     }
     sink.end()
   } catch {

@@ -24,8 +24,6 @@ export type ListenerSettings = Place & ConnectionSettings
 export interface ConnectionSettings {
   /** Larger bodies are rejected with status 413. */
   readonly bodyBytesMax?: number
-  /** Total size of all bodies being received. Beyond it, requests are rejected with status 429. */
-  readonly arrivingBytesMax?: number
   readonly rules?: HttpRules
   /** Shared by all listeners that a limit applies to. */
   readonly clients?: ClientConnections
@@ -61,7 +59,6 @@ const keepAliveMs = 30_000
 /** Time for pending responses to reach their clients when stopping. */
 const graceMs = 2_000
 const usualBodyBytesMax = 4 * 1_048_576
-export const usualArrivingBytesMax = 256 * 1_048_576
 
 /** Rejects with `agent.cannot-start` if the address is not available. */
 export async function startListener(parts: ListenerParts, settings: ListenerSettings): Promise<Listener> {
@@ -96,12 +93,12 @@ class HttpListener implements Listener {
 
   constructor(parts: ListenerParts, settings: ConnectionSettings, clients: ClientConnections | undefined) {
     const { rules = usualRules, timeLimits = usualPatience } = settings
-    const { bodyBytesMax = usualBodyBytesMax, arrivingBytesMax = usualArrivingBytesMax } = settings
+    const { bodyBytesMax = usualBodyBytesMax } = settings
     this.#parts = parts
     const { tls, handOver, offersHttp2 } = settings
     const { stalledMs } = timeLimits
     const isFile = 'file' in settings
-    const responder = new Responder(parts, { rules, stalledMs, isFile, bodyBytesMax, arrivingBytesMax })
+    const responder = new Responder(parts, { rules, stalledMs, isFile, bodyBytesMax })
     this.#responder = responder
     this.#connections = new Connections(tls ? undefined : clients)
     this.#rules = rules

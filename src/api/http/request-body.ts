@@ -1,22 +1,23 @@
 import { type ApiReply, type BodyStream, hadNoEffect } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
-import { Body, type Arriving } from '../../base/body.ts'
+import { Body } from '../../base/body.ts'
+import { MemoryPool } from '../../base/system/memory.ts'
 import { RepeatableBody, keptBytesMax } from '../../ports/repeatable-body.ts'
 import { errorReply } from '../replies.ts'
 import type { Exchange } from './exchange.ts'
 
 const noBody = Buffer.alloc(0)
+/** Such a body, like that of a check or a lock, is never refused for lack of memory. */
+const smallBytesMax = 65_536
 
 export interface BodyLimits {
   readonly bodyBytesMax: number
-  /** Total size of all bodies being received, so that many slow clients cannot fill the memory. */
-  readonly arrivingBytesMax: number
 }
 
 /** Reads the request bodies of one listener. */
 export class BodyReader {
   readonly #limits: BodyLimits
-  readonly #arriving: Arriving = { bytes: 0 }
+  readonly #arriving = new MemoryPool('incoming')
 
   constructor(limits: BodyLimits) {
     this.#limits = limits
@@ -28,7 +29,7 @@ export class BodyReader {
   read(exchange: Exchange): Promise<Buffer | ApiReply> | Buffer {
     if (!exchange.hasBody) return noBody
     const { body: incoming, headers } = exchange
-    const { bodyBytesMax, arrivingBytesMax } = this.#limits
+    const { bodyBytesMax } = this.#limits
     const arrived = exchange.watchBody()
     return new Promise((resolve) => {
       const body = new Body(bodyBytesMax, this.#arriving)
@@ -38,8 +39,10 @@ export class BodyReader {
         resolve(errorReply(error))
       }
       const take = (chunk: Buffer): void => {
-        if (!body.add(chunk)) refuse(tooLarge(bodyBytesMax))
-        else if (this.#arriving.bytes > arrivingBytesMax) refuse(tooMany(arrivingBytesMax))
+        const refusal = body.add(chunk)
+          ? this.#arriving.refusal(0, body.bytes <= smallBytesMax)
+          : tooLarge(bodyBytesMax)
+        if (refusal) refuse(refusal)
       }
       const end = (): void => (exchange.isBodyComplete ? resolve(body.join()) : body.drop())
       incoming.on('data', take).on('end', end).on('end', arrived)
@@ -52,8 +55,6 @@ export class BodyReader {
 
 const tooLarge = (bytesMax: number): RegistryError =>
   failure('api.too-large', { reason: `Request body too large, max size: ${bytesMax} bytes.` })
-const tooMany = (bytesMax: number): RegistryError =>
-  failure('api.busy', { reason: `${bytesMax} bytes of requests are already being received by this agent` })
 
 /** Limits the time without progress, not the total time, which would interrupt long files. */
 export function incomingFile(exchange: Exchange): BodyStream {

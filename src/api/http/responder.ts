@@ -6,7 +6,8 @@ import {
   type ClassifiedRequest,
   type RouteFacts,
 } from '../../ports/route.ts'
-import { heldRequests, parsedFactor } from '../../base/system/held-requests.ts'
+import { holdRequest, parsedFactor } from '../../base/system/held-requests.ts'
+import type { Release } from '../../base/system/memory.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
 import { ownPart } from '../../base/own-text.ts'
 import { isApiPath } from '../routing/classify.ts'
@@ -19,7 +20,7 @@ import { guard, type Guard, type HttpRules } from './http-rules.ts'
 import { BodyReader, incomingFile, repliedTo, type BodyLimits } from './request-body.ts'
 import { cleanPath, isUnprintable, refuseLostName } from './request-path.ts'
 import { emptyReply, errorReply, movedReply } from '../replies.ts'
-import { sendReply } from './send-reply.ts'
+import { holdUnread, sendReply } from './send-reply.ts'
 import { tokenHeader } from '../rights.ts'
 import { isOfPage, uiReply, type UiFiles } from './ui-files.ts'
 
@@ -46,6 +47,8 @@ interface Asked {
   readonly query: string
   /** Writes the audit log. */
   record?: ReturnType<Audit>
+  /** Ends the reservation for a large answer. */
+  release?: Release | undefined
 }
 
 type Batch = { readonly asked: Asked; readonly reply: ApiReply }[]
@@ -91,7 +94,9 @@ export class Responder {
     const finish = (answer: ApiReply): void => {
       // If the client can still read this, the request was cancelled because the agent stops.
       const reply =
-        this.isStopping && answer.status === failures['api.cancelled'].status ? stoppingReply : answer
+        this.isStopping && answer.status === failures['api.cancelled'].status
+          ? stoppingReply
+          : withinMemory(asked, answer)
       // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
       if (reply.stream) exchange.kind = route?.isFile || isStreamedText(reply) ? 'read' : 'long'
       else exchange.settle()
@@ -115,7 +120,7 @@ export class Responder {
     return batch
   }
 
-  #send({ exchange, query, record }: Asked, reply: ApiReply): void {
+  #send({ exchange, query, record, release }: Asked, reply: ApiReply): void {
     const sending = sendReply(
       exchange,
       this.#headers ? { ...reply, headers: { ...this.#headers, ...reply.headers } } : reply,
@@ -124,6 +129,7 @@ export class Responder {
         stalledMs: this.stalledMs,
         defaultPolicy: this.#rules.defaultPolicy ?? 'allow',
         onStatus: record,
+        release,
       },
     )
     if (sending) void sending.then(() => exchange.finish())
@@ -187,7 +193,7 @@ export class Responder {
 
 /** Counts a long address and long headers until the response has left. Returns the refusal if too many are in progress. */
 function hold({ exchange, path, query }: Asked): ApiReply | undefined {
-  const held = heldRequests.hold(
+  const held = holdRequest(
     path.length + parsedFactor * query.length + exchange.headBytes,
     exchange.extraBytes,
   )
@@ -197,6 +203,19 @@ function hold({ exchange, path, query }: Asked): ApiReply | undefined {
   }
   if (held) exchange.onClose(held)
   return undefined
+}
+
+/** Reserves before the reply waits for its batch or the compressor. Returns the refusal instead if there is no room. */
+function withinMemory(asked: Asked, reply: ApiReply): ApiReply {
+  const { exchange } = asked
+  const held = holdUnread(exchange, reply.stream && isStreamedText(reply) ? reply.stream : reply.body)
+  if (!(held instanceof Error)) {
+    asked.release = held
+    return reply
+  }
+  // The source of a stream may be another agent or thread.
+  if (reply.stream) exchange.cancellation.cancel()
+  return errorReply(held)
 }
 
 function requestOf(

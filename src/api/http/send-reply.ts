@@ -1,9 +1,11 @@
 import { isStreamedText, type ApiReply } from '../../ports/request.ts'
+import type { RegistryError } from '../../base/failure.ts'
+import type { Release } from '../../base/system/memory.ts'
+import { countedBytesMin, holdAnswer } from '../../base/system/unread-answers.ts'
 import { errorReply } from '../replies.ts'
 import { acceptsGzip, gzipBytesMin, gzipped, gzippedText } from './compression.ts'
 import { pump, type Exchange, type Head } from './exchange.ts'
 import { indented } from './indent.ts'
-import { countedBytesMin, unreadAnswers } from './unread-answers.ts'
 
 export interface SendOptions {
   readonly query: string
@@ -13,6 +15,21 @@ export interface SendOptions {
   readonly defaultPolicy: 'allow' | 'deny'
   /** Gets the status that is sent, which may be a refusal instead of that of the reply. */
   readonly onStatus?: ((status: number) => void) | undefined
+  /** Ends the reservation for the body of the reply. */
+  readonly release?: Release | undefined
+}
+
+/** Reserves the memory of a large body or a long text until it has left. */
+export function holdUnread(
+  exchange: Exchange,
+  answer: Buffer | AsyncIterable<Buffer>,
+): Release | RegistryError | undefined {
+  // The answer to a write must arrive, because the write has happened.
+  if ((Buffer.isBuffer(answer) && answer.length < countedBytesMin) || exchange.method !== 'GET')
+    return undefined
+  const held = holdAnswer(exchange.caller.remoteAddress ?? '', answer)
+  if (!(held instanceof Error)) exchange.onClose(held)
+  return held
 }
 
 /** Larger responses are not read by people, and indenting them takes time from other requests. */
@@ -46,10 +63,14 @@ export function sendReply(
   if (!indents && !isWorthCompressing(body, acceptEncoding))
     return sendBody(exchange, { status, head, body }, options)
   return Promise.resolve(indents ? indented(body) : body).then(async (text) => {
-    if (!isWorthCompressing(text, acceptEncoding))
-      return sendBody(exchange, { status, head, body: text }, options)
-    head.push('Content-Encoding', 'gzip')
-    return sendBody(exchange, { status, head, body: await gzipped(text) }, options)
+    const compresses = isWorthCompressing(text, acceptEncoding)
+    if (compresses) head.push('Content-Encoding', 'gzip')
+    const sent = compresses ? await gzipped(text) : text
+    options.release?.()
+    const held = holdUnread(exchange, sent)
+    if (!(held instanceof Error)) return sendBody(exchange, { status, head, body: sent }, options)
+    const refusal = errorReply(held)
+    return sendBody(exchange, { ...refusal, head: Object.entries(refusal.headers).flat() }, options)
   })
 }
 
@@ -67,13 +88,6 @@ function sendBody(
   { status, head, body }: WholeResponse,
   options: SendOptions,
 ): Promise<void> | undefined {
-  // The answer to a write must arrive, because the write has happened.
-  const isCounted = body.length >= countedBytesMin && exchange.method === 'GET'
-  const refusal = isCounted && unreadAnswers.hold(exchange, body)
-  if (refusal) {
-    const reply = errorReply(refusal)
-    return sendBody(exchange, { ...reply, head: Object.entries(reply.headers).flat() }, options)
-  }
   options.onStatus?.(status)
   head.push('Content-Length', String(body.length))
   return exchange.send(status, head, body)

@@ -4,6 +4,7 @@
  */
 import { runSteps, type Steps } from '../../base/steps.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
+import { memory, type Cache } from '../../base/system/memory.ts'
 import type { Authorizer, Permission } from '../../ports/access.ts'
 import { encodePages, type Encoded } from '../../consul-json/encode.ts'
 import type { Answer, Query, StateReader } from '../../state/reader.ts'
@@ -61,7 +62,7 @@ interface Kept extends EncodedAnswer {
 /** Smaller answers are cheaper to encode again than to keep. */
 const keptBytesMin = 512
 
-export class Answers {
+export class Answers implements Cache {
   readonly counters = { hits: 0, encoded: 0, evicted: 0, bytes: 0 }
   readonly #bytesMax: number
   readonly #state: Pick<StateReader, 'restores'>
@@ -73,6 +74,11 @@ export class Answers {
   constructor(settings: { readonly bytesMax: number }, state: Pick<StateReader, 'restores'>) {
     this.#bytesMax = settings.bytesMax
     this.#state = state
+    memory.addCache(this)
+  }
+
+  get bytes(): number {
+    return this.counters.bytes
   }
 
   /**
@@ -170,7 +176,8 @@ export class Answers {
     const fresh = { ...answer, body: ownBytes(body), used: false, wholeFor: new Set<string>() }
     this.#kept.set(key, fresh)
     this.counters.bytes += sizeOf(key, fresh)
-    if (this.counters.bytes > this.#bytesMax) this.#evict()
+    if (this.counters.bytes > this.#bytesMax) this.shrinkTo(this.#bytesMax)
+    memory.noteGrowth(body.length)
     return fresh
   }
 
@@ -183,9 +190,9 @@ export class Answers {
   }
 
   /** Oldest first. Answers that were used since the last eviction are kept for another round. */
-  #evict(): void {
+  shrinkTo(bytes: number): void {
     for (const [key, kept] of this.#kept) {
-      if (this.counters.bytes <= this.#bytesMax) return
+      if (this.counters.bytes <= bytes) return
       this.#forget(key, kept)
       if (kept.used) {
         kept.used = false

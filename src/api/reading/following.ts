@@ -172,8 +172,10 @@ async function* inPieces(events: Iterable<StreamEvent | undefined>): AsyncGenera
   for (const event of events) {
     if (event) text += eventText(event)
     if (text.length < pieceLength && !slice.isUsedUp) continue
-    if (text !== '') yield Buffer.from(text)
+    const piece = Buffer.from(text)
+    // Not kept while a slow client reads.
     text = ''
+    if (piece.length > 0) yield piece
     if (slice.isUsedUp) await slice.renew()
   }
   if (text !== '') yield Buffer.from(text)

@@ -1,10 +1,9 @@
 /**
- * Bounds the memory of long requests that are in progress. Each has a limit, but a blocking query keeps its address, and
+ * Reserves the memory of long requests that are in progress. Each has a limit, but a blocking query keeps its address, and
  * what was made of it, for minutes. Requests of ordinary length are not counted, so they are never refused.
  */
-import { getHeapStatistics } from 'node:v8'
-import { failure, type RegistryError } from '../failure.ts'
-import { processLocal } from './process-local.ts'
+import type { RegistryError } from '../failure.ts'
+import { memory, type Owner, type Release } from './memory.ts'
 
 /** Parsed parameters, such as a filter, take this many times their length. */
 export const parsedFactor = 16
@@ -26,29 +25,12 @@ export function memoryOf({ method = '', path = '', query = '', headers = {} }: H
   return bytes
 }
 
-export class HeldRequests {
-  readonly #bytesMax: number
-  #bytes = 0
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax
-  }
-
-  /** Returns the refusal, or what ends the hold, which may be called again. Undefined for an ordinary request without `extraBytes`. */
-  hold(memoryBytes: number, extraBytes = 0): RegistryError | (() => void) | undefined {
-    let bytes = Math.max(0, memoryBytes - freeBytes) + extraBytes
-    if (bytes <= 0) return undefined
-    if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) {
-      const reason = `requests with long addresses or headers, or many on one connection, already take ${this.#bytes} bytes of this agent's memory`
-      return failure('api.busy', { reason })
-    }
-    this.#bytes += bytes
-    return () => {
-      this.#bytes -= bytes
-      bytes = 0
-    }
-  }
+/** Undefined for an ordinary request without `extraBytes`. */
+export function holdRequest(
+  memoryBytes: number,
+  extraBytes = 0,
+  owner: Owner = 'requests',
+): Release | RegistryError | undefined {
+  const bytes = Math.max(0, memoryBytes - freeBytes) + extraBytes
+  return bytes > 0 ? memory.reserve(owner, bytes) : undefined
 }
-
-/** All ports share the heap. */
-export const heldRequests = processLocal(() => new HeldRequests(getHeapStatistics().heap_size_limit / 4))

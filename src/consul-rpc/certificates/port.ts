@@ -6,6 +6,7 @@ import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { Server, TlsOptions } from 'node:tls'
 import type { Logger } from '../../base/logger.ts'
+import { MemoryPool } from '../../base/system/memory.ts'
 import { TurnQueue } from '../../base/steps.ts'
 import { createTlsServer } from '../../base/tls/sockets.ts'
 import type { OtherProtocol } from '../../rpc/agent-port.ts'
@@ -13,7 +14,6 @@ import type { Credentials } from '../../rpc/credentials.ts'
 import { causeOf, clientOf, Refusals } from '../../rpc/refusals.ts'
 import { Calls, type Answer } from '../calls.ts'
 import { consulLimits } from '../limits.ts'
-import { Backlog } from '../yamux/backlog.ts'
 import { Stream } from '../yamux/stream.ts'
 import { signMethod, withCertificates, type CertificateIssuer } from './answers.ts'
 
@@ -42,7 +42,7 @@ export class CertificatePort implements OtherProtocol {
   readonly #tls: Server
   readonly #answer: Answer
   readonly #turns = new TurnQueue()
-  readonly #arriving = { bytes: 0 }
+  readonly #arriving = new MemoryPool('incoming')
 
   /** `others` serves all other connections of Consul's agents. */
   constructor(others: OtherProtocol, parts: CertificatePortParts) {
@@ -86,7 +86,7 @@ export class CertificatePort implements OtherProtocol {
     const silent = setTimeout(() => socket.destroy(), limits.callMs).unref()
     const stream = new Stream({
       isReady: true,
-      backlog: new Backlog(limits.queueBytesMax),
+      backlog: new MemoryPool('answers', limits.queueBytesMax),
       send: (bytes, done) => void socket.write(bytes, done),
       grant: () => {},
       reset: () => void socket.destroy(),

@@ -1,7 +1,7 @@
 /** The server's side of a yamux connection. Callers open all streams. */
 import type { Socket } from 'node:net'
 import type { TurnQueue } from '../../base/steps.ts'
-import type { Backlog } from './backlog.ts'
+import type { MemoryPool } from '../../base/system/memory.ts'
 import { encodeHead, flags, FrameReader, kinds, NotYamux, windowBytes, type Frame } from './frames.ts'
 import { Stream, type StreamUser } from './stream.ts'
 
@@ -12,7 +12,7 @@ interface SessionParts {
   /** How many more streams all connections together may open, besides the first ones of each. */
   readonly room: { streams: number }
   readonly turns: TurnQueue
-  readonly backlog: Backlog
+  readonly backlog: MemoryPool
   /** The connection broke a rule and is being closed. */
   readonly refuse: (reason: string) => void
 }

@@ -1,11 +1,11 @@
-import type { Backlog } from './backlog.ts'
+import type { MemoryPool } from '../../base/system/memory.ts'
 import { windowBytes } from './frames.ts'
 
 /** What a stream does with its connection. */
 interface Line {
   /** False: nothing can be sent until `resume` is called. */
   readonly isReady: boolean
-  readonly backlog: Backlog
+  readonly backlog: MemoryPool
   /** Calls `done` when the connection no longer needs the bytes. */
   send(bytes: Buffer, done: () => void): void
   grant(bytes: number): void
@@ -48,7 +48,7 @@ export class Stream {
   }
 
   /** Of the whole connection. */
-  get backlog(): Backlog {
+  get backlog(): MemoryPool {
     return this.#line.backlog
   }
 

@@ -1,12 +1,11 @@
 /** How large a state each server can hold, and the quota that follows for the cluster. Pure. */
 import { MiB } from '../../base/syntax/bytes.ts'
 import { reservedBytes } from '../../base/files/disk-space.ts'
+import { idleHeapBytes } from '../../base/system/memory.ts'
 import { lacksSpace, type Capacity } from '../../agent/membership/tags.ts'
 import type { DiskUse } from '../../agent/telemetry/disk-watch.ts'
 import { majorityOf } from '../raft-group/server-health.ts'
 
-/** The heap of a server without data, including the area for new objects. */
-const idleHeapBytes = 56 * MiB
 /** A restore builds a second state beside the first, and both may have used their reserve. */
 const memoryShare = 0.4
 /** The Raft log of a small state, and the space that snapshots leave free. */

@@ -5,6 +5,7 @@ import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Meter, Metrics } from '../../base/metrics.ts'
+import { memory } from '../../base/system/memory.ts'
 import { writeBytesMax, type Command, type StateStore } from '../../state/index.ts'
 import { lacksSpace } from '../../agent/membership/tags.ts'
 import type { Quota } from './capacity.ts'
@@ -66,6 +67,7 @@ export class StateQuota {
   #queue: Promise<unknown> = Promise.resolve()
   #queued = 0
   #cancelTimer = (): void => {}
+  #leaveAccount = (): void => {}
 
   constructor(parts: StateQuotaParts) {
     this.#parts = parts
@@ -78,7 +80,12 @@ export class StateQuota {
 
   start(pool: TaggedPool): void {
     this.#shared.announceIn(pool)
+    this.#leaveAccount = memory.addState(() => {
+      const { recordBytes, historyBytes } = this.#parts.state.usage()
+      return recordBytes + historyBytes
+    })
     const tick = (): void => {
+      memory.trimCaches()
       this.#refresh()
       this.#logChange()
       this.#logShortage()
@@ -91,6 +98,7 @@ export class StateQuota {
 
   stop(): void {
     this.#cancelTimer()
+    this.#leaveAccount()
   }
 
   /** `bytes` is `Infinity` if there is no quota. */

@@ -12,7 +12,7 @@ import { usualRules } from '../../../src/api/http/http-rules.ts'
 import { streamsMax } from '../../../src/api/http/http2.ts'
 import { startListener, type ListenerSettings } from '../../../src/api/index.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { heldRequests } from '../../../src/base/system/held-requests.ts'
+import { exhaustMemory } from '../../support/memory-account.ts'
 import type { ApiHandler, ApiReply, ApiRequest } from '../../../src/ports/request.ts'
 import type { TlsSettings } from '../../../src/ports/tls.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -157,8 +157,7 @@ test('one connection carries many blocking queries, and a reset cancels only its
 })
 
 test('without memory, a connection still gets a few requests at a time', async () => {
-  const release = heldRequests.hold(2 ** 40) as () => void
-  onTestFinished(release)
+  exhaustMemory('requests')
   const { client } = await serve((request) => cancelled(request).then(() => reply('')))
   for (let count = 0; count < 8; count++) client.begin('GET', '/v1/kv/a?index=1').end()
   expect((await client.request('GET', '/v1/kv/a', { query: 'index=1' })).status).toBe(429)

@@ -4,13 +4,11 @@ import { Readable } from 'node:stream'
 import { afterEach, expect, test, vi } from 'vitest'
 import { failure } from '../../../src/base/failure.ts'
 import type { Audit } from '../../../src/api/http/audit.ts'
-import { unreadAnswers } from '../../../src/api/http/unread-answers.ts'
-import { headBuffers } from '../../../src/api/http/arriving-heads.ts'
-import { heldRequests } from '../../../src/base/system/held-requests.ts'
 import { type ApiHandler, type ApiReply, type ApiRequest, replyOf } from '../../../src/ports/request.ts'
 import { ApiClient } from '../../../src/api/client/client.ts'
 import { startListener, type Listener } from '../../../src/api/index.ts'
 import { registryWorld } from '../../support/api-world.ts'
+import { exhaustMemory } from '../../support/memory-account.ts'
 import { routes } from '../../support/routes.ts'
 
 const host = '127.0.13.1'
@@ -458,15 +456,18 @@ test('the audit log has the status of a large answer that is refused', async () 
   const statuses: number[] = []
   const audit: Audit = () => (status) => void statuses.push(status)
   const { listener } = await serve(() => Promise.resolve(reply('x'.repeat(2_000_000))), { audit })
-  vi.spyOn(unreadAnswers, 'hold').mockReturnValueOnce(failure('api.busy', { reason: 'unread' }))
+  exhaustMemory('answers')
   const socket = await dial(listener)
   socket.write('GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n')
-  expect([await readUntil(socket, 'unread'), statuses]).toEqual([expect.stringContaining(' 429 '), [429]])
+  expect([await readUntil(socket, 'not read yet'), statuses]).toEqual([
+    expect.stringContaining(' 429 '),
+    [429],
+  ])
 })
 
 test('a connection with one long header is closed when the buffers for heads are full, but none with a long body', async () => {
   const { listener } = await serve(() => Promise.resolve(reply('handled')))
-  endings.push(headBuffers.hold(2 ** 50) as () => void)
+  exhaustMemory('incoming')
   const long = 'a'.repeat(500_000)
   const refused = (await dial(listener)).on('error', () => {}).resume()
   refused.write(`GET /v1/kv/a HTTP/1.1\r\nHost: x\r\nX: ${long}`)
@@ -484,8 +485,7 @@ test('unfinished headers count for the memory of long requests, and those withou
   const handler = vi.fn<ApiHandler>(() => Promise.resolve(reply('handled')))
   const { listener } = await serve(handler)
   const head = `GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n${`X: ${'a'.repeat(2_000)}\r\n`.repeat(40)}`
-  const release = heldRequests.hold(2 ** 50) as () => void
-  endings.push(release)
+  const release = exhaustMemory('requests')
   for (const end of ['', '\r\n']) {
     const socket = (await dial(listener)).on('error', () => {}).resume()
     socket.write(head + end)

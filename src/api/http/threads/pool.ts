@@ -10,7 +10,6 @@ import type { Stop } from '../../../base/stop.ts'
 import type { TlsSource } from '../../../ports/tls.ts'
 import type { RouteTable } from '../../routing/route-table.ts'
 import { admit } from '../connections.ts'
-import { usualArrivingBytesMax } from '../listener.ts'
 import { HttpThread, type ThreadParts } from './http-thread.ts'
 import type { ThreadSettings } from './thread.ts'
 
@@ -48,13 +47,10 @@ export class HttpThreads {
     // A thread that ends would take the audit records of its last answers along.
     const leases = parts.audit ? undefined : parts.leases
     this.#parts = { ...parts, leases, repeated: parts.metrics.meter('api.repeated') }
-    const { bodyBytesMax = 0, arrivingBytesMax = usualArrivingBytesMax } = listener
     this.#settings = {
       ...settings,
-      listener: {
-        ...listener,
-        arrivingBytesMax: Math.max(bodyBytesMax, Math.floor(arrivingBytesMax / count)),
-      },
+      listener,
+      threads: count,
       routes: JSON.parse(JSON.stringify(parts.routes.all)) as ThreadSettings['routes'],
       isAudited: parts.audit !== undefined,
       hasLeases: leases !== undefined,

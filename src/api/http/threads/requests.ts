@@ -1,6 +1,6 @@
 /** In the main thread: answers what one HTTP thread passes on. */
 import { Cancellation } from '../../../base/cancellation.ts'
-import { heldRequests, memoryOf } from '../../../base/system/held-requests.ts'
+import { holdRequest, memoryOf } from '../../../base/system/held-requests.ts'
 import { keptBytesMax, RepeatableBody } from '../../../ports/repeatable-body.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
@@ -35,7 +35,7 @@ export class Requests {
     const request = this.#requestOf(message, body)
     this.#open.set(message.id, request.cancellation)
     // Each thread limits only its own heap, and this one holds the requests of all.
-    const held = heldRequests.hold(memoryOf(message))
+    const held = holdRequest(memoryOf(message))
     if (held instanceof Error) return this.#reply(message, errorReply(held))
     void this.#parts.handler(request).then((reply) => this.#reply(message, reply, held))
   }

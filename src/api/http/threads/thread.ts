@@ -10,6 +10,7 @@ import type { UiFiles } from '../ui-files.ts'
 import { receiver, Sender, type Batch } from './channel.ts'
 import { KeptAnswers } from './kept-answers.ts'
 import type { NewConnection, ToMain, ToThread } from './messages.ts'
+import { memory as account } from '../../../base/system/memory.ts'
 import { Relay } from './relay.ts'
 import { SharedMemory } from './shared-memory.ts'
 
@@ -17,7 +18,9 @@ export interface ThreadSettings {
   /** Without their functions. */
   readonly routes: readonly Endpoint[]
   readonly ui: UiFiles | undefined
-  readonly listener: Pick<ConnectionSettings, 'bodyBytesMax' | 'arrivingBytesMax' | 'rules' | 'timeLimits'>
+  /** All threads for HTTP, which divide the memory. */
+  readonly threads: number
+  readonly listener: Pick<ConnectionSettings, 'bodyBytesMax' | 'rules' | 'timeLimits'>
   readonly handshakeMs: number
   readonly isAudited: boolean
   readonly hasLeases: boolean
@@ -31,6 +34,7 @@ export interface ThreadData extends ThreadSettings {
 Buffer.poolSize = 0
 
 const data = workerData as ThreadData
+account.threads = data.threads
 const port = parentPort as MessagePort
 const memory = new SharedMemory(data.memory)
 const main = new Sender<ToMain>((batch) => {

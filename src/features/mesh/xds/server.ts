@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { Server, status, type Metadata, type ServerDuplexStream } from '@grpc/grpc-js'
 import { plainServer } from '../../../base/tls/grpc.ts'
 import { isTlsSocket } from '../../../base/tls/sockets.ts'
-import { memoryLimitBytes } from '../../../agent/telemetry/heap-limit.ts'
+import { memory, memoryLimitBytes } from '../../../base/system/memory.ts'
 import { tokenHeader } from '../../../api/rights.ts'
 import { relay } from '../../../consul-rpc/relay.ts'
 import { withIntake, type Intake } from '../../../rpc/incoming/intake.ts'
@@ -104,7 +104,12 @@ export function createXdsServer(
     peer: 'proxy',
   }
   const warnings = new ConnectionWarnings(parts.tools.log, texts)
-  const shared = { parts, streams, warnings, budgets: new StreamBudgets(limits) }
+  const shared = {
+    parts,
+    streams,
+    warnings,
+    budgets: new StreamBudgets(limits, (bytes) => memory.add('proxies', bytes)),
+  }
   const intakes = new WeakMap<Metadata, Intake>()
   const grpc = new Server({
     ...options,

@@ -48,12 +48,15 @@ interface Holder {
 
 export class StreamBudgets {
   readonly #limits: StreamLimits
+  readonly #onChange: ((bytes: number) => void) | undefined
   readonly #strangers: Account = { accessorId: undefined, bytes: 0, holders: new Set() }
   readonly #tokens = new Map<string, Account>()
   /** Of all tokens. */
   readonly #total = { bytes: 0, streams: 0 }
 
-  constructor(limits: StreamLimits) {
+  /** `onChange` learns by how many bytes the streams have grown or shrunk. */
+  constructor(limits: StreamLimits, onChange?: (bytes: number) => void) {
+    this.#onChange = onChange
     this.#limits = limits
   }
 
@@ -138,6 +141,7 @@ export class StreamBudgets {
 
   #add(account: Account, bytes: number, streams = 0): void {
     account.bytes += bytes
+    this.#onChange?.(bytes)
     if (account === this.#strangers) return
     this.#total.bytes += bytes
     this.#total.streams += streams

@@ -1,0 +1,170 @@
+/**
+ * The one account for memory that grows with requests. Its total is what the state leaves. An owner may grow in proportion to
+ * what is still free, so the largest is refused first, and some memory stays free for the others.
+ */
+import { totalmem } from 'node:os'
+import { getHeapStatistics } from 'node:v8'
+import { failure, type RegistryError } from '../failure.ts'
+import { formatBytes, MiB } from '../syntax/bytes.ts'
+import { processLocal } from './process-local.ts'
+
+/** The heap of a server without data and with empty caches, including the area for new objects. */
+export const idleHeapBytes: number = 56 * MiB
+
+/**
+ * The memory that objects and values may take together. A heap limit set by hand may exceed the memory of the container or
+ * host, of which a quarter stays free for the code, buffers and the system.
+ */
+export function memoryLimitBytes(): number {
+  const hostBytes = Math.min(process.constrainedMemory() || Infinity, totalmem())
+  return Math.min(getHeapStatistics().heap_size_limit, 0.75 * hostBytes)
+}
+
+/** `timesFree`: it may hold this multiple of what is free. That is less for objects, because a full heap ends the process. */
+const owners = {
+  requests: { timesFree: 1, what: 'requests with long addresses or headers, or many on one connection,' },
+  incoming: { timesFree: 3, what: 'requests that are being received' },
+  lists: { timesFree: 1, what: 'lists that are being encoded' },
+  answers: { timesFree: 3, what: 'large answers that clients have not read yet' },
+  proxies: { timesFree: 1, what: 'the streams of proxies' },
+} as const
+
+export type Owner = keyof typeof owners
+export const memoryOwners = Object.keys(owners) as readonly Owner[]
+
+/** An owner with less than this share of the total is not the cause of a shortage, and is never refused. */
+const guaranteedShare = 1 / 8
+/** For a client that holds nothing yet, so that slow ones cannot lock it out. */
+const firstTimesFree = 7
+
+export interface Cache {
+  readonly bytes: number
+  shrinkTo(bytes: number): void
+}
+
+/** May be called again. */
+export type Release = () => void
+
+export class MemoryAccount {
+  /** The number of threads that divide the memory, each with an account of its own. */
+  threads = 1
+  readonly #limitBytes: number
+  readonly #held: Record<Owner, number> = { requests: 0, incoming: 0, lists: 0, answers: 0, proxies: 0 }
+  #heldBytes = 0
+  #grownBytes = 0
+  readonly #states = new Set<() => number>()
+  readonly #caches = new Set<WeakRef<Cache>>()
+
+  constructor(limitBytes: number) {
+    this.#limitBytes = limitBytes
+  }
+
+  /** At least half of the limit, so that a state beyond its quota can still be read. */
+  get totalBytes(): number {
+    let bytes = this.#limitBytes - idleHeapBytes
+    for (const stateBytes of this.#states) bytes -= stateBytes()
+    return Math.floor(Math.max(bytes, this.#limitBytes / 2) / this.threads)
+  }
+
+  get cacheBytes(): number {
+    return this.#liveCaches().reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
+  heldBy(owner: Owner): number {
+    return this.#held[owner]
+  }
+
+  /** Takes the size of a state off the total, until the result is called. */
+  addState(stateBytes: () => number): Release {
+    this.#states.add(stateBytes)
+    return () => void this.#states.delete(stateBytes)
+  }
+
+  /** The account does not keep the cache alive. */
+  addCache(cache: Cache): void {
+    this.#caches.add(new WeakRef(cache))
+  }
+
+  /** Whether the owner may take `bytes` more. Caches are no obstacle, because they shrink. */
+  hasRoom(owner: Owner, bytes: number, isFirstOfClient = false): boolean {
+    const [total, held] = [this.totalBytes, this.#held[owner]]
+    if (held === 0 || held + bytes <= total * guaranteedShare) return true
+    const timesFree = isFirstOfClient ? firstTimesFree : owners[owner].timesFree
+    return held + bytes <= timesFree * (total - this.#heldBytes - bytes)
+  }
+
+  reserve(owner: Owner, bytes: number, isFirstOfClient = false): Release | RegistryError {
+    if (!this.hasRoom(owner, bytes, isFirstOfClient)) return this.refusal(owner)
+    this.add(owner, bytes)
+    return () => {
+      this.add(owner, -bytes)
+      bytes = 0
+    }
+  }
+
+  /** Counts memory that is in use already, or with negative `bytes` no longer. */
+  add(owner: Owner, bytes: number): void {
+    this.#held[owner] += bytes
+    this.#heldBytes += bytes
+    if (bytes > 0) this.noteGrowth(bytes)
+  }
+
+  refusal(owner: Owner): RegistryError {
+    const use = `${formatBytes(this.#held[owner])} of the ${formatBytes(this.totalBytes)}`
+    return failure('api.busy', {
+      reason: `${owners[owner].what} take ${use} that this agent has for requests`,
+    })
+  }
+
+  /** Caches call this too. It trims them once for each MiB, so that small entries stay cheap. */
+  noteGrowth(bytes: number): void {
+    this.#grownBytes += bytes
+    if (this.#grownBytes >= MiB) this.trimCaches()
+  }
+
+  /** Caches may take half of what the owners leave. Beyond that, all shrink in proportion. */
+  trimCaches(): void {
+    this.#grownBytes = 0
+    const [bytes, bytesMax] = [this.cacheBytes, Math.max(0, this.totalBytes - this.#heldBytes) / 2]
+    if (bytes <= bytesMax) return
+    for (const cache of this.#liveCaches()) cache.shrinkTo((cache.bytes * bytesMax) / bytes)
+  }
+
+  #liveCaches(): Cache[] {
+    const live: Cache[] = []
+    for (const reference of this.#caches) {
+      const cache = reference.deref()
+      if (cache) live.push(cache)
+      else this.#caches.delete(reference)
+    }
+    return live
+  }
+}
+
+export const memory = processLocal(() => new MemoryAccount(memoryLimitBytes()))
+
+/** Counts the bytes of a port or a connection for an owner. `bytesMax` keeps it from taking the room of all others. */
+export class MemoryPool {
+  readonly #owner: Owner
+  readonly #bytesMax: number
+  #bytes = 0
+
+  constructor(owner: Owner, bytesMax = Infinity) {
+    this.#owner = owner
+    this.#bytesMax = bytesMax
+  }
+
+  add(bytes: number): void {
+    this.#bytes += bytes
+    memory.add(this.#owner, bytes)
+  }
+
+  /** Why it may not keep what it has, and take `bytes` more. A small addition is only refused for `bytesMax`. */
+  refusal(bytes = 0, isSmall = false): RegistryError | undefined {
+    if (this.#bytes + bytes > this.#bytesMax)
+      return failure('api.busy', {
+        reason: `${owners[this.#owner].what} may take ${this.#bytesMax} bytes here`,
+      })
+    return isSmall || memory.hasRoom(this.#owner, bytes) ? undefined : memory.refusal(this.#owner)
+  }
+}
