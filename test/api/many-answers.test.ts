@@ -1,5 +1,7 @@
 /** Many different large answers at once. */
+import { Readable, Writable } from 'node:stream'
 import { expect, test } from 'vitest'
+import { pump, type Exchange } from '../../src/api/http/exchange.ts'
 import { MiB } from '../../src/base/syntax/bytes.ts'
 import { memory, type Release } from '../../src/base/system/memory.ts'
 import { holdAnswer } from '../../src/base/system/unread-answers.ts'
@@ -46,4 +48,21 @@ test('slow clients do not lock out one that holds nothing', () => {
   const [ofSlow, ofOther] = [holdAnswer('slow', Buffer.alloc(MiB)), holdAnswer('other', Buffer.alloc(MiB))]
   for (const release of [...releases, ofOther as Release]) release()
   expect(ofSlow).toMatchObject({ status: 429 })
+})
+
+test('a piece of a stream counts while it waits, and gets little time if there is no memory', async () => {
+  const stall = async (): Promise<readonly number[]> => {
+    const before = memory.heldBy('answers')
+    const seen = Promise.withResolvers<readonly number[]>()
+    const setTimeout = (ms: number): void => seen.resolve([ms, memory.heldBy('answers') - before])
+    const sink = Object.assign(new Writable({ write: () => {} }), { setTimeout })
+    const pumped = pump({} as Exchange, sink, Readable.from([Buffer.alloc(MiB)]), 60_000)
+    const during = await seen.promise
+    sink.destroy()
+    await pumped
+    return [...during, memory.heldBy('answers') - before]
+  }
+  expect(await stall()).toEqual([60_000, 2 * MiB, 0])
+  exhaustMemory('answers')
+  expect(await stall()).toEqual([2_000, 2 * MiB, 0])
 })
