@@ -162,6 +162,7 @@ export class LinkSession {
     const { queueBytesMax } = this.#limits
     if (this.#outbox.queuedBytes + reply.body.length > queueBytesMax) {
       const reason = `${queueBytesMax} bytes of replies are already waiting for this agent`
+      if (reply.stream) incoming.cancellation.cancel()
       reply = replyOf(failure('link.busy', { reason }))
     }
     const { status, headers, body, stream, appliedIndex, appliedTerm, leader } = reply

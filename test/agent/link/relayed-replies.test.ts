@@ -6,12 +6,15 @@ import { IncomingBody } from '../../../src/agent/link/incoming-body.ts'
 import { AgentLink, LinkService } from '../../../src/agent/link/index.ts'
 import { withWanAddresses } from '../../../src/api/index.ts'
 import { encodedReply } from '../../../src/api/replies.ts'
+import { Cancellation } from '../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import { memory } from '../../../src/base/system/memory.ts'
 import type { Encoded } from '../../../src/consul-json/encode.ts'
 import { apiRequest, type ApiHandler, type ApiRequest } from '../../../src/ports/request.ts'
 import { plainText } from '../../../src/rpc/credentials.ts'
 import { streamOptions } from '../../../src/rpc/outgoing-stream.ts'
 import { eventually } from '../../support/eventually.ts'
+import { exhaustMemory } from '../../support/memory-account.ts'
 import { classify } from '../../support/routes.ts'
 
 /** A handler that relays to a server, which answers everything with `body`. */
@@ -47,6 +50,18 @@ test('a long reply for an HTTP client is streamed, with its length', async () =>
   expect([headers['Content-Length'], body.length]).toEqual([String(long.length), 0])
   expect((await buffer(stream as AsyncIterable<Buffer>)).equals(long)).toBe(true)
   expect(seen.map((request) => [request.headers, request.caller])).toEqual([[{}, {}]])
+})
+
+test('a streamed reply takes memory of the server until its reader leaves, and only such a one is refused', async () => {
+  const [{ relay }, cancellation] = [await relayTo(long), new Cancellation()]
+  const before = memory.heldBy('answers')
+  await relay({ ...ofClient('/v1/kv/?recurse'), cancellation })
+  expect(memory.heldBy('answers')).toBe(before + long.length)
+  cancellation.cancel()
+  await eventually('it is released', () => memory.heldBy('answers') === before)
+  exhaustMemory('answers')
+  expect((await relay(ofClient('/v1/kv/?recurse'))).status).toBe(429)
+  expect((await relay(apiRequest('GET', '/v1/kv/?recurse'))).status).toBe(200)
 })
 
 test.each([
