@@ -29,6 +29,8 @@ const sliceBytes = 65_536
 const options = {
   settings: { maxConcurrentStreams: streamsMax, initialWindowSize: 4 * sliceBytes, maxHeaderListSize: MiB },
   maxHeaderListPairs: 2_000,
+  // Otherwise a header with a space at its end is dropped silently, and a request with a token becomes anonymous.
+  strictFieldWhitespaceValidation: false,
   maxSessionMemory: (2 * streamsMax * sliceBytes) / 1_000_000,
   // Clients cancel blocking queries by resetting their streams. Beyond this, the connection ends.
   streamResetBurst: 10 * streamsMax,
@@ -117,7 +119,11 @@ class Http2Exchange implements Exchange {
     this.body = stream.on('error', () => {}).on('timeout', () => this.abort())
     this.headers = headers
     this.#connection = connection
-    for (const name in headers) this.headBytes += name.length + String(headers[name]).length
+    for (const name in headers) {
+      const value = String(headers[name])
+      this.headBytes += name.length + value.length
+      if (name !== ':path') headers[name] = value.trim()
+    }
     this.extraBytes = connection.exchanges.size < freeStreams ? 0 : streamBytes
   }
 
@@ -125,8 +131,10 @@ class Http2Exchange implements Exchange {
     return this.headers[':method'] ?? 'GET'
   }
 
+  /** Node.js reads bytes as Latin-1. Unencoded ones mean UTF-8, as in Consul; HTTP/1.1 refuses them. */
   get target(): string {
-    return this.headers[':path'] ?? '/'
+    const path = this.headers[':path'] ?? '/'
+    return path.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)
   }
 
   get caller(): Caller {

@@ -11,6 +11,7 @@ import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { usualRules } from '../../../src/api/http/http-rules.ts'
 import { streamsMax } from '../../../src/api/http/http2.ts'
 import { startListener, type ListenerSettings } from '../../../src/api/index.ts'
+import { tokenHeader } from '../../../src/api/rights.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { exhaustMemory } from '../../support/memory-account.ts'
 import type { ApiHandler, ApiReply, ApiRequest } from '../../../src/ports/request.ts'
@@ -110,6 +111,22 @@ test.each([constants.NGHTTP2_NO_ERROR, constants.NGHTTP2_CANCEL])(
     expect(written).toEqual(['whole'])
   },
 )
+
+test('spaces around a token do not count, as in HTTP/1.1', async () => {
+  const { client } = await serve(async ({ headers }) => reply(headers[tokenHeader] ?? 'anonymous'))
+  for (const headers of [{ 'x-consul-token': ' secret\t' }, { authorization: 'Bearer secret ' }])
+    expect((await client.request('GET', '/v1/kv/a', { headers })).body.toString()).toBe('secret')
+})
+
+test('unencoded bytes in the address are UTF-8', async () => {
+  const { client } = await serve(async ({ path, query }) => reply(decodeURIComponent(`${path} ${query}`)))
+  const get = (target: string) => client.request('GET', Buffer.from(target).toString('latin1'))
+  expect((await get('/v1/kv/größe?filter=voilà')).body.toString()).toBe('/v1/kv/größe filter=voilà')
+  expect((await client.request('GET', '/v1/kv/\xff')).status).toBe(400)
+  // The redirect has a header that is too long to send.
+  void get(`/v1/kv//${'ä'.repeat(12_000)}`).catch(() => {})
+  expect((await get('/v1/kv/a')).status).toBe(200)
+})
 
 test('a restore arrives as a stream, after 100 Continue', async () => {
   const { client } = await serve(async ({ stream }) =>
