@@ -29,7 +29,7 @@ export interface Exchange extends PendingRequest {
   readonly fault: ApiReply | undefined
   /** The length of its headers. */
   readonly headBytes: number
-  /** What it takes beyond a connection with one request. */
+  /** What it reserves beyond a connection with one request. If not 0, only bodies up to this size count as small. */
   readonly extraBytes: number
   readonly hasBody: boolean
   readonly body: Readable

@@ -40,7 +40,7 @@ export class BodyReader {
       }
       const take = (chunk: Buffer): void => {
         const refusal = body.add(chunk)
-          ? this.#arriving.refusal(0, body.bytes <= smallBytesMax)
+          ? this.#arriving.refusal(0, body.bytes <= (exchange.extraBytes || smallBytesMax))
           : tooLarge(bodyBytesMax)
         if (refusal) refuse(refusal)
       }

@@ -24,9 +24,9 @@ export function holdUnread(
   exchange: Exchange,
   answer: Buffer | AsyncIterable<Buffer>,
 ): Release | RegistryError | undefined {
+  const isSmall = Buffer.isBuffer(answer) && answer.length < (exchange.extraBytes || countedBytesMin)
   // The answer to a write must arrive, because the write has happened.
-  if ((Buffer.isBuffer(answer) && answer.length < countedBytesMin) || exchange.method !== 'GET')
-    return undefined
+  if (isSmall || exchange.method !== 'GET') return undefined
   const held = holdAnswer(exchange.caller.remoteAddress ?? '', answer)
   if (!(held instanceof Error)) exchange.onClose(held)
   return held

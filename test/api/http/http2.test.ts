@@ -180,6 +180,24 @@ test('without memory, a connection still gets a few requests at a time', async (
   expect((await client.request('GET', '/v1/kv/a', { query: 'index=1' })).status).toBe(429)
 })
 
+test('beyond the first streams of a connection, answers and bodies of middle size count too', async () => {
+  exhaustMemory('answers')
+  exhaustMemory('incoming')
+  const body = 'x'.repeat(30_000)
+  const { client } = await serve(async (request) => {
+    if (request.query !== '') await cancelled(request)
+    return reply(request.path === '/v1/kv/small' ? 'x' : body)
+  })
+  const statuses = async () => [
+    (await client.request('GET', '/v1/kv/a')).status,
+    (await client.request('PUT', '/v1/kv/a', { body })).status,
+    (await client.request('GET', '/v1/kv/small')).status,
+  ]
+  expect(await statuses()).toEqual([200, 200, 200])
+  for (let count = 0; count < 8; count++) client.begin('GET', '/v1/kv/a?index=1').end()
+  expect(await statuses()).toEqual([429, 429, 200])
+})
+
 test('a stop ends blocking queries, and lets a large answer arrive', async () => {
   const arrived = Promise.withResolvers<void>()
   const { client, listener } = await serve(async (request) => {
