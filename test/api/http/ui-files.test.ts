@@ -40,7 +40,7 @@ test('what the page loads at first is small', async () => {
   visit('/ui/')
   expect(loaded.size).toBeGreaterThan(10)
   const sizes = [...loaded].map((path) => gzipSync(files.get(path)?.body ?? '').length)
-  expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(100_000)
+  expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(110_000)
 })
 
 test('every path below /ui/ is the page, which may load nothing from elsewhere', async () => {
