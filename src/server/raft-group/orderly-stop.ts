@@ -65,8 +65,14 @@ async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void>
   const untilMs = clock.nowMs() + handoverMsMax
   let ledAtMs = clock.nowMs()
   let told: Awaited | undefined
+  const answered = new Set<string>()
   while (clock.nowMs() < Math.min(untilMs, ledAtMs + leaderlessMsMax)) {
-    const next = awaited(parts, leaves, await runningOthers(parts))
+    const running = await runningOthers(parts)
+    // Servers that fall silent during the wait may only be cut off for a moment, and still need this vote.
+    if (awaited(parts, leaves, running)) answered.clear()
+    for (const { id } of running) answered.add(id)
+    const others = servers.alive().filter(({ id }) => answered.has(id))
+    const next = awaited(parts, leaves, others)
     if (!next) return
     if (next !== told)
       log.info(`voting for up to ${handoverMsMax / 1_000} s, until the leader ${purposes[next]}`)
