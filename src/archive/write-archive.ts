@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { pipeline } from 'node:stream/promises'
 import { TimeSlice } from '../base/steps.ts'
+import { memory } from '../base/system/memory.ts'
 import { constants, createGzip } from 'node:zlib'
 import { files, type ArchiveMeta } from './archive-meta.ts'
 import { chunkBytes, paddingOf, tarEnd, tarHeader } from './tar.ts'
@@ -28,6 +29,7 @@ async function* tar({ meta, state, nowMs, notes }: ArchiveParts): AsyncGenerator
   let Size = 0
   for (const chunk of state) {
     Size += chunk.length
+    memory.noteGrowth(chunk.length)
     if (slice.isUsedUp) await slice.renew()
   }
   const metaBytes = Buffer.from(JSON.stringify({ ...meta, Size, ...notes?.() } satisfies ArchiveMeta))
@@ -36,6 +38,7 @@ async function* tar({ meta, state, nowMs, notes }: ArchiveParts): AsyncGenerator
   const hash = createHash('sha256')
   for (const chunk of state) {
     hash.update(chunk)
+    memory.noteGrowth(chunk.length)
     if (chunk.length > 0) yield chunk
     if (slice.isUsedUp) await slice.renew()
   }

@@ -39,9 +39,11 @@ const world: World = {
     ),
   color: process.stdout.isTTY && !process.env.NO_COLOR,
   async startAgent(config, ...others) {
+    const { collectGarbageAfter, collectGarbageWhenTight } = await import('./agent/garbage.ts')
+    collectGarbageWhenTight()
     const tuneAfter = config.server
       ? (await import('./agent/heap-growth.ts')).letHeapGrowAfter
-      : (await import('./agent/start-garbage.ts')).collectGarbageAfter
+      : collectGarbageAfter
     return tuneAfter(import('../boot.ts').then((boot) => boot.startAgent(config, ...others)))
   },
   recovery: {

@@ -11,8 +11,8 @@ export type LongText = AsyncIterable<Buffer>
 
 export type Encoded = Buffer | LongText
 
-/** A longer list becomes a `LongText`. */
-const wholeBytesMax = 16_777_216
+/** A longer list becomes a `LongText`. Finding that out takes as much memory, so the limit is lower on a small host. */
+const wholeBytesMax = (): number => Math.min(16_777_216, memory.totalBytes / 6)
 /** In characters. A list is encoded and sent in pieces of about this length. */
 const pieceLength = 262_144
 /** A list of few rows with less text does not wait for memory. */
@@ -105,6 +105,8 @@ async function* piecesOf<Row>(
     if (isFirst) piece[0] = openBracket
     isFirst = false
     text = ''
+    // Many readers may each encode a piece before the first of them is counted.
+    memory.noteGrowth(piece.length)
     return piece
   }
   const slice = new TimeSlice()
@@ -137,7 +139,7 @@ async function collect(
     if (begunLength >= smallLengthMax) await growList(pieces, begunLength)
     for await (const piece of first) {
       bytes += piece.length
-      if (bytes > wholeBytesMax) return { [Symbol.asyncIterator]: encode }
+      if (bytes > wholeBytesMax()) return { [Symbol.asyncIterator]: encode }
       pieces.push(piece)
       if (piece.length >= pieceLength) await growList(pieces, piece.length)
     }

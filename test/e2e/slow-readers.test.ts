@@ -1,9 +1,9 @@
 /** A server with 256 MiB, whose every readable route is asked for its largest answer by many clients that read nothing. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { get, type IncomingMessage } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { MiB } from '../../src/base/syntax/bytes.ts'
 import { keptMemory, withMemoryProbe } from '../support/agent-memory.ts'
 import { AgentProcess } from '../support/agent-process.ts'
@@ -99,7 +99,20 @@ async function largestOf(pattern: string): Promise<{ length: number; targetOf(re
   return { length, targetOf: () => path }
 }
 
+/** What the system cannot take back, and kills a container for. Only Linux tells. */
+function watchPeakMiB(): () => number {
+  let peakMiB = 0
+  const sample = (): void => {
+    const [, kiB] = /RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${server.pid}/status`, 'latin1')) ?? []
+    peakMiB = Math.max(peakMiB, Number(kiB) / 1_024)
+  }
+  const timer = process.platform === 'linux' ? setInterval(sample, 20) : undefined
+  onTestFinished(() => clearInterval(timer))
+  return () => peakMiB
+}
+
 test('the server keeps no more than its limit, keeps leading, and answers small requests', async () => {
+  const peakMiB = watchPeakMiB()
   const patterns = routes.all.filter(({ method }) => method === 'GET').map(({ pattern }) => pattern)
   const largest = []
   for (const pattern of patterns) largest.push(await largestOf(pattern))
@@ -134,6 +147,7 @@ test('the server keeps no more than its limit, keeps leading, and answers small 
   expect(await ask('GET', '/v1/kv/alive?raw')).toBe('yes')
   expect(Number(term)).toBeGreaterThan(0)
   expect(await termOf()).toBe(term)
+  expect(peakMiB()).toBeLessThan(256)
 
   for (const client of clients) client.close()
   responses.forEach((response) => response.destroy())

@@ -10,15 +10,19 @@ import { processLocal } from './process-local.ts'
 
 /** The heap of a server without data and with empty caches, including the area for new objects. */
 export const idleHeapBytes: number = 56 * MiB
+/** The resident memory of a flooded server outside of the account: its heap, connections, native memory and garbage. */
+const busyProcessBytes = 208 * MiB
 
 /**
  * The memory that objects and values may take together. A heap limit set by hand may exceed the memory of the container or
  * host, of which a quarter stays free for the code, buffers and the system.
  */
 export function memoryLimitBytes(): number {
-  const hostBytes = Math.min(process.constrainedMemory() || Infinity, totalmem())
-  return Math.min(getHeapStatistics().heap_size_limit, 0.75 * hostBytes)
+  return Math.min(getHeapStatistics().heap_size_limit, 0.75 * hostMemoryBytes())
 }
+
+/** Of the container, if there is one. */
+export const hostMemoryBytes = (): number => Math.min(process.constrainedMemory() || Infinity, totalmem())
 
 /** `timesFree`: it may hold this multiple of what is free. That is less for objects, because a full heap ends the process. */
 const owners = {
@@ -48,22 +52,28 @@ export type Release = () => void
 export class MemoryAccount {
   /** The number of threads that divide the memory, each with an account of its own. */
   threads = 1
+  /** Called after each MiB that was allocated. */
+  onGrowth: (() => void) | undefined
   readonly #limitBytes: number
+  readonly #hostBytes: number
   readonly #held: Record<Owner, number> = { requests: 0, incoming: 0, lists: 0, answers: 0, proxies: 0 }
   #heldBytes = 0
   #grownBytes = 0
   readonly #states = new Set<() => number>()
   readonly #caches = new Set<WeakRef<Cache>>()
 
-  constructor(limitBytes: number) {
+  constructor(limitBytes: number, hostBytes = Infinity) {
     this.#limitBytes = limitBytes
+    this.#hostBytes = hostBytes
   }
 
-  /** At least half of the limit, so that a state beyond its quota can still be read. */
+  /** It has a floor, so that a state beyond its quota can still be read. */
   get totalBytes(): number {
-    let bytes = this.#limitBytes - idleHeapBytes
-    for (const stateBytes of this.#states) bytes -= stateBytes()
-    return Math.floor(Math.max(bytes, this.#limitBytes / 2) / this.threads)
+    let stateBytes = 0
+    for (const bytesOf of this.#states) stateBytes += bytesOf()
+    const inLimit = Math.max(this.#limitBytes - idleHeapBytes - stateBytes, this.#limitBytes / 2)
+    const inHost = Math.max(this.#hostBytes - busyProcessBytes - stateBytes, this.#hostBytes / 10)
+    return Math.floor(Math.min(inLimit, inHost) / this.threads)
   }
 
   get cacheBytes(): number {
@@ -116,10 +126,12 @@ export class MemoryAccount {
     })
   }
 
-  /** Caches call this too. It trims them once for each MiB, so that small entries stay cheap. */
+  /** Also for caches, and for work that leaves much garbage. It acts once for each MiB, so that small entries stay cheap. */
   noteGrowth(bytes: number): void {
     this.#grownBytes += bytes
-    if (this.#grownBytes >= MiB) this.trimCaches()
+    if (this.#grownBytes < MiB) return
+    this.trimCaches()
+    this.onGrowth?.()
   }
 
   /** Caches may take half of what the owners leave. Beyond that, all shrink in proportion. */
@@ -141,7 +153,7 @@ export class MemoryAccount {
   }
 }
 
-export const memory = processLocal(() => new MemoryAccount(memoryLimitBytes()))
+export const memory = processLocal(() => new MemoryAccount(memoryLimitBytes(), hostMemoryBytes()))
 
 /** Counts the bytes of a port or a connection for an owner. `bytesMax` keeps it from taking the room of all others. */
 export class MemoryPool {

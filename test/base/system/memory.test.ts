@@ -21,6 +21,12 @@ test('the total is what the state leaves, and at least half of the limit', () =>
   expect(account.totalBytes).toBe(125 * MiB)
 })
 
+test('a small host keeps room for the process itself', () => {
+  const totalOn = (hostMiB: number): number =>
+    new MemoryAccount(0.75 * hostMiB * MiB, hostMiB * MiB).totalBytes / MiB
+  expect([200, 400, 4_000].map(totalOn)).toEqual([20, 192, 2_944])
+})
+
 test('the largest owner is refused while others still get memory', () => {
   const account = accountOf(800)
   expect([fill(account, 'answers'), fill(account, 'requests')]).toEqual([600, 100])

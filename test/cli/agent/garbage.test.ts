@@ -1,7 +1,7 @@
 import { constants, PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks'
 import { runInNewContext } from 'node:vm'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { collectGarbageAfter } from '../../../src/cli/agent/start-garbage.ts'
+import { collectGarbageAfter } from '../../../src/cli/agent/garbage.ts'
 import { eventually } from '../../support/eventually.ts'
 
 test('an agent collects and trims its memory after the start, and leaves the flags of V8 as they were', async () => {

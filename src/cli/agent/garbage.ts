@@ -1,0 +1,81 @@
+/**
+ * Returns freed memory to the system where V8 would not. Not for other programs that contain an agent: their memory is not ours,
+ * and Node.js would warn there that `node:ffi` is experimental.
+ */
+import { readFileSync } from 'node:fs'
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { MiB } from '../../base/syntax/bytes.ts'
+import { hostMemoryBytes, memory } from '../../base/system/memory.ts'
+
+/** When the agent has long joined the others. */
+const delayMs = 10_000
+/** Above this share of the host's memory, garbage could get the process killed. */
+const tightShare = 0.75
+/** A full collection of a larger heap would pause a leader for too long. Its host has room for the garbage. */
+const heapBytesMax = 256 * MiB
+/** Collections take at most this share of the time, … */
+const timeShare = 0.25
+/** … except above this share of the host's memory, for as long as they get the process below it. */
+const urgentShare = 0.85
+
+/**
+ * Frees what only the start of a client agent needed. An idle agent allocates so little that V8 would never run a full
+ * collection. After this one, V8 notices that the process is idle, and returns more memory in small steps.
+ */
+export async function collectGarbageAfter<T>(start: Promise<T>): Promise<T> {
+  const started = await start
+  setTimeout(() => void reclaimer().then((reclaim) => reclaim()), delayMs).unref()
+  return started
+}
+
+/** V8 frees the buffers of answers when its heap is full, and knows nothing of the container. */
+export function collectGarbageWhenTight(): void {
+  const hostBytes = hostMemoryBytes()
+  if (process.platform !== 'linux') return
+  let reclaim: (() => void) | 'loading' | undefined
+  let notBeforeMs = 0
+  let didHelp = true
+  memory.onGrowth = () => {
+    if (reclaim === 'loading' || process.memoryUsage.rss() < hostBytes / 2) return
+    if (!reclaim) {
+      reclaim = 'loading'
+      return void reclaimer().then((loaded) => (reclaim = loaded))
+    }
+    const [beganMs, share] = [performance.now(), anonymousBytes() / hostBytes]
+    const isDue = beganMs >= notBeforeMs ? share > tightShare : didHelp && share > urgentShare
+    if (!isDue || getHeapStatistics().used_heap_size > heapBytesMax) return
+    reclaim()
+    didHelp = anonymousBytes() < urgentShare * hostBytes
+    notBeforeMs = beganMs + (performance.now() - beganMs) / timeShare
+  }
+}
+
+/** The system can drop the pages of files. 0 without a free descriptor. */
+function anonymousBytes(): number {
+  try {
+    return 1_024 * Number(/RssAnon:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? 0)
+  } catch {
+    return 0
+  }
+}
+
+async function reclaimer(): Promise<() => void> {
+  // While the flag is set, V8 rejects all saved compiled code, also that of Node.js itself.
+  setFlagsFromString('--expose-gc')
+  const gc = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
+  setFlagsFromString('--no-expose-gc')
+  // Other systems and older releases of Node.js keep the free memory of C++.
+  const trim = await mallocTrim().catch(() => undefined)
+  return () => {
+    gc()
+    // Buffers are freed in the background, and at the latest by the next collection.
+    gc({ type: 'minor' })
+    trim?.(0n)
+  }
+}
+
+async function mallocTrim(): Promise<(padding: bigint) => unknown> {
+  const { dlopen } = await import('node:ffi')
+  return dlopen(null, { malloc_trim: { arguments: ['u64'], return: 'i32' } }).functions.malloc_trim
+}
