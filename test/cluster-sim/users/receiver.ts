@@ -92,7 +92,8 @@ export class Receiver {
     const { disruptions, settings } = this.#run
     if (settings.expectsNoMessage) this.#run.fail('true-message', `"${Title}" comes without a cause`)
     const isCondition = Checks.some(({ CheckID }) => CheckID.startsWith('_condition:'))
-    if (isCondition && Event === 'failure' && disruptions.isEverythingCalm(120_000))
+    const isCalm = disruptions.isEverythingCalm(120_000) && disruptions.isCalm('wan', 120_000)
+    if (isCondition && Event === 'failure' && isCalm)
       this.#run.fail('true-message', `"${Title}" comes although nothing was disturbed`, [])
     for (const { Name, Healthy } of Services) {
       this.#lastTold.set(Name, {
