@@ -71,8 +71,8 @@ test('a server with a small heap refuses instances, values and huge requests, an
   expect(await untilRefused((at) => server.put('/v1/txn', instances(`host-${at}`)))).toMatch(quotaError)
   expect(server.output).toMatch(/WARN.*will be refused at the quota.*follows the memory of server single/)
   await expect(server.put('/v1/kv/big', value)).rejects.toThrow(quotaError)
-  expect(await gauge(server, 'state.used_bytes')).toBeGreaterThan(37 * MiB)
-  expect(await gauge(server, 'state.quota_bytes')).toBeLessThan(40 * MiB)
+  expect(await gauge(server, 'state.used_bytes')).toBeGreaterThan(21 * MiB)
+  expect(await gauge(server, 'state.quota_bytes')).toBeLessThan(24 * MiB)
 
   const register = (Checks: object[]) =>
     server.put('/v1/catalog/register', { Node: 'a', Address: '10.0.0.1', Checks })

@@ -1,11 +1,12 @@
 /** How large a state each server can hold, and the quota that follows for the cluster. Pure. */
 import { MiB } from '../../base/syntax/bytes.ts'
 import { reservedBytes } from '../../base/files/disk-space.ts'
-import { idleHeapBytes } from '../../base/system/memory.ts'
 import { lacksSpace, type Capacity } from '../../agent/membership/tags.ts'
 import type { DiskUse } from '../../agent/telemetry/disk-watch.ts'
 import { majorityOf } from '../raft-group/server-health.ts'
 
+/** The heap of a server without data, after its caches have filled. */
+const ownBytes = 96 * MiB
 /** A restore builds a second state beside the first, and both may have used their reserve. */
 const memoryShare = 0.4
 /** The Raft log of a small state, and the space that snapshots leave free. */
@@ -33,7 +34,7 @@ export function capacityOf({ settingBytes, memoryBytes, disk }: Resources): Capa
   const isDiskFull =
     settingBytes !== Infinity && disk !== undefined && disk.freeBytes < reservedBytes(disk.totalBytes)
   if (settingBytes !== undefined) return { bytes: settingBytes, source: 'setting', isDiskFull }
-  const inMemory = atLeastMin((memoryBytes - idleHeapBytes) * memoryShare)
+  const inMemory = atLeastMin((memoryBytes - ownBytes) * memoryShare)
   // A full disk is a failure of this server, which a majority tolerates. See `quotaOf`.
   const onDisk = disk && !isDiskFull ? atLeastMin(diskCapacity(disk)) : Infinity
   if (inMemory <= onDisk) return { bytes: inMemory, source: 'memory', isDiskFull }

@@ -27,8 +27,8 @@ const onDisk = (freeBytes: number, raftBytes: number, settingBytes?: number): Ca
   capacityOf({ settingBytes, memoryBytes: 6 * GiB, disk: { freeBytes, raftBytes, totalBytes: 20 * GiB } })
 
 test.each([
-  [152 * MiB, '38.4 MiB'],
-  [6 * GiB, '2.38 GiB'],
+  [152 * MiB, '22.4 MiB'],
+  [6 * GiB, '2.36 GiB'],
   [40 * MiB, '4 MiB'],
 ])('with %d bytes of memory, a server can hold %s', (memoryBytes, expected) => {
   const { bytes, source } = capacityOf({ settingBytes: undefined, memoryBytes, disk: undefined })
