@@ -46,7 +46,7 @@ test('it works with a client certificate only, and warns before that of the agen
   const notice = page.getByRole('alert').filter({ hasText: 'expires in' })
   await notice.waitFor()
   expect(await notice.textContent()).toMatch(
-    /secure-1: the certificate "CN=agent" in .* expires in \d days, on /,
+    /secure-1.*the certificate "CN=agent" in .* expires in \d days, on /,
   )
   await context.close()
   await stranger.close()

@@ -103,4 +103,12 @@ test('a registration says when its token no longer suffices', async () => {
     Status: 'passing',
     SyncError: expect.stringContaining(`lacks permission 'service:write' on "web"`),
   })
+
+  const login = { ServiceIdentities: [{ ServiceName: 'web' }], ExpirationTTL: '1h' }
+  const { SecretID } = JSON.parse(await write('/v1/acl/token', login)) as { readonly SecretID: string }
+  const renewed = new ApiClient({ address: `${agent.host}:8500`, token: SecretID })
+  expect(await renewed.request('PUT', '/v1/agent/check/pass/web')).toMatchObject({ status: 200 })
+  await eventually('the token of the heartbeat has brought the check back', async () =>
+    (await admin.request('GET', '/v1/health/checks/web')).body.includes('"passing"'),
+  )
 })

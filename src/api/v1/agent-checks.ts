@@ -147,8 +147,10 @@ async function setStatus(
   if (outcome === 'not-ttl') {
     throw failure('api.failed', { reason: `CheckID ${JSON.stringify(id)} does not have associated TTL` })
   }
-  for (const check of only?.flatMap((each) => local.checks().get(each) ?? []) ?? [])
-    local.tokens?.offer(check, tokenOf(call.request))
+  // A program that renews its login sends such a token. That of an operator must not end up in a registration.
+  if (call.rights.expiresAtMs !== undefined && !call.rights.allows('acl', 'write'))
+    for (const check of only?.flatMap((each) => local.checks().get(each) ?? []) ?? [])
+      local.tokens?.offer(check, tokenOf(call.request))
   // Clients with many checks must be able to renew them in time even if the cluster does not respond.
   if (outcome === 'updated') await local.settled()
   return emptyReply
