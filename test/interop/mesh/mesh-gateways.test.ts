@@ -95,6 +95,11 @@ beforeAll(async () => {
     east.tokenWith('exit', writes('exit', 'legacy')),
     east.tokenWith('gateway', `${writes('mesh-gateway')}\nservice_prefix "" { policy = "read" }`),
   ])
+  // West asks east about a new token, but not for 5 s after east was silent, as it is before they have joined.
+  await eventually('west has copied the tokens', async () => {
+    const [original, copied] = await Promise.all([east, west].map((each) => each.ask<[]>('GET acl/tokens')))
+    return original?.length === copied?.length
+  })
   east.host.start('proconsul', ['connect', 'proxy', '-proxy-id=batch-proxy', batch])
   for (const { host } of [east, west])
     host.start('proconsul', ['connect', 'proxy', '-proxy-id=shop-proxy', shop])
