@@ -82,11 +82,14 @@ async function ask(agent: AgentProcess, target: string, token = management) {
   return { status, body: body.toString() }
 }
 
+/** The leader answers the first path. The agent answers the second, so a restarted server must have replayed its log. */
 async function managementWorks(agent: AgentProcess): Promise<void> {
-  await eventually(
-    'the management token works',
-    async () => (await ask(agent, '/v1/acl/tokens')).status === 200,
-  )
+  for (const path of ['/v1/acl/tokens', '/v1/agent/self']) {
+    await eventually(
+      `the management token works for ${path}`,
+      async () => (await ask(agent, path)).status === 200,
+    )
+  }
 }
 
 /** After an election, each server of Consul rejects requests about tokens for a while ("legacy mode"). */
